@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import type { Intent } from '../src/core/power/types.ts'
+import type { PowerOperation } from '../src/core/power/types.ts'
 import { openStore } from '../src/store/open.ts'
-import { intent, told } from '../src/store/samples.ts'
+import { operation, told } from '../src/store/samples.ts'
 
 /** One line of the table: ours beside a peer measured in the same run. */
 export type BenchRow = {
@@ -39,7 +39,7 @@ function bareRows(directory: string): (index: number) => void {
   database.exec('pragma locking_mode = exclusive; pragma journal_mode = wal; pragma synchronous = full')
   database.exec('create table row (key text primary key, value text)')
   const insert = database.prepare('insert or replace into row values (?, ?)')
-  const value = JSON.stringify(intent)
+  const value = JSON.stringify(operation)
   return (index) => insert.run(`i${index % 50}`, value)
 }
 
@@ -54,7 +54,7 @@ function engineCommits(directory: string): { commit: (index: number) => void; fi
   return {
     commit(index) {
       const key = `i${index % 50}`
-      const value: Intent = { ...intent, id: key }
+      const value: PowerOperation = { ...operation, id: key }
       const host = { host: 'pve1', cycleTimes: [] }
       const changes = [
         { collection: 'intents', key, value },

@@ -35,7 +35,7 @@ async function reaction(): Promise<readonly BenchRow[]> {
     await running.seesAllUp()
     const polled = await failures(site, running, () => {})
     // What `ups notify` does, as the NOTIFYCMD of an upsmon.
-    const notified = await failures(site, running, () => running.daemon.upsDesk()?.look())
+    const notified = await failures(site, running, () => running.daemon.upsControl()?.look())
     return [
       row('a UPS on battery is told, by poll, slowest', Math.max(...polled)),
       row('by poll, median', median(polled)),

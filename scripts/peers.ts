@@ -14,7 +14,7 @@ const BUDGET_MS = 600_000
  * `test/peers/find-peer.ts` reads: an absolute path or null by name, and `reasons` for the missing. A peer that cannot
  * be had is no failure: its tests skip and say why. `PEERS_UNPACK=1` ignores what is installed.
  */
-export async function bringPeers(tell: (line: string) => void): Promise<void> {
+export async function bringPeers(report: (line: string) => void): Promise<void> {
   mkdirSync(CACHE, { recursive: true })
   const signal = AbortSignal.timeout(BUDGET_MS)
   const apt = new Apt(join(CACHE, 'apt'), signal)
@@ -28,14 +28,14 @@ export async function bringPeers(tell: (line: string) => void): Promise<void> {
       ? { path: installed }
       : recipe.ownRoot && process.getuid?.() !== 0
         ? { reason: 'only root can start a Debian of its own' }
-        : await unpack(recipe, CACHE, apt, signal, tell)
+        : await unpack(recipe, CACHE, apt, signal, report)
     for (const name of [recipe.name, ...(recipe.also ?? [])]) {
       // They come together, also where the system has them.
       paths[name] = 'path' in found ? join(dirname(found.path), name) : null
       if ('reason' in found) reasons[name] = found.reason
     }
     if ('reason' in found) {
-      tell(`test peers: no ${recipe.name}, its tests will be skipped: ${found.reason}`)
+      report(`test peers: no ${recipe.name}, its tests will be skipped: ${found.reason}`)
     }
   }
   const draft = join(CACHE, `peers.json.${process.pid}`)

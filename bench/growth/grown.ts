@@ -8,8 +8,8 @@ const TIMES = 10
 const RUNS = 3
 const RUNS_OF_SHORT = 9
 const SHORT_MS = 400
-const LEAST_MS = 50
-const MOST_TOGETHER = 16
+const MIN_MS = 50
+const MAX_TOGETHER = 16
 
 /** Something that is done at a size. `prepare` makes ready for one run of it, and answers what is measured. */
 export type Sized = {
@@ -35,7 +35,7 @@ export async function grown({ name, of, usual, prepare }: Sized): Promise<BenchR
   for (let run = 0; run < runs; ) {
     const largeMs = await together(prepare, usual * TIMES, count)
     // The system counts in steps of some milliseconds.
-    if (largeMs < LEAST_MS && count < MOST_TOGETHER) {
+    if (largeMs < MIN_MS && count < MAX_TOGETHER) {
       count *= 4
       continue
     }

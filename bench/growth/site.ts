@@ -6,7 +6,7 @@ import type { Policy } from '../../src/core/policy.ts'
 import { explainHost } from '../../src/core/recovery/explain.ts'
 import { decide } from '../../src/core/state/decide.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
-import type { DeviceLook, Event, State } from '../../src/core/state/types.ts'
+import type { DeviceLook, Input, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { Memory } from '../../src/engine/memory.ts'
 import type { Journal } from '../../src/ports/journal.ts'
@@ -98,8 +98,8 @@ export class LargeSite {
     this.#memory = new Memory(journal, this.state)
   }
 
-  take(event: Event): void {
-    this.#memory.take(decide(this.state, event, this.now()))
+  take(input: Input): void {
+    this.#memory.take(decide(this.state, input, this.now()))
   }
 
   start(): void {

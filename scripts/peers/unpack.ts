@@ -30,7 +30,7 @@ export async function unpack(
   cache: string,
   apt: Apt,
   signal: AbortSignal,
-  tell: (line: string) => void,
+  report: (line: string) => void,
 ): Promise<Found> {
   const home = join(cache, recipe.name)
   const stamp = stampOf(recipe)
@@ -42,7 +42,7 @@ export async function unpack(
   if (!executable('/usr/bin/apt-get') || !executable('/usr/bin/dpkg-deb')) {
     return { reason: `${recipe.name} is not installed, and without apt it cannot be brought` }
   }
-  tell(`test peers: unpacking ${recipe.name} into the cache (once)`)
+  report(`test peers: unpacking ${recipe.name} into the cache (once)`)
   const work = mkdtempSync(join(cache, 'unpacking-'))
   try {
     const fetched = await fetchDebs(recipe, apt, work)

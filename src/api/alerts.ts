@@ -46,12 +46,12 @@ export type Alert = z.infer<typeof alert>
 
 export const alerts = z.object({ alerts: z.array(alert).describe('newest first') })
 
-export const MOST_ALERTS = 1000
+export const MAX_ALERTS = 1000
 
 export const alertsQuery = z.strictObject({
   status: alertStatus.optional().describe('only these'),
   before: z.coerce.number().int().min(1).optional().describe('only with a smaller number: the next page'),
-  limit: z.coerce.number().int().min(1).max(MOST_ALERTS).default(100).describe('at most so many'),
+  limit: z.coerce.number().int().min(1).max(MAX_ALERTS).default(100).describe('at most so many'),
 })
 
 export const timelineEntry = z.object({ at: instant, kind: z.enum(TIMELINE_KINDS), sentence: z.string() })

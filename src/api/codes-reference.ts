@@ -1,12 +1,12 @@
 import { OWN_ALERTS } from '../core/alerts/own/table.ts'
 import type { OwnAlert } from '../core/alerts/own/types.ts'
-import { GUARDS, HAPPENINGS } from '../core/codes.ts'
+import { EVENT_CODES, GUARDS } from '../core/codes.ts'
 import { spell } from '../core/phrase.ts'
 
 /** docs/codes.md, wholly. */
 export function renderCodesReference(): string {
   const guards = Object.entries(GUARDS).map(([code, sentence]) => `| \`${code}\` | ${sentence} |`)
-  const happenings = Object.entries(HAPPENINGS).map(
+  const happenings = Object.entries(EVENT_CODES).map(
     ([code, [severity, sentence]]) => `| \`${code}\` | ${severity} | ${sentence} |`,
   )
   const alerts = Object.entries<OwnAlert>(OWN_ALERTS).map(([name, alert]) => {

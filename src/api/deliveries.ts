@@ -29,20 +29,20 @@ export type Delivery = z.infer<typeof delivery>
 
 export const deliveries = z.object({ deliveries: z.array(delivery).describe('newest first') })
 
-export const MOST_DELIVERIES = 1000
+export const MAX_DELIVERIES = 1000
 
 export const deliveriesQuery = z.strictObject({
   state: z.enum(DELIVERY_STATES).optional().describe('only these: `dead` for the dead letters'),
   channel: z.string().max(255).optional().describe('only of this channel'),
   alert: z.coerce.number().int().min(1).optional().describe('only about this alert'),
   before: z.coerce.number().int().min(1).optional().describe('only with a smaller number: the next page'),
-  limit: z.coerce.number().int().min(1).max(MOST_DELIVERIES).default(100).describe('at most so many'),
+  limit: z.coerce.number().int().min(1).max(MAX_DELIVERIES).default(100).describe('at most so many'),
 })
 
 export const replayRequest = z
   .strictObject({
     by,
-    ids: z.array(z.int().min(1)).min(1).max(MOST_DELIVERIES).optional().describe('these dead letters'),
+    ids: z.array(z.int().min(1)).min(1).max(MAX_DELIVERIES).optional().describe('these dead letters'),
     channel: line(255).optional().describe('all of this channel. Without either: all that there are'),
   })
   .refine(({ ids, channel }) => ids === undefined || channel === undefined, {

@@ -52,10 +52,10 @@ export const heartbeatBody = z.object({
 
 export const heartbeatAnswer = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
 
-export const MOST_RELAY_KEYS = 1000
+export const MAX_RELAY_KEYS = 1000
 
 export const relayQuestion = z.object({
-  keys: z.array(z.string().min(1).max(512)).max(MOST_RELAY_KEYS).describe('keys of events'),
+  keys: z.array(z.string().min(1).max(512)).max(MAX_RELAY_KEYS).describe('keys of events'),
 })
 
 export const relayAnswer = z.object({

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { future, past } from './moments.ts'
 import { outlet } from './outlets.ts'
-import { claim, plan } from './plans.ts'
+import { plan, request } from './plans.ts'
 
 export const channel = z.object({
   name: z.string(),
@@ -61,7 +61,7 @@ export const hostReport = z.object({
   sentence: z.string().optional().describe('where it stands'),
   guards: z.array(refusal.extend({ holds: z.boolean() })).describe('every guard that applies, holding or not'),
   plans: z.array(plan),
-  claims: z.array(claim),
+  claims: z.array(request),
 })
 export type HostReport = z.infer<typeof hostReport>
 export type Channel = z.infer<typeof channel>

@@ -12,7 +12,7 @@ import { hookAnswer } from './hooks.ts'
 import { channel, host, refusal } from './hosts.ts'
 import { future, past } from './moments.ts'
 import { device, outlet, problem } from './outlets.ts'
-import { claim, leg, plan } from './plans.ts'
+import { leg, plan, request } from './plans.ts'
 import { reboot } from './reboots.ts'
 import { silence } from './silences.ts'
 import { reference } from './status.ts'
@@ -27,7 +27,7 @@ export const NAMED: Readonly<Record<string, z.ZodType>> = {
   Reference: reference,
   Plan: plan,
   Leg: leg,
-  Claim: claim,
+  PowerRequest: request,
   Event: event,
   Health: health,
   HookAnswer: hookAnswer,

@@ -33,7 +33,7 @@ export const plan = z.object({
 })
 export type Plan = z.infer<typeof plan>
 
-export const claim = z.object({
+export const request = z.object({
   id: z.string(),
   target: z.string().describe('a host, outlet:DEVICE/OUTLET, or * for every host'),
   purpose: z.string(),
@@ -45,4 +45,4 @@ export const claim = z.object({
   ends: future.optional().describe('missing where only its owner ends it'),
   renewed: z.boolean().describe('it ends unless its owner renews it'),
 })
-export type Claim = z.infer<typeof claim>
+export type PowerRequest = z.infer<typeof request>

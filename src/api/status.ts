@@ -4,7 +4,7 @@ import { health } from './health.ts'
 import { channel, host } from './hosts.ts'
 import { instant, past } from './moments.ts'
 import { device, outlet } from './outlets.ts'
-import { claim, plan } from './plans.ts'
+import { plan, request } from './plans.ts'
 import { trouble } from './trouble.ts'
 
 export const reference = z.object({
@@ -36,7 +36,7 @@ export const status = z.object({
   devices: z.array(device),
   otherOutlets: z.array(outlet).describe('outlets that feed no host'),
   plans: z.array(plan).describe('what is being switched now'),
-  claims: z.array(claim).describe('wishes about power that stand now'),
+  claims: z.array(request).describe('wishes about power that stand now'),
   events: z.array(event).describe('the last few, oldest first'),
 })
 export type Status = z.infer<typeof status>

@@ -1,4 +1,4 @@
-import type { Configuration, ProbeChannel } from '../config/configuration.ts'
+import type { Configuration, ProbeConfiguration } from '../config/configuration.ts'
 import { toPolicy } from '../config/policy.ts'
 import { standInProbe } from '../config/stand-in.ts'
 import { REFERENCE } from '../core/evidence/observe.ts'
@@ -53,7 +53,7 @@ function channelsOf({ hosts, references }: Configuration): Channel[] {
   ]
 }
 
-function channelOf(of: string, address: string, channel: ProbeChannel): Channel {
+function channelOf(of: string, address: string, channel: ProbeConfiguration): Channel {
   const { name, kind, settings, proves } = channel
   return { of, name, kind, address, settings, proves }
 }

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { AlertingConfiguration } from '../config/alerting.ts'
 import type { Configuration } from '../config/configuration.ts'
 import type { Policy } from '../core/policy.ts'
-import type { Told } from '../core/state/types.ts'
+import type { Event } from '../core/state/types.ts'
 import { ProbeRounds } from '../engine/probe-rounds.ts'
 import type { OutletReading, PowerDevice } from '../ports/power-device.ts'
 import { breadcrumbsIn } from '../store/breadcrumbs.ts'
@@ -116,7 +116,7 @@ function daemonOn(strip: PowerDevice, part: Partial<DaemonParts> = {}, directory
   return daemon
 }
 
-function tells(daemon: RunningDaemon, code: string): Promise<Told> {
+function tells(daemon: RunningDaemon, code: string): Promise<Event> {
   return new Promise((resolve) => {
     const stop = daemon.subscribe((told) => {
       if (told.code !== code) return

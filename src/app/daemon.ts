@@ -1,13 +1,13 @@
 import type { Finding } from '../core/audit/types.ts'
-import type { HappeningCode } from '../core/codes.ts'
+import type { EventCode } from '../core/codes.ts'
 import { situationOf } from '../core/plan/situation.ts'
 import { explainHost } from '../core/recovery/explain.ts'
 import { initialState } from '../core/state/initial.ts'
-import type { Order, State, Told } from '../core/state/types.ts'
+import type { Event, Order, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { AlertPath } from '../engine/alerting/alert-path.ts'
 import { DeviceChecks } from '../engine/device-checks.ts'
-import { DeviceDesk } from '../engine/device-desk.ts'
+import { DeviceQueues } from '../engine/device-queues.ts'
 import { Engine } from '../engine/engine.ts'
 import { LOST_ROUNDS_LIMIT, Rounds } from '../engine/rounds.ts'
 import type { HookGate, Proof } from '../ports/alerting.ts'
@@ -28,7 +28,7 @@ import type {
 import type { NodeWatchdogs } from '../ports/node-watchdog.ts'
 import type { PowerDevice } from '../ports/power-device.ts'
 import type { RebootsAnswer } from '../ports/reboots.ts'
-import type { UpsDesk } from '../ports/ups-desk.ts'
+import type { UpsControl } from '../ports/ups.ts'
 import type { MarkFolder } from '../store/breadcrumbs.ts'
 import type { Store } from '../store/store.ts'
 import { AlertService } from './alerting/alert-service.ts'
@@ -57,7 +57,7 @@ export type Reassembled =
 /** How long all that is not needed for an ON waits at a start for the first commands to power devices. */
 const COMMANDS_FIRST_MS = 1_000
 const PRUNE_EVERY_MS = 60_000
-const MOST_EVENTS = 10_000
+const MAX_EVENTS = 10_000
 
 /** The running watchdog: engine, rounds and device checks on one store, and what its faces may ask. */
 export class RunningDaemon implements Daemon {
@@ -70,8 +70,8 @@ export class RunningDaemon implements Daemon {
   readonly #alerts: AlertService
   #clusters: ClusterService | undefined
   readonly #ups: UpsService
-  readonly #desk: DeviceDesk
-  readonly #listeners = new Set<(told: Told) => void>()
+  readonly #desk: DeviceQueues
+  readonly #listeners = new Set<(told: Event) => void>()
   #probing: Assembly['probing']
   /** Devices of a new configuration that wait until no plan uses the old ones. */
   #waiting: PowerDevice[] = []
@@ -87,16 +87,16 @@ export class RunningDaemon implements Daemon {
     this.about = parts.about
     this.#parts = parts
     this.#probing = assembly.probing
-    this.#desk = new DeviceDesk(assembly.devices, clock)
+    this.#desk = new DeviceQueues(assembly.devices, clock)
     this.#engine = new Engine({
       clock,
       journal: store,
       breadcrumbs,
       probing: assembly.probing,
       desk: this.#desk,
-      errands: { run: (errand) => this.#ups.errands.run(errand) },
+      actions: { run: (action) => this.#ups.actions.run(action) },
       state: initialState(store.load(), assembly.policy, clock.now()),
-      onTold: (told) => this.#publish(told),
+      onEvents: (told) => this.#publish(told),
       onIncoming: (incoming, committed) => this.#alerts.take(incoming, committed),
     })
     this.#alerts = new AlertService({
@@ -155,7 +155,7 @@ export class RunningDaemon implements Daemon {
       alerting: () => this.#alerts.path.status(),
       feed: (event) => this.#engine.feed(event),
       state: () => this.#engine.state,
-      eventsSince: (sinceWallMs) => this.events({ sinceWallMs, limit: MOST_EVENTS }),
+      eventsSince: (sinceWallMs) => this.events({ sinceWallMs, limit: MAX_EVENTS }),
       log,
     })
   }
@@ -207,7 +207,7 @@ export class RunningDaemon implements Daemon {
     return this.#clusters?.nodeWatchdogs()
   }
 
-  upsDesk(): UpsDesk | undefined {
+  upsControl(): UpsControl | undefined {
     return this.#ups.desk
   }
 
@@ -221,7 +221,7 @@ export class RunningDaemon implements Daemon {
     return this.#alerts.proof()
   }
 
-  note(code: HappeningCode, sentence: string): void {
+  note(code: EventCode, sentence: string): void {
     this.#engine.feed({ kind: 'noted', code, sentence })
   }
 
@@ -328,12 +328,12 @@ export class RunningDaemon implements Daemon {
     return situationOf(this.#engine.state, this.now())
   }
 
-  subscribe(listener: (told: Told) => void): () => void {
+  subscribe(listener: (told: Event) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  #publish(told: Told): void {
+  #publish(told: Event): void {
     for (const listener of [...this.#listeners]) {
       try {
         listener(told)

@@ -8,8 +8,8 @@ export const EXIT_SOFTWARE = 70
  * owed on disk and is taken over then. Only the trace is told, since an error's other properties may hold anything.
  * Answers how to stop listening.
  */
-export function endOnMistake(log: Pick<Log, 'fatal'>): () => void {
-  const onMistake = (error: unknown) => {
+export function endOnInternalError(log: Pick<Log, 'fatal'>): () => void {
+  const onInternalError = (error: unknown) => {
     const trace = error instanceof Error ? (error.stack ?? error.message) : String(error)
     try {
       log.fatal({ trace }, 'A mistake of ours: the watchdog ends to be restarted, and takes over what is off.')
@@ -17,8 +17,8 @@ export function endOnMistake(log: Pick<Log, 'fatal'>): () => void {
       process.exit(EXIT_SOFTWARE)
     }
   }
-  process.on('uncaughtException', onMistake)
-  return () => process.off('uncaughtException', onMistake)
+  process.on('uncaughtException', onInternalError)
+  return () => process.off('uncaughtException', onInternalError)
 }
 
 /** Ends the process after `ms` milliseconds if something still keeps it alive then: an end must not hang. */

@@ -1,6 +1,6 @@
 import { type DestinationStream, type Logger, pino } from 'pino'
 import type { Severity } from '../core/codes.ts'
-import type { Told } from '../core/state/types.ts'
+import type { Event } from '../core/state/types.ts'
 import { visible } from '../core/visible.ts'
 
 export type Log = Logger
@@ -29,7 +29,7 @@ export function createLog(level: string, stream: NodeJS.WriteStream = process.st
 }
 
 /** What happened, as a log line. */
-export function logTold(log: Log, told: Told): void {
+export function logEvent(log: Log, told: Event): void {
   const { severity, at, sentence, ...about } = told
   log[LEVEL_OF[severity]](about, sentence)
 }

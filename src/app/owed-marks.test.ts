@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Event, State } from '../core/state/types.ts'
+import type { Input, State } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import { breadcrumbsIn } from '../store/breadcrumbs.ts'
 import { breadcrumb, removeDirectory, temporaryDirectory } from '../store/samples.ts'
@@ -22,13 +22,13 @@ function leave(count: number, part: (index: number) => object): void {
   }
 }
 
-type Found = Extract<Event, { kind: 'marks-found' }>
+type Found = Extract<Input, { kind: 'marks-found' }>
 
 /** Plans of the core that end, or do not, and a clock on which nothing takes time. */
 function opened({ payable = () => true }: { payable?: (outlet: string) => boolean } = {}) {
-  const intents: Record<string, object> = {}
+  const operations: Record<string, object> = {}
   const devices = [{ name: 'strip', outlets: [{ outlet: '7' }, { outlet: '3' }] }]
-  const state = { policy: { devices }, intents } as unknown as State
+  const state = { policy: { devices }, intents: operations } as unknown as State
   const events: Found[] = []
   const notes: string[] = []
   let sleeps = 0
@@ -42,12 +42,12 @@ function opened({ payable = () => true }: { payable?: (outlet: string) => boolea
     } as unknown as Clock,
     state: () => state,
     note: (_code, sentence) => notes.push(sentence),
-    feed(event) {
-      events.push(event as Found)
-      for (const { intent, outlet } of (event as Found).breadcrumbs) {
-        if (!payable(outlet)) intents[intent] = { claim: { id: `breadcrumb:${intent}` } }
+    feed(input) {
+      events.push(input as Found)
+      for (const { intent: operation, outlet } of (input as Found).breadcrumbs) {
+        if (!payable(outlet)) operations[operation] = { claim: { id: `breadcrumb:${operation}` } }
       }
-      highest = Math.max(highest, Object.keys(intents).length)
+      highest = Math.max(highest, Object.keys(operations).length)
     },
   })
   const paid = () => events.flatMap(({ breadcrumbs }) => breadcrumbs.map(({ outlet }) => outlet))

@@ -1,6 +1,6 @@
-import type { HappeningCode } from '../core/codes.ts'
+import type { EventCode } from '../core/codes.ts'
 import { outletKey } from '../core/power/types.ts'
-import type { Event, FoundBreadcrumb, State } from '../core/state/types.ts'
+import type { FoundBreadcrumb, Input, State } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Breadcrumb } from '../ports/journal.ts'
 import type { MarkFolder } from '../store/breadcrumbs.ts'
@@ -21,8 +21,8 @@ type Parts = {
   readonly marks: MarkFolder
   readonly clock: Clock
   readonly state: () => State
-  readonly feed: (event: Event) => void
-  readonly note: (code: HappeningCode, sentence: string) => void
+  readonly feed: (input: Input) => void
+  readonly note: (code: EventCode, sentence: string) => void
 }
 
 type Begun = {
@@ -130,7 +130,9 @@ export class OwedMarks {
   }
 
   #underWay(): number {
-    return Object.values(this.#parts.state().intents).filter(({ claim }) => claim.id.startsWith('breadcrumb:')).length
+    return Object.values(this.#parts.state().intents).filter(({ claim: request }) =>
+      request.id.startsWith('breadcrumb:'),
+    ).length
   }
 
   #tellUnpayable(unreadable: readonly string[], orphans: readonly string[]): void {

@@ -8,9 +8,9 @@ import { visible } from '../core/visible.ts'
 import { breadcrumbsIn } from '../store/breadcrumbs.ts'
 import { loadConfiguration } from './configuration/load.ts'
 import { readApart } from './configuration/read-apart.ts'
-import { endAnyway, endOnMistake, outliveReaders } from './last-resort.ts'
+import { endAnyway, endOnInternalError, outliveReaders } from './last-resort.ts'
 import { createLog, type Log } from './log.ts'
-import { serviceWatchdog, tellServiceWatchdog } from './service-watchdog.ts'
+import { notifyServiceWatchdog, serviceWatchdog } from './service-watchdog.ts'
 import { type Started, startDaemon } from './start.ts'
 import { onStopSignals } from './stop-signals.ts'
 import { SystemClock } from './system-clock.ts'
@@ -49,7 +49,7 @@ export async function runDaemon(options: RunOptions): Promise<RunEnd> {
     return loaded
   }
   outliveReaders()
-  const forgive = endOnMistake(log)
+  const forgive = endOnInternalError(log)
   const ending = Promise.withResolvers<RunEnd>()
   const hurry = new AbortController()
   // Heard from here to the very end: a signal during the start would leave off what is owed an ON, and one between the last
@@ -83,7 +83,7 @@ export async function runDaemon(options: RunOptions): Promise<RunEnd> {
   const stopTelling =
     watched === undefined
       ? undefined
-      : tellServiceWatchdog(watched, () => started.daemon.roundsAreOnTime(), options.env)
+      : notifyServiceWatchdog(watched, () => started.daemon.roundsAreOnTime(), options.env)
   return superviseSignals(started, log, ending, hurry).finally(() => {
     stopTelling?.()
     forgive()

@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { serviceWatchdog, tellServiceWatchdog } from './service-watchdog.ts'
+import { notifyServiceWatchdog, serviceWatchdog } from './service-watchdog.ts'
 
 let directory: string
 
@@ -39,7 +39,7 @@ describe('the watchdog of the service manager', () => {
   it('is told again and again while the watchdog is alive, and nothing once it is not', async () => {
     const { env, heard } = notifier()
     let alive = true
-    const stop = tellServiceWatchdog({ everyMs: 20, socket: '/the/socket' }, () => alive, env)
+    const stop = notifyServiceWatchdog({ everyMs: 20, socket: '/the/socket' }, () => alive, env)
     await vi.waitFor(() => expect(heard().length).toBeGreaterThan(2), { timeout: 20_000 })
     expect(new Set(heard())).toEqual(new Set(['/the/socket READY=1 WATCHDOG=1']))
     alive = false
@@ -49,7 +49,7 @@ describe('the watchdog of the service manager', () => {
   it('is told nothing by a watchdog that is not alive', async () => {
     const { env, heard } = notifier()
     let asked = 0
-    const stop = tellServiceWatchdog(
+    const stop = notifyServiceWatchdog(
       { everyMs: 5, socket: '/the/socket' },
       () => {
         asked += 1

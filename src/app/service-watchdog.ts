@@ -21,12 +21,12 @@ export function serviceWatchdog(env: NodeJS.ProcessEnv): ServiceWatchdog | undef
  * systemd: the one fault that it cannot see itself. Node has no Unix datagram sockets, so `systemd-notify` carries the
  * word. Answers how to stop.
  */
-export function tellServiceWatchdog(
+export function notifyServiceWatchdog(
   watchdog: ServiceWatchdog,
   alive: () => boolean,
   env: NodeJS.ProcessEnv,
 ): () => void {
-  const tell = () => {
+  const report = () => {
     if (!alive()) return
     void runChild({
       command: 'systemd-notify',
@@ -35,7 +35,7 @@ export function tellServiceWatchdog(
       env: { NOTIFY_SOCKET: watchdog.socket, ...(env.PATH === undefined ? {} : { PATH: env.PATH }) },
     })
   }
-  tell()
-  const timer = setInterval(tell, watchdog.everyMs)
+  report()
+  const timer = setInterval(report, watchdog.everyMs)
   return () => clearInterval(timer)
 }

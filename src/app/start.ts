@@ -18,7 +18,7 @@ import { VERSION } from '../version.ts'
 import { assemble } from './assemble.ts'
 import { briefly, type ReadAgain } from './configuration/read-apart.ts'
 import { type Reassembled, RunningDaemon } from './daemon.ts'
-import { type Log, logTold } from './log.ts'
+import { type Log, logEvent } from './log.ts'
 
 export type StartOptions = {
   readonly load: () => Loaded
@@ -80,7 +80,7 @@ export async function startDaemon(options: StartOptions): Promise<Started | Star
     )
   }
   const daemon = createDaemon(options, configuration, store, breadcrumbs)
-  daemon.subscribe((told) => logTold(options.log, told))
+  daemon.subscribe((told) => logEvent(options.log, told))
   daemon.start(lossOf(found, breadcrumbs, configuration))
   return serve(options, configuration, daemon, store, locked.lock)
 }

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from 'commander'
 import type { Exit } from './exit-codes.ts'
 
-const LONGEST_MS = 366 * 86_400_000
+const MAX_MS = 366 * 86_400_000
 
 type Parsed =
   | { readonly ok: true; readonly ms: number }
@@ -11,7 +11,7 @@ type Parsed =
 export async function durationOf(option: string, text: string): Promise<Parsed> {
   const { parseDuration } = await import('../config/values.ts')
   const ms = parseDuration(text)
-  if (ms !== undefined && ms >= 1000 && ms <= LONGEST_MS) return { ok: true, ms: Math.round(ms) }
+  if (ms !== undefined && ms >= 1000 && ms <= MAX_MS) return { ok: true, ms: Math.round(ms) }
   const sentence = `${option} ${text}: a duration such as 90s, 30m or 2h is expected, from 1s to 366d.`
   return { ok: false, exit: 'usage', sentence }
 }

@@ -43,8 +43,8 @@ describe('reading', () => {
 
   it('events with their filters', async () => {
     daemon.history.length = 0
-    daemon.tell('host-down', 'pve2 is dead.', { host: 'pve2' })
-    daemon.tell('host-up', 'pve1 answers.', { host: 'pve1' })
+    daemon.report('host-down', 'pve2 is dead.', { host: 'pve2' })
+    daemon.report('host-up', 'pve1 answers.', { host: 'pve1' })
     expect((await ask('events')).out).toBe(
       '2025-03-01 12:00:00  critical  host-down             pve2 is dead.\n' +
         '2025-03-01 12:00:00  info      host-up               pve1 answers.\n',

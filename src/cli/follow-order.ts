@@ -41,7 +41,7 @@ export async function followOrder(cli: Cli, client: Client, followed: Followed):
       view.back()
       for (const event of history) {
         afterId = Math.max(afterId, event.id ?? 0)
-        if (progress.take(event)) view.tell(event.at, event.severity, event.sentence)
+        if (progress.take(event)) view.report(event.at, event.severity, event.sentence)
       }
       const plan = status.plans.find((each) => concerns(each, followed.subject))
       if (plan !== undefined) progress.adopt(plan.id)
@@ -92,7 +92,7 @@ class View {
     this.#paint = painter(cli.terminal.colour)
   }
 
-  tell(at: string, severity: keyof typeof SEVERITY_STYLE, sentence: string): void {
+  report(at: string, severity: keyof typeof SEVERITY_STYLE, sentence: string): void {
     this.clear()
     this.#cli.terminal.out(
       `${this.#paint('dim', clockTime(at))}  ${this.#paint(SEVERITY_STYLE[severity], tame(sentence))}`,

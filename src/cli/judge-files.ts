@@ -181,14 +181,14 @@ function isInOrder(boots: readonly (readonly JournalLine[])[]): boolean {
 const shortened = (text: string) => (text.length > 80 ? `${text.slice(0, 79)}…` : text)
 
 /** Of netconsole the end counts. */
-const MOST_LINES = 10_000
+const MAX_LINES = 10_000
 
 async function newestLines(file: string): Promise<{ readonly ok: true; readonly lines: readonly string[] } | Refused> {
   let lines: string[] = []
   const read = await reading(file, (line) => {
     const text = plainLine(decoded(line)).trimEnd()
     if (text !== '') lines.push(text)
-    if (lines.length > 2 * MOST_LINES) lines = lines.slice(-MOST_LINES)
+    if (lines.length > 2 * MAX_LINES) lines = lines.slice(-MAX_LINES)
   })
   return read.ok ? { ok: true, lines } : read
 }

@@ -7,15 +7,14 @@ import { call, type Serving, serving } from '../../test/faces/serving.ts'
 import { PacedClock } from '../app/system-clock.ts'
 import { finding } from '../core/audit/finding.ts'
 import { KeptStore } from '../engine/alerting/heartbeats/testing/kept-store.ts'
-import { NodeWatchdogDesk } from '../engine/node-watchdog/desk.ts'
-import { keptDisarms } from '../engine/node-watchdog/kept-disarms.ts'
+import { DisarmService, keptDisarms } from '../engine/node-watchdog/disarm-service.ts'
 import { HaCluster } from '../engine/node-watchdog/testing/ha-cluster.ts'
 import { MuxShell } from '../engine/node-watchdog/testing/mux-shell.ts'
 
 const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 
 let site: Serving
-let desk: NodeWatchdogDesk
+let desk: DisarmService
 let ha: HaCluster
 let shell: MuxShell
 beforeEach(async () => {
@@ -24,7 +23,7 @@ beforeEach(async () => {
   ha = new HaCluster(clock)
   ha.lines = ["Nov 20 18:58:28 pve1 watchdog-mux[134]: Watchdog driver 'Software Watchdog', version 0"]
   shell = new MuxShell()
-  desk = new NodeWatchdogDesk({
+  desk = new DisarmService({
     clock,
     store: keptDisarms(new KeptStore()),
     watches: () => [ha],

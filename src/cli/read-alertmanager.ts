@@ -67,11 +67,11 @@ const REFUSED: ReadonlySet<string> = new Set([
   'receiver-undefined',
   'receiver-unnamed',
 ])
-const LONGEST_EXPLAINED = 64 * 1024
+const MAX_EXPLAINED = 64 * 1024
 
 /** What is wrong, with the line to write. Alertmanager takes a text as it is, so what only looks right is wrong, too. */
 function explained(text: string, file: string, problems: readonly Problem[]): string {
-  if (text.length > LONGEST_EXPLAINED) return formatProblems(problems)
+  if (text.length > MAX_EXPLAINED) return formatProblems(problems)
   const judge = {
     parse(changed: string) {
       const read = readDocument(changed, file, scalarOf)

@@ -10,8 +10,8 @@ let daemon: FakeDaemon
 const running: CommandLine[] = []
 beforeEach(async () => {
   daemon = new FakeDaemon(calm())
-  daemon.tell('watchdog-started', 'long ago')
-  daemon.tell('cycle-done', 'An earlier cycle.', { host: 'pve2', intent: 'plan-1' })
+  daemon.report('watchdog-started', 'long ago')
+  daemon.report('cycle-done', 'An earlier cycle.', { host: 'pve2', intent: 'plan-1' })
   served = await serving(daemon)
 })
 afterEach(async () => {
@@ -34,14 +34,14 @@ describe('switching by hand', () => {
   it('says what will happen, orders it and tells each step until the end', async () => {
     daemon.answer = () => {
       daemon.current = cycling()
-      daemon.tell('cycle-planned', 'A power cycle of pve2 is planned.', about)
+      daemon.report('cycle-planned', 'A power cycle of pve2 is planned.', about)
       return { ok: true, code: 'cycling', sentence: 'The power cycle of pve2 begins.' }
     }
     const line = start('outlets', 'cycle', 'pve2', '--yes', '--reason', 'it hangs', '--hold', '5m')
     await until(() => line.out.includes('is planned'))
-    daemon.tell('outlets-off', 'Outlet strip/1 of pve2 is verified off.', about)
+    daemon.report('outlets-off', 'Outlet strip/1 of pve2 is verified off.', about)
     await until(() => line.out.includes('verified off'))
-    daemon.tell('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about)
+    daemon.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about)
     daemon.current = calm()
     const { code, out, err } = await line.ended
     expect(code).toBe(0)
@@ -76,8 +76,8 @@ describe('switching by hand', () => {
     ['cycle-failed', 5],
   ] as const)('ends with another code after %s', async (end, code) => {
     daemon.answer = () => {
-      daemon.tell('cycle-planned', 'Planned.', about)
-      daemon.tell(end, 'The end.', about)
+      daemon.report('cycle-planned', 'Planned.', about)
+      daemon.report(end, 'The end.', about)
       return { ok: true, code: 'cycling', sentence: 'It begins.', intent: 'plan-9' }
     }
     expect(await start('outlets', 'cycle', 'strip/1', '--yes').ended).toMatchObject({ code })
@@ -117,14 +117,14 @@ describe('switching by hand', () => {
   it('follows a plan over a restart of the watchdog', async () => {
     daemon.answer = () => {
       daemon.current = cycling()
-      daemon.tell('cycle-planned', 'Planned.', about)
+      daemon.report('cycle-planned', 'Planned.', about)
       return { ok: true, code: 'cycling', sentence: 'It begins.' }
     }
     const line = start('outlets', 'cycle', 'pve2', '--yes')
     await until(() => line.out.includes('Planned.'))
     await served.http.close()
     await until(() => line.err.includes('Waiting for it'))
-    daemon.tell('cycle-done', 'Done while nobody looked.', about)
+    daemon.report('cycle-done', 'Done while nobody looked.', about)
     daemon.current = calm()
     const again = await serveHttp({ daemon, socketPath: served.socketPath, port: 0, host: '127.0.0.1' })
     expect(await line.ended).toMatchObject({ code: 0, out: expect.stringContaining('Done while nobody looked.') })
@@ -151,11 +151,11 @@ describe('watching', () => {
   it('follows events over a restart, each once, until interrupted', async () => {
     const line = start('events', '--follow', '--code', 'host-up')
     await until(() => daemon.listeners > 1)
-    daemon.tell('host-up', 'pve1 answers.', { host: 'pve1' })
-    daemon.tell('host-down', 'pve2 is dead.', { host: 'pve2' })
+    daemon.report('host-up', 'pve1 answers.', { host: 'pve1' })
+    daemon.report('host-down', 'pve2 is dead.', { host: 'pve2' })
     await until(() => line.out.includes('pve1 answers.'))
     await served.http.close()
-    daemon.tell('host-up', 'pve2 answers.', { host: 'pve2' })
+    daemon.report('host-up', 'pve2 answers.', { host: 'pve2' })
     const again = await serveHttp({ daemon, socketPath: served.socketPath, port: 0, host: '127.0.0.1' })
     await until(() => line.out.includes('pve2 answers.'))
     line.child.kill('SIGINT')

@@ -74,7 +74,7 @@ test('what is over is a report', async () => {
 
 test('a word of upsmon makes it look', async () => {
   let looks = 0
-  Object.assign(served.daemon, { upsDesk: () => ({ look: () => (looks += 1) }) })
+  Object.assign(served.daemon, { upsControl: () => ({ look: () => (looks += 1) }) })
   expect(await command('ups', 'notify', 'UPS rack@localhost on battery')).toMatchObject({ code: 0, out: '' })
   expect(looks).toBe(1)
 })
@@ -130,7 +130,7 @@ test('a rehearsal says of each part whether it could be done', async () => {
     { about: 'rack', result: 'ok', sentence: 'It is heard: OL.' },
     { about: 'pve2', result: 'failed', sentence: 'SSH: permission denied.' },
   ]
-  Object.assign(served.daemon, { upsDesk: () => ({ rehearse: async () => parts }) })
+  Object.assign(served.daemon, { upsControl: () => ({ rehearse: async () => parts }) })
   const { out, code } = await command('ups', 'rehearse')
   expect(code).toBe(1)
   expect(out).toMatch(/^rack\n {2}ok {4}It is heard: OL\.\npve2\n {2}no {4}SSH: permission denied\.\n/)
@@ -151,7 +151,7 @@ test('a battery is tested by a command that its UPS knows', async () => {
       return { ok: name.endsWith('quick'), code: 'x', sentence: `rack has heard ${name}.` }
     },
   }
-  Object.assign(served.daemon, { upsDesk: () => desk })
+  Object.assign(served.daemon, { upsControl: () => desk })
   expect((await command('ups', 'test')).out).toMatch(/^rack has heard test\.battery\.start\.quick\. /)
   expect(await command('ups', 'test', 'attic')).toMatchObject({
     code: 64,
@@ -176,7 +176,7 @@ test('a variable is set, and everything is ordered down only when that is meant'
       asked.push([what, ...words].join(' '))
       return { ok: words[1] !== 'ups.colour', code: 'x', sentence: `It has heard ${what}.` }
     }
-  Object.assign(served.daemon, { upsDesk: () => ({ set: answer('set'), forceShutdown: answer('fsd') }) })
+  Object.assign(served.daemon, { upsControl: () => ({ set: answer('set'), forceShutdown: answer('fsd') }) })
   expect(await command('ups', 'set', 'battery.charge.low', '30')).toMatchObject({ code: 0, out: 'It has heard set.\n' })
   expect(await command('ups', 'set', 'ups.colour', 'red')).toMatchObject({ code: 1, err: 'It has heard set.\n' })
   expect((await command('ups', 'set', 'bad name', '1')).err).toContain('a variable such as battery.charge.low')
@@ -186,7 +186,7 @@ test('a variable is set, and everything is ordered down only when that is meant'
 })
 
 test('where no UPS is configured none is asked', async () => {
-  Object.assign(served.daemon, { upsDesk: () => undefined })
+  Object.assign(served.daemon, { upsControl: () => undefined })
   expect(await command('ups', 'rehearse')).toMatchObject({ code: 1, err: 'No UPS is configured.\n' })
   for (const name of ['plan', 'test']) expect((await command('ups', name)).err).toContain('No UPS is configured')
 })

@@ -46,7 +46,7 @@ const REBOOTS: readonly KnownReboot[] = [
 ]
 const ALL: RebootsAnswer = { ok: true, cluster: 'home', node: 'pve2', host: 'pve2', reboots: REBOOTS }
 
-class Told extends FakeDaemon {
+class Event extends FakeDaemon {
   asked: (readonly [string, number | undefined])[] = []
   reboots: ((node: string, boot?: number) => Promise<RebootsAnswer>) | undefined = async (node, boot) => {
     this.asked.push([node, boot])
@@ -59,11 +59,11 @@ class Told extends FakeDaemon {
 }
 
 let served: Serving
-let daemon: Told
+let daemon: Event
 let directory: string
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'why-'))
-  daemon = new Told()
+  daemon = new Event()
   served = await serving(daemon)
 })
 afterAll(async () => {

@@ -42,7 +42,7 @@ export type RecoveryConfiguration = {
 }
 
 /** One probe of one host. `settings` is the output of the kind's own schema: only its kind knows what is in it. */
-export type ProbeChannel = {
+export type ProbeConfiguration = {
   /** Unique within the host: the kind, with the port where it has one, such as `https:8006`. */
   readonly name: string
   readonly kind: string
@@ -53,14 +53,14 @@ export type ProbeChannel = {
 export type ReferenceConfiguration = {
   readonly name: string
   readonly address: string
-  readonly channels: readonly ProbeChannel[]
+  readonly channels: readonly ProbeConfiguration[]
 }
 
 export type HostConfiguration = {
   readonly name: string
   readonly address: string
   readonly cluster: string
-  readonly channels: readonly ProbeChannel[]
+  readonly channels: readonly ProbeConfiguration[]
   /** First choice, then fallback; empty where the host is only watched. */
   readonly levels: readonly (readonly DeviceRef[])[]
   readonly runsHere: boolean

@@ -45,7 +45,7 @@ export type Source = {
 }
 
 /** Longer files are told as they are: who has one did not type it. */
-const LONGEST_EXPLAINED = 64 * 1024
+const MAX_EXPLAINED = 64 * 1024
 
 /**
  * Loads a configuration: everything wrong with it at once, or all of it. Pure: the text is given, and secrets are not
@@ -60,7 +60,7 @@ export function loadConfiguration(source: Source, registries: Registries): Loade
   if (written.ok || text === undefined) return written
   const seen = asSeen(text)
   const loaded = seen === text.replaceAll('\r\n', '\n') ? written : loadText({ ...source, text: seen }, registries)
-  if (loaded.ok || seen.length > LONGEST_EXPLAINED) return loaded
+  if (loaded.ok || seen.length > MAX_EXPLAINED) return loaded
   const judge: Judge = {
     parse(changed) {
       const { document, problems } = readDocument(changed, file)
@@ -100,13 +100,13 @@ function loadText({ file, text, env }: Source, registries: Registries): Loaded {
   return { ok: false, problems: sortProblems(problems) }
 }
 
-const MOST_CORRECTIONS = 3
+const MAX_CORRECTIONS = 3
 
 /** With values that are clear beyond doubt in the form that is expected; one may only show once another is right. */
 function validated(given: unknown, schema: Composed['schema']) {
   let data = given
   let parsed = schema.safeParse(data, { error: sentenceOf })
-  for (let round = 0; !parsed.success && round < MOST_CORRECTIONS; round += 1) {
+  for (let round = 0; !parsed.success && round < MAX_CORRECTIONS; round += 1) {
     const meant = corrected(data, parsed.error.issues)
     if (meant === undefined) break
     data = meant

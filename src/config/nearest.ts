@@ -1,4 +1,4 @@
-const LONGEST_WORD = 64
+const MAX_WORD = 64
 
 /** Letters only count: `failure_threshold`, `Failure-Threshold` and `failureThreshold` are the same word. */
 function plain(word: string): string {
@@ -27,11 +27,11 @@ function editDistance(a: string, b: string): number {
 /** The candidate that was most likely meant by `word`; undefined where none is near. */
 export function nearest(word: string, candidates: readonly string[]): string | undefined {
   const wanted = plain(word)
-  if (wanted === '' || wanted.length > LONGEST_WORD) return undefined
+  if (wanted === '' || wanted.length > MAX_WORD) return undefined
   let best: { readonly candidate: string; readonly distance: number } | undefined
   for (const candidate of candidates) {
     const offered = plain(candidate)
-    if (offered.length > LONGEST_WORD) continue
+    if (offered.length > MAX_WORD) continue
     const begins = wanted.length >= 3 && (offered.startsWith(wanted) || wanted.startsWith(offered))
     const distance = editDistance(wanted, offered)
     const near = distance <= Math.max(1, Math.floor(Math.max(wanted.length, offered.length) / 3))

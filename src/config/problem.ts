@@ -18,7 +18,7 @@ export type Problem = {
 /** Something that was loaded but is worth a look. */
 export type Warning = { readonly code: string; readonly sentence: string }
 
-const MOST_PROBLEMS_TOLD = 50
+const MAX_PROBLEMS_TOLD = 50
 
 /** `FILE:LINE:COL: path: message (found VALUE); did you mean "X"?`, or `; write ...`: one line. */
 export function formatProblem(problem: Problem): string {
@@ -36,8 +36,8 @@ export function formatProblem(problem: Problem): string {
 
 /** All problems in the order of the file, one a line; a hopeless file is cut short. */
 export function formatProblems(problems: readonly Problem[]): string {
-  const lines = problems.slice(0, MOST_PROBLEMS_TOLD).map(formatProblem)
-  if (problems.length > MOST_PROBLEMS_TOLD) lines.push(`... and ${problems.length - MOST_PROBLEMS_TOLD} more problems`)
+  const lines = problems.slice(0, MAX_PROBLEMS_TOLD).map(formatProblem)
+  if (problems.length > MAX_PROBLEMS_TOLD) lines.push(`... and ${problems.length - MAX_PROBLEMS_TOLD} more problems`)
   return lines.join('\n')
 }
 

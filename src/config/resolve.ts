@@ -6,7 +6,7 @@ import type {
   HostConfiguration,
   OutletConfiguration,
   PowerDeviceConfiguration,
-  ProbeChannel,
+  ProbeConfiguration,
 } from './configuration.ts'
 import { given } from './given.ts'
 import { isMap, type Path, valueAt } from './path.ts'
@@ -88,7 +88,11 @@ export function resolveConfiguration(
 
 type Recovery = ParsedFile['recovery']
 
-function hostOf(host: ParsedFile['hosts'][number], recovery: Recovery, channels: ProbeChannel[]): HostConfiguration {
+function hostOf(
+  host: ParsedFile['hosts'][number],
+  recovery: Recovery,
+  channels: ProbeConfiguration[],
+): HostConfiguration {
   const offHoldMs = host.offHold ?? recovery.offHold
   return {
     name: host.name,
@@ -104,19 +108,24 @@ function hostOf(host: ParsedFile['hosts'][number], recovery: Recovery, channels:
 }
 
 /** An address that is watched from outside: a host that is only watched, in a cluster of its own. */
-function outsideOf(name: string, address: string, channels: ProbeChannel[], recovery: Recovery): HostConfiguration {
+function outsideOf(
+  name: string,
+  address: string,
+  channels: ProbeConfiguration[],
+  recovery: Recovery,
+): HostConfiguration {
   const { offHold: offHoldMs, onWedged } = recovery
   const bootGraceMs = recovery.bootGrace ?? offHoldMs
   return { name, address, cluster: OUTSIDE, channels, levels: [], runsHere: false, offHoldMs, bootGraceMs, onWedged }
 }
 
-type Watched = { readonly channels: readonly ProbeChannel[]; readonly path: Path }
+type Watched = { readonly channels: readonly ProbeConfiguration[]; readonly path: Path }
 
 const refOf = (ref: { device: string; outlet?: string | undefined }): DeviceRef => {
   return { device: ref.device, outlet: ref.outlet ?? '' }
 }
 
-function channelOf(entry: ProbeEntry, { probes }: Registries): ProbeChannel {
+function channelOf(entry: ProbeEntry, { probes }: Registries): ProbeConfiguration {
   const kind = typeof entry === 'string' ? entry : (Object.keys(entry)[0] as string)
   const declaration = probes[kind] as ProbeDeclaration
   const settings = typeof entry === 'string' ? declaration.schema.parse({}) : entry[kind]
@@ -124,7 +133,7 @@ function channelOf(entry: ProbeEntry, { probes }: Registries): ProbeChannel {
   return { name: `${kind}${port}`, kind, settings, proves: declaration.provesWith(settings) }
 }
 
-function repeatedChannels(channels: readonly ProbeChannel[], path: Path): Finding[] {
+function repeatedChannels(channels: readonly ProbeConfiguration[], path: Path): Finding[] {
   return channels.flatMap((channel, index) => {
     const first = channels.findIndex(({ name }) => name === channel.name)
     if (first === index) return []

@@ -1,6 +1,6 @@
 import type { Path } from './path.ts'
 
-const LONGEST = 60
+const MAX = 60
 const SECRET_WORD = /pass|secret|token|credential|community/i
 const SECRET_KEY = /pass|secret|token|credential|community|private|api[-_]?key|auth[-_]?key|^key$/i
 
@@ -19,7 +19,7 @@ export function shownValue(value: unknown): string | undefined {
   const text = String(value)
     .replaceAll(/\/\/[^/@\s]*@/g, '//***@')
     .replaceAll(/[\p{Cc}\p{Cf}]/gu, ' ')
-  const short = text.length > LONGEST ? `${text.slice(0, LONGEST)}…` : text
+  const short = text.length > MAX ? `${text.slice(0, MAX)}…` : text
   const needsQuotes = short === '' || short.trim() !== short || /^(?:[-+]?\d+(?:\.\d+)?|true|false|null)$/.test(short)
   return typeof value === 'string' && needsQuotes ? `"${short}"` : short
 }

@@ -1,4 +1,4 @@
-import type { Configuration, ProbeChannel } from './configuration.ts'
+import type { Configuration, ProbeConfiguration } from './configuration.ts'
 import { isLoopback } from './own-address.ts'
 
 /**
@@ -8,7 +8,7 @@ import { isLoopback } from './own-address.ts'
 export function standInProbe(
   { references, hosts }: Configuration,
   gateway: string | undefined,
-): ProbeChannel | undefined {
+): ProbeConfiguration | undefined {
   if (references.length > 0 || gateway === undefined || hosts.some(({ address }) => address === gateway))
     return undefined
   if (hosts.every(({ address }) => isLoopback(address))) return undefined

@@ -49,7 +49,7 @@ export type Refusal = { readonly code: GuardCode; readonly sentence: string }
 export type Severity = 'debug' | 'info' | 'warning' | 'critical'
 
 /** Everything the watchdog tells: a stable code, how loud it is, and what it means. */
-export const HAPPENINGS = {
+export const EVENT_CODES = {
   'watchdog-started': ['info', 'The watchdog started.'],
   'watchdog-stopping': ['info', 'The watchdog was asked to stop.'],
   'watchdog-suspended': ['warning', 'The process stood still for longer than two intervals; what it knew was dropped.'],
@@ -192,4 +192,4 @@ export const HAPPENINGS = {
   'guest-start-failed': ['warning', 'A guest that did not start when its node booted could not be started either.'],
 } as const satisfies Record<string, readonly [Severity, string]>
 
-export type HappeningCode = keyof typeof HAPPENINGS
+export type EventCode = keyof typeof EVENT_CODES

@@ -7,7 +7,7 @@ import type { DevicePolicy, HostPolicy, Policy } from './policy.ts'
 import { apply } from './state/apply.ts'
 import { decide } from './state/decide.ts'
 import { EMPTY_SNAPSHOT, initialState } from './state/initial.ts'
-import type { Event, State } from './state/types.ts'
+import type { Input, State } from './state/types.ts'
 
 const INTERVAL_MS = 30_000
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
@@ -43,7 +43,7 @@ function siteOf(count: number): Policy {
   }
 }
 
-function roundOf(policy: Policy, round: number, says: 'life' | 'silence', atMs: number): Event {
+function roundOf(policy: Policy, round: number, says: 'life' | 'silence', atMs: number): Input {
   const times = { sentAt: at(atMs - 500), receivedAt: at(atMs - 100) }
   const answer = (host: string, word: 'life' | 'silence'): Evidence => {
     const proves = word === 'life' ? 'kernel' : 'none'
@@ -88,8 +88,8 @@ class Site {
     this.take({ kind: 'started', breadcrumbs: [] })
   }
 
-  take(event: Event): void {
-    this.state = apply(this.state, decide(this.state, event, at(this.nowMs)).changes)
+  take(input: Input): void {
+    this.state = apply(this.state, decide(this.state, input, at(this.nowMs)).changes)
   }
 
   look(): void {

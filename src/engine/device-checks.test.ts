@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { calm } from '../../test/faces/situation.ts'
-import type { Event } from '../core/state/types.ts'
+import type { Input } from '../core/state/types.ts'
 import { DeviceChecks } from './device-checks.ts'
-import type { DeviceDesk } from './device-desk.ts'
+import type { DeviceQueues } from './device-queues.ts'
 import type { Engine } from './engine.ts'
 import { ManualClock } from './testing/manual-clock.ts'
 
@@ -17,11 +17,11 @@ async function lookedAt(decisionMs: number) {
   const devices = Array.from({ length: DEVICES }, (_, index) => {
     return { name: `bmc${index}`, driver: 'fence', slowestCommandMs: 1_000, outlets: [] }
   })
-  const fed: Event[] = []
+  const fed: Input[] = []
   const engine = {
     state: { ...state, policy: { ...state.policy, devices } },
-    feed(event: Event) {
-      fed.push(event)
+    feed(input: Input) {
+      fed.push(input)
       decidedMs += decisionMs
     },
   }
@@ -29,12 +29,12 @@ async function lookedAt(decisionMs: number) {
     await clock.sleep(Number(name.slice(3)))
     return { ok: true, identity: { deviceId: name, model: 'M' }, readings: {}, areAll: true }
   }
-  const checks = new DeviceChecks(engine as unknown as Engine, busy, { look } as unknown as DeviceDesk)
+  const checks = new DeviceChecks(engine as unknown as Engine, busy, { look } as unknown as DeviceQueues)
   const running = checks.run()
   await clock.pass(20_000)
   checks.close()
   await running
-  return fed.map((event) => (event.kind === 'devices-looked-at' ? event.looks.map(({ device }) => device) : []))
+  return fed.map((input) => (input.kind === 'devices-looked-at' ? input.looks.map(({ device }) => device) : []))
 }
 
 const later = (at: ReturnType<ManualClock['now']>, ms: number) => ({ ...at, monoMs: at.monoMs + ms })

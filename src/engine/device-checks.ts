@@ -1,6 +1,6 @@
 import type { DeviceLook } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { DeviceDesk } from './device-desk.ts'
+import type { DeviceQueues } from './device-queues.ts'
 import type { Engine } from './engine.ts'
 
 /** Taking in what the looks have found may use so much of the time: one part of so many. */
@@ -10,14 +10,14 @@ const REST = 20
 export class DeviceChecks {
   readonly #engine: Engine
   readonly #clock: Clock
-  readonly #desk: DeviceDesk
+  readonly #desk: DeviceQueues
   readonly #isOwed: (device: string) => boolean
   readonly #closing = new AbortController()
   #found: DeviceLook[] = []
   #isHandingOver = false
 
   /** `isOwed`: an outlet of the device may be off because of us, and no plan says so yet. */
-  constructor(engine: Engine, clock: Clock, desk: DeviceDesk, isOwed: (device: string) => boolean = () => false) {
+  constructor(engine: Engine, clock: Clock, desk: DeviceQueues, isOwed: (device: string) => boolean = () => false) {
     this.#engine = engine
     this.#isOwed = isOwed
     this.#clock = clock

@@ -2,8 +2,8 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { AlertUpdate, Incoming } from '../core/alerts/types.ts'
 import type { Evidence } from '../core/evidence/types.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
-import type { Change, FoundBreadcrumb, Order, Told } from '../core/state/types.ts'
-import { DeviceDesk } from './device-desk.ts'
+import type { Change, Event, FoundBreadcrumb, Order } from '../core/state/types.ts'
+import { DeviceQueues } from './device-queues.ts'
 import { Engine } from './engine.ts'
 import { type Diary, FakeDevice, FakeJournal, FakeMarks, FakeProbing, POLICY } from './testing/fakes.ts'
 import { ManualClock } from './testing/manual-clock.ts'
@@ -22,15 +22,15 @@ function setUp(policy = POLICY) {
   const marks = new FakeMarks(diary)
   const probing = new FakeProbing(clock)
   const device = new FakeDevice(diary)
-  const desk = new DeviceDesk([device], clock)
-  const told: Told[] = []
+  const desk = new DeviceQueues([device], clock)
+  const told: Event[] = []
   const state = initialState(EMPTY_SNAPSHOT, policy, clock.now())
-  const onTold = (each: Told) => void told.push(each)
+  const onEvents = (each: Event) => void told.push(each)
   const handed: (readonly [boolean, string])[] = []
   const onIncoming = (incoming: readonly Incoming[], committed: boolean) => {
     for (const each of incoming) if (each.kind === 'alert') handed.push([committed, wordOf(each)])
   }
-  const engine = new Engine({ clock, journal, breadcrumbs: marks, probing, desk, state, onTold, onIncoming })
+  const engine = new Engine({ clock, journal, breadcrumbs: marks, probing, desk, state, onEvents, onIncoming })
   engines.push(engine)
   const codes = () => told.map(({ code }) => code)
   return { diary, clock, journal, marks, probing, device, desk, told, handed, engine, codes }
@@ -164,7 +164,7 @@ describe('towards ON', () => {
     bench.journal.refuses = () => false
     await pass(bench, 30_000)
     expect(bench.marks.marks.size).toBe(0)
-    const written = bench.journal.commits.flatMap(({ told }) => told.map(({ code }) => code))
+    const written = bench.journal.commits.flatMap(({ events: told }) => told.map(({ code }) => code))
     expect(written).toContain('cycle-done')
   })
 
@@ -251,7 +251,7 @@ function setUpWithoutAlertPath() {
   const journal = new FakeJournal([])
   const state = initialState(EMPTY_SNAPSHOT, POLICY, clock.now())
   const parts = { clock, journal, state, breadcrumbs: new FakeMarks([]), probing: new FakeProbing(clock) }
-  const engine = new Engine({ ...parts, desk: new DeviceDesk([], clock), onTold: () => undefined })
+  const engine = new Engine({ ...parts, desk: new DeviceQueues([], clock), onEvents: () => undefined })
   engines.push(engine)
   return { engine, journal }
 }
@@ -310,11 +310,11 @@ describe('the loop', () => {
     const bench = setUp()
     const seen: string[] = []
     const { engine } = bench
-    const listener = (told: Told) => {
+    const listener = (told: Event) => {
       seen.push(told.sentence)
       if (told.sentence === 'one') engine.feed({ kind: 'noted', code: 'watchdog-late', sentence: 'two' })
     }
-    bench.told.push = (...each: Told[]) => {
+    bench.told.push = (...each: Event[]) => {
       for (const told of each) listener(told)
       return 0
     }

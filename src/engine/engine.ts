@@ -4,15 +4,15 @@ import { type Command, type CommandResult, outletKey } from '../core/power/types
 import { decide } from '../core/state/decide.ts'
 import { roundOf } from '../core/state/initial.ts'
 import { owesPower } from '../core/state/restart.ts'
-import type { Effect, Event, FoundBreadcrumb, Order, State, Told } from '../core/state/types.ts'
+import type { Effect, Event, FoundBreadcrumb, Input, Order, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
-import type { Errand, ErrandResult } from '../core/ups/errands.ts'
+import type { ActionResult, PlanAction } from '../core/ups/actions.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { OrderAnswer } from '../ports/daemon.ts'
 import type { Breadcrumbs, Journal } from '../ports/journal.ts'
-import type { PowerErrands } from '../ports/power-errands.ts'
-import type { Probing } from '../ports/probing.ts'
-import type { DeviceDesk } from './device-desk.ts'
+import type { Probing } from '../ports/probe.ts'
+import type { PlanActions } from '../ports/ups.ts'
+import type { DeviceQueues } from './device-queues.ts'
 import { Memory } from './memory.ts'
 import { WakeTimer } from './wake-timer.ts'
 
@@ -21,12 +21,12 @@ export type EngineParts = {
   readonly journal: Journal
   readonly breadcrumbs: Breadcrumbs
   readonly probing: Probing
-  readonly desk: DeviceDesk
+  readonly desk: DeviceQueues
   /** Missing where no UPS is configured. */
-  readonly errands?: PowerErrands
+  readonly actions?: PlanActions
   readonly state: State
   /** Told after its commit, or after the failure to commit it. */
-  readonly onTold: (told: Told) => void
+  readonly onEvents: (told: Event) => void
   /**
    * What goes to the alerts' inbox, after its commit (`committed`: it is there) or after the failure to commit it. What
    * failed comes once more with `committed` when the disk has taken it. Must not throw.
@@ -42,7 +42,7 @@ export class Engine {
   readonly #memory: Memory
   readonly #wake: WakeTimer
   readonly #storeRetry: WakeTimer
-  readonly #inbox: Event[] = []
+  readonly #inbox: Input[] = []
   readonly #answers: ((answer: OrderAnswer) => void)[] = []
   readonly #closing = new AbortController()
   readonly #idle = new Set<() => void>()
@@ -77,8 +77,8 @@ export class Engine {
   }
 
   /** Takes an event in; if it comes while another is being decided on, right after that one. */
-  feed(event: Event): void {
-    this.#inbox.push(event)
+  feed(input: Input): void {
+    this.#inbox.push(input)
     if (this.#deciding) return
     this.#deciding = true
     try {
@@ -129,13 +129,13 @@ export class Engine {
     this.#storeRetry.cancel()
   }
 
-  #take(event: Event): void {
+  #take(input: Input): void {
     if (this.#closing.signal.aborted) return
-    const decision = decide(this.#memory.state, event, this.#parts.clock.now())
+    const decision = decide(this.#memory.state, input, this.#parts.clock.now())
     const before = this.#memory.settled
     const { outcome, incoming } = this.#memory.take(decision)
     this.#parts.desk.endUnwanted()
-    for (const told of decision.told) this.#parts.onTold(told)
+    for (const told of decision.events) this.#parts.onEvents(told)
     for (const effect of decision.effects) this.#act(effect, outcome.ok)
     this.#wake.set(decision.wakeAt)
     if (incoming.length > 0) this.#parts.onIncoming?.(incoming, outcome.ok)
@@ -152,16 +152,16 @@ export class Engine {
       case 'probe':
         void this.#probe(effect.hosts)
         return
-      case 'errand':
-        void this.#errand(effect.errand, committed)
+      case 'action':
+        void this.#action(effect.action, committed)
         return
       case 'breadcrumb-remove':
         this.#breadcrumbsToRemove.push(effect.intent)
         if (committed) this.#removeBreadcrumbs()
         return
       case 'answer': {
-        const { ok, code, sentence, intent } = effect
-        this.#answers.shift()?.({ ok, code, sentence, ...(intent === undefined ? {} : { intent }) })
+        const { ok, code, sentence, intent: operation } = effect
+        this.#answers.shift()?.({ ok, code, sentence, ...(operation === undefined ? {} : { intent: operation }) })
       }
     }
   }
@@ -176,8 +176,8 @@ export class Engine {
   }
 
   /** A plan may turn back while its OFF waits behind another call to the device, or is under way. */
-  #isStillWanted({ id, intent, leg, op }: Command): boolean {
-    const plan = this.state.intents[intent]
+  #isStillWanted({ id, intent: operation, leg, op }: Command): boolean {
+    const plan = this.state.intents[operation]
     const mine = plan?.legs[leg]
     return (
       plan?.aborted === undefined && mine?.command === id && mine.step === (op === 'arm' ? 'arming' : 'turning-off')
@@ -186,33 +186,33 @@ export class Engine {
 
   #mayNotCut(command: Command, committed: boolean): CommandResult | undefined {
     if (!committed) return notSent('store-unavailable', 'The state could not be written, so nothing was sent.')
-    const intent = this.state.intents[command.intent]
-    if (command.op !== 'off' || intent?.kind !== 'cycle') return undefined
+    const operation = this.state.intents[command.intent]
+    if (command.op !== 'off' || operation?.kind !== 'cycle') return undefined
     const put = this.#parts.breadcrumbs.put({
-      intent: intent.id,
-      target: intent.target,
+      intent: operation.id,
+      target: operation.target,
       device: command.ref.device,
       outlet: command.ref.outlet,
       ...pinOf(this.state, command.ref.device),
-      reason: intent.reason,
+      reason: operation.reason,
       offAtWallMs: this.now().wallMs,
       bootId: this.now().bootId,
       offAtMonoMs: this.now().monoMs,
-      holdMs: intent.holdMs,
+      holdMs: operation.holdMs,
     })
     if (put.ok) return undefined
     return notSent('breadcrumb-failed', `The mark for ${outletKey(command.ref)} could not be written: ${put.sentence}`)
   }
 
   /** What the plan for a power failure has not on disk is not begun: a restart would not know of it. */
-  async #errand(errand: Errand, committed: boolean): Promise<void> {
-    const { errands } = this.#parts
-    const result: ErrandResult = !committed
+  async #action(action: PlanAction, committed: boolean): Promise<void> {
+    const { actions } = this.#parts
+    const result: ActionResult = !committed
       ? notDone('store-unavailable', 'The state could not be written, so nothing was asked.')
-      : errands === undefined
+      : actions === undefined
         ? notDone('not-configured', 'There is nothing that could carry it out.')
-        : await errands.run(errand)
-    this.feed({ kind: 'errand-result', errand: errand.id, result })
+        : await actions.run(action)
+    this.feed({ kind: 'action-result', action: action.id, result })
   }
 
   async #probe(hosts: readonly string[]): Promise<void> {
@@ -222,10 +222,10 @@ export class Engine {
   }
 
   #removeBreadcrumbs(): void {
-    const intents = this.#breadcrumbsToRemove
+    const operations = this.#breadcrumbsToRemove
     this.#breadcrumbsToRemove = []
-    for (const intent of intents) {
-      if (!this.#parts.breadcrumbs.remove(intent).ok) this.#breadcrumbsToRemove.push(intent)
+    for (const operation of operations) {
+      if (!this.#parts.breadcrumbs.remove(operation).ok) this.#breadcrumbsToRemove.push(operation)
     }
     if (this.#breadcrumbsToRemove.length > 0) this.#storeRetry.in(STORE_RETRY_MS)
   }
@@ -255,7 +255,7 @@ function notSent(code: string, sentence: string): CommandResult {
   return { outcome: 'not-sent', code, sentence }
 }
 
-function notDone(code: string, sentence: string): ErrandResult {
+function notDone(code: string, sentence: string): ActionResult {
   return { outcome: 'failed', code, sentence }
 }
 

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import type { Command, CommandOp } from '../core/power/types.ts'
 import { later } from '../core/time.ts'
-import { CALL_LIMIT_MS, DeviceDesk } from './device-desk.ts'
+import { CALL_LIMIT_MS, DeviceQueues } from './device-queues.ts'
 import { FakeDevice } from './testing/fakes.ts'
 import { ManualClock } from './testing/manual-clock.ts'
 
 function hungDesk() {
   const clock = new ManualClock()
   const device = new FakeDevice([])
-  const desk = new DeviceDesk([device], clock)
+  const desk = new DeviceQueues([device], clock)
   const command = (op: CommandOp): Command => {
     const sendBefore = later(clock.now(), 5_000)
     return {

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import type { AlertNote, AlertUpdate } from '../core/alerts/types.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
-import type { Change, Decision, Told } from '../core/state/types.ts'
+import type { Change, Decision, Event } from '../core/state/types.ts'
 import { Memory } from './memory.ts'
 import { FakeJournal, POLICY } from './testing/fakes.ts'
 
 const AT = { wallMs: 1, bootId: 'boot', monoMs: 1 }
-const told = (sentence: string): Told => ({ code: 'host-up', severity: 'info', at: AT, sentence })
+const told = (sentence: string): Event => ({ code: 'host-up', severity: 'info', at: AT, sentence })
 const record = (host: string, cycles: number): Change => {
   const outage = { id: 'outage-1', startedAt: AT, verdict: 'down' as const, cycles, wouldCycles: 0 }
   return { collection: 'hosts', key: host, value: { host, cycleTimes: [], outage } }
@@ -16,9 +16,9 @@ const seen: Change = {
   key: 'strip',
   value: { device: 'strip', reachable: true, since: AT, readings: {}, highPower: {}, troubleTold: false, failures: 0 },
 }
-const decision = (changes: Change[], words: Told[] = []): Decision => ({
+const decision = (changes: Change[], words: Event[] = []): Decision => ({
   changes,
-  told: words,
+  events: words,
   incoming: [],
   effects: [],
 })
@@ -98,7 +98,7 @@ describe('memory', () => {
     for (let count = 0; count < 1_500; count += 1) memory.take(decision([], [told(`word ${count}`)]))
     full(false)
     memory.retry()
-    const kept = journal.commits[0]?.told ?? []
+    const kept = journal.commits[0]?.events ?? []
     expect(kept).toHaveLength(1_000)
     expect(kept.at(-1)).toEqual(told('word 1499'))
   })

@@ -1,6 +1,6 @@
 import type { Incoming } from '../core/alerts/types.ts'
 import { apply, isDurable } from '../core/state/apply.ts'
-import type { Change, Decision, State, Told } from '../core/state/types.ts'
+import type { Change, Decision, Event, State } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
 
 /** How many events are kept in memory while the disk takes none. */
@@ -23,7 +23,7 @@ export class Memory {
   readonly #journal: Journal
   #state: State
   readonly #owed = new Map<string, Change>()
-  #owedTold: Told[] = []
+  #owedTold: Event[] = []
   #owedIncoming: readonly Incoming[] = []
 
   constructor(journal: Journal, state: State) {
@@ -42,7 +42,7 @@ export class Memory {
 
   /** Puts a decision on disk and then into memory. Memory takes it whether or not the disk did. */
   take(decision: Decision): Taken {
-    const taken = this.#commit(decision.changes.filter(isDurable), decision.told, decision.incoming)
+    const taken = this.#commit(decision.changes.filter(isDurable), decision.events, decision.incoming)
     this.#state = apply(this.#state, decision.changes)
     return taken
   }
@@ -57,7 +57,7 @@ export class Memory {
     return this.#commit([], [], [])
   }
 
-  #commit(changes: readonly Change[], told: readonly Told[], incoming: readonly Incoming[]): Taken {
+  #commit(changes: readonly Change[], told: readonly Event[], incoming: readonly Incoming[]): Taken {
     const nothing = changes.length === 0 && told.length === 0 && incoming.length === 0
     if (nothing && this.settled) return { outcome: { ok: true }, incoming }
     for (const change of changes) this.#owed.set(`${change.collection}/${change.key}`, change)

@@ -2,8 +2,7 @@ import { REFERENCE } from '../core/evidence/observe.ts'
 import type { Evidence, Proof } from '../core/evidence/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { ProbeStat } from '../ports/daemon.ts'
-import type { Probe, ProbeAnswer, ProbeTarget } from '../ports/probe.ts'
-import type { Probing } from '../ports/probing.ts'
+import type { Probe, ProbeAnswer, ProbeTarget, Probing } from '../ports/probe.ts'
 
 /** One channel of one host or reference. */
 export type Channel = {

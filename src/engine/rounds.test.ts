@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Evidence } from '../core/evidence/types.ts'
-import type { Event } from '../core/state/types.ts'
-import type { Probing } from '../ports/probing.ts'
+import type { Input } from '../core/state/types.ts'
+import type { Probing } from '../ports/probe.ts'
 import type { Engine } from './engine.ts'
 import { Rounds } from './rounds.ts'
 import { POLICY } from './testing/fakes.ts'
@@ -35,8 +35,8 @@ function setUp(tookMs = 100) {
   const clock = new ManualClock()
   const probing = new SlowProbing(clock)
   probing.tookMs = tookMs
-  const fed: Event[] = []
-  const engine = { state: { policy: POLICY }, feed: (event: Event) => fed.push(event) } as unknown as Engine
+  const fed: Input[] = []
+  const engine = { state: { policy: POLICY }, feed: (input: Input) => fed.push(input) } as unknown as Engine
   const late: { readonly sentence: string; readonly fatal: boolean }[] = []
   const rounds = new Rounds(engine, clock, probing, (sentence, fatal) => late.push({ sentence, fatal }))
   const running = rounds.run()

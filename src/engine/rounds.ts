@@ -1,5 +1,5 @@
 import type { Clock } from '../ports/clock.ts'
-import type { Probing } from '../ports/probing.ts'
+import type { Probing } from '../ports/probe.ts'
 import type { Engine } from './engine.ts'
 
 export type RoundHealth = {

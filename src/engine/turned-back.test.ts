@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { Command } from '../core/power/types.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
 import { later } from '../core/time.ts'
-import { DeviceDesk } from './device-desk.ts'
+import { DeviceQueues } from './device-queues.ts'
 import { Engine } from './engine.ts'
 import { type Diary, FakeDevice, FakeJournal, FakeMarks, FakeProbing, POLICY, untilAborted } from './testing/fakes.ts'
 import { ManualClock } from './testing/manual-clock.ts'
@@ -13,10 +13,10 @@ async function watching() {
   const clock = new ManualClock()
   const probing = new FakeProbing(clock)
   const device = new FakeDevice(diary)
-  const desk = new DeviceDesk([device], clock)
+  const desk = new DeviceQueues([device], clock)
   const parts = { clock, journal: new FakeJournal(diary), breadcrumbs: new FakeMarks(diary), probing, desk }
   const state = initialState(EMPTY_SNAPSHOT, POLICY, clock.now())
-  const engine = new Engine({ ...parts, state, onTold: () => {} })
+  const engine = new Engine({ ...parts, state, onEvents: () => {} })
   onTestFinished(() => engine.close())
   engine.start([])
   const look = await desk.look('strip')

@@ -2,7 +2,7 @@ import type { At } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
 
 /** The longest single wait of a Node timer; a longer sleep is taken in parts. */
-const LONGEST_MS = 2_000_000_000
+const MAX_MS = 2_000_000_000
 
 /** One sleep until a point in time; a new one replaces the old. */
 export class WakeTimer {
@@ -24,7 +24,7 @@ export class WakeTimer {
     this.cancel()
     const sleep = new AbortController()
     this.#sleep = sleep
-    void this.#clock.sleep(Math.min(ms, LONGEST_MS), sleep.signal).then(() => {
+    void this.#clock.sleep(Math.min(ms, MAX_MS), sleep.signal).then(() => {
       if (sleep.signal.aborted) return
       this.#sleep = undefined
       this.#onWake()

@@ -9,7 +9,7 @@ export interface HeartbeatDriver<Settings> {
   /** How often it is called in what the configuration names as its period: 1 where missing. */
   readonly callsAPeriod?: number
   /** How many calls the service takes; where missing as many as the strictest of them. */
-  readonly mostAMinute?: number
+  readonly maxPerMinute?: number
   /** Nothing is sent yet, and no secret is revealed. */
   create(name: string, settings: Settings): HeartbeatSender
 }

@@ -1,5 +1,5 @@
 /** Longer than this nobody means; it is taken for this. */
-const LONGEST_MS = 24 * 3_600_000
+const MAX_MS = 24 * 3_600_000
 
 /** Milliseconds of a `Retry-After` header (RFC 9110: seconds, or a date); undefined where it says nothing usable. */
 export function retryAfterMs(header: string | undefined, nowMs: number): number | undefined {
@@ -8,5 +8,5 @@ export function retryAfterMs(header: string | undefined, nowMs: number): number 
   // Some services send fractions of a second.
   const ms = /^\d+(?:\.\d+)?$/.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs
   if (Number.isNaN(ms)) return undefined
-  return Math.min(Math.max(0, Math.ceil(ms)), LONGEST_MS)
+  return Math.min(Math.max(0, Math.ceil(ms)), MAX_MS)
 }

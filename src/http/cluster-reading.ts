@@ -4,14 +4,14 @@ import { ROUTES } from '../api/routes.ts'
 import type { Daemon } from '../ports/daemon.ts'
 import { errorAnswer, parse } from './answers.ts'
 import { historyAnswer } from './history/answer.ts'
-import { HistoryDesk } from './history/desk.ts'
+import { HistoryQueue } from './history/queue.ts'
 import { clusterOf } from './views/cluster.ts'
 import { clusterNamed, clustersNow, type SeenCluster } from './views/cluster-models.ts'
 import { guestsOf } from './views/guests.ts'
 
 /** What may be read of the Proxmox clusters. */
 export function addClusterReading(app: Hono, daemon: Daemon): void {
-  const desk = new HistoryDesk()
+  const desk = new HistoryQueue()
   app.get(ROUTES.clusters.path, (context) =>
     context.json({ clusters: clustersNow(daemon).map(({ model }) => clusterOf(model)) }),
   )

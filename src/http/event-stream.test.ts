@@ -47,28 +47,28 @@ async function follow(query = ''): Promise<{ seen: string[]; ids: (number | unde
 
 describe('the event stream', () => {
   it('tells what happens from now on, once and in order', async () => {
-    served.daemon.tell('watchdog-started', 'before')
+    served.daemon.report('watchdog-started', 'before')
     const { seen, ids } = await follow()
-    for (const name of ['one', 'two', 'three']) served.daemon.tell('host-up', name)
+    for (const name of ['one', 'two', 'three']) served.daemon.report('host-up', name)
     await until(() => seen.length === 3)
-    served.daemon.tell('host-up', 'four')
+    served.daemon.report('host-up', 'four')
     await until(() => seen.length === 4)
     expect(seen).toEqual(['one', 'two', 'three', 'four'])
     expect(ids).toEqual([2, 3, 4, 5])
   })
 
   it('gives first what was missed', async () => {
-    for (let number = 1; number <= 700; number += 1) served.daemon.tell('host-up', `event ${number}`)
+    for (let number = 1; number <= 700; number += 1) served.daemon.report('host-up', `event ${number}`)
     const { seen } = await follow('?after=10')
-    served.daemon.tell('host-up', 'now')
+    served.daemon.report('host-up', 'now')
     await until(() => seen.length >= 691)
     expect([seen[0], seen[689], seen[690], seen.length]).toEqual(['event 11', 'event 700', 'now', 691])
   })
 
   it('filters', async () => {
     const { seen } = await follow('?host=pve1')
-    served.daemon.tell('host-up', 'other', { host: 'pve2' })
-    served.daemon.tell('host-up', 'mine', { host: 'pve1' })
+    served.daemon.report('host-up', 'other', { host: 'pve2' })
+    served.daemon.report('host-up', 'mine', { host: 'pve1' })
     await until(() => seen.length === 1)
     expect(seen).toEqual(['mine'])
   })
@@ -76,10 +76,10 @@ describe('the event stream', () => {
   it('still tells when nothing can be written', async () => {
     const { seen, ids } = await follow()
     served.daemon.storeWorks = false
-    served.daemon.tell('store-unavailable', 'The disk is full.')
+    served.daemon.report('store-unavailable', 'The disk is full.')
     await until(() => seen.length === 1)
     served.daemon.storeWorks = true
-    served.daemon.tell('store-recovered', 'There is room again.')
+    served.daemon.report('store-recovered', 'There is room again.')
     await until(() => seen.length === 2)
     expect(ids).toEqual([undefined, 1])
   })

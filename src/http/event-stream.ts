@@ -2,7 +2,7 @@ import type { Context } from 'hono'
 import { type SSEStreamingApi, streamSSE } from 'hono/streaming'
 import type { z } from 'zod'
 import type { streamQuery } from '../api/events.ts'
-import type { Told } from '../core/state/types.ts'
+import type { Event } from '../core/state/types.ts'
 import type { Daemon } from '../ports/daemon.ts'
 import { errorAnswer } from './answers.ts'
 import { EventTail } from './event-tail.ts'
@@ -67,7 +67,7 @@ export class EventStreams {
   }
 }
 
-function matches(told: Told, query: Query): boolean {
+function matches(told: Event, query: Query): boolean {
   return (
     (query.host === undefined || told.host === query.host) &&
     (query.code === undefined || told.code === query.code) &&

@@ -1,7 +1,7 @@
-import type { Told } from '../core/state/types.ts'
+import type { Event } from '../core/state/types.ts'
 import type { Daemon, StoredEvent } from '../ports/daemon.ts'
 
-type Tailed = Told & { readonly id?: number }
+type Tailed = Event & { readonly id?: number }
 
 const PAGE = 500
 /** Told events that wait for a slow reader; beyond that the history is where to read. */
@@ -17,7 +17,7 @@ export class EventTail implements AsyncIterable<Tailed> {
   readonly #unsubscribe: () => void
   readonly #given = new Set<string>()
   #afterId: number | undefined
-  #waiting: Told[] = []
+  #waiting: Event[] = []
   #wake: (() => void) | undefined
   #closed = false
 
@@ -80,7 +80,7 @@ export class EventTail implements AsyncIterable<Tailed> {
     }
   }
 
-  #isNew(told: Told): boolean {
+  #isNew(told: Event): boolean {
     const key = keyOf(told)
     if (this.#given.has(key)) return false
     this.#given.add(key)
@@ -89,6 +89,6 @@ export class EventTail implements AsyncIterable<Tailed> {
   }
 }
 
-function keyOf({ at, code, host, outlet, sentence }: Told): string {
+function keyOf({ at, code, host, outlet, sentence }: Event): string {
   return [at.bootId, at.monoMs, code, host, outlet, sentence].join('\n')
 }

@@ -15,7 +15,7 @@ const get = (path: string, init?: RequestInit) => fetch(`${served.url}${path}`, 
 describe('the read-only side', () => {
   it('answers what the schemas promise, and nothing that they would drop', async () => {
     served.daemon.current = cycling()
-    served.daemon.tell('host-down', 'pve2 is dead by all its probes.', { host: 'pve2', guards: ['storm'] })
+    served.daemon.report('host-down', 'pve2 is dead by all its probes.', { host: 'pve2', guards: ['storm'] })
     const cases = [
       ['/api/v1/status', status],
       ['/api/v1/hosts/pve2', hostReport],
@@ -43,7 +43,7 @@ describe('the read-only side', () => {
   })
 
   it('filters events and says what is wrong with a question', async () => {
-    served.daemon.tell('host-up', 'pve1 answers.', { host: 'pve1' })
+    served.daemon.report('host-up', 'pve1 answers.', { host: 'pve1' })
     const some = events.parse(await (await get('/api/v1/events?host=pve1&limit=5')).json())
     expect(some.events.map(({ code }) => code)).toEqual(['host-up'])
     for (const query of ['limit=0', 'limit=x', 'since=yesterday', 'nonsense=1', 'after=-1']) {

@@ -3,8 +3,7 @@ import type { z } from 'zod'
 import { ROUTES } from '../api/routes.ts'
 import { upsCommandRequest, upsCommandsQuery, upsForceRequest, upsSetRequest } from '../api/ups.ts'
 import type { Daemon } from '../ports/daemon.ts'
-import type { UpsAnswer } from '../ports/ups.ts'
-import type { UpsDesk } from '../ports/ups-desk.ts'
+import type { UpsAnswer, UpsControl } from '../ports/ups.ts'
 import { bodyOf, errorAnswer, parse } from './answers.ts'
 import { upsOf } from './views/ups.ts'
 
@@ -14,7 +13,7 @@ export function addUps(app: Hono, daemon: Daemon): void {
 
 /** For whoever may open the socket, such as the NOTIFYCMD of an upsmon. */
 export function addUpsAsking(app: Hono, daemon: Daemon): void {
-  const desk = () => daemon.upsDesk?.()
+  const desk = () => daemon.upsControl?.()
   const none = (context: Context) => errorAnswer(context, 'not-found', 'No UPS is configured.')
   app.post(ROUTES.lookAtUps.path, (context) => {
     desk()?.look()
@@ -45,4 +44,4 @@ export function addUpsAsking(app: Hono, daemon: Daemon): void {
   changing('upsForce', upsForceRequest, (asked, { ups }) => asked.forceShutdown(ups))
 }
 
-type Act<T> = (desk: UpsDesk, asked: T) => Promise<UpsAnswer>
+type Act<T> = (desk: UpsControl, asked: T) => Promise<UpsAnswer>

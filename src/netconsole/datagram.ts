@@ -20,11 +20,11 @@ export type Header = {
 /** `2,471,28773688,-;`, or `6.14.8-2-pve,2,471,28773688,-,ncfrag=0/1135;` */
 const HEADER = /^(?:[^,;\s]{1,64},)?(\d{1,5}),(\d{1,20}),(\d{1,17}),([^;\n]{0,400});/
 const FRAGMENT = /(?:^|,)ncfrag=(\d{1,6})\/(\d{1,6})(?:,|$)/
-const LONGEST_HEADER = 512
+const MAX_HEADER = 512
 const FIRST_OF_PROGRAMS = 8
 
 export function readDatagram(bytes: Buffer): Datagram {
-  const header = HEADER.exec(bytes.toString('latin1', 0, LONGEST_HEADER))
+  const header = HEADER.exec(bytes.toString('latin1', 0, MAX_HEADER))
   if (header === null) return { kind: 'plain', lines: linesOf(bytes.toString('utf8')) }
   const [all, priority, sequence = '', timeUs, more = ''] = header
   const fragment = FRAGMENT.exec(more)
@@ -53,10 +53,10 @@ function linesOf(text: string): readonly string[] {
     .filter((line) => line.trim() !== '')
 }
 
-const LONGEST_LINE = 1_024
+const MAX_LINE = 1_024
 
 /** Nothing in it that a terminal would take for a command, and no end of a line. */
 export function oneLine(text: string): string {
   const clean = text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, ' ').trimEnd()
-  return clean.length <= LONGEST_LINE ? clean : `${clean.slice(0, LONGEST_LINE - 1)}…`
+  return clean.length <= MAX_LINE ? clean : `${clean.slice(0, MAX_LINE - 1)}…`
 }

@@ -3,8 +3,8 @@ import { type Datagram, type Header, textOf } from './datagram.ts'
 type Extended = Extract<Datagram, { kind: 'extended' }>
 type Assembly = { readonly header: Header; readonly body: Buffer; readonly begunMs: number; parts: [number, number][] }
 
-const LONGEST_MESSAGE = 65_536
-const MOST_ASSEMBLIES = 8
+const MAX_MESSAGE = 65_536
+const MAX_ASSEMBLIES = 8
 /** The parts of a message leave at once; what is missing after this was lost on the way. */
 const PATIENCE_MS = 1_000
 const GAP = ' [...] '
@@ -22,7 +22,7 @@ export class Fragments {
   take({ header, body, fragment }: Extended, nowMs: number): readonly string[] {
     if (fragment === undefined) return [textOf(header, body)]
     const { offset, total } = fragment
-    if (total > LONGEST_MESSAGE || offset + body.length > total) return [textOf(header, body)]
+    if (total > MAX_MESSAGE || offset + body.length > total) return [textOf(header, body)]
     const given = this.#room(header.sequence)
     const assembly = this.#assemblies.get(header.sequence) ?? {
       header,
@@ -45,7 +45,7 @@ export class Fragments {
   }
 
   #room(sequence: string): readonly string[] {
-    if (this.#assemblies.has(sequence) || this.#assemblies.size < MOST_ASSEMBLIES) return []
+    if (this.#assemblies.has(sequence) || this.#assemblies.size < MAX_ASSEMBLIES) return []
     const [oldest = ''] = this.#assemblies.keys()
     return this.#end(oldest)
   }

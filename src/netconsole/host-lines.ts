@@ -1,9 +1,9 @@
 import type { NetconsoleLine } from './settings.ts'
 
-const MOST_LINES = 1_000
-const MOST_CHARACTERS = 256 * 1024
+const MAX_LINES = 1_000
+const MAX_CHARACTERS = 256 * 1024
 /** A panic with the stacks of every CPU is some thousand lines; more in a second is a flood. */
-const MOST_A_SECOND = 5_000
+const MAX_PER_SECOND = 5_000
 
 /** The newest lines of one host, within bounds of number, size and rate. */
 export class HostLines {
@@ -26,7 +26,7 @@ export class HostLines {
       this.#inSecond = 0
     }
     this.#inSecond += 1
-    if (this.#inSecond > MOST_A_SECOND) {
+    if (this.#inSecond > MAX_PER_SECOND) {
       this.#dropped += 1
       return false
     }
@@ -34,7 +34,7 @@ export class HostLines {
     this.#lines.push(line)
     this.#characters += line.text.length
     // In slices, not one by one: moving a thousand entries for each line would cost more than the line.
-    if (this.#lines.length >= 2 * MOST_LINES || this.#characters > 2 * MOST_CHARACTERS) this.#prune()
+    if (this.#lines.length >= 2 * MAX_LINES || this.#characters > 2 * MAX_CHARACTERS) this.#prune()
     return true
   }
 
@@ -44,9 +44,9 @@ export class HostLines {
   }
 
   #prune(): void {
-    let from = Math.max(0, this.#lines.length - MOST_LINES)
+    let from = Math.max(0, this.#lines.length - MAX_LINES)
     let characters = this.#lines.slice(from).reduce((sum, { text }) => sum + text.length, 0)
-    while (characters > MOST_CHARACTERS) {
+    while (characters > MAX_CHARACTERS) {
       characters -= this.#lines[from]?.text.length ?? 0
       from += 1
     }

@@ -25,7 +25,7 @@ const RESOLVE_EVERY_MS = 300_000
 const GIVE_EVERY_MS = 1_000
 /** A burst at a panic must not be lost while the loop is busy. */
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024
-const MOST_UNKNOWN_SENDERS = 8
+const MAX_UNKNOWN_SENDERS = 8
 
 /** Listens for the last words of kernels. Never throws; what cannot be opened is a value. */
 export function openNetconsole(settings: NetconsoleSettings, parts: NetconsoleParts): Promise<NetconsoleOpening> {
@@ -128,7 +128,7 @@ export class NetconsoleSink {
     if (host === undefined) {
       this.#unknown += 1
       if (!this.#unknownSenders.includes(address)) {
-        this.#unknownSenders = [...this.#unknownSenders, address].slice(-MOST_UNKNOWN_SENDERS)
+        this.#unknownSenders = [...this.#unknownSenders, address].slice(-MAX_UNKNOWN_SENDERS)
       }
       return
     }

@@ -1,7 +1,7 @@
 import type { Message, MessageAlert } from '../ports/notifier.ts'
 import { alertLines } from './wording.ts'
 
-const MOST_ADDRESS = 400
+const MAX_ADDRESS = 400
 
 /** The pages about an alert that can be shown as links, with a word for each. */
 export function links(alert: MessageAlert): { readonly word: string; readonly address: string }[] {
@@ -30,7 +30,7 @@ export function webAddress(text: string | undefined): string | undefined {
   const url = URL.parse(text ?? '')
   if (url === null || !/^https?:$/.test(url.protocol) || url.username !== '' || url.password !== '') return undefined
   const address = url.href.replace(/[^A-Za-z0-9\-._~:/?#@!$&+,;=%[\]]/g, percent)
-  return address.length <= MOST_ADDRESS ? address : undefined
+  return address.length <= MAX_ADDRESS ? address : undefined
 }
 
 /** What a URL prints of itself is ASCII. */

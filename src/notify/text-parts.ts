@@ -21,9 +21,9 @@ export type TextPart = {
 /** Where not everything fits, each alert is shortened so that they fit into about this many messages. */
 const MESSAGES_WISHED = 2
 /** But never below this: its summary has to stay readable. */
-const LEAST_OF_AN_ALERT = 200
+const MIN_OF_AN_ALERT = 200
 /** A shorter rest of a line says nothing. */
-const LEAST_OF_A_LINE = 20
+const MIN_OF_A_LINE = 20
 const GAP = '\n\n'
 
 /**
@@ -60,7 +60,7 @@ function shortened(message: Message, room: number, size: TextLimits['size']): st
   const blocks = message.alerts.map((alert) => linesOf(alert, message))
   const total = blocks.reduce((sum, lines) => sum + size(lines.join('\n')) + size(GAP), 0)
   const share = Math.floor((room * MESSAGES_WISHED) / Math.max(1, blocks.length)) - size(GAP)
-  const most = total <= room ? room : Math.min(room, Math.max(LEAST_OF_AN_ALERT, share))
+  const most = total <= room ? room : Math.min(room, Math.max(MIN_OF_AN_ALERT, share))
   return blocks.map((lines) => fitted(lines, most, size))
 }
 
@@ -69,7 +69,7 @@ function fitted(lines: readonly string[], most: number, size: TextLimits['size']
   for (const line of lines) {
     const whole = text === '' ? line : `${text}\n${line}`
     if (size(whole) > most) {
-      const readable = text === '' || most - size(`${text}\n`) >= LEAST_OF_A_LINE
+      const readable = text === '' || most - size(`${text}\n`) >= MIN_OF_A_LINE
       return readable ? cutTo(whole, most, size) : text
     }
     text = whole

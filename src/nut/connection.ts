@@ -6,7 +6,7 @@ import { errorOf, failed, type NutOutcome } from './outcome.ts'
 import { type NutUnit, serverOf } from './settings.ts'
 import { lineOf, wordsOf } from './words.ts'
 
-const MOST_ROWS = 10_000
+const MAX_ROWS = 10_000
 
 type Waiting = {
   readonly isList: boolean
@@ -153,7 +153,7 @@ export class NutConnection {
     if (!waiting.isList) return waiting.end({ ok: true, value: [words] })
     if (words[0] === 'BEGIN') return
     if (words[0] === 'END') return waiting.end({ ok: true, value: waiting.rows })
-    if (waiting.rows.length >= MOST_ROWS) return this.#broken()
+    if (waiting.rows.length >= MAX_ROWS) return this.#broken()
     waiting.rows.push(words)
   }
 

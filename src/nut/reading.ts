@@ -1,4 +1,4 @@
-import type { UpsHearing, UpsReading } from '../core/ups/reading.ts'
+import type { UpsHearing, UpsReading } from '../core/ups/battery/reading.ts'
 import type { NutFailure } from './outcome.ts'
 
 /** The variables of one UPS by their names, such as `ups.status`. */
@@ -23,7 +23,7 @@ export function hearingOf(code: NutFailure): UpsHearing {
 
 /** `BY` is bypass in one old driver (metasys). */
 const SAME: Readonly<Record<string, string>> = { BY: 'BYPASS' }
-const MOST_TEXT = 200
+const MAX_TEXT = 200
 
 /** What the variables of a UPS say. A number that is none is left out. */
 export function readingOf(
@@ -125,7 +125,7 @@ function failedTest(said = ''): string | undefined {
 function text(said: string | undefined): string | undefined {
   const line = (said ?? '').replaceAll(/[\s\p{C}]+/gu, ' ').trim()
   if (line === '') return undefined
-  return line.length <= MOST_TEXT ? line : `${line.slice(0, MOST_TEXT - 1)}…`
+  return line.length <= MAX_TEXT ? line : `${line.slice(0, MAX_TEXT - 1)}…`
 }
 
 function optional<K extends string, V>(key: K, value: V | undefined): { readonly [P in K]?: V } {

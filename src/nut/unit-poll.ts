@@ -1,4 +1,4 @@
-import type { UpsReading } from '../core/ups/reading.ts'
+import type { UpsReading } from '../core/ups/battery/reading.ts'
 import type { Clock } from '../ports/clock.ts'
 import { NutConnection } from './connection.ts'
 import { failed, type NutOutcome } from './outcome.ts'

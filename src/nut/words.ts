@@ -1,6 +1,6 @@
 /** upsd takes at most 32 words of 512 characters in a line (NUT network protocol, section Basics). */
-const MOST_WORDS = 32
-const MOST_CHARACTERS = 512
+const MAX_WORDS = 32
+const MAX_CHARACTERS = 512
 
 /** A command as upsd reads it: what is not a plain word is quoted, `"` and `\` are escaped. */
 export function lineOf(words: readonly string[]): string {
@@ -21,7 +21,7 @@ export function wordsOf(line: string): readonly string[] | undefined {
       continue
     }
     const word = line[at] === '"' ? quotedWord(line, at + 1) : plainWord(line, at)
-    if (word === undefined || word.text.length > MOST_CHARACTERS || words.length === MOST_WORDS) return undefined
+    if (word === undefined || word.text.length > MAX_CHARACTERS || words.length === MAX_WORDS) return undefined
     words.push(word.text)
     at = word.end
   }

@@ -1,12 +1,12 @@
 import type { Finding } from '../core/audit/types.ts'
 import type { Says, Verdict } from '../core/evidence/types.ts'
-import type { Order, State, Told } from '../core/state/types.ts'
+import type { Event, Order, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { Alerting, Proof } from './alerting.ts'
 import type { ClusterWatch } from './cluster.ts'
 import type { NodeWatchdogs } from './node-watchdog.ts'
 import type { RebootsAnswer } from './reboots.ts'
-import type { UpsDesk } from './ups-desk.ts'
+import type { UpsControl } from './ups.ts'
 
 /** Everything that a face (HTTP, the command line, the web page) may ask of the running watchdog. */
 export interface Daemon {
@@ -38,7 +38,7 @@ export interface Daemon {
   /** Who disarms and arms the watchdogs of nodes; answers undefined where no cluster is configured. */
   nodeWatchdogs?(): NodeWatchdogs | undefined
   /** What may be asked about UPSes; answers undefined where none is configured. */
-  upsDesk?(): UpsDesk | undefined
+  upsControl?(): UpsControl | undefined
   /** Reads the configuration again, as SIGHUP does. A refused one leaves the old in force. */
   reload(): Promise<ReloadAnswer>
   /** Writes a consistent copy of the store to `file`, an absolute path that must not exist yet. */
@@ -46,7 +46,7 @@ export interface Daemon {
   /** The situation as `plan FILE` reads it. Holds no secret. */
   exportState(): unknown
   /** Called with each thing told, after its commit (or its failure to commit). Answers how to stop. */
-  subscribe(listener: (told: Told) => void): () => void
+  subscribe(listener: (told: Event) => void): () => void
 }
 
 export type About = {
@@ -70,7 +70,7 @@ export type Explanation = {
 }
 
 /** `id` grows by one with each event and never repeats. */
-export type StoredEvent = Told & { readonly id: number }
+export type StoredEvent = Event & { readonly id: number }
 
 /** The newest `limit` that match, in the order of their ids; with `afterId` the first `limit` after it. */
 export type EventQuery = {

@@ -1,5 +1,5 @@
 import type { Incoming } from '../core/alerts/types.ts'
-import type { Change, Snapshot, Told } from '../core/state/types.ts'
+import type { Change, Event, Snapshot } from '../core/state/types.ts'
 
 /** Why the state could not be written: `full`, `io`, `corrupt`, `closed`. */
 export type CommitOutcome =
@@ -11,7 +11,7 @@ export interface Journal {
   /** Everything durable, as it was at the last commit. */
   load(): Snapshot
   /** Writes the durable changes, the told events and what goes to the alerts' inbox in one transaction. */
-  commit(changes: readonly Change[], told: readonly Told[], incoming?: readonly Incoming[]): CommitOutcome
+  commit(changes: readonly Change[], told: readonly Event[], incoming?: readonly Incoming[]): CommitOutcome
   close(): void
 }
 
@@ -33,7 +33,7 @@ export type Breadcrumb = {
 export interface Breadcrumbs {
   /** Written and fsynced, file and directory, before it answers. */
   put(breadcrumb: Breadcrumb): CommitOutcome
-  remove(intent: string): CommitOutcome
+  remove(operation: string): CommitOutcome
   /** Readable marks; unreadable files are reported by name and left where they are. */
   list(): { readonly marks: readonly Breadcrumb[]; readonly unreadable: readonly string[] }
 }

@@ -1,4 +1,4 @@
-import type { Proof, Says } from '../core/evidence/types.ts'
+import type { Evidence, Proof, Says } from '../core/evidence/types.ts'
 
 /** One thing to ask in a round: an address with the settings of its probe (already validated by its schema). */
 export type ProbeTarget<Settings = unknown> = {
@@ -29,4 +29,13 @@ export interface Probe<Settings = unknown> {
   readonly kind: string
   round(targets: readonly ProbeTarget<Settings>[], deadlineMs: number, signal: AbortSignal): Promise<ProbeAnswer[]>
   close(): Promise<void>
+}
+
+/** Asks many hosts at once through every channel they have. */
+export interface Probing {
+  /**
+   * Asks every host and reference, or only `hosts`. Answers for every channel within `deadlineMs`, whatever happens;
+   * a channel that could not be asked answers `probe-broken`.
+   */
+  ask(round: number, deadlineMs: number, signal: AbortSignal, hosts?: readonly string[]): Promise<readonly Evidence[]>
 }

@@ -12,7 +12,7 @@ export interface Canary {
 
 export type OpenCanary = () => Canary
 
-const LONGEST_MS = 5_000
+const MAX_MS = 5_000
 
 /**
  * A canary for probes that connect: a loopback listener of our own, opened at the first question, which greets each
@@ -64,7 +64,7 @@ export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Pr
     async round(targets, deadlineMs, signal) {
       if (targets.length === 0) return []
       const [trouble, answers] = await Promise.all([
-        canary.ask(Math.min(LONGEST_MS, deadlineMs), signal),
+        canary.ask(Math.min(MAX_MS, deadlineMs), signal),
         probe.round(targets, deadlineMs, signal),
       ])
       return trouble === undefined ? answers : answers.map((answer) => withoutSilence(answer, trouble))

@@ -5,7 +5,7 @@ import type { Probe, ProbeAnswer, ProbeTarget } from '../ports/probe.ts'
 import { CANARIES, type EchoAnswer, type EchoReport, judgeEcho, nothingKnown } from './echo-report.ts'
 import { fpingRound } from './fping-round.ts'
 import type { ProbeDeps, ProbeKind } from './kind.ts'
-import { MOST_BY_PING, runPings } from './ping.ts'
+import { MAX_BY_PING, runPings } from './ping.ts'
 import { createResolver, type Resolve, type Resolved } from './resolve.ts'
 
 const schema = z.strictObject({
@@ -121,9 +121,9 @@ class IcmpProbe implements Probe<IcmpSettings> {
     endsMs: number,
     signal: AbortSignal,
   ): Promise<EchoReport> {
-    if (addresses.filter((address) => !isCanary(address)).length > MOST_BY_PING) {
+    if (addresses.filter((address) => !isCanary(address)).length > MAX_BY_PING) {
       return nothingKnown(
-        fpingIsThere ? DEAF : `fping is not installed; install it to ping more than ${MOST_BY_PING} targets`,
+        fpingIsThere ? DEAF : `fping is not installed; install it to ping more than ${MAX_BY_PING} targets`,
       )
     }
     const report = await runPings(addresses, timeoutMs, endsMs - performance.now(), signal, this.#env)

@@ -4,7 +4,7 @@ import { firstLine } from './fping.ts'
 import { atOnce } from './socket-round.ts'
 
 /** A process for each address costs about fifty times what fping does: bearable for a small site, no more. */
-export const MOST_BY_PING = 64
+export const MAX_BY_PING = 64
 const USUALLY_AT_ONCE = 16
 /** For each process to start and end. */
 const PROCESS_MS = 300

@@ -22,7 +22,7 @@ export function publicAddress(address: string): string {
 }
 
 const PUBLIC = /^(?:on|off|status|identify|true|false|\d{1,5}|\/[^?@=]*|[\w-]+(?:\.[\w-]+)+(?::\d+)?)$/i
-const SHORTEST_SECRET = 4
+const MIN_SECRET = 4
 
 /** The parts of a command's arguments that a program may repeat in what it prints, and nobody is to read there. */
 export function secretWords(args: readonly string[]): string[] {
@@ -30,7 +30,7 @@ export function secretWords(args: readonly string[]): string[] {
     ...valuesOf(word),
     ...(/\s/.test(word) ? inScript(word).flatMap(valuesOf) : []),
   ])
-  return values.filter((value) => value.length >= SHORTEST_SECRET && !PUBLIC.test(value))
+  return values.filter((value) => value.length >= MIN_SECRET && !PUBLIC.test(value))
 }
 
 function valuesOf(word: string): string[] {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { ClusterStatus } from '../core/cluster/types.ts'
-import { strangers, type Told } from './same-cluster.ts'
+import { type EndpointStatus, strangers } from './same-cluster.ts'
 
 function cluster(name: string | undefined, net: string, nodes: readonly string[], local: string): ClusterStatus {
   return {
@@ -17,7 +17,10 @@ function cluster(name: string | undefined, net: string, nodes: readonly string[]
 }
 
 const LAB = ['pve1', 'pve2', 'pve3']
-const lab = (local: string): Told => ({ endpoint: `https://${local}`, status: cluster('lab', '10.0.0', LAB, local) })
+const lab = (local: string): EndpointStatus => ({
+  endpoint: `https://${local}`,
+  status: cluster('lab', '10.0.0', LAB, local),
+})
 
 test('one cluster: nobody is strange', () => {
   expect(strangers(LAB.map(lab)).size).toBe(0)
@@ -25,7 +28,7 @@ test('one cluster: nobody is strange', () => {
 })
 
 test('the one of another cluster is, wherever it stands in the list', () => {
-  const other: Told = { endpoint: 'https://other', status: cluster('prod', '10.1.0', ['a', 'b'], 'a') }
+  const other: EndpointStatus = { endpoint: 'https://other', status: cluster('prod', '10.1.0', ['a', 'b'], 'a') }
   for (const told of [
     [other, lab('pve1'), lab('pve2')],
     [lab('pve1'), lab('pve2'), other],
@@ -41,25 +44,25 @@ test('the one of another cluster is, wherever it stands in the list', () => {
 })
 
 test('two that differ: the one that is configured first is believed', () => {
-  const other: Told = { endpoint: 'https://other', status: cluster('prod', '10.1.0', ['a', 'b'], 'a') }
+  const other: EndpointStatus = { endpoint: 'https://other', status: cluster('prod', '10.1.0', ['a', 'b'], 'a') }
   expect([...strangers([lab('pve1'), other]).keys()]).toEqual(['https://other'])
   expect([...strangers([other, lab('pve1')]).keys()]).toEqual(['https://pve1'])
 })
 
 test('another cluster of the same name, even with nodes of the same names', () => {
-  const twin: Told = { endpoint: 'https://twin', status: cluster('lab', '10.9.0', LAB, 'pve1') }
+  const twin: EndpointStatus = { endpoint: 'https://twin', status: cluster('lab', '10.9.0', LAB, 'pve1') }
   const [sentence] = strangers([lab('pve1'), lab('pve2'), twin]).values()
   expect(sentence).toMatch(/has the same name and other members/)
 })
 
 test('a node that is in no cluster', () => {
-  const alone: Told = { endpoint: 'https://alone', status: cluster(undefined, '10.0.0', ['pve9'], 'pve9') }
+  const alone: EndpointStatus = { endpoint: 'https://alone', status: cluster(undefined, '10.0.0', ['pve9'], 'pve9') }
   expect(strangers([lab('pve1'), alone]).get('https://alone')).toMatch(/a node that is in no cluster/)
   expect(strangers([alone]).size).toBe(0)
 })
 
 test('a member that joined since is no stranger, and neither is one whose address changed alone', () => {
-  const grown: Told = { endpoint: 'https://pve4', status: cluster('lab', '10.0.0', [...LAB, 'pve4'], 'pve4') }
+  const grown: EndpointStatus = { endpoint: 'https://pve4', status: cluster('lab', '10.0.0', [...LAB, 'pve4'], 'pve4') }
   expect(strangers([lab('pve1'), grown]).size).toBe(0)
 })
 

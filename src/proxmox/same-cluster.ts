@@ -1,15 +1,19 @@
 import type { ClusterStatus } from '../core/cluster/types.ts'
 import { list } from '../core/phrase.ts'
 
-export type Told = { readonly endpoint: string; readonly status: ClusterStatus; readonly configuredNode?: string }
+export type EndpointStatus = {
+  readonly endpoint: string
+  readonly status: ClusterStatus
+  readonly configuredNode?: string
+}
 
 /**
  * Endpoints whose answers do not belong to the cluster that the others are of, with a sentence each. The cluster is
  * the one that most of them name, and of equals the one that is configured first. Two clusters may have one name, and
  * even nodes of one name: their members have other addresses.
  */
-export function strangers(told: readonly Told[]): ReadonlyMap<string, string> {
-  const groups: Told[][] = []
+export function strangers(told: readonly EndpointStatus[]): ReadonlyMap<string, string> {
+  const groups: EndpointStatus[][] = []
   for (const each of told) {
     const group = groups.find(([first]) => first !== undefined && isSame(first.status, each.status))
     if (group === undefined) groups.push([each])
@@ -39,7 +43,7 @@ function isSame(a: ClusterStatus, b: ClusterStatus): boolean {
   })
 }
 
-function strangeness(endpoint: string, status: ClusterStatus, main: readonly Told[]): string {
+function strangeness(endpoint: string, status: ClusterStatus, main: readonly EndpointStatus[]): string {
   const named = main[0]?.status.name
   const others = list(main.map((each) => each.endpoint))
   const own = status.name === undefined ? 'a node that is in no cluster' : `of the cluster '${status.name}'`

@@ -1,4 +1,4 @@
-import { HOOKS, MOST_RELAY_KEYS, relayAnswer } from '../api/hooks.ts'
+import { HOOKS, MAX_RELAY_KEYS, relayAnswer } from '../api/hooks.ts'
 import { type Revealable, SecretMissing } from '../config/secret.ts'
 import { type HttpAnswer, httpCall } from '../http-client/call.ts'
 import type { KeyState, RelayAnswer, RelayPeer } from '../ports/relay-peer.ts'
@@ -23,8 +23,8 @@ export function relayPeer(settings: RelaySettings): RelayPeer {
 
 async function askAll(settings: RelaySettings, keys: readonly string[], signal: AbortSignal): Promise<RelayAnswer> {
   const states: [string, KeyState][] = []
-  for (let from = 0; from < keys.length; from += MOST_RELAY_KEYS) {
-    const some = keys.slice(from, from + MOST_RELAY_KEYS)
+  for (let from = 0; from < keys.length; from += MAX_RELAY_KEYS) {
+    const some = keys.slice(from, from + MAX_RELAY_KEYS)
     const answer = await ask(settings, some, signal)
     if (!answer.ok) return answer
     states.push(...Object.entries(answer.states))

@@ -61,10 +61,10 @@ export function breadcrumbsIn(stateDirectory: string): MarkFolder {
   return {
     folder,
     put: (mark) => put(stateDirectory, folder, mark),
-    remove(intent) {
-      const known = places.get(intent)
-      places.delete(intent)
-      return known === undefined ? remove(folder, intent) : removeFiles(folder, intent, [...known])
+    remove(operation) {
+      const known = places.get(operation)
+      places.delete(operation)
+      return known === undefined ? remove(folder, operation) : removeFiles(folder, operation, [...known])
     },
     list: () => list(folder),
     names: () => namesIn(folder) ?? [],
@@ -86,12 +86,12 @@ export function breadcrumbsIn(stateDirectory: string): MarkFolder {
  * Names made of letters and digits only, whatever the configuration calls its devices; `.` ends the intent's part, so
  * that no intent's name begins with another's.
  */
-function intentPart(intent: string): string {
-  return /^[A-Za-z0-9_-]{1,80}$/.test(intent) ? `i-${intent}.` : `h-${digest(intent)}.`
+function operationPart(operation: string): string {
+  return /^[A-Za-z0-9_-]{1,80}$/.test(operation) ? `i-${operation}.` : `h-${digest(operation)}.`
 }
 
 function fileName(mark: Breadcrumb): string {
-  return `${intentPart(mark.intent)}${digest(JSON.stringify([mark.device, mark.outlet]))}.json`
+  return `${operationPart(mark.intent)}${digest(JSON.stringify([mark.device, mark.outlet]))}.json`
 }
 
 function digest(text: string): string {
@@ -133,31 +133,31 @@ function tryRemove(file: string): void {
 }
 
 /** By name, and by content where somebody renamed the file. */
-function remove(folder: string, intent: string): CommitOutcome {
-  const part = intentPart(intent)
+function remove(folder: string, operation: string): CommitOutcome {
+  const part = operationPart(operation)
   try {
     const found = entries(folder)
     const ours = found.filter(({ name }) => {
       if (name.startsWith(part) || name.startsWith(`.${part}`)) return true
-      return found.length <= MAX_SEARCHED && !name.startsWith('.') && read(folder, name)?.intent === intent
+      return found.length <= MAX_SEARCHED && !name.startsWith('.') && read(folder, name)?.intent === operation
     })
     return removeFiles(
       folder,
-      intent,
+      operation,
       ours.map(({ name }) => name),
     )
   } catch (error) {
-    return failureOf(error, `The breadcrumbs of intent ${intent} cannot be removed`)
+    return failureOf(error, `The breadcrumbs of intent ${operation} cannot be removed`)
   }
 }
 
-function removeFiles(folder: string, intent: string, names: readonly string[]): CommitOutcome {
+function removeFiles(folder: string, operation: string, names: readonly string[]): CommitOutcome {
   try {
     for (const name of names) rmSync(join(folder, name), { force: true })
     if (names.length > 0) syncDirectory(folder)
     return { ok: true }
   } catch (error) {
-    return failureOf(error, `The breadcrumbs of intent ${intent} cannot be removed`)
+    return failureOf(error, `The breadcrumbs of intent ${operation} cannot be removed`)
   }
 }
 

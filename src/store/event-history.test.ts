@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Told } from '../core/state/types.ts'
+import type { Event } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { EventQuery } from './event-history.ts'
 import { atOf, openOrFail, removeDirectory, temporaryDirectory, told } from './samples.ts'
@@ -27,7 +27,7 @@ function sentences(query: Partial<EventQuery> = {}): string[] {
 
 describe('what is told is found again', () => {
   test('with every field, newest first', () => {
-    const full: Told = {
+    const full: Event = {
       code: 'refused',
       severity: 'debug',
       at: { wallMs: 12.5, bootId: 'b', monoMs: 0.125 },
@@ -38,7 +38,7 @@ describe('what is told is found again', () => {
       guards: ['storm', 'host-alive'],
       sentence: 'Held: “storm” — ünïcode 🦫 \u0000 \n and "quotes".',
     }
-    const bare: Told = { code: 'host-up', severity: 'info', at: atOf(1), sentence: 'up' }
+    const bare: Event = { code: 'host-up', severity: 'info', at: atOf(1), sentence: 'up' }
     store.commit([], [full, bare])
     expect(store.events({ limit: 10 })).toEqual({
       ok: true,

@@ -1,9 +1,9 @@
 import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 'node:sqlite'
-import type { HappeningCode, Severity } from '../core/codes.ts'
-import type { Told } from '../core/state/types.ts'
+import type { EventCode, Severity } from '../core/codes.ts'
+import type { Event } from '../core/state/types.ts'
 
 /** A told event with its place in the history: a higher id was told later, whatever the clocks said. */
-export type StoredEvent = Told & { readonly id: number }
+export type StoredEvent = Event & { readonly id: number }
 
 /** Every field narrows the answer. Times compare with the wall clock as it was: from `since`, up to before `until`. */
 export type EventQuery = {
@@ -57,7 +57,7 @@ export function readEvents(database: DatabaseSync, query: EventQuery): StoredEve
 function eventOf(row: Record<string, SQLOutputValue>): StoredEvent {
   const event = {
     id: row.id as number,
-    code: row.code as HappeningCode,
+    code: row.code as EventCode,
     severity: row.severity as Severity,
     at: { wallMs: row.wall_ms as number, bootId: row.boot_id as string, monoMs: row.mono_ms as number },
     sentence: row.sentence as string,
@@ -87,7 +87,7 @@ export class EventWriter {
     )
   }
 
-  append(told: readonly Told[]): void {
+  append(told: readonly Event[]): void {
     for (const one of told) {
       this.#insert.run(
         one.at.wallMs,

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PURPOSES } from '../core/power/types.ts'
-import type { Change, Snapshot, Told } from '../core/state/types.ts'
+import type { Change, Event, Snapshot } from '../core/state/types.ts'
 import { openOrFail, removeDirectory, temporaryDirectory, told } from './samples.ts'
 
 const number = fc.double({ noNaN: true, noDefaultInfinity: true }).map((value) => value + 0)
@@ -17,7 +17,7 @@ const host = fc.record({
   lockout: optional(fc.record({ at, sentence: fc.string({ unit: 'binary' }) })),
   bootGraceUntil: optional(at),
 })
-const claim = fc.record({
+const request = fc.record({
   id: fc.string(),
   revision: fc.nat(),
   target: fc.string(),
@@ -50,7 +50,7 @@ const pin = fc.record({
 const key = fc.constantFrom('a', 'b', '__proto__', 'strip/0', 'ünï🦫')
 const put = <C extends Change['collection']>(collection: C, value: fc.Arbitrary<unknown>) =>
   fc.record({ collection: fc.constant(collection), key, value: optional(value) }) as unknown as fc.Arbitrary<Change>
-const change = fc.oneof(put('hosts', host), put('claims', claim), put('commands', command), put('pins', pin))
+const change = fc.oneof(put('hosts', host), put('claims', request), put('commands', command), put('pins', pin))
 
 type Step = { readonly changes: Change[]; readonly told: number; readonly next: 'go on' | 'restart' | 'crash' | 'fail' }
 const step: fc.Arbitrary<Step> = fc.record({
@@ -64,7 +64,7 @@ class Model {
   readonly collections = new Map<string, Map<string, unknown>>()
   sentences: string[] = []
 
-  fold(changes: readonly Change[], happenings: readonly Told[]): void {
+  fold(changes: readonly Change[], happenings: readonly Event[]): void {
     for (const { collection, key: name, value } of changes) {
       const rows = this.collections.get(collection) ?? new Map()
       this.collections.set(collection, rows)

@@ -68,7 +68,7 @@ type Standing =
   | StoreFailure
 
 /** SQLite takes a shorter file for an empty database, and drops the journal of an empty database. */
-const SHORTEST_DATABASE_BYTES = 512
+const MIN_DATABASE_BYTES = 512
 
 /** What stands under the name, before SQLite sees it. */
 function standingOf(file: string): Standing {
@@ -81,7 +81,7 @@ function standingOf(file: string): Standing {
     }
     if (!stat.isFile()) return failure('not-a-file', `The state file ${file} cannot be opened: it is not a plain file.`)
     for (const name of [file, wal]) if (existsSync(name)) accessSync(name, constants.R_OK | constants.W_OK)
-    const lost = stat.size < SHORTEST_DATABASE_BYTES ? `The state file ${file} is empty or cut off.` : undefined
+    const lost = stat.size < MIN_DATABASE_BYTES ? `The state file ${file} is empty or cut off.` : undefined
     return { ok: true, missing: false, lost }
   } catch (error) {
     return failureOf(error, `The state file ${file} cannot be opened`)

@@ -49,7 +49,7 @@ const until = z.union([
   z.literal('release'),
 ])
 
-const claims = z.looseObject({
+const requests = z.looseObject({
   id: z.string(),
   revision: z.number(),
   target: z.string(),
@@ -79,7 +79,7 @@ const leg = z.looseObject({
   lastError: failed.optional(),
 })
 
-const intents = z.looseObject({
+const operations = z.looseObject({
   id: z.string(),
   target: z.string(),
   kind: z.enum(['cycle', 'off', 'on']),
@@ -259,8 +259,8 @@ export type DurableName = (typeof DURABLE)[number]
 
 export const ROWS = {
   hosts,
-  claims,
-  intents,
+  claims: requests,
+  intents: operations,
   commands,
   pins,
   outlets,

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Claim, Intent } from '../core/power/types.ts'
-import type { Change, HostRecord, Told } from '../core/state/types.ts'
+import type { PowerOperation, PowerRequest } from '../core/power/types.ts'
+import type { Change, Event, HostRecord } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { Breadcrumb } from '../ports/journal.ts'
 import { openStore, type StoreOptions } from './open.ts'
@@ -37,7 +37,7 @@ export function putHost(host: string, cycles = 0): Change {
   return { collection: 'hosts', key: host, value: hostRecord(host, cycles) }
 }
 
-export const claim: Claim = {
+export const request: PowerRequest = {
   id: 'c1',
   revision: 1,
   target: 'pve1',
@@ -50,7 +50,7 @@ export const claim: Claim = {
   madeAt: atOf(0),
 }
 
-export const intent: Intent = {
+export const operation: PowerOperation = {
   id: 'i1',
   target: 'pve1',
   kind: 'cycle',
@@ -67,7 +67,7 @@ export const intent: Intent = {
   holdMs: 600_000,
 }
 
-export function told(sentence: string, more: Partial<Told> = {}): Told {
+export function told(sentence: string, more: Partial<Event> = {}): Event {
   return { code: 'host-down', severity: 'critical', at: atOf(0), host: 'pve1', sentence, ...more }
 }
 

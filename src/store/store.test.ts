@@ -8,12 +8,12 @@ import { openStore } from './open.ts'
 import { openDatabase } from './open-database.ts'
 import {
   atOf,
-  claim,
   hostRecord,
-  intent,
   openOrFail,
+  operation,
   putHost,
   removeDirectory,
+  request,
   temporaryDirectory,
   told,
 } from './samples.ts'
@@ -69,8 +69,8 @@ describe('commit and load', () => {
     const changes: Change[] = [
       putHost('pve1', 2),
       putHost('pve2'),
-      { collection: 'claims', key: 'c1', value: claim },
-      { collection: 'intents', key: 'i1', value: intent },
+      { collection: 'claims', key: 'c1', value: request },
+      { collection: 'intents', key: 'i1', value: operation },
       { collection: 'meta', key: 'meta', value: { key: 'meta', epoch: 3, nextId: 17 } },
     ]
     expect(store.commit(changes, [told('planned')])).toEqual({ ok: true })
@@ -80,8 +80,8 @@ describe('commit and load', () => {
     expect(again.load()).toEqual({
       ...EMPTY,
       hosts: { pve1: hostRecord('pve1', 2) },
-      claims: { c1: claim },
-      intents: { i1: intent },
+      claims: { c1: request },
+      intents: { i1: operation },
       meta: { meta: { key: 'meta', epoch: 3, nextId: 17 } },
     })
     expect(eventsOf(again)).toEqual(['planned'])
@@ -124,7 +124,7 @@ describe('commit and load', () => {
 describe('a commit that cannot be', () => {
   test('a record that could not be read back is refused before it is written', () => {
     const store = openOrFail(directory)
-    const broken = { ...intent, holdMs: Number.NaN }
+    const broken = { ...operation, holdMs: Number.NaN }
     const outcome = store.commit([putHost('pve1'), { collection: 'intents', key: 'i1', value: broken }], [told('x')])
     expect(outcome).toMatchObject({ ok: false, code: 'invalid' })
     expect(outcome).toHaveProperty('sentence', expect.stringContaining('intents i1: holdMs'))
@@ -201,7 +201,7 @@ test('without room a commit fails whole, and the next one with room succeeds', (
 describe('unreadable rows', () => {
   const damage = (sql: string) => {
     const store = openOrFail(directory)
-    store.commit([putHost('pve1'), putHost('pve2'), { collection: 'intents', key: 'i1', value: intent }], [])
+    store.commit([putHost('pve1'), putHost('pve2'), { collection: 'intents', key: 'i1', value: operation }], [])
     store.close()
     edit(sql)
   }
@@ -218,7 +218,7 @@ describe('unreadable rows', () => {
     expect(opening.found.unreadable).toMatchObject([{ collection: 'hosts', key: 'pve1' }])
     expect(opening.found.unreadable[0]?.reason).toContain(reason)
     expect(opening.found.recovered).toBeUndefined()
-    expect(opening.store.load()).toEqual({ ...EMPTY, hosts: { pve2: hostRecord('pve2') }, intents: { i1: intent } })
+    expect(opening.store.load()).toEqual({ ...EMPTY, hosts: { pve2: hostRecord('pve2') }, intents: { i1: operation } })
     expect(opening.store.commit([putHost('pve1', 1)], [])).toEqual({ ok: true })
     opening.store.close()
     const database = new DatabaseSync(file())

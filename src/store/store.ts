@@ -1,6 +1,6 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { Incoming } from '../core/alerts/types.ts'
-import type { Change, Snapshot, Told } from '../core/state/types.ts'
+import type { Change, Event, Snapshot } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { AlertStore } from '../ports/alert-store.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
@@ -50,7 +50,7 @@ type Settings = {
 }
 
 /** What a commit writes. */
-type Work = { readonly rows: readonly RowWrite[]; readonly told: readonly Told[]; readonly incoming?: string }
+type Work = { readonly rows: readonly RowWrite[]; readonly events: readonly Event[]; readonly incoming?: string }
 
 export class SqliteStore implements Store {
   readonly file: string
@@ -81,7 +81,7 @@ export class SqliteStore implements Store {
     const wallMs = () => this.#now().wallMs
     this.alerts = new SqliteAlertStore(this.#writer, { wallMs, onUnreadable: onUnreadableAlert })
     // A full disk at the start: the next commit tries again.
-    if (settings.unreadable.length > 0) this.#commit({ rows: [], told: [] })
+    if (settings.unreadable.length > 0) this.#commit({ rows: [], events: [] })
   }
 
   load(): Snapshot {
@@ -96,17 +96,17 @@ export class SqliteStore implements Store {
    * On disk before it answers, or nothing of it: but where the disk failed at the very last step, a commit that was
    * answered as failed may be found whole after a crash, unless a later commit took its place.
    */
-  commit(changes: readonly Change[], told: readonly Told[], incoming: readonly Incoming[] = []): CommitOutcome {
+  commit(changes: readonly Change[], told: readonly Event[], incoming: readonly Incoming[] = []): CommitOutcome {
     const encoded = rowsOf(changes)
     if ('invalid' in encoded) return notItsShape(encoded.invalid)
     if (encoded.rows.length === 0 && told.length === 0 && incoming.length === 0) return { ok: true }
-    if (incoming.length === 0) return this.#commit({ rows: encoded.rows, told })
+    if (incoming.length === 0) return this.#commit({ rows: encoded.rows, events: told })
     const alerts = encodeIncoming(incoming)
     if ('invalid' in alerts) return notItsShape(`alert ${alerts.invalid}`)
-    return this.#commit({ rows: encoded.rows, told, incoming: alerts.json })
+    return this.#commit({ rows: encoded.rows, events: told, incoming: alerts.json })
   }
 
-  #commit({ rows, told, incoming }: Work): CommitOutcome {
+  #commit({ rows, events: told, incoming }: Work): CommitOutcome {
     const what = 'The state cannot be written'
     try {
       const written = this.#writer.write(what, () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
-import type { Told } from '../../src/core/state/types.ts'
+import type { Event } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { InProcess } from './site/in-process.ts'
 import { HOLD_MS, openSite } from './site/lab-site.ts'
@@ -51,7 +51,7 @@ describe.concurrent('a wall clock that jumps', () => {
     context.onTestFinished(() => daemon.stop())
     await daemon.seesAllUp()
     clock.offsetMs = 3_600_000
-    const anHour = ({ sentence }: Told) => /stood still for 1 h/.test(sentence)
+    const anHour = ({ sentence }: Event) => /stood still for 1 h/.test(sentence)
     await daemon.tells('watchdog-suspended', anHour)
     await daemon.seesAllUp()
     clock.offsetMs = -YEARS_MS

@@ -80,8 +80,8 @@ async function lane(number: number, moments: readonly number[]): Promise<void> {
       await settles(site, daemon, what)
       const cuts = site.lab.state().cuts.slice(cutsBefore)
       expect(cuts, what).toMatchObject([{ host, by: 'command', hostWas: 'hung' }])
-      const { intents, commands, hosts } = await stateOf(daemon)
-      expect({ intents, commands }, what).toEqual({ intents: {}, commands: {} })
+      const { intents: operations, commands, hosts } = await stateOf(daemon)
+      expect({ intents: operations, commands }, what).toEqual({ intents: {}, commands: {} })
       const everCut = site.lab.state().cuts.filter((cut) => cut.host === host).length
       // A cycle that was counted and then given up before its OFF spends budget; none is ever forgotten.
       expect(hosts[host]?.outage?.cycles, what).toBeGreaterThanOrEqual(everCut)

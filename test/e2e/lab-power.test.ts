@@ -1,10 +1,9 @@
 import { afterEach, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
-import { type ErrandWork, OLD_CEPH_FLAGS } from '../../src/core/ups/errands.ts'
+import { type ActionWork, OLD_CEPH_FLAGS } from '../../src/core/ups/actions.ts'
 import { KeptStore } from '../../src/engine/alerting/heartbeats/testing/kept-store.ts'
-import { NodeWatchdogDesk } from '../../src/engine/node-watchdog/desk.ts'
-import { keptDisarms } from '../../src/engine/node-watchdog/kept-disarms.ts'
-import { ErrandDesk } from '../../src/engine/ups/errand-desk.ts'
+import { DisarmService, keptDisarms } from '../../src/engine/node-watchdog/disarm-service.ts'
+import { ActionRunner } from '../../src/engine/ups/action-runner.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../src/lab/world/index.ts'
@@ -34,8 +33,13 @@ async function site(over: Partial<ClusterSpec> = {}) {
   const watch = watchCluster(settings, { clock, random: () => 0 })
   cleanup.push(() => watch.close())
   await expect.poll(() => Object.keys(watch.views().views).length).toBe(nodes.length)
-  const errands = new ErrandDesk({ clock, watches: () => [watch], shells: () => [], wake: async () => ({ ok: false }) })
-  const run = (work: ErrandWork) => errands.run({ id: 'errand-1', limitMs: 60_000, ...work })
+  const actions = new ActionRunner({
+    clock,
+    watches: () => [watch],
+    shells: () => [],
+    wake: async () => ({ ok: false }),
+  })
+  const run = (work: ActionWork) => actions.run({ id: 'errand-1', limitMs: 60_000, ...work })
   return { lab, clock, watch, run }
 }
 
@@ -45,7 +49,7 @@ test.each([
 ] as const)('the watchdog of a node is disarmed with Proxmox %s, and that work may begin is told', async (_, over) => {
   const { clock, watch } = await site(over)
   const told: string[] = []
-  const desk = new NodeWatchdogDesk({
+  const desk = new DisarmService({
     clock,
     store: keptDisarms(new KeptStore()),
     watches: () => [watch],

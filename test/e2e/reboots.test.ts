@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { afterEach, describe, expect, it } from 'vitest'
 import { PacedClock } from '../../src/app/system-clock.ts'
 import { Disclosed } from '../../src/config/secret.ts'
-import type { Told } from '../../src/core/state/types.ts'
+import type { Event } from '../../src/core/state/types.ts'
 import type { Rebooted } from '../../src/engine/reboots/parts.ts'
 import { RebootWatch } from '../../src/engine/reboots/reboot-watch.ts'
 import { LAB_CERTIFICATE } from '../../src/lab/servers/certificate.ts'
@@ -48,7 +48,7 @@ async function start() {
   cleanup.push(() => watch.close())
   const rebooted: Rebooted[] = []
   const said: string[] = []
-  const events: Told[] = []
+  const events: Event[] = []
   const reboots = new RebootWatch({
     clock,
     clusters: [{ watch, journals: true, hostOf: (node) => node }],

@@ -1,6 +1,6 @@
 import type { Finding } from '../../src/core/audit/types.ts'
-import { HAPPENINGS, type HappeningCode } from '../../src/core/codes.ts'
-import type { Order, State, Told } from '../../src/core/state/types.ts'
+import { EVENT_CODES, type EventCode } from '../../src/core/codes.ts'
+import type { Event, Order, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import type { Proof } from '../../src/ports/alerting.ts'
 import type { ClusterWatch } from '../../src/ports/cluster.ts'
@@ -34,7 +34,7 @@ export class FakeDaemon implements Daemon {
   proved: Proof = { well: true, reasons: [] }
   readonly orders: Order[] = []
   readonly history: StoredEvent[] = []
-  readonly #listeners = new Set<(told: Told) => void>()
+  readonly #listeners = new Set<(told: Event) => void>()
   current: State
   answer: (order: Order) => OrderAnswer = () => ({ ok: true, code: 'claim-made', sentence: 'Recorded.' })
   nextSteps: Record<string, { sentence: string; at?: At }> = {}
@@ -148,7 +148,7 @@ export class FakeDaemon implements Daemon {
     return { format: 'situation', state: this.current }
   }
 
-  subscribe(listener: (told: Told) => void): () => void {
+  subscribe(listener: (told: Event) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
@@ -158,8 +158,8 @@ export class FakeDaemon implements Daemon {
   }
 
   /** As after a commit: in the history first (where that can be written), then to the listeners. */
-  tell(code: HappeningCode, sentence: string, about: Partial<Told> = {}): void {
-    const told: Told = { code, severity: HAPPENINGS[code][0], at: this.clock, sentence, ...about }
+  report(code: EventCode, sentence: string, about: Partial<Event> = {}): void {
+    const told: Event = { code, severity: EVENT_CODES[code][0], at: this.clock, sentence, ...about }
     if (this.storeWorks) this.history.push({ ...told, id: this.history.length + 1 })
     for (const listener of this.#listeners) listener(told)
   }

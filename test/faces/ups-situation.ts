@@ -1,6 +1,6 @@
 import type { State } from '../../src/core/state/types.ts'
+import type { UpsReading } from '../../src/core/ups/battery/reading.ts'
 import type { UpsPolicy } from '../../src/core/ups/policy.ts'
-import type { UpsReading } from '../../src/core/ups/reading.ts'
 import type { HostProgress, PowerOutage } from '../../src/core/ups/types.ts'
 import { ago, MINUTE, SECOND } from './clock.ts'
 import { POLICY } from './situation.ts'

@@ -1,17 +1,17 @@
 import { announce } from '../../src/core/alerts/own/announce.ts'
 import type { AlertNote, AlertUpdate } from '../../src/core/alerts/types.ts'
-import type { HappeningCode } from '../../src/core/codes.ts'
+import type { EventCode } from '../../src/core/codes.ts'
 import type { Policy } from '../../src/core/policy.ts'
-import type { Claim, Intent, Leg } from '../../src/core/power/types.ts'
+import type { Leg, PowerOperation, PowerRequest } from '../../src/core/power/types.ts'
 import { apply, snapshotOf } from '../../src/core/state/apply.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import { initialState } from '../../src/core/state/initial.ts'
-import type { DeviceNow, Event, HostNow, HostRecord, RoundNow, State, Told } from '../../src/core/state/types.ts'
+import type { DeviceNow, Event, HostNow, HostRecord, Input, RoundNow, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { BOOT, NOON } from '../faces/clock.ts'
 import { calm } from '../faces/situation.ts'
 
-const WAKE: Event = { kind: 'wake' }
+const WAKE: Input = { kind: 'wake' }
 
 /** A state that a test changes by hand, and what is announced of each change. */
 export class Rig {
@@ -30,11 +30,11 @@ export class Rig {
   }
 
   /** One decision that changes this and nothing else. */
-  change(work: (draft: Draft) => void = () => undefined, event: Event = WAKE): Announced {
+  change(work: (draft: Draft) => void = () => undefined, input: Input = WAKE): Announced {
     const draft = new Draft(this.state, this.now)
     work(draft)
-    announce(draft, this.state, event)
-    const { changes, incoming, told, wakeAt } = draft.decision()
+    announce(draft, this.state, input)
+    const { changes, incoming, events: told, wakeAt } = draft.decision()
     this.state = apply(this.state, changes)
     this.wakeInMs = wakeAt === undefined ? undefined : wakeAt.monoMs - this.now.monoMs
     return new Announced(incoming.filter(isUpdate), incoming.filter(isNote), incoming, told)
@@ -60,11 +60,11 @@ export class Rig {
     return this.change((draft) => draft.putRound(part))
   }
 
-  tell(code: HappeningCode, sentence: string, about: Partial<Told> = {}): Announced {
-    return this.change((draft) => draft.tell(code, sentence, about))
+  report(code: EventCode, sentence: string, about: Partial<Event> = {}): Announced {
+    return this.change((draft) => draft.report(code, sentence, about))
   }
 
-  plan(part: Partial<Intent>, legs: readonly Partial<Leg>[] = [{}]): Announced {
+  plan(part: Partial<PowerOperation>, legs: readonly Partial<Leg>[] = [{}]): Announced {
     return this.change((draft) => draft.put('intents', 'plan-1', planOf(this.now, part, legs)))
   }
 
@@ -89,13 +89,13 @@ export class Announced {
   readonly alerts: readonly AlertUpdate[]
   readonly notes: readonly AlertNote[]
   readonly all: Draft['incoming']
-  readonly told: readonly Told[]
+  readonly told: readonly Event[]
 
   constructor(
     alerts: AlertUpdate[],
     notes: AlertNote[],
     all: readonly (AlertUpdate | AlertNote)[],
-    told: readonly Told[],
+    told: readonly Event[],
   ) {
     this.alerts = alerts
     this.notes = notes
@@ -115,7 +115,7 @@ export class Announced {
   }
 }
 
-export function planOf(now: At, part: Partial<Intent>, legs: readonly Partial<Leg>[] = [{}]): Intent {
+export function planOf(now: At, part: Partial<PowerOperation>, legs: readonly Partial<Leg>[] = [{}]): PowerOperation {
   return {
     id: 'plan-1',
     target: 'pve2',
@@ -135,7 +135,7 @@ export function planOf(now: At, part: Partial<Intent>, legs: readonly Partial<Le
   }
 }
 
-export function claimOf(now: At, part: Partial<Claim>): Claim {
+export function requestOf(now: At, part: Partial<PowerRequest>): PowerRequest {
   return {
     id: 'claim-1',
     revision: 1,

@@ -2,7 +2,7 @@ import { fingerprintOf } from '../../src/core/alerts/fingerprint.ts'
 import { OWN_ALERTS, type OwnAlertName } from '../../src/core/alerts/own/table.ts'
 import type { AlertUpdate } from '../../src/core/alerts/types.ts'
 import type { HostPolicy } from '../../src/core/policy.ts'
-import { type Command, type Intent, outletKey } from '../../src/core/power/types.ts'
+import { type Command, outletKey, type PowerOperation } from '../../src/core/power/types.ts'
 import { feedsOf } from '../../src/core/state/initial.ts'
 import type { Decision, State } from '../../src/core/state/types.ts'
 import { type At, elapsedMs, reached } from '../../src/core/time.ts'
@@ -72,10 +72,10 @@ export class AlertSafety {
 
   /** On the wire: whoever reads the disk knows of it. */
   sent(command: Command): void {
-    const intent = this.#sim.durable.intents[command.intent]
-    if (command.op !== 'off' || intent?.kind !== 'cycle' || isDisabled(this.#sim, 'ProxmoxPowerCycle')) return
+    const operation = this.#sim.durable.intents[command.intent]
+    if (command.op !== 'off' || operation?.kind !== 'cycle' || isDisabled(this.#sim, 'ProxmoxPowerCycle')) return
     const told = this.#sim.inbox.rows.findLast(
-      ({ incoming }) => incoming.kind === 'alert' && isAbout(incoming, 'ProxmoxPowerCycle', intent.target),
+      ({ incoming }) => incoming.kind === 'alert' && isAbout(incoming, 'ProxmoxPowerCycle', operation.target),
     )
     if (told?.incoming.kind !== 'alert' || told.incoming.status !== 'firing')
       this.#fail(`the OFF of ${outletKey(command.ref)} left, and its announcement is not on the disk`)
@@ -121,8 +121,8 @@ export class AlertSafety {
 
   /** In the decision that hands out an OFF, or before it. */
   #cutIsTold(command: Command, after: State): void {
-    const intent = after.intents[command.intent] as Intent
-    const { target, kind } = intent
+    const operation = after.intents[command.intent] as PowerOperation
+    const { target, kind } = operation
     const key = outletKey(command.ref)
     if (kind === 'off' && !this.#offTold.has(nameOf(target))) this.#fail(`the OFF of ${key} on order is not announced`)
     if (kind !== 'cycle' || isDisabled(this.#sim, 'ProxmoxPowerCycle')) return
@@ -166,10 +166,10 @@ export class AlertSafety {
 
   /** An outlet of ours that is off for longer than was promised has everybody's attention. */
   #overdueIsTold(after: State, now: At): void {
-    for (const intent of Object.values(after.intents)) {
-      const { id, target, barrier, mustBeOnBy, onFailedTold } = intent
+    for (const operation of Object.values(after.intents)) {
+      const { id, target, barrier, mustBeOnBy, onFailedTold } = operation
       const turningOn = barrier === 'all-on' || barrier === 'stuck'
-      const overdue = turningOn && mustBeOnBy !== undefined && reached(mustBeOnBy, now) && this.#hasOff(intent)
+      const overdue = turningOn && mustBeOnBy !== undefined && reached(mustBeOnBy, now) && this.#hasOff(operation)
       if (!overdue) this.#overdueSinceMs.delete(id)
       else if (!this.#overdueSinceMs.has(id)) this.#overdueSinceMs.set(id, now.monoMs)
       const sinceMs = this.#overdueSinceMs.get(id) ?? now.monoMs
@@ -178,7 +178,7 @@ export class AlertSafety {
     }
   }
 
-  #hasOff({ legs }: Intent): boolean {
+  #hasOff({ legs }: PowerOperation): boolean {
     return legs.some(({ ref, offCommittedAt }) => {
       return offCommittedAt !== undefined && findOutlet(this.#sim.world, ref.device, Number(ref.outlet))?.on === false
     })

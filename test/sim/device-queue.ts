@@ -1,5 +1,5 @@
-import type { Command, CommandResult, Intent, Reading } from '../../src/core/power/types.ts'
-import type { Event } from '../../src/core/state/types.ts'
+import type { Command, CommandResult, PowerOperation, Reading } from '../../src/core/power/types.ts'
+import type { Input } from '../../src/core/state/types.ts'
 import { type At, reached } from '../../src/core/time.ts'
 import type { Backend } from './backends.ts'
 import type { Mishap, Mishaps } from './mishaps.ts'
@@ -17,9 +17,9 @@ export type Around = {
   after(ms: number, run: () => void): void
   /** Runs `run` after `ms`, come what may: what was sent was sent. */
   afterAnyway(ms: number, run: () => void): void
-  deliver(event: Event): void
+  deliver(input: Input): void
   sent(command: Command): void
-  plan(id: string): Intent | undefined
+  plan(id: string): PowerOperation | undefined
   /** How much later than it was taken the answer to a routine look is handed over. */
   readonly pollDelayMs: number
 }
@@ -62,10 +62,10 @@ export class DeviceQueue {
     else this.#run(job.command)
   }
 
-  #done(afterMs: number, event: () => Event, deliverMs = 0): void {
+  #done(afterMs: number, input: () => Input, deliverMs = 0): void {
     this.#around.after(afterMs, () => {
       this.#busy = false
-      const made = event()
+      const made = input()
       if (deliverMs === 0) this.#around.deliver(made)
       else this.#around.after(deliverMs, () => this.#around.deliver(made))
       this.#next()
@@ -142,8 +142,8 @@ export class DeviceQueue {
   }
 
   /** Whether the plan behind an OFF under way still wants it. */
-  #isWanted({ id, intent, leg }: Command): boolean {
-    const plan = this.#around.plan(intent)
+  #isWanted({ id, intent: operation, leg }: Command): boolean {
+    const plan = this.#around.plan(operation)
     return plan?.aborted === undefined && plan?.legs[leg]?.command === id && plan.barrier === 'all-off'
   }
 

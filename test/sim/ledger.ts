@@ -1,7 +1,7 @@
 import { REFERENCE } from '../../src/core/evidence/observe.ts'
 import type { Evidence } from '../../src/core/evidence/types.ts'
 import type { HostPolicy, Policy } from '../../src/core/policy.ts'
-import type { Event } from '../../src/core/state/types.ts'
+import type { Input } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 
 export type Heard = {
@@ -49,14 +49,14 @@ export class Ledger {
     this.stormSinceMs.clear()
   }
 
-  event(event: Event, policy: Policy, now: At): void {
+  event(input: Input, policy: Policy, now: At): void {
     this.#notice(2 * policy.intervalMs, now)
-    if (event.kind === 'configured') {
+    if (input.kind === 'configured') {
       for (const name of this.heard.keys())
         if (!policy.hosts.some((host) => host.name === name)) this.heard.delete(name)
     }
-    if (event.kind === 'round') this.#round(event.evidence, policy, now.monoMs)
-    if (event.kind === 'probed') this.#look(event.evidence, policy)
+    if (input.kind === 'round') this.#round(input.evidence, policy, now.monoMs)
+    if (input.kind === 'probed') this.#look(input.evidence, policy)
   }
 
   /** Like the core it notes the time only now and then: by that much a shorter gap is one, too. */

@@ -88,9 +88,9 @@ function restore(sim: Simulation, setup: Setup, safety: Safety): void {
     sim.order({ by, order: 'maintenance-end', host: name })
     sim.order({ by, order: 'clear-lockout', host: name })
   }
-  for (const claim of Object.values(sim.state.claims)) {
-    if (claim.goal !== 'off') continue
-    const target = claim.target.replace(/^outlet:/, '')
+  for (const request of Object.values(sim.state.claims)) {
+    if (request.goal !== 'off') continue
+    const target = request.target.replace(/^outlet:/, '')
     sim.order({ by, order: 'switch', target, goal: 'on', reason: 'morning', protected: true })
   }
   for (const { key, personOffSince } of Object.values(sim.state.outlets)) {

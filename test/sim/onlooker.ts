@@ -1,4 +1,4 @@
-import type { Told } from '../../src/core/state/types.ts'
+import type { Event } from '../../src/core/state/types.ts'
 import { findHost, findOutlet, type World } from '../../src/lab/world/index.ts'
 import { storyOf } from './story.ts'
 import type { ToldThen } from './watch.ts'
@@ -21,11 +21,11 @@ export class Onlooker {
     return findHost(this.world, name)?.state ?? 'none'
   }
 
-  has(code: Told['code'], host?: string): boolean {
+  has(code: Event['code'], host?: string): boolean {
     return this.told.some((told) => told.code === code && (host === undefined || told.host === host))
   }
 
-  count(code: Told['code'], host?: string): number {
+  count(code: Event['code'], host?: string): number {
     return this.told.filter((told) => told.code === code && (host === undefined || told.host === host)).length
   }
 

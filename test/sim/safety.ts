@@ -1,6 +1,12 @@
 import type { HostPolicy } from '../../src/core/policy.ts'
-import { type Command, type DeviceRef, type Intent, outletKey, type Reading } from '../../src/core/power/types.ts'
-import type { Decision, Event, State } from '../../src/core/state/types.ts'
+import {
+  type Command,
+  type DeviceRef,
+  outletKey,
+  type PowerOperation,
+  type Reading,
+} from '../../src/core/power/types.ts'
+import type { Decision, Input, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { findOutlet } from '../../src/lab/world/index.ts'
 import { OFF_LEAVES_WITHIN_MS } from '../../src/ports/power-device.ts'
@@ -13,7 +19,7 @@ import type { Fate, Watch } from './watch.ts'
 /** A rule that must never be broken was broken. The message tells the rule and the story before it. */
 export class Violation extends Error {}
 
-type Told = { readonly reading: Reading; readonly monoMs: number; readonly by: 'look' | Command['op'] }
+type Event = { readonly reading: Reading; readonly monoMs: number; readonly by: 'look' | Command['op'] }
 
 /** What is known of one plan from outside. */
 type Plan = {
@@ -28,9 +34,9 @@ type Plan = {
   readonly honoured: boolean
 }
 
-const MOST_DECISIONS_A_SECOND = 80
+const MAX_DECISIONS_PER_SECOND = 80
 /** A plan that asks two levels of silent devices who they are is no hold yet. */
-const LONGEST_CHECK_MS = 60_000
+const MAX_CHECK_MS = 60_000
 
 /** Safety: checked at every step, from what was delivered and sent, not from what the core thinks of it. */
 export class Safety implements Watch {
@@ -40,9 +46,9 @@ export class Safety implements Watch {
   readonly orderedOff = new Set<string>()
   readonly #sim: Simulation
   readonly #plans = new Map<string, Plan>()
-  readonly #readings = new Map<string, Told>()
+  readonly #readings = new Map<string, Event>()
   /** Those of them that were answers to commands. */
-  readonly #answers = new Map<string, Told>()
+  readonly #answers = new Map<string, Event>()
   readonly #identities = new Map<string, string>()
   readonly #pins = new Map<string, string>()
   /** True times of recovery's cycles since the budget was last cleared. */
@@ -93,25 +99,25 @@ export class Safety implements Watch {
     for (const { device, deviceId } of this.#sim.crumbs) if (deviceId !== undefined) this.#pins.set(device, deviceId)
   }
 
-  event(event: Event, now: At): void {
-    this.ledger.event(event, this.#sim.policy, now)
-    if (event.kind === 'device-read') {
-      if (event.identity !== undefined) this.#identity(event.device, event.identity.deviceId)
-      for (const [outlet, reading] of Object.entries(event.readings))
-        this.#read(event.device, outlet, reading, 'look', now)
+  event(input: Input, now: At): void {
+    this.ledger.event(input, this.#sim.policy, now)
+    if (input.kind === 'device-read') {
+      if (input.identity !== undefined) this.#identity(input.device, input.identity.deviceId)
+      for (const [outlet, reading] of Object.entries(input.readings))
+        this.#read(input.device, outlet, reading, 'look', now)
     }
-    if (event.kind === 'command-result') {
-      const command = this.#commands.get(event.command)
-      if (command === undefined || event.result.outcome !== 'ok') return
+    if (input.kind === 'command-result') {
+      const command = this.#commands.get(input.command)
+      if (command === undefined || input.result.outcome !== 'ok') return
       const { device, outlet } = command.ref
-      if (event.result.identity !== undefined) {
-        this.#identity(device, event.result.identity.deviceId)
+      if (input.result.identity !== undefined) {
+        this.#identity(device, input.result.identity.deviceId)
         this.#plans.get(command.intent)?.identifiedMs.set(device, now.monoMs)
       }
-      if (event.result.reading !== undefined) this.#read(device, outlet, event.result.reading, command.op, now)
+      if (input.result.reading !== undefined) this.#read(device, outlet, input.result.reading, command.op, now)
     }
-    if (event.kind === 'operator' && event.order.order === 'accept-device') this.#pins.delete(event.order.device)
-    if (event.kind === 'operator' && event.order.order === 'clear-lockout') this.#cycles.delete(event.order.host)
+    if (input.kind === 'operator' && input.order.order === 'accept-device') this.#pins.delete(input.order.device)
+    if (input.kind === 'operator' && input.order.order === 'clear-lockout') this.#cycles.delete(input.order.host)
   }
 
   #identity(device: string, deviceId: string): void {
@@ -119,7 +125,7 @@ export class Safety implements Watch {
     this.#identities.set(device, deviceId)
   }
 
-  #read(device: string, outlet: string, reading: Reading, by: Told['by'], now: At): void {
+  #read(device: string, outlet: string, reading: Reading, by: Event['by'], now: At): void {
     const key = outletKey({ device, outlet })
     const before = this.#readings.get(key)
     if (before !== undefined && before.reading.at.monoMs > reading.at.monoMs) return
@@ -127,32 +133,32 @@ export class Safety implements Watch {
     if (by !== 'look') this.#answers.set(key, { reading, monoMs: now.monoMs, by })
   }
 
-  decided(before: State, decision: Decision, after: State, _event: Event, now: At): void {
-    if (this.#sim.meter.busiestSecond > MOST_DECISIONS_A_SECOND)
+  decided(before: State, decision: Decision, after: State, _event: Input, now: At): void {
+    if (this.#sim.meter.busiestSecond > MAX_DECISIONS_PER_SECOND)
       this.fail('a busy loop: too many decisions in one second')
-    for (const intent of Object.values(after.intents)) {
-      this.#plan(intent, before.intents[intent.id], now)
-      if (intent.kind === 'off') for (const { ref } of intent.legs) this.orderedOff.add(outletKey(ref))
+    for (const operation of Object.values(after.intents)) {
+      this.#plan(operation, before.intents[operation.id], now)
+      if (operation.kind === 'off') for (const { ref } of operation.legs) this.orderedOff.add(outletKey(ref))
     }
     if (after.outlets !== before.outlets) {
       for (const { key, offOnPurpose } of Object.values(after.outlets)) if (offOnPurpose) this.orderedOff.add(key)
     }
-    for (const intent of Object.values(before.intents))
-      if (after.intents[intent.id] === undefined) this.#ended(intent, after, now)
+    for (const operation of Object.values(before.intents))
+      if (after.intents[operation.id] === undefined) this.#ended(operation, after, now)
     for (const { name } of this.#sim.policy.hosts) {
       const sinceMs = this.ledger.heard.get(name)?.healthySinceMs ?? 0
       if (sinceMs !== 0 && now.monoMs - sinceMs >= this.#sim.policy.clearAfterHealthyMs) this.#cycles.delete(name)
     }
-    for (const told of decision.told) {
+    for (const told of decision.events) {
       if (told.code === 'recovery-held' && told.host !== undefined) this.#heldToldMs.set(told.host, now.monoMs)
     }
     for (const effect of decision.effects) {
       if (effect.kind !== 'command') continue
-      const intent = after.intents[effect.command.intent]
-      if (intent === undefined) this.fail(`${effect.command.op} is sent for a plan that is not there`)
+      const operation = after.intents[effect.command.intent]
+      if (operation === undefined) this.fail(`${effect.command.op} is sent for a plan that is not there`)
       this.#commands.set(effect.command.id, effect.command)
-      if (effect.command.op === 'off') this.#off(effect.command, intent, before, after, now)
-      if (effect.command.op === 'on') this.#on(effect.command, intent, now)
+      if (effect.command.op === 'off') this.#off(effect.command, operation, before, after, now)
+      if (effect.command.op === 'on') this.#on(effect.command, operation, now)
     }
     this.alerts.decided(before, decision, after, now)
     this.#holdIsTold(after, now)
@@ -167,17 +173,17 @@ export class Safety implements Watch {
     if (durable.commands[command.id] === undefined)
       this.fail(`the ${command.op} of ${outletKey(command.ref)} left before its commit`)
     if (command.op !== 'off') return
-    const intent = durable.intents[command.intent]
-    if (intent?.legs[command.leg]?.offCommittedAt === undefined)
+    const operation = durable.intents[command.intent]
+    if (operation?.legs[command.leg]?.offCommittedAt === undefined)
       this.fail('an OFF left whose plan does not owe its ON on disk')
-    if (intent.kind === 'cycle' && intent.mustBeOnBy === undefined)
+    if (operation.kind === 'cycle' && operation.mustBeOnBy === undefined)
       this.fail('an OFF left without a durable mustBeOnBy')
-    const lookMs = now.monoMs - this.ledger.of(intent.target).lastLookAtMs
-    if (intent.purpose !== 'operator' && lookMs > OFF_LEAVES_WITHIN_MS + PROBE_MS)
-      this.fail(`an OFF left ${lookMs / 1000} s after the last look at ${intent.target}`)
+    const lookMs = now.monoMs - this.ledger.of(operation.target).lastLookAtMs
+    if (operation.purpose !== 'operator' && lookMs > OFF_LEAVES_WITHIN_MS + PROBE_MS)
+      this.fail(`an OFF left ${lookMs / 1000} s after the last look at ${operation.target}`)
     if (plan === undefined) return
     if (!plan.offSentMs.has(outletKey(command.ref))) plan.offSentMs.set(outletKey(command.ref), now.monoMs)
-    if (intent.purpose === 'recovery' && plan.counted !== true) this.#spend(plan)
+    if (operation.purpose === 'recovery' && plan.counted !== true) this.#spend(plan)
   }
 
   #spend(plan: Plan): void {
@@ -191,66 +197,67 @@ export class Safety implements Watch {
     if (cycles.length > maxCyclesPerOutage) this.fail(`${plan.target} was cycled ${cycles.length} times in one outage`)
   }
 
-  #plan(intent: Intent, before: Intent | undefined, now: At): void {
-    let plan = this.#plans.get(intent.id)
+  #plan(operation: PowerOperation, before: PowerOperation | undefined, now: At): void {
+    let plan = this.#plans.get(operation.id)
     if (plan === undefined) {
-      const honoured = intent.basis[0] === 'a breadcrumb outside the state file'
+      const honoured = operation.basis[0] === 'a breadcrumb outside the state file'
       plan = {
-        target: intent.target,
-        refs: intent.legs.map(({ ref }) => outletKey(ref)),
+        target: operation.target,
+        refs: operation.legs.map(({ ref }) => outletKey(ref)),
         seenAtMs: now.monoMs,
         offSentMs: new Map(),
         identifiedMs: new Map(),
         honoured,
       }
-      this.#plans.set(intent.id, plan)
-      if (!honoured && intent.purpose === 'recovery') this.#planIsMapped(intent)
+      this.#plans.set(operation.id, plan)
+      if (!honoured && operation.purpose === 'recovery') this.#planIsMapped(operation)
     }
-    const turningOn = intent.barrier === 'all-on' || intent.barrier === 'stuck'
+    const turningOn = operation.barrier === 'all-on' || operation.barrier === 'stuck'
     if (!turningOn) delete plan.turningOnMs
     else if (plan.turningOnMs === undefined) plan.turningOnMs = now.monoMs
-    if (intent.barrier === 'holding' && before !== undefined && before.barrier === 'all-off') this.#allOff(intent, plan)
+    if (operation.barrier === 'holding' && before !== undefined && before.barrier === 'all-off')
+      this.#allOff(operation, plan)
   }
 
-  #planIsMapped(intent: Intent): void {
-    const host = this.#host(intent.target)
-    if (host === undefined || host.levels.length === 0) this.fail(`a plan for ${intent.target}, which is not mapped`)
-    const keys = intent.legs.map(({ ref }) => outletKey(ref)).join()
+  #planIsMapped(operation: PowerOperation): void {
+    const host = this.#host(operation.target)
+    if (host === undefined || host.levels.length === 0) this.fail(`a plan for ${operation.target}, which is not mapped`)
+    const keys = operation.legs.map(({ ref }) => outletKey(ref)).join()
     if (!host.levels.some((level) => level.map(outletKey).join() === keys))
-      this.fail(`the plan for ${intent.target} is not its mapping`)
+      this.fail(`the plan for ${operation.target} is not its mapping`)
   }
 
   #host(name: string): HostPolicy | undefined {
     return this.#sim.policy.hosts.find((host) => host.name === name)
   }
 
-  #allOff(intent: Intent, plan: Plan): void {
-    for (const { ref, offConfirmedAt } of intent.legs) {
+  #allOff(operation: PowerOperation, plan: Plan): void {
+    for (const { ref, offConfirmedAt } of operation.legs) {
       // Confirmed before the machine itself restarted.
       if (offConfirmedAt !== undefined && offConfirmedAt.bootId !== this.#bootId) continue
       const key = outletKey(ref)
       const told = this.#readings.get(key)
       const sentMs = plan.offSentMs.get(key) ?? 0
       if (told?.reading.state !== 'off' || told.reading.at.monoMs < sentMs) {
-        this.fail(`the hold of ${intent.target} began before ${key} was seen off`)
+        this.fail(`the hold of ${operation.target} began before ${key} was seen off`)
       }
     }
   }
 
-  #ended(intent: Intent, after: State, now: At): void {
-    if (intent.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined))
-      this.#planEndedMs.set(intent.target, now.monoMs)
-    if (intent.kind === 'off' && intent.barrier === 'holding' && intent.aborted === undefined) {
-      for (const { ref } of intent.legs) this.#noTimer(ref, after)
+  #ended(operation: PowerOperation, after: State, now: At): void {
+    if (operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined))
+      this.#planEndedMs.set(operation.target, now.monoMs)
+    if (operation.kind === 'off' && operation.barrier === 'holding' && operation.aborted === undefined) {
+      for (const { ref } of operation.legs) this.#noTimer(ref, after)
       return
     }
-    if (intent.barrier !== 'all-on' && intent.barrier !== 'stuck') return
-    for (const { ref } of intent.legs) {
+    if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck') return
+    for (const { ref } of operation.legs) {
       const told = this.#answers.get(outletKey(ref))
-      const owed = this.#plans.get(intent.id)?.offSentMs.has(outletKey(ref)) === true || intent.kind === 'on'
+      const owed = this.#plans.get(operation.id)?.offSentMs.has(outletKey(ref)) === true || operation.kind === 'on'
       if (!owed) continue
       if (told?.reading.state !== 'on')
-        this.fail(`the plan for ${intent.target} ended before ${outletKey(ref)} was seen on`)
+        this.fail(`the plan for ${operation.target} ended before ${outletKey(ref)} was seen on`)
       if (told.by === 'on') this.fail(`the ON of ${outletKey(ref)} was believed without a second look`)
     }
   }
@@ -262,30 +269,30 @@ export class Safety implements Watch {
       this.fail(`a timer is armed under the lasting OFF of ${outletKey(ref)}`)
   }
 
-  #off(command: Command, intent: Intent, before: State, after: State, now: At): void {
+  #off(command: Command, operation: PowerOperation, before: State, after: State, now: At): void {
     const key = outletKey(command.ref)
-    const plan = this.#plans.get(intent.id) as Plan
-    const what = `the OFF of ${key} for ${intent.target}`
-    if (plan.seenAtMs === now.monoMs && before.intents[intent.id] === undefined)
+    const plan = this.#plans.get(operation.id) as Plan
+    const what = `the OFF of ${key} for ${operation.target}`
+    if (plan.seenAtMs === now.monoMs && before.intents[operation.id] === undefined)
       this.fail(`${what} left in the decision that planned it`)
     if (!plan.refs.includes(key)) this.fail(`${what}: not an outlet of its plan`)
-    if (intent.overridesProtected !== true && this.#isProtected(command.ref))
+    if (operation.overridesProtected !== true && this.#isProtected(command.ref))
       this.fail(`${what}: the outlet is protected`)
     if (this.#identities.get(command.ref.device) !== this.#pins.get(command.ref.device))
       this.fail(`${what}: not the pinned device`)
     if ((plan.identifiedMs.get(command.ref.device) ?? -1) < 0) this.fail(`${what}: the device was not asked who it is`)
-    const mine = new Set(intent.legs.map(({ ref }) => ref.device))
+    const mine = new Set(operation.legs.map(({ ref }) => ref.device))
     for (const other of Object.values(after.intents)) {
-      if (other.id === intent.id || other.barrier === 'checking') continue
+      if (other.id === operation.id || other.barrier === 'checking') continue
       const near = other.legs.some(({ ref }) => mine.has(ref.device))
       const settled = other.barrier === 'stuck' || (other.kind === 'off' && other.barrier === 'holding')
       if (!settled || near) this.fail(`${what}, while ${other.target} is being switched`)
     }
     const told = this.#readings.get(key)
-    if (intent.kind === 'cycle' && !plan.offSentMs.has(key) && told?.reading.state !== 'on') {
+    if (operation.kind === 'cycle' && !plan.offSentMs.has(key) && told?.reading.state !== 'on') {
       this.fail(`${what}: it was not seen on before`)
     }
-    if (intent.purpose === 'recovery') this.#automaticOff(what, intent, plan, after, now)
+    if (operation.purpose === 'recovery') this.#automaticOff(what, operation, plan, after, now)
   }
 
   #isProtected(ref: DeviceRef): boolean {
@@ -293,9 +300,9 @@ export class Safety implements Watch {
     return outlets.some(({ outlet, protected: is }) => outlet === ref.outlet && is)
   }
 
-  #automaticOff(what: string, intent: Intent, plan: Plan, after: State, now: At): void {
+  #automaticOff(what: string, operation: PowerOperation, plan: Plan, after: State, now: At): void {
     const { policy } = this.#sim
-    const host = this.#host(intent.target)
+    const host = this.#host(operation.target)
     if (host === undefined) this.fail(`${what}: the host is not configured`)
     if (policy.mode === 'dry-run' || after.meta.meta?.forcedDryRun !== undefined) this.fail(`${what}, in dry-run`)
     if (!host.levels.some((level) => level.some((ref) => plan.refs.includes(outletKey(ref))))) {
@@ -313,13 +320,13 @@ export class Safety implements Watch {
     if (this.ledger.referencesSaid !== true) this.fail(`${what} while no reference answers`)
     if (now.monoMs - this.ledger.graceFromMs < policy.startupGraceMs) this.fail(`${what} within the start-up grace`)
     if (after.roundNow.now?.storeOk === false) this.fail(`${what} while the state cannot be written`)
-    for (const claim of Object.values(after.claims)) {
+    for (const request of Object.values(after.claims)) {
       if (
-        claim.goal === 'hands-off' &&
-        (claim.target === '*' || claim.target === host.name) &&
-        claim.blocks.includes('recovery')
+        request.goal === 'hands-off' &&
+        (request.target === '*' || request.target === host.name) &&
+        request.blocks.includes('recovery')
       ) {
-        this.fail(`${what} against ${claim.purpose}`)
+        this.fail(`${what} against ${request.purpose}`)
       }
     }
     const forbidden = clusterForbids(this.#sim, host, now)
@@ -353,18 +360,18 @@ export class Safety implements Watch {
       this.fail(`${what} in a storm (${names.join(', ')})`)
   }
 
-  #on(command: Command, intent: Intent, now: At): void {
+  #on(command: Command, operation: PowerOperation, now: At): void {
     const key = outletKey(command.ref)
-    const plan = this.#plans.get(intent.id) as Plan
-    const what = `the ON of ${key} for ${intent.target}`
+    const plan = this.#plans.get(operation.id) as Plan
+    const what = `the ON of ${key} for ${operation.target}`
     if (!plan.refs.includes(key) && !plan.honoured) this.fail(`${what}: not an outlet of its plan`)
     if (this.#identities.get(command.ref.device) !== this.#pins.get(command.ref.device))
       this.fail(`${what}: not the pinned device`)
     if ((plan.identifiedMs.get(command.ref.device) ?? -1) < (plan.turningOnMs ?? now.monoMs)) {
       this.fail(`${what}: the device was not asked who it is`)
     }
-    if (intent.purpose === 'operator' || plan.honoured) return
-    const leg = intent.legs[command.leg]
+    if (operation.purpose === 'operator' || plan.honoured) return
+    const leg = operation.legs[command.leg]
     if (leg?.offCommittedAt === undefined) this.fail(`${what}: we had not turned it off`)
   }
 
@@ -381,7 +388,7 @@ export class Safety implements Watch {
       const sinceMs = Math.max(heard.deadSinceMs, excusedMs, this.#dryUntilMs)
       const toldMs = this.#heldToldMs.get(host.name) ?? Number.NEGATIVE_INFINITY
       const heldMs = now.monoMs - sinceMs
-      if (heldMs < policy.heldAlertAfterMs + 3 * policy.intervalMs + LONGEST_CHECK_MS) continue
+      if (heldMs < policy.heldAlertAfterMs + 3 * policy.intervalMs + MAX_CHECK_MS) continue
       const what = `${host.name} has been dead and held back for ${Math.round(heldMs / 1000)} s`
       if (toldMs < Math.max(heard.unwellSinceMs, endedMs)) this.fail(`${what}, and nobody was told`)
       if (!this.alerts.knowsHold(host.name, now)) this.fail(`${what}, and no alert fires`)

@@ -1,7 +1,7 @@
 import type { Policy } from '../../src/core/policy.ts'
 import type { Command } from '../../src/core/power/types.ts'
 import { EMPTY_SNAPSHOT } from '../../src/core/state/initial.ts'
-import type { Change, Effect, Event, FoundBreadcrumb, Order, Snapshot, State } from '../../src/core/state/types.ts'
+import type { Change, Effect, FoundBreadcrumb, Input, Order, Snapshot, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { type Action, act, advanceTo, createWorld } from '../../src/lab/world/index.ts'
 import { bmcBackend, stripBackend } from './backends.ts'
@@ -248,17 +248,17 @@ export class Simulation extends Onlooker {
     return true
   }
 
-  deliver(event: Event): void {
+  deliver(input: Input): void {
     const before = this.#state
     if (before === undefined) return
     if (this.#pause !== undefined) {
-      this.#held.push({ process: this.#process, run: () => this.deliver(event) })
+      this.#held.push({ process: this.#process, run: () => this.deliver(input) })
       return
     }
-    if (event.kind === 'command-result' && this.#diesAt('before-result')) return
+    if (input.kind === 'command-result' && this.#diesAt('before-result')) return
     const now = this.now()
-    this.#watch.event?.(event, now)
-    const decision = this.#core.decide(before, event, now)
+    this.#watch.event?.(input, now)
+    const decision = this.#core.decide(before, input, now)
     this.meter.count(this.nowMs)
     const busy = decision.effects.some(({ kind }) => kind === 'command')
     if (this.#flaws.sendsBeforeCommit === true) this.#carryOut(decision.effects, true)
@@ -267,10 +267,10 @@ export class Simulation extends Onlooker {
     const ok = !this.diskFull
     if (ok) this.durable = this.#core.snapshotOf(after)
     this.#state = after
-    if (!this.#quiet) for (const told of decision.told) this.told.push({ ...told, trueMs: this.nowMs })
+    if (!this.#quiet) for (const told of decision.events) this.told.push({ ...told, trueMs: this.nowMs })
     const announce = () => this.inbox.take(decision.incoming, ok, this.nowMs)
     if (!this.#quiet && this.#flaws.announcesAfterCommit !== true) announce()
-    this.#watch.decided?.(before, decision, after, event, now)
+    this.#watch.decided?.(before, decision, after, input, now)
     if (busy && this.#diesAt('after-commit')) return
     if (!this.#quiet && this.#flaws.announcesAfterCommit === true) announce()
     if (this.#flaws.sendsBeforeCommit !== true) this.#carryOut(decision.effects, ok)
@@ -298,7 +298,8 @@ export class Simulation extends Onlooker {
           this.#probe(effect.hosts)
           break
         case 'breadcrumb-remove':
-          if (this.crumbs.length > 0) this.crumbs = this.crumbs.filter(({ intent }) => intent !== effect.intent)
+          if (this.crumbs.length > 0)
+            this.crumbs = this.crumbs.filter(({ intent: operation }) => operation !== effect.intent)
           break
         case 'answer':
           if (!this.#quiet) this.answers.push(effect)
@@ -316,19 +317,20 @@ export class Simulation extends Onlooker {
       const result = { outcome: 'not-sent', code, sentence } as const
       return this.#soon(0, () => this.deliver({ kind: 'command-result', command: command.id, result }))
     }
-    const intent = this.#state?.intents[command.intent]
-    if (command.op === 'off' && intent?.kind === 'cycle') this.#leaveCrumb(command, intent.reason, intent.holdMs)
+    const operation = this.#state?.intents[command.intent]
+    if (command.op === 'off' && operation?.kind === 'cycle')
+      this.#leaveCrumb(command, operation.reason, operation.holdMs)
     queue.send(command)
   }
 
-  #leaveCrumb({ intent, ref }: Command, reason: string, holdMs: number): void {
+  #leaveCrumb({ intent: operation, ref }: Command, reason: string, holdMs: number): void {
     const known = this.crumbs.some(
-      (crumb) => crumb.intent === intent && crumb.outlet === ref.outlet && crumb.device === ref.device,
+      (crumb) => crumb.intent === operation && crumb.outlet === ref.outlet && crumb.device === ref.device,
     )
     if (known) return
-    const target = this.#state?.intents[intent]?.target ?? intent
+    const target = this.#state?.intents[operation]?.target ?? operation
     const deviceId = this.#state?.pins[ref.device]?.deviceId
-    const crumb = { intent, target, ...ref, reason, offAt: this.now(), holdMs }
+    const crumb = { intent: operation, target, ...ref, reason, offAt: this.now(), holdMs }
     this.crumbs = [...this.crumbs, deviceId === undefined ? crumb : { ...crumb, deviceId }]
   }
 
@@ -389,7 +391,7 @@ export class Simulation extends Onlooker {
       now: () => this.now(),
       after: (ms, run) => this.#timeline.add(this.nowMs + ms, process, run),
       afterAnyway: (ms, run) => this.#timeline.add(this.nowMs + ms, 0, run),
-      deliver: (event) => this.deliver(event),
+      deliver: (input) => this.deliver(input),
       sent: (command) => this.#watch.sent?.(command, this.now()),
       plan: (id) => this.#state?.intents[id],
       pollDelayMs: this.pollDelayMs,

@@ -1,5 +1,5 @@
 import type { Command } from '../../src/core/power/types.ts'
-import type { Decision, Effect, Event, State, Told } from '../../src/core/state/types.ts'
+import type { Decision, Effect, Event, Input, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 
 /** Where in the life of a decision the process dies. */
@@ -15,13 +15,13 @@ export type Fate = {
   readonly storeLost?: boolean
 }
 
-export type ToldThen = Told & { readonly trueMs: number }
+export type ToldThen = Event & { readonly trueMs: number }
 export type Answer = Extract<Effect, { kind: 'answer' }>
 
 /** What looks over the simulation's shoulder. Every part may throw. */
 export interface Watch {
-  event?(event: Event, now: At): void
-  decided?(before: State, decision: Decision, after: State, event: Event, now: At): void
+  event?(input: Input, now: At): void
+  decided?(before: State, decision: Decision, after: State, input: Input, now: At): void
   /** A message is on the wire. */
   sent?(command: Command, now: At): void
   started?(now: At, fate: Fate | undefined): void

@@ -3,7 +3,7 @@ import { toAlertPolicy } from '../../config/alert-policy.ts'
 import type { AlertingConfiguration } from '../../config/alerting.ts'
 import { type HealthProof, proveHealth } from '../../core/alerts/heartbeats/proof.ts'
 import type { Incoming } from '../../core/alerts/types.ts'
-import type { Event, State } from '../../core/state/types.ts'
+import type { Input, State } from '../../core/state/types.ts'
 import { AlertPath } from '../../engine/alerting/alert-path.ts'
 import { HeartbeatsIn } from '../../engine/alerting/heartbeats/heartbeats-in.ts'
 import { type HeartbeatOut, HeartbeatsOut } from '../../engine/alerting/heartbeats/heartbeats-out.ts'
@@ -24,7 +24,7 @@ export type AlertServiceParts = {
   readonly store: AlertStore
   readonly configuration: AlertingConfiguration
   /** Feeds the core. */
-  readonly feed: (event: Event) => void
+  readonly feed: (input: Input) => void
   readonly state: () => State
   readonly health: () => { readonly lostRounds: number; readonly storeOk: boolean }
   readonly log: (level: LogLevel, sentence: string) => void
@@ -109,7 +109,7 @@ export class AlertService {
   /** What the core decided to tell was put into the inbox, or could not be. */
   take(incoming: readonly Incoming[], committed: boolean): void {
     if (committed) this.path.wake()
-    else this.path.tellDirectly(incoming)
+    else this.path.notifyDirectly(incoming)
   }
 
   healthMayHaveChanged(): void {
@@ -133,9 +133,9 @@ export class AlertService {
 
   #observed(observation: AlertObservation): void {
     const { feed, log } = this.#parts
-    const event = observedEvent(observation)
-    if (event === undefined) log('error', observation.sentence)
-    else feed(event)
+    const input = observedEvent(observation)
+    if (input === undefined) log('error', observation.sentence)
+    else feed(input)
     if (observation.code === 'dead-letter') this.#withLetters.add(observation.channel ?? '')
     this.healthMayHaveChanged()
   }
@@ -177,8 +177,8 @@ function sendersOf({ heartbeats }: AlertingConfiguration): HeartbeatOut[] {
     const registered = HEARTBEATS[type]
     // The schema admits registered types only.
     if (registered === undefined) throw new TypeError(`no heartbeat ${type} is registered`)
-    const { callsAPeriod = 1, mostAMinute } = registered
-    const limit = mostAMinute === undefined ? {} : { mostAMinute }
+    const { callsAPeriod = 1, maxPerMinute } = registered
+    const limit = maxPerMinute === undefined ? {} : { maxPerMinute }
     return { sender: registered.create(name, settings), everyMs: everyMs / callsAPeriod, ...limit }
   })
 }

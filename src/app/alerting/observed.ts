@@ -1,5 +1,5 @@
 import type { ObservedName } from '../../core/alerts/own/table.ts'
-import type { Event } from '../../core/state/types.ts'
+import type { Input } from '../../core/state/types.ts'
 import type { AlertObservation } from '../../engine/alerting/parts.ts'
 
 type Meaning = { readonly name: ObservedName; readonly holds: boolean }
@@ -17,14 +17,14 @@ const MEANINGS: Readonly<Partial<Record<AlertObservation['code'], Meaning>>> = {
 }
 
 /** Undefined for what is logged and no alert. */
-export function observedEvent({ code, sentence, channel }: AlertObservation): Event | undefined {
+export function observedEvent({ code, sentence, channel }: AlertObservation): Input | undefined {
   const meaning = MEANINGS[code]
   if (meaning === undefined) return undefined
   return { kind: 'observed', ...meaning, subject: channel ?? '', sentence }
 }
 
 /** No dead letter is left in a channel: what was told about them is over. */
-export function lettersGone(channel: string): Event {
+export function lettersGone(channel: string): Input {
   const sentence = `No dead letter of ${channel} is left.`
   return { kind: 'observed', name: 'WatchdogDeadLetters', subject: channel, holds: false, sentence }
 }

@@ -45,7 +45,7 @@ export class LabChannel {
   }
 
   /** Tells each message as it arrives. Answers how to stop. */
-  onArrival(tell: (arrival: Arrival) => void): () => void {
+  onArrival(report: (arrival: Arrival) => void): () => void {
     return this.#server.watch(() => {
       for (const { id, content, embeds } of this.#manners.messages) {
         const before = this.#seen.get(id)
@@ -53,7 +53,7 @@ export class LabChannel {
         // A change of the small print is none that anybody would look up for.
         if (text === before) continue
         this.#seen.set(id, text)
-        tell({ how: before === undefined ? 'posted' : 'changed', text })
+        report({ how: before === undefined ? 'posted' : 'changed', text })
       }
     })
   }

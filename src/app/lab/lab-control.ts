@@ -24,7 +24,7 @@ const ACTION = z.discriminatedUnion('kind', [
 ])
 const ANSWER = z.strictObject({ ok: z.boolean(), sentence: z.string() })
 
-const MOST_BYTES = 4096
+const MAX_BYTES = 4096
 
 /** What may be ordered from the lab: something in its world, or of its channel. */
 export type LabOrder = Action | { readonly kind: ChannelOrder }
@@ -59,7 +59,7 @@ async function take(
     let bytes = 0
     for await (const chunk of incoming as AsyncIterable<Buffer>) {
       bytes += chunk.length
-      if (bytes > MOST_BYTES) return answer(413, false, 'That is too much for an order to the lab.')
+      if (bytes > MAX_BYTES) return answer(413, false, 'That is too much for an order to the lab.')
       chunks.push(chunk)
     }
     const order = ACTION.safeParse(JSON.parse(Buffer.concat(chunks).toString('utf8')))

@@ -1,6 +1,6 @@
 import { wrap } from '../../core/layout.ts'
 import { list } from '../../core/phrase.ts'
-import type { Told } from '../../core/state/types.ts'
+import type { Event } from '../../core/state/types.ts'
 import type { Arrival } from './lab-channel.ts'
 
 export type Pair = readonly [name: string, words: string]
@@ -16,8 +16,8 @@ const QUIET = new Set([
   'claim-made',
   'watchdog-stopping',
 ])
-const MARK: Record<Told['severity'], string> = { debug: '·', info: '·', warning: '!', critical: '✖' }
-const COLOUR: Record<Told['severity'], string> = { debug: '2', info: '0', warning: '33', critical: '31;1' }
+const MARK: Record<Event['severity'], string> = { debug: '·', info: '·', warning: '!', critical: '✖' }
+const COLOUR: Record<Event['severity'], string> = { debug: '2', info: '0', warning: '33', critical: '31;1' }
 const GOOD = new Set([
   'host-up',
   'host-recovered',
@@ -31,7 +31,7 @@ const GOOD = new Set([
 ])
 
 /** A host that boots after a cycle of ours is silent, and not cycled for that. Everybody expects it. */
-function isWaiting({ code, guards }: Told): boolean {
+function isWaiting({ code, guards }: Event): boolean {
   return code === 'refused' && guards?.every((guard) => guard === 'boot-grace' || guard === 'cycle-in-flight') === true
 }
 
@@ -67,7 +67,7 @@ export class Narrator {
     this.#line(atMs, this.#paint('36', '>'), '36', sentence)
   }
 
-  told(told: Told): void {
+  narrate(told: Event): void {
     if (QUIET.has(told.code) || isWaiting(told)) return
     if (told.code === 'host-up' && told.host !== undefined && this.#strangers.delete(told.host)) {
       if (this.#strangers.size > 0) return

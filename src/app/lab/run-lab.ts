@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { formatProblems } from '../../config/problem.ts'
 import { spell } from '../../core/phrase.ts'
-import type { Told } from '../../core/state/types.ts'
+import type { Event } from '../../core/state/types.ts'
 import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, LabFault, startLab } from '../../lab/servers/index.ts'
 import { homeLabWithUps } from '../../lab/world/index.ts'
 import { loadConfiguration } from '../configuration/load.ts'
@@ -159,7 +159,7 @@ async function runIn(
   }
   const control = await serveLabControl(lab, channel, paths.socket)
   channel.onArrival((arrival) => narrator.arrived(clock.now().monoMs, arrival))
-  started.daemon.subscribe((told: Told) => narrator.told(told))
+  started.daemon.subscribe((told: Event) => narrator.narrate(told))
   try {
     const end = await play(site, started, narrator, options, interrupted.signal)
     if (end === 'failed') return { ok: false, code: 'tour-failed', sentence: 'The tour did not end as it should.' }

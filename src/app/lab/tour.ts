@@ -1,6 +1,6 @@
-import type { HappeningCode } from '../../core/codes.ts'
+import type { EventCode } from '../../core/codes.ts'
 import { spell } from '../../core/phrase.ts'
-import type { Told } from '../../core/state/types.ts'
+import type { Event } from '../../core/state/types.ts'
 import type { Lab } from '../../lab/servers/index.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { RunningDaemon } from '../daemon.ts'
@@ -22,7 +22,7 @@ const PATIENCE_MS = 40 * 60_000
 
 /** One host hangs, is found dead, cycled and seen alive again. */
 export async function tour(tour: Tour): Promise<TourEnd> {
-  const seen: Told[] = []
+  const seen: Event[] = []
   const unsubscribe = tour.daemon.subscribe((told) => seen.push(told))
   try {
     if (!(await allUp(tour))) return ended(tour)
@@ -61,7 +61,7 @@ async function allUp({ daemon, clock, signal }: Tour): Promise<boolean> {
   return false
 }
 
-async function waitFor({ daemon, clock, signal }: Tour, seen: readonly Told[], code: HappeningCode): Promise<boolean> {
+async function waitFor({ daemon, clock, signal }: Tour, seen: readonly Event[], code: EventCode): Promise<boolean> {
   const come = () => seen.some((told) => told.code === code && told.host === VICTIM)
   const until = clock.now().monoMs + PATIENCE_MS
   const patience = new AbortController()
@@ -74,9 +74,8 @@ async function waitFor({ daemon, clock, signal }: Tour, seen: readonly Told[], c
   return come()
 }
 
-function summarise({ narrator, daemon, lab, clock }: Tour, seen: readonly Told[], hungAt: number): void {
-  const at = (code: HappeningCode) =>
-    seen.find((told) => told.code === code && told.host === VICTIM)?.at.monoMs ?? hungAt
+function summarise({ narrator, daemon, lab, clock }: Tour, seen: readonly Event[], hungAt: number): void {
+  const at = (code: EventCode) => seen.find((told) => told.code === code && told.host === VICTIM)?.at.monoMs ?? hungAt
   const state = daemon.state()
   const cuts = lab.state().cuts.map(({ host }) => host)
   const violations = lab.state().violations.length

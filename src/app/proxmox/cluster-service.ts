@@ -4,10 +4,10 @@ import type { Finding } from '../../core/audit/types.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
 import type { RebootWindow } from '../../core/reboots/corroborate.ts'
 import { feedsOf } from '../../core/state/initial.ts'
-import type { Event, State, Told } from '../../core/state/types.ts'
-import { powerPlanAtWork } from '../../core/ups/at-work.ts'
-import { ClusterDesk } from '../../engine/cluster/cluster-desk.ts'
-import type { RebootTelling } from '../../engine/reboots/parts.ts'
+import type { Event, Input, State } from '../../core/state/types.ts'
+import { powerPlanAtWork } from '../../core/ups/hosts/progress.ts'
+import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
+import type { RebootReporting } from '../../engine/reboots/parts.ts'
 import { RebootWatch } from '../../engine/reboots/reboot-watch.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
@@ -33,7 +33,7 @@ export type ClusterServiceParts = {
   /** Where the small durable records are. */
   readonly store: Pick<AlertStore, 'transact'>
   readonly alerting: () => AlertingStatus
-  readonly feed: (event: Event) => void
+  readonly feed: (input: Input) => void
   readonly state: () => State
   /** What was told from then on, oldest first. */
   readonly eventsSince: (wallMs: number) => readonly StoredEvent[]
@@ -45,7 +45,7 @@ export class ClusterService {
   readonly #parts: ClusterServiceParts
   readonly #watches: Watches
   /** Made with the first watches: a desk without clusters would end what an earlier process began about them. */
-  #desk: ClusterDesk | undefined
+  #desk: ClusterMonitor | undefined
   readonly #clues: NodeClues
   readonly #netconsole: NetconsoleService
   readonly #nodeWatchdogs: NodeWatchdogService
@@ -81,7 +81,7 @@ export class ClusterService {
     const gone = this.#watches.use(this.#clusters)
     this.#nodeWatchdogs.use(this.#clusters)
     await this.#reboots?.stop()
-    await this.#desk?.reconfigure(this.#deskClusters())
+    await this.#desk?.reconfigure(this.#monitoredClusters())
     await Promise.all(gone.map((watch) => watch.close()))
     this.#reboots = this.#rebootWatch()
     this.#reboots.start()
@@ -127,9 +127,9 @@ export class ClusterService {
     )
   }
 
-  #newDesk(): ClusterDesk {
+  #newDesk(): ClusterMonitor {
     const { clock, feed, state } = this.#parts
-    return new ClusterDesk(
+    return new ClusterMonitor(
       {
         clock,
         feed,
@@ -142,11 +142,11 @@ export class ClusterService {
         clues: (cluster) => this.#clues.of(cluster),
         cleanStops: (cluster) => this.#clues.cleanStops(cluster),
       },
-      this.#deskClusters(),
+      this.#monitoredClusters(),
     )
   }
 
-  #deskClusters() {
+  #monitoredClusters() {
     return this.#clusters.flatMap(({ settings, features }) => {
       const watch = this.#watches.of(settings.cluster)
       if (watch === undefined) return []
@@ -171,7 +171,7 @@ export class ClusterService {
     })
   }
 
-  #telling(): RebootTelling {
+  #telling(): RebootReporting {
     return {
       rebooted: ({ cluster, node, host, verdict, severity, atMs }) => {
         this.#clues.rebooted({ cluster, node }, verdict, atMs)
@@ -203,7 +203,7 @@ export class ClusterService {
     return hosts.find(({ address }) => address === ip)?.name
   }
 
-  #history(window: RebootWindow): readonly Told[] {
+  #history(window: RebootWindow): readonly Event[] {
     return this.#parts.eventsSince(window.fromMs).filter(({ at }) => at.wallMs <= window.untilMs)
   }
 }

@@ -1,11 +1,11 @@
 import type { Configuration } from '../../config/configuration.ts'
 import { given } from '../../config/given.ts'
-import type { AuditedCluster, AuditInput, UpsPhase } from '../../core/audit/types.ts'
+import type { AuditedCluster, AuditInput, UpsStage } from '../../core/audit/types.ts'
 import { hostsByNode } from '../../core/cluster/feeds.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { DisarmRow } from '../../core/node-watchdog/types.ts'
 import type { PowerSite } from '../../core/ups/site.ts'
-import { siteOf } from '../../core/ups/site-of.ts'
+import { siteOf } from '../../core/ups/site.ts'
 import { nodeFacts } from '../../engine/node-watchdog/facts.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -71,7 +71,7 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
 }
 
 /** What each phase of the plan for power failures has stopped by its end, in this cluster. */
-function phasesOf({ ups }: Configuration, { nodes, ha }: PowerSite): readonly UpsPhase[] | undefined {
+function phasesOf({ ups }: Configuration, { nodes, ha }: PowerSite): readonly UpsStage[] | undefined {
   const stops: string[] = []
   return ups?.policy.stages.map(({ name, hosts }) => {
     stops.push(...nodes.flatMap(({ node, host }) => (host !== undefined && hosts.includes(host) ? [node] : [])))

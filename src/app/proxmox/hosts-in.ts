@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { SecretMissing } from '../../config/secret.ts'
 
 const FIELDS = new Set(['host', 'server', 'address', 'url', 'urls', 'endpoint', 'ip'])
-const MOST_DEPTH = 4
+const MAX_DEPTH = 4
 
 /**
  * The hosts that settings of a driver or a channel name: in fields that are called so, whatever else they hold. Of a
@@ -13,7 +13,7 @@ export function hostsIn(settings: unknown): readonly string[] {
 }
 
 function walk(value: unknown, depth: number): string[] {
-  if (typeof value !== 'object' || value === null || depth > MOST_DEPTH) return []
+  if (typeof value !== 'object' || value === null || depth > MAX_DEPTH) return []
   return Object.entries(value).flatMap(([key, each]) => {
     const texts = Array.isArray(each) ? each : [each]
     const own = FIELDS.has(key) ? texts.flatMap((text) => hostOf(revealed(text))) : []

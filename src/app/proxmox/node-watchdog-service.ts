@@ -1,8 +1,7 @@
-import type { HappeningCode } from '../../core/codes.ts'
+import type { EventCode } from '../../core/codes.ts'
 import { type DisarmRow, keyOf } from '../../core/node-watchdog/types.ts'
-import type { Event } from '../../core/state/types.ts'
-import { NodeWatchdogDesk } from '../../engine/node-watchdog/desk.ts'
-import { keptDisarms } from '../../engine/node-watchdog/kept-disarms.ts'
+import type { Input } from '../../core/state/types.ts'
+import { DisarmService, keptDisarms } from '../../engine/node-watchdog/disarm-service.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -14,7 +13,7 @@ export type NodeWatchdogServiceParts = {
   readonly clock: Clock
   /** Where the deadlines are remembered. */
   readonly store: Pick<AlertStore, 'transact'>
-  readonly feed: (event: Event) => void
+  readonly feed: (input: Input) => void
   readonly watches: () => readonly ClusterWatch[]
 }
 
@@ -23,17 +22,17 @@ const CODES = {
   disarmed: 'node-watchdog-disarmed',
   armed: 'node-watchdog-armed',
   trouble: 'node-watchdog-trouble',
-} as const satisfies Record<string, HappeningCode>
+} as const satisfies Record<string, EventCode>
 
 /** Disarms and arms the watchdogs of the configured clusters' nodes, and tells what came of it. */
 export class NodeWatchdogService {
-  readonly desk: NodeWatchdogDesk
+  readonly desk: DisarmService
   readonly #parts: NodeWatchdogServiceParts
   #shells: readonly NodeShell[] = []
 
   constructor(parts: NodeWatchdogServiceParts) {
     this.#parts = parts
-    this.desk = new NodeWatchdogDesk({
+    this.desk = new DisarmService({
       clock: parts.clock,
       store: keptDisarms(parts.store),
       watches: parts.watches,

@@ -10,7 +10,7 @@ import type { HeartbeatSender } from '../../ports/heartbeat.ts'
 /** A driver with its settings' type forgotten: they come out of its own schema and go back into it. */
 export interface RegisteredHeartbeat
   extends HeartbeatDeclaration,
-    Pick<HeartbeatDriver<unknown>, 'callsAPeriod' | 'mostAMinute'> {
+    Pick<HeartbeatDriver<unknown>, 'callsAPeriod' | 'maxPerMinute'> {
   create(name: string, settings: unknown): HeartbeatSender
 }
 

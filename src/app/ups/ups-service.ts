@@ -1,24 +1,22 @@
 import type { UpsConfiguration } from '../../config/ups.ts'
 import type { Permissions } from '../../core/audit/access/missing.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
-import type { Event, State } from '../../core/state/types.ts'
+import type { Input, State } from '../../core/state/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
+import { liveOutage } from '../../core/ups/battery/supply.ts'
 import type { PowerSite } from '../../core/ups/site.ts'
-import { siteOf } from '../../core/ups/site-of.ts'
-import { liveOutage } from '../../core/ups/supply.ts'
-import { ErrandDesk } from '../../engine/ups/errand-desk.ts'
+import { siteOf } from '../../core/ups/site.ts'
+import { ActionRunner } from '../../engine/ups/action-runner.ts'
 import { rehearse } from '../../engine/ups/rehearsal.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
-import type { PowerErrands } from '../../ports/power-errands.ts'
-import type { UpsWatch } from '../../ports/ups.ts'
-import type { UpsDesk } from '../../ports/ups-desk.ts'
+import type { PlanActions, UpsControl, UpsWatch } from '../../ports/ups.ts'
 import { wakeByPacket } from '../../wake-on-lan/magic-packet.ts'
 
 export type UpsServiceParts = {
   readonly clock: Clock
-  readonly feed: (event: Event) => void
+  readonly feed: (input: Input) => void
   readonly state: () => State
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
@@ -38,7 +36,7 @@ const LONG_AGO: At = { wallMs: 0, bootId: '', monoMs: 0 }
 
 /** The UPSes of the configuration: read, their clusters shown to the plan for power failures, its errands carried out. */
 export class UpsService {
-  readonly errands: PowerErrands
+  readonly actions: PlanActions
   readonly #parts: UpsServiceParts
   #settings = ''
   #watch: UpsWatch | undefined
@@ -50,7 +48,7 @@ export class UpsService {
   constructor(parts: UpsServiceParts) {
     this.#parts = parts
     const { clock, watches, shells } = parts
-    this.errands = new ErrandDesk({ clock, watches, shells, wake: (mac) => wakeByPacket(mac) })
+    this.actions = new ActionRunner({ clock, watches, shells, wake: (mac) => wakeByPacket(mac) })
   }
 
   /** Begins to watch, or begins anew where something about the UPSes has changed. */
@@ -76,7 +74,7 @@ export class UpsService {
   }
 
   /** What people may ask; undefined where no UPS is configured. */
-  get desk(): UpsDesk | undefined {
+  get desk(): UpsControl | undefined {
     const ups = this.#watch
     if (ups === undefined) return undefined
     const { clock, state, watches, shells } = this.#parts
@@ -121,7 +119,7 @@ export class UpsService {
       if (liveOutage(state()) !== undefined) {
         await Promise.all(watches().map((watch) => watch.refresh(['resources', 'ha'])))
       }
-      for (const watch of watches()) await this.#tell(watch, signal)
+      for (const watch of watches()) await this.#report(watch, signal)
       await clock.sleep(SITE_EVERY_MS, signal)
     }
   }
@@ -133,11 +131,11 @@ export class UpsService {
     const wakeable = this.#wakeable.get(watch.cluster)
     if (wakeable !== undefined) this.#wakeable.set(watch.cluster, { ...wakeable, at: LONG_AGO })
     await watch.refresh(['status', 'votes', 'ha', 'resources', 'guests'])
-    await this.#tell(watch, signal)
+    await this.#report(watch, signal)
   }
 
   /** Shows the core how the cluster stands. */
-  async #tell(watch: ClusterWatch, signal: AbortSignal): Promise<void> {
+  async #report(watch: ClusterWatch, signal: AbortSignal): Promise<void> {
     const { clock, feed, hostOf } = this.#parts
     // Before the first answer there is nothing to show, and what was known is better than that.
     if (Object.keys(watch.views().views).length === 0) return

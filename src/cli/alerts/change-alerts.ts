@@ -11,7 +11,10 @@ type Answer = { readonly ok: boolean; readonly sentence: string }
 export async function acknowledge(cli: Cli, id: number, options: { readonly comment?: string }): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  return tell(cli, await found.client.call('acknowledge', { id, body: { by: who(cli.env), comment: options.comment } }))
+  return report(
+    cli,
+    await found.client.call('acknowledge', { id, body: { by: who(cli.env), comment: options.comment } }),
+  )
 }
 
 export async function silence(
@@ -26,13 +29,13 @@ export async function silence(
   const body = { by: who(cli.env), matchers, forMs: lasting.ms, comment: options.comment }
   const reply = await found.client.call('silence', { body })
   const id = reply.ok && reply.value.ok ? reply.value.id : undefined
-  return tell(cli, reply, id === undefined ? '' : ` \`alerts unsilence ${id}\` ends it.`)
+  return report(cli, reply, id === undefined ? '' : ` \`alerts unsilence ${id}\` ends it.`)
 }
 
 export async function unsilence(cli: Cli, id: number): Promise<Exit> {
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  return tell(cli, await found.client.call('endSilence', { id, body: { by: who(cli.env) } }))
+  return report(cli, await found.client.call('endSilence', { id, body: { by: who(cli.env) } }))
 }
 
 export async function replay(
@@ -49,11 +52,11 @@ export async function replay(
   if (!found.ok) return fail(cli, found)
   const named = await spelled(found.client, 'channel', channel)
   const body = { by: who(cli.env), channel: named, ids: ids.length > 0 ? ids : undefined }
-  return tell(cli, await found.client.call('replay', { body }))
+  return report(cli, await found.client.call('replay', { body }))
 }
 
 /** What the watchdog said may hold words of others, such as the name of an alert. */
-function tell(cli: Cli, reply: Reply<Answer>, more = ''): Exit {
+function report(cli: Cli, reply: Reply<Answer>, more = ''): Exit {
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${tame(reply.value.sentence)}` })
   cli.terminal.out(`${tame(reply.value.sentence)}${more}`)

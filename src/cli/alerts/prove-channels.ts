@@ -17,7 +17,7 @@ export async function testChannels(cli: Cli, options: Options): Promise<Exit> {
   const { json } = options
   const channel = await spelled(found.client, 'channel', options.channel)
   const reply = await found.client.call('testChannels', { body: { channel }, timeoutMs: PATIENCE_MS })
-  return tell(cli, reply, json, 'took it')
+  return report(cli, reply, json, 'took it')
 }
 
 export async function drill(cli: Cli, options: Options): Promise<Exit> {
@@ -29,10 +29,10 @@ export async function drill(cli: Cli, options: Options): Promise<Exit> {
     cli.terminal.err('The canary is on its way; through Alertmanager that takes minutes.')
   }
   const reply = await found.client.call('drill', { body: { channel }, timeoutMs: PATIENCE_MS })
-  return tell(cli, reply, json, 'worked')
+  return report(cli, reply, json, 'worked')
 }
 
-function tell(
+function report(
   cli: Cli,
   reply: Reply<{ readonly ok: boolean; readonly legs: readonly DrillLeg[] }>,
   json: boolean | undefined,

@@ -5,7 +5,7 @@ import type { Exit } from '../exit-codes.ts'
 
 type LabRunOptions = { readonly pace: string; readonly tour: boolean; readonly stay?: boolean }
 
-const MOST_PACE = 60
+const MAX_PACE = 60
 const ON_HOST = {
   hang: 'the kernel of a host dies: it draws power and answers nothing',
   wedge: 'the kernel of a host answers, its userland does not',
@@ -23,7 +23,7 @@ const inLowerCase = (name: string) => name.toLowerCase()
 export function labCommand(cli: Cli): Command {
   const lab = new Command('lab')
     .description('a simulated cluster and strip on loopback, and the real watchdog on them')
-    .addOption(new Option('--pace <factor>', `lab seconds in a real one, 1 to ${MOST_PACE}`).default('30'))
+    .addOption(new Option('--pace <factor>', `lab seconds in a real one, 1 to ${MAX_PACE}`).default('30'))
     .option('--no-tour', 'only start it, and wait for orders from another terminal')
     .option('--stay', 'go on after the tour until interrupted (the default on a terminal)')
     .addHelpText(
@@ -136,8 +136,8 @@ function backupCommand(cli: Cli): Command {
 
 export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exit> {
   const pace = Number(options.pace)
-  if (!(pace >= 1 && pace <= MOST_PACE)) {
-    return fail(cli, { exit: 'usage', sentence: `--pace takes a number from 1 to ${MOST_PACE}, not ${options.pace}.` })
+  if (!(pace >= 1 && pace <= MAX_PACE)) {
+    return fail(cli, { exit: 'usage', sentence: `--pace takes a number from 1 to ${MAX_PACE}, not ${options.pace}.` })
   }
   const { runLab } = await import('../../app/lab/run-lab.ts')
   const { withOwnColours } = await import('../text/paint.ts')

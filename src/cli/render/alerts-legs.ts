@@ -4,7 +4,7 @@ import { type Cell, table } from '../text/table.ts'
 import { brief } from './alerts.ts'
 
 const PROOFS = { accepted: 'its word', 'read-back': 'seen in it', returned: 'came back' } as const
-const MOST_SENTENCE = 120
+const MAX_SENTENCE = 120
 
 /** What came of a drill or a test on each channel: how fast, and by which proof. */
 export function legsTable(legs: readonly DrillLeg[], canvas: Canvas): string[] {
@@ -20,7 +20,7 @@ export function legsTable(legs: readonly DrillLeg[], canvas: Canvas): string[] {
     { text: ok ? 'ok' : 'FAILED', style: ok ? 'green' : 'red' },
     latencyMs === undefined ? '' : latency(latencyMs),
     proof === undefined ? '' : PROOFS[proof],
-    brief(sentence, MOST_SENTENCE),
+    brief(sentence, MAX_SENTENCE),
   ])
   return table(columns, rows, canvas)
 }

@@ -5,7 +5,7 @@ import { span, until } from '../text/span.ts'
 import { type Cell, table } from '../text/table.ts'
 import { ALERT_STYLE, brief } from './alerts.ts'
 
-const MOST_REASON = 100
+const MAX_REASON = 100
 
 const STATE_STYLE: Readonly<Record<Delivery['state'], Style | undefined>> = {
   queued: 'yellow',
@@ -75,5 +75,5 @@ function remarks(delivery: Delivery): string {
 }
 
 function reasonOf({ lastError }: Delivery): string {
-  return lastError === undefined ? '' : `${lastError.code}: ${brief(lastError.sentence, MOST_REASON)}`
+  return lastError === undefined ? '' : `${lastError.code}: ${brief(lastError.sentence, MAX_REASON)}`
 }

@@ -4,7 +4,7 @@ import { until } from '../text/span.ts'
 import { type Cell, table } from '../text/table.ts'
 import { brief } from './alerts.ts'
 
-const MOST_MATCHERS = 80
+const MAX_MATCHERS = 80
 
 /** One line a silence, with the number that `alerts unsilence` takes. */
 export function silencesTable(silences: readonly Silence[], canvas: Canvas): string[] {
@@ -17,10 +17,10 @@ export function silencesTable(silences: readonly Silence[], canvas: Canvas): str
   ]
   const rows = silences.map(({ id, matchers, ends, by, comment }): Cell[] => [
     String(id),
-    brief(matchers.join(', '), MOST_MATCHERS),
+    brief(matchers.join(', '), MAX_MATCHERS),
     until(ends.inMs),
     by,
-    brief(comment, MOST_MATCHERS),
+    brief(comment, MAX_MATCHERS),
   ])
   return table(columns, rows, canvas)
 }

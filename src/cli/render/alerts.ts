@@ -12,7 +12,7 @@ export const ALERT_STYLE: Readonly<Record<Alert['severity'], Style | undefined>>
 }
 
 /** A summary is from outside and may be a whole page. */
-const MOST_SUMMARY = 100
+const MAX_SUMMARY = 100
 
 const COLUMNS = [
   { title: 'ID', right: true },
@@ -37,7 +37,7 @@ export function alertsTable(alerts: readonly Alert[], canvas: Canvas): string[] 
     { text: stateOf(alert), style: alert.status === 'resolved' ? 'green' : undefined },
     span(alert.started.agoMs),
     brief(alert.name, 40),
-    alert.summary === alert.name ? '' : brief(alert.summary, MOST_SUMMARY),
+    alert.summary === alert.name ? '' : brief(alert.summary, MAX_SUMMARY),
     remarks(alert),
   ])
   return table(COLUMNS, rows, canvas)

@@ -5,7 +5,7 @@ import { VERDICT_STYLE } from '../text/paint.ts'
 import { span, until, withDue } from '../text/span.ts'
 import { table } from '../text/table.ts'
 import { outletName, outletRemarks, watts } from './outlets.ts'
-import { claimLines, planLines } from './plans.ts'
+import { planLines, requestLines } from './plans.ts'
 
 const SAYS_STYLE = { life: 'green', silence: 'red', 'probe-broken': 'yellow' } as const
 
@@ -18,8 +18,8 @@ export function renderExplanation(report: HostReport, canvas: Canvas): string {
   const { host } = report
   const inside = { paint, columns: columns === 0 ? 0 : columns - 2 }
   const line = (text: string) => `  ${wrap(text, inside.columns, '    ')}`
-  const isWell = host.verdict === 'up' && host.failures === 0
-  const holding = report.guards.filter(({ code, holds }) => holds && !(isWell && OF_A_HEALTHY_HOST.has(code)))
+  const isHealthy = host.verdict === 'up' && host.failures === 0
+  const holding = report.guards.filter(({ code, holds }) => holds && !(isHealthy && OF_A_HEALTHY_HOST.has(code)))
   const sections: (readonly [string, readonly string[]])[] = [
     [
       'Guards that hold back a power cycle',
@@ -28,17 +28,17 @@ export function renderExplanation(report: HostReport, canvas: Canvas): string {
     ['Under way', report.plans.flatMap((plan) => planLines(plan, inside).map((text) => `  ${text}`))],
     ['Evidence', evidence(report, inside).map((text) => `  ${text}`)],
     ['Power', power(report).map(line)],
-    ['Requests', claimLines(report.claims).map(line)],
+    ['Requests', requestLines(report.claims).map(line)],
   ]
   return [
-    heading(report, isWell, canvas),
+    heading(report, isHealthy, canvas),
     ...sections
       .filter(([, lines]) => lines.length > 0)
       .map(([title, lines]) => [paint('bold', title), ...lines].join('\n')),
   ].join('\n\n')
 }
 
-function heading({ host }: HostReport, isWell: boolean, { paint, columns }: Canvas): string {
+function heading({ host }: HostReport, isHealthy: boolean, { paint, columns }: Canvas): string {
   const since = host.since === undefined ? '' : ` for ${span(host.since.agoMs)}`
   const verdict = paint(VERDICT_STYLE[host.verdict], host.verdict)
   const next = host.next === undefined ? 'Nothing is known yet.' : withDue(host.next.sentence, host.next.due)
@@ -48,7 +48,7 @@ function heading({ host }: HostReport, isWell: boolean, { paint, columns }: Canv
       columns,
       '  ',
     ),
-    ...(isWell && host.next?.due === undefined ? [] : [wrap(`Next: ${next}`, columns, '  ')]),
+    ...(isHealthy && host.next?.due === undefined ? [] : [wrap(`Next: ${next}`, columns, '  ')]),
   ].join('\n')
 }
 

@@ -84,11 +84,11 @@ export function guestsLine(guests: GuestsBrief, paint: Paint): string {
   ].join('; ')
 }
 
-const MOST = 8
+const MAX = 8
 
 function some(ids: readonly string[]): string {
-  const shown = ids.slice(0, MOST).map(tame).join(', ')
-  return ids.length > MOST ? `${shown} and ${ids.length - MOST} more` : shown
+  const shown = ids.slice(0, MAX).map(tame).join(', ')
+  return ids.length > MAX ? `${shown} and ${ids.length - MAX} more` : shown
 }
 
 /** The guests of each cluster, counted as `cluster` counts them, and what is known only from before. */

@@ -4,15 +4,15 @@ import type { Canvas } from '../text/canvas.ts'
 import { tame, VERDICT_STYLE } from '../text/paint.ts'
 import { localTime } from '../text/span.ts'
 
-const WELL = 'Nothing: it is well.'
+const HEALTHY = 'Nothing: it is well.'
 
 /** What would be done and why, host by host, then the next step as a whole. */
 export function renderPlan(plan: Plan, canvas: Canvas): string {
   const { paint } = canvas
   const time = localTime(new Date(plan.at.wallMs).toISOString())
-  const well = plan.hosts.filter(({ next }) => next.sentence === WELL).map(({ host }) => host)
+  const well = plan.hosts.filter(({ next }) => next.sentence === HEALTHY).map(({ host }) => host)
   const lines = [paint('bold', `The situation of ${time}, mode ${plan.mode}`), '']
-  for (const host of plan.hosts) if (host.next.sentence !== WELL) lines.push(...hostLines(host, canvas))
+  for (const host of plan.hosts) if (host.next.sentence !== HEALTHY) lines.push(...hostLines(host, canvas))
   if (well.length > 0) lines.push(labelled(paint('green', 'well'), 'well     ', well.join(', '), canvas))
   lines.push('', paint('bold', 'The next step'))
   if (plan.tells.length === 0 && plan.does.length === 0) lines.push('  Nothing is told and nothing is done.')

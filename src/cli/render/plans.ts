@@ -1,4 +1,4 @@
-import type { Claim, Plan } from '../../api/plans.ts'
+import type { Plan, PowerRequest } from '../../api/plans.ts'
 import { wrap } from '../../core/layout.ts'
 import { list } from '../../core/phrase.ts'
 import type { Canvas } from '../text/canvas.ts'
@@ -64,15 +64,15 @@ export function planBrief(plan: Plan): string {
 }
 
 /** What is asked for, other than by recovery itself: one line for all hosts of which the same is asked. */
-export function claimLines(claims: readonly Claim[]): string[] {
-  const asked = claims.filter(({ purpose }) => purpose !== 'recovery')
-  return [...Map.groupBy(asked, claimWords)].map(([words, those]) => {
+export function requestLines(requests: readonly PowerRequest[]): string[] {
+  const asked = requests.filter(({ purpose }) => purpose !== 'recovery')
+  return [...Map.groupBy(asked, requestWords)].map(([words, those]) => {
     const targets = those.map(({ target }) => (target === '*' ? 'every host' : target.replace(/^outlet:/, '')))
     return `${list(targets)}: ${words}`
   })
 }
 
-function claimWords({ goal, purpose, by, ends, reason }: Claim): string {
+function requestWords({ goal, purpose, by, ends, reason }: PowerRequest): string {
   const because = reason === '' ? '' : `: ${reason}`
   // Renewed all the while: its end says nothing.
   if (purpose === 'ups') return `${goal === 'hands-off' ? '' : `${goal} `}by the plan for power failures${because}`

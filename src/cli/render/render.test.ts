@@ -32,9 +32,9 @@ const golden = (name: string) => new URL(`../../../test/golden/cli/${name}.txt`,
 function daemonWith(state: State): FakeDaemon {
   const daemon = new FakeDaemon(state)
   daemon.clock = ago(2 * MINUTE)
-  daemon.tell('host-down', 'pve2 is dead by all its probes.', { host: 'pve2' })
+  daemon.report('host-down', 'pve2 is dead by all its probes.', { host: 'pve2' })
   daemon.clock = ago(MINUTE)
-  daemon.tell('cycle-begun', 'The power of pve2 is being cut: dead by icmp and https:8006.', { host: 'pve2' })
+  daemon.report('cycle-begun', 'The power of pve2 is being cut: dead by icmp and https:8006.', { host: 'pve2' })
   daemon.clock = ahead(0)
   daemon.nextSteps.pve2 = {
     sentence: 'Outlet strip/1 is off and is turned on when the hold ends.',

@@ -8,7 +8,7 @@ import { type Cell, tableRows } from '../text/table.ts'
 import { alertsBrief } from './alerts-brief.ts'
 import { eventLine } from './events.ts'
 import { deviceLines, outletName, outletRemarks, watts } from './outlets.ts'
-import { claimLines, planLines } from './plans.ts'
+import { planLines, requestLines } from './plans.ts'
 
 export type { Canvas } from '../text/canvas.ts'
 
@@ -22,7 +22,7 @@ export function renderStatus(status: Status, canvas: Canvas): string {
     [...site(status, canvas), ...watchdog(status, canvas)],
     hosts(status, canvas),
     status.plans.flatMap((plan) => planLines(plan, canvas)),
-    titled('Requests', claimLines(status.claims), canvas),
+    titled('Requests', requestLines(status.claims), canvas),
     titled('References', references(status, paint), canvas),
     titled('Power devices', deviceLines(status.devices.filter(isOdd), { paint, columns: 0 }), canvas),
     titled('Other outlets', otherOutlets(status, paint), canvas),

@@ -1,6 +1,6 @@
 import { list, spell } from '../../core/phrase.ts'
+import type { PlanRisk } from '../../core/ups/forecast/risks.ts'
 import type { Forecast, ForecastCluster, ForecastHost, ForecastUnit } from '../../core/ups/forecast/types.ts'
-import type { PlanRisk } from '../../core/ups/plan-risks.ts'
 import { tame } from '../text/paint.ts'
 import { table, wrap } from '../text/table.ts'
 import type { Canvas } from './status.ts'

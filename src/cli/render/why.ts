@@ -9,7 +9,7 @@ import { localTime, span } from '../text/span.ts'
 import { table } from '../text/table.ts'
 
 /** As many of the reboots before are named. */
-const MOST_EARLIER = 5
+const MAX_EARLIER = 5
 
 const SOURCES: Readonly<Record<RebootVerdictReport['lines'][number]['source'], string>> = {
   previous: 'the boot that ended',
@@ -28,7 +28,7 @@ export function renderWhy({ cluster, node, host, reboots }: Reboots, boot: numbe
   const name = host === undefined || host === node ? '' : `, host ${host}`
   const began = `rebooted ${span(reboot.began.agoMs)} ago, at ${localTime(reboot.began.at)}`
   const heading = `${paint('bold', tame(node))} (cluster ${tame(cluster)}${tame(name)}) ${began}`
-  const earlier = reboots.filter((each) => each.boot < boot).slice(0, MOST_EARLIER)
+  const earlier = reboots.filter((each) => each.boot < boot).slice(0, MAX_EARLIER)
   const parts = [heading, ...verdictSections(reboot, canvas), ...earlierSection(earlier, canvas)]
   return wrapLines(parts.join('\n\n'), canvas.columns)
 }

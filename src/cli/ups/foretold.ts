@@ -1,6 +1,6 @@
 import type { Situation } from '../../core/plan/situation.ts'
+import type { PlanRisk } from '../../core/ups/forecast/risks.ts'
 import type { Forecast } from '../../core/ups/forecast/types.ts'
-import type { PlanRisk } from '../../core/ups/plan-risks.ts'
 import type { Failure } from '../client.ts'
 import { NO_UPS } from '../render/ups.ts'
 import { type SupposeOptions, suppositionsOf } from './situation-of.ts'
@@ -23,7 +23,7 @@ export async function foretold({ state, at }: Situation, options: SupposeOptions
   )
   if (!given.ok) return given
   const { forecastOutage } = await import('../../core/ups/forecast/forecast.ts')
-  const { planRisks } = await import('../../core/ups/plan-risks.ts')
+  const { planRisks } = await import('../../core/ups/forecast/risks.ts')
   const forecast = forecastOutage(state, at, given.supposed)
   if (forecast === undefined) return { ok: false, exit: 'no', sentence: NO_UPS }
   const risks = planRisks(state, ups)

@@ -1,6 +1,6 @@
 import type { JsonSchema } from '../json-schema.ts'
 
-const MOST_SHOWN_LIMIT = 1_000_000_000
+const MAX_SHOWN_LIMIT = 1_000_000_000
 
 /** What may stand at a key, in a few words for a table. */
 export function typeWords(schema: JsonSchema): string {
@@ -42,8 +42,8 @@ export function isSecret(schema: JsonSchema): boolean {
 }
 
 function limits({ minimum, maximum }: JsonSchema): string {
-  const low = minimum !== undefined && minimum > -MOST_SHOWN_LIMIT ? minimum : undefined
-  const high = maximum !== undefined && maximum < MOST_SHOWN_LIMIT ? maximum : undefined
+  const low = minimum !== undefined && minimum > -MAX_SHOWN_LIMIT ? minimum : undefined
+  const high = maximum !== undefined && maximum < MAX_SHOWN_LIMIT ? maximum : undefined
   if (low !== undefined && high !== undefined) return `, ${low} to ${high}`
   return low === undefined ? '' : `, from ${low}`
 }

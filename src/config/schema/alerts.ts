@@ -5,8 +5,8 @@ import { duration, entryName, timeOfDay, timeZone } from '../values.ts'
 
 const MINUTE_MS = 60_000
 const DAY_MS = 86_400_000
-const LONGEST_TIMER_MS = 20 * DAY_MS
-const MOST = 1000
+const MAX_TIMER_MS = 20 * DAY_MS
+const MAX = 1000
 
 const matchers = () =>
   z
@@ -87,19 +87,19 @@ export const alerts = z
       .describe('Who says it, in messages. Default: the name of this machine.'),
     receivers: z
       .array(receiver)
-      .max(MOST)
+      .max(MAX)
       .prefault([])
       .describe(
         'Who is told, and in which order of channels. None: one receiver `everybody`, with every channel at once.',
       ),
     routes: z
       .array(route)
-      .max(MOST)
+      .max(MAX)
       .prefault([])
       .describe('Which alert goes to whom. What no route takes goes to the first receiver.'),
     inhibit: z
       .array(inhibition)
-      .max(MOST)
+      .max(MAX)
       .prefault([])
       .describe(
         'Alerts that are folded into others, besides those of a dead host’s guests and services, which always are.',
@@ -112,10 +112,10 @@ export const alerts = z
       .max(16)
       .prefault(['cluster'])
       .describe('Alerts that agree in these labels make a group.'),
-    remindEvery: duration(0, LONGEST_TIMER_MS)
+    remindEvery: duration(0, MAX_TIMER_MS)
       .prefault('4h')
       .describe('What fires and nobody acknowledged is told again after this; `0s`: never.'),
-    expireAfter: duration(MINUTE_MS, LONGEST_TIMER_MS)
+    expireAfter: duration(MINUTE_MS, MAX_TIMER_MS)
       .prefault('3d')
       .describe('A message that could not be delivered for so long goes to the dead letters.'),
     quietHours,
@@ -125,12 +125,12 @@ export const alerts = z
       .describe('Where the runbook of your copy is; links in our alerts lead there.'),
     disable: z
       .array(z.string().min(1))
-      .max(MOST)
+      .max(MAX)
       .prefault([])
       .describe('Names of our own alerts that are never raised (docs/codes.md).'),
     drill: z
       .strictObject({
-        every: duration(0, LONGEST_TIMER_MS)
+        every: duration(0, MAX_TIMER_MS)
           .prefault('24h')
           .describe('Time between two drills through every channel; `0s`: none by itself.'),
         at: timeOfDay()

@@ -5,7 +5,7 @@ import { duration, entryName, networkAddress, secret } from '../values.ts'
 import { probeList } from './probes.ts'
 
 const DAY_MS = 86_400_000
-const MOST = 256
+const MAX = 256
 
 /** Somebody outside who is told regularly that all is well, and notices when that stops. */
 export function heartbeat(heartbeats: Readonly<Record<string, HeartbeatDeclaration>>) {
@@ -55,7 +55,7 @@ export function deadman(probes: Readonly<Record<string, ProbeDeclaration>>) {
     .strictObject({
       expect: z
         .array(expectation)
-        .max(MOST)
+        .max(MAX)
         .prefault([])
         .describe(
           'Whose signs of life are expected. Who falls silent, or says that it is ill, is told by our channels.',
@@ -68,7 +68,7 @@ export function deadman(probes: Readonly<Record<string, ProbeDeclaration>>) {
             probes: probeList(probes, ['https']).describe('What is asked each round.'),
           }),
         )
-        .max(MOST)
+        .max(MAX)
         .prefault([])
         .describe('Addresses that are watched from outside, so that a site that is down as a whole still pages.'),
     })

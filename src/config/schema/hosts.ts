@@ -7,7 +7,7 @@ import { bootGrace, offHold, onWedged } from './sections.ts'
 
 export const DEFAULT_HOST_PROBES = ['icmp', 'https'] as const
 export const DEFAULT_REFERENCE_PROBES = ['icmp'] as const
-const MOST_SUPPLIES = 8
+const MAX_SUPPLIES = 8
 
 const powerRefs = () =>
   z
@@ -19,7 +19,7 @@ const powerRefs = () =>
           .describe('Its outlet. Left out for a device that is one switch, such as a BMC.'),
       }),
     )
-    .max(MOST_SUPPLIES)
+    .max(MAX_SUPPLIES)
     .prefault([])
 
 export function host(probes: Readonly<Record<string, ProbeDeclaration>>) {

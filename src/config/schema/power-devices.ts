@@ -3,7 +3,7 @@ import type { DriverDeclaration } from '../registry.ts'
 import { entryName, isUsableKey, UNUSABLE_KEY } from '../values.ts'
 
 export const DEFAULT_MAX_WATTS = 150
-const MOST_OUTLETS = 256
+const MAX_OUTLETS = 256
 
 /** An outlet by number or by the device's own name for it; text in the program. */
 export const outletNumber = () =>
@@ -37,7 +37,7 @@ const ownKeys = {
   name: entryName().describe('Name of the device, by which hosts refer to it.'),
   outlets: z
     .array(outlet)
-    .max(MOST_OUTLETS)
+    .max(MAX_OUTLETS)
     .prefault([])
     .describe('Outlets worth a word. Those that hosts use need not be listed.'),
 }

@@ -4,7 +4,7 @@ import { sentenceOf } from '../sentences.ts'
 
 export type ProbeEntry = string | Readonly<Record<string, Record<string, unknown>>>
 
-const MOST_PROBES = 16
+const MAX_PROBES = 16
 
 /** A probe as it is configured: the name of its kind, or a map of that name to its settings. */
 function probeEntry(probes: Readonly<Record<string, ProbeDeclaration>>): z.ZodType<ProbeEntry> {
@@ -34,6 +34,6 @@ export function probeList(probes: Readonly<Record<string, ProbeDeclaration>>, fa
   return z
     .array(probeEntry(probes))
     .min(1, 'at least one probe is expected')
-    .max(MOST_PROBES)
+    .max(MAX_PROBES)
     .prefault(fallback.filter((kind) => Object.hasOwn(probes, kind)))
 }

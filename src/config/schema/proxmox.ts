@@ -3,7 +3,7 @@ import { pinning } from '../../tls/pinning.ts'
 import { duration, entryName, networkAddress, port, secret } from '../values.ts'
 
 const MINUTE_MS = 60_000
-const MOST = 64
+const MAX = 64
 
 const TOKEN_ID = /^[^\s@!=]+@[A-Za-z][\w.-]*![A-Za-z][\w.-]*$/
 const USER = /^[^\s@!=]+@[A-Za-z][\w.-]*$/
@@ -42,7 +42,7 @@ const cluster = z
     endpoints: z
       .array(endpoint)
       .min(1, 'at least one endpoint is expected')
-      .max(MOST)
+      .max(MAX)
       .describe('One for each node, so that each is asked for its own view.'),
     token: z
       .strictObject({
@@ -81,7 +81,7 @@ const cluster = z
 
 export const proxmox = z
   .array(cluster)
-  .max(MOST)
+  .max(MAX)
   .prefault([])
   .describe('Proxmox clusters whose API is read: what the nodes see of each other, guests, storage, backups.')
 

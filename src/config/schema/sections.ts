@@ -6,7 +6,7 @@ const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
 /** The longest that a timer of the platform can run is 24.8 days: settings that become timers stay below. */
-const LONGEST_TIMER_MS = 20 * DAY_MS
+const MAX_TIMER_MS = 20 * DAY_MS
 
 export const mode = z
   .enum(['dry-run', 'act'])
@@ -86,7 +86,7 @@ export const recovery = z
       .default(5)
       .describe('Power cycles of one host in one outage; then it is left to a person.'),
     maxCyclesPerDay: z.int().min(1).max(100).default(8).describe('Power cycles of one host in any 24 hours.'),
-    clearAfterHealthy: duration(0, LONGEST_TIMER_MS)
+    clearAfterHealthy: duration(0, MAX_TIMER_MS)
       .prefault('30m')
       .describe('A host that was healthy for this long has ended its outage: its counter begins anew.'),
     cycleSpacing: duration(0, DAY_MS)
@@ -95,7 +95,7 @@ export const recovery = z
     onWedged: onWedged
       .default('alert')
       .describe('What to do where the kernel of a host answers but its userland does not: `alert` only, or `cycle`.'),
-    heldAlertAfter: duration(0, LONGEST_TIMER_MS)
+    heldAlertAfter: duration(0, MAX_TIMER_MS)
       .prefault('15m')
       .describe('A dead host that a guard holds back for longer than this is told again, as an alert.'),
     standbyWatts: z
@@ -106,7 +106,7 @@ export const recovery = z
       .describe(
         'A silent host that draws this much or less was shut down rather than hung: it is told, and not cycled. 0 turns that off.',
       ),
-    stormCanaryAfter: duration(0, LONGEST_TIMER_MS)
+    stormCanaryAfter: duration(0, MAX_TIMER_MS)
       .prefault('30m')
       .describe('When too many hosts are silent at once, and the references answer, one host is tried after this.'),
   })

@@ -4,7 +4,7 @@ import { duration, entryName, networkAddress, port, secret } from '../values.ts'
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
-const MOST = 64
+const MAX = 64
 const MAC = /^[0-9a-fA-F]{2}(?:[:-][0-9a-fA-F]{2}){5}$/
 
 const percent = () => z.number().min(0).max(100)
@@ -68,8 +68,8 @@ const phase = z
     runtimeBelow: duration(0, 24 * HOUR_MS)
       .optional()
       .describe('It begins when the UPS reckons with less than this.'),
-    shed: z.array(z.string().min(1)).max(MOST).prefault([]).describe('Guests with one of these tags are shut down.'),
-    hosts: z.array(z.string().min(1)).max(MOST).prefault([]).describe('Hosts that are shut down, guests first.'),
+    shed: z.array(z.string().min(1)).max(MAX).prefault([]).describe('Guests with one of these tags are shut down.'),
+    hosts: z.array(z.string().min(1)).max(MAX).prefault([]).describe('Hosts that are shut down, guests first.'),
   })
   .refine(({ after, chargeBelow, runtimeBelow }) => (after ?? chargeBelow ?? runtimeBelow) !== undefined, {
     error: 'a phase needs a time to begin: after, chargeBelow or runtimeBelow',
@@ -78,11 +78,11 @@ const phase = z
 
 export const ups = z
   .strictObject({
-    units: z.array(unit).max(MOST).prefault([]).describe('UPSes, as upsd of Network UPS Tools serves them.'),
-    hosts: z.array(fed).max(MOST).prefault([]).describe('Which host hangs on which UPS.'),
+    units: z.array(unit).max(MAX).prefault([]).describe('UPSes, as upsd of Network UPS Tools serves them.'),
+    hosts: z.array(fed).max(MAX).prefault([]).describe('Which host hangs on which UPS.'),
     primary: z
       .array(z.string().min(1))
-      .max(MOST)
+      .max(MAX)
       .prefault([])
       .describe('Hosts that go last and come back first. Without any, the first of `hosts`.'),
     phases: z

@@ -10,11 +10,11 @@ export type Judge = { parse(text: string): Judged; load(text: string): Judged }
 export type Mended = { readonly edits: readonly Edit[]; readonly judged: Judged }
 type Step = { readonly edit: Edit; readonly lines: readonly string[]; readonly judged: Judged }
 
-const MOST_SLIPS = 6
+const MAX_SLIPS = 6
 const LINES_BEFORE = 20
 const LINES_AFTER = 3
 /** Characters that may be read in search of a better text: a fraction of a second on a small machine. */
-const MOST_READ = 150_000
+const MAX_READ = 150_000
 type Budget = { left: number }
 
 /**
@@ -23,11 +23,11 @@ type Budget = { left: number }
  */
 export function mendSlips(text: string, judge: Judge): Mended {
   const first = judge.load(text)
-  const budget = { left: MOST_READ }
+  const budget = { left: MAX_READ }
   const edits: Edit[] = []
   let lines: readonly string[] = text.split('\n')
   let judged = first
-  while (edits.length < MOST_SLIPS && judged.problems.length > 0) {
+  while (edits.length < MAX_SLIPS && judged.problems.length > 0) {
     const step = isYaml(judged) ? rearranged(lines, judged, judge, budget) : readable(lines, judged, judge, budget)
     if (step === undefined) break
     edits.push(step.edit)
@@ -76,7 +76,7 @@ function* likelyEdits(lines: readonly string[], brokenAt: number): Generator<Edi
 
 /** What is said where a line stands at the wrong place, or ran into its neighbour; a bad value alone is none of that. */
 const MISPLACED = /is not a known key|is given twice|is required|a (?:list|map)\b/
-const MOST_PLACES = 8
+const MAX_PLACES = 8
 
 /** It is YAML, and not what was meant: a list without its dash is a map. */
 function rearranged(lines: readonly string[], judged: Judged, judge: Judge, budget: Budget): Step | undefined {
@@ -86,7 +86,7 @@ function rearranged(lines: readonly string[], judged: Judged, judge: Judge, budg
     return !isUnderstood && (MISPLACED.test(message) || /\s\S+:/.test(value))
   })
   const places = misplaced.flatMap(({ line }) => (line === undefined ? [] : [line - 1, line - 2, line]))
-  for (const index of [...new Set(places)].slice(0, MOST_PLACES)) {
+  for (const index of [...new Set(places)].slice(0, MAX_PLACES)) {
     for (const edit of editsOf(lines, index)) {
       const edited = lines.with(index, edit.line)
       const changed = edited.join('\n')
@@ -95,8 +95,8 @@ function rearranged(lines: readonly string[], judged: Judged, judge: Judge, budg
       const isBetter = now.problems.length < before.size && now.problems.every((one) => before.has(keyOf(one)))
       // What is wrong further up may keep the rest of its section from being looked at.
       const [from, to] = sectionAt(edited, index)
-      const isWell = !now.problems.some(({ line = 0 }) => line > from && line <= to)
-      if (now.readable && isBetter && isWell) return { edit, lines: edited, judged: now }
+      const isHealthy = !now.problems.some(({ line = 0 }) => line > from && line <= to)
+      if (now.readable && isBetter && isHealthy) return { edit, lines: edited, judged: now }
     }
   }
   return undefined

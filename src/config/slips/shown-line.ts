@@ -1,6 +1,6 @@
 import { mayBeSecret } from '../shown-value.ts'
 
-const LONGEST = 120
+const MAX = 120
 const KEY = /(?<=^|[\s{,])["']?([\w.-]+)["']?\s*:(?=\s|$)/g
 /** Addresses of channels hold their secret. */
 const SECRET_ADDRESS = /^(?:url|webhook|topic)$/
@@ -21,6 +21,6 @@ export function shownLine(line: string, known: ReadonlySet<string>): string {
   const hidden = keys.find(([, key = '']) => !known.has(key) || isSecret(key))
   const cut = hidden === undefined ? code.length : hidden.index + (known.has(hidden[1] ?? '') ? hidden[0].length : 0)
   const word = SECRET_WORD.exec(code.slice(0, hidden?.index))?.index ?? cut
-  const shown = code.slice(0, Math.min(cut, word, LONGEST))
+  const shown = code.slice(0, Math.min(cut, word, MAX))
   return shown === code ? code : `${shown}${/\s$/.test(shown) ? '' : ' '}...`
 }

@@ -1,10 +1,10 @@
 import { accessFindings } from './access-findings.ts'
 import { disarmFindings } from './disarm-findings.ts'
 import { nodeFindings } from './node-findings.ts'
+import { tellingFindings } from './notification-findings.ts'
 import { pathFindings } from './path-findings.ts'
 import { quorumFindings } from './quorum-findings.ts'
 import { softdogFindings } from './softdog-findings.ts'
-import { tellingFindings } from './telling-findings.ts'
 import type { AuditInput, Finding, FindingSeverity } from './types.ts'
 
 const ORDER = ['critical', 'warning', 'info'] as const

@@ -2,7 +2,7 @@ import { quorumMargin } from '../cluster/margin.ts'
 import { clause, list } from '../phrase.ts'
 import { finding } from './finding.ts'
 import { fencesItself } from './node-picture.ts'
-import type { AuditedCluster, Finding, NodeFacts, UpsPhase } from './types.ts'
+import type { AuditedCluster, Finding, NodeFacts, UpsStage } from './types.ts'
 
 const LOST_REMEDY = 'Bring nodes or the QDevice back; look at the network between them.'
 
@@ -59,7 +59,7 @@ function fencingNodes({ nodes, model }: AuditedCluster): readonly string[] {
   return nodes.filter((facts) => facts.online !== false && fences(facts)).map(({ node }) => node)
 }
 
-function upsFindings(audited: AuditedCluster, phases: readonly UpsPhase[]): Finding[] {
+function upsFindings(audited: AuditedCluster, phases: readonly UpsStage[]): Finding[] {
   const { cluster, model } = audited
   const view = model?.agreement.believed
   const members = model?.nodes ?? []

@@ -41,7 +41,7 @@ export type AuditedEndpoint = {
 }
 
 /** What is stopped by the end of a phase of the plan for power failures, and whether HA can be disarmed before. */
-export type UpsPhase = {
+export type UpsStage = {
   readonly name: string
   readonly stops: readonly string[]
   readonly disarmsHa: boolean
@@ -58,7 +58,7 @@ export type AuditedCluster = {
   readonly features: readonly ProxmoxFeature[]
   readonly permissions?: Permissions
   readonly disarmed: readonly DisarmRow[]
-  readonly upsPhases?: readonly UpsPhase[]
+  readonly upsPhases?: readonly UpsStage[]
 }
 
 /** Something on our way to a dead host or to a person. Addresses as they were resolved; empty where that failed. */

@@ -3,12 +3,12 @@ import { guest, type LabSpec, NOW_S, read, task } from './testing/lab.ts'
 import { findingsIn, held, open, over } from './testing/scene.ts'
 import type { Backups, TaskLog } from './types.ts'
 
-type Told = Readonly<Record<number, string | true>>
+type Event = Readonly<Record<number, string | true>>
 
 /** A job that ended so long ago. `told`: what came of each guest, `true` or the error. */
 function run(
   agoS: number,
-  told: Told,
+  told: Event,
   more: { status?: string; unreached?: string[]; id?: string; node?: string } = {},
 ) {
   const entries = Object.entries(told)

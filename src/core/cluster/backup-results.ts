@@ -1,5 +1,5 @@
 import type { GuestModel } from './model-types.ts'
-import { endedWell } from './tasks.ts'
+import { endedOk } from './tasks.ts'
 import type { Backups, GuestRow, Task, TaskLog } from './types.ts'
 
 /** The last backup of a guest: `status` says why it failed. */
@@ -43,7 +43,7 @@ function runsOf(tasks: readonly Task[]): readonly Run[] {
 function backupsOf(run: Run): readonly (readonly [number, GuestBackup])[] {
   const { id, log, node, endS, status = '' } = run
   const told = Object.entries(log?.guests ?? {})
-  const outcomes = told.length > 0 || id === '' ? told : [[id, { ok: endedWell(run), why: undefined }] as const]
+  const outcomes = told.length > 0 || id === '' ? told : [[id, { ok: endedOk(run), why: undefined }] as const]
   return outcomes.map(([vmid, { ok, why = status }]) => [Number(vmid), { endS, node, ok, status: ok ? 'OK' : why }])
 }
 
@@ -84,7 +84,7 @@ export function brokenBackups(
 
 /** Whether more went wrong than the guests bear that the log names; the only guest of a job bears whatever its log says. */
 function isBroken(run: Run): boolean {
-  if (endedWell(run)) return false
+  if (endedOk(run)) return false
   const outcomes = Object.values(run.log?.guests ?? {})
   if (outcomes.length === 0) return run.id === ''
   if (outcomes.every(({ ok }) => ok)) return true

@@ -1,6 +1,6 @@
 import type { NodeBoot } from './boots.ts'
 import type { GuestModel } from './model-types.ts'
-import { endedWell, isAbout, isRunning } from './tasks.ts'
+import { endedOk, isAbout, isRunning } from './tasks.ts'
 import type { Task } from './types.ts'
 
 /** `missed`: the boot was to start it and did not. `unread`: the log that tells it is still to be read. */
@@ -39,12 +39,12 @@ export function judgeBootStart(guest: Asked, boot: NodeBoot, tasks: readonly Tas
   }
   if (own?.log === 'unread') return { is: 'unread' }
   const told = own?.log?.guests[guest.vmid]
-  if (told?.ok === false || starts.some((task) => !isRunning(task) && !endedWell(task))) return { is: 'missed' }
+  if (told?.ok === false || starts.some((task) => !isRunning(task) && !endedOk(task))) return { is: 'missed' }
   if (told !== undefined || starts.length > 0) return unwanted('its node has started it, and it was stopped since')
   if (own !== undefined && own.log?.whole !== true) {
     return unsure(`the log of what ${guest.node} started when it booted cannot be read`)
   }
-  if (own !== undefined && endedWell(own)) return unwanted('it was not there, or not to start, when its node booted')
+  if (own !== undefined && endedOk(own)) return unwanted('it was not there, or not to start, when its node booted')
   // The boot came to no more guests, such as for lost quorum, or started none: then it counts what was seen ever since.
   if (!boot.steady.includes(guest.id)) return unwanted('it came to its node, or was set to start with it, since')
   const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isWhole || node !== guest.node)
@@ -78,7 +78,7 @@ export function isMadeSince(guest: Asked, boot: NodeBoot, tasks: readonly Task[]
   const bootS = own?.startS ?? boot.bootedS
   const madeS = madeAtS(guest, tasks)
   if (madeS >= bootS) return isListedSince(guest.node, madeS, tasks)
-  if (own?.log === undefined || own.log === 'unread' || !own.log.whole || !endedWell(own)) return false
+  if (own?.log === undefined || own.log === 'unread' || !own.log.whole || !endedOk(own)) return false
   return own.log.guests[guest.vmid] === undefined && isListedSince(guest.node, bootS, tasks)
 }
 

@@ -1,16 +1,16 @@
 import { type BackupsByGuest, backupJobOf, isBackupExpected } from './backup-results.ts'
+import { type Asked, type Believed, believeOf } from './believed.ts'
 import type { GuestModel } from './model-types.ts'
 import { isRunning, taskOnGuest } from './tasks.ts'
-import { type Asked, type Told, tellOf } from './told.ts'
 import type { Backups, GuestConfig, GuestRow, HaStatus, Resources, Task } from './types.ts'
 
 export type GuestSources = {
   readonly asked: Asked
-  readonly resources: Told<Resources> | undefined
+  readonly resources: Believed<Resources> | undefined
   /** By the believed view; no node is where there is none. */
   readonly isOnline: (node: string) => boolean
-  readonly ha: Told<HaStatus> | undefined
-  readonly backups: Told<Backups> | undefined
+  readonly ha: Believed<HaStatus> | undefined
+  readonly backups: Believed<Backups> | undefined
   readonly tasks: readonly Task[]
   readonly results: BackupsByGuest
 }
@@ -80,7 +80,7 @@ function runningOf({ status, node }: GuestRow, { resources, isOnline }: GuestSou
 function settingsOf(asked: Asked): ReadonlyMap<string, { readonly config: GuestConfig; readonly ageMs: number }> {
   const newest = new Map<string, { readonly config: GuestConfig; readonly ageMs: number }>()
   for (const view of Object.values(asked.views.views)) {
-    const told = tellOf(asked, view, 'guests')
+    const told = believeOf(asked, view, 'guests')
     if (told === undefined) continue
     const { ageMs, value } = told
     for (const id in value) {

@@ -1,8 +1,8 @@
 import { elapsedMs } from '../time.ts'
 import type { Standing } from './agreement.ts'
+import { type Asked, type Believed, believeOf, type Field } from './believed.ts'
 import type { QuorumMargin } from './margin.ts'
 import type { NodeModel } from './model-types.ts'
-import { type Asked, type Field, type Told, tellOf } from './told.ts'
 import {
   type ClusterStatus,
   type HaStatus,
@@ -17,10 +17,10 @@ export type NodeSources = {
   readonly asked: Asked
   readonly believed: ClusterStatus | undefined
   readonly margin: QuorumMargin | undefined
-  readonly ha: Told<HaStatus> | undefined
+  readonly ha: Believed<HaStatus> | undefined
   /** As it stands in the cluster file system of those that answer; without quorum that no longer changes. */
   readonly lastHa: HaStatus | undefined
-  readonly resources: Told<Resources> | undefined
+  readonly resources: Believed<Resources> | undefined
 }
 
 /** Every node that any view or endpoint knows. */
@@ -118,7 +118,7 @@ function lrmOf(name: string, ha: HaStatus) {
 
 /** What the node says of itself. */
 function ownOf(asked: Asked, view: NodeView | undefined, online: boolean | undefined, rowUptimeS: number | undefined) {
-  const of = <F extends Field>(field: F) => (view === undefined ? undefined : tellOf(asked, view, field))
+  const of = <F extends Field>(field: F) => (view === undefined ? undefined : believeOf(asked, view, field))
   const own = of('own')
   const status = own?.fresh === true ? own.value : undefined
   const updates = of('updates')

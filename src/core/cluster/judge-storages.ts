@@ -1,10 +1,10 @@
+import { type Asked, type Believed, believeOf } from './believed.ts'
 import type { StorageModel } from './model-types.ts'
-import { type Asked, type Told, tellOf } from './told.ts'
 import type { Resources, StorageRow, StorageStatus } from './types.ts'
 
 export type StorageSources = {
   readonly asked: Asked
-  readonly resources: Told<Resources> | undefined
+  readonly resources: Believed<Resources> | undefined
   readonly isOnline: (node: string) => boolean
 }
 
@@ -15,7 +15,7 @@ export function judgeStorages(sources: StorageSources): readonly StorageModel[] 
     found.set(`${row.node}/${row.storage}`, ofRow(row, sources))
   }
   for (const view of Object.values(sources.asked.views.views)) {
-    const told = tellOf(sources.asked, view, 'storage')
+    const told = believeOf(sources.asked, view, 'storage')
     if (told?.fresh !== true || !sources.isOnline(view.node)) continue
     for (const status of told.value) {
       const key = `${view.node}/${status.storage}`

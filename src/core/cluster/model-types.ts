@@ -1,8 +1,8 @@
 import type { At } from '../time.ts'
 import type { Agreement, Standing } from './agreement.ts'
 import type { BrokenBackup, GuestBackup } from './backup-results.ts'
+import type { Believed } from './believed.ts'
 import type { QuorumMargin } from './margin.ts'
-import type { Told } from './told.ts'
 import type {
   Backups,
   Ceph,
@@ -35,17 +35,17 @@ export type ClusterModel = {
   readonly margin?: QuorumMargin
   /** Of each node; missing where nobody tells, and each then counts one. */
   readonly votes?: readonly NodeVotes[]
-  readonly qdevice?: Told<QDevice>
-  readonly ha?: Told<HaStatus>
+  readonly qdevice?: Believed<QDevice>
+  readonly ha?: Believed<HaStatus>
   readonly nodes: readonly NodeModel[]
   readonly guests: readonly GuestModel[]
   readonly storages: readonly StorageModel[]
   readonly replication: readonly ReplicationModel[]
-  readonly backups?: Told<Backups>
+  readonly backups?: Believed<Backups>
   readonly brokenBackups: readonly BrokenBackup[]
   /** All that are known, newest first; those that run have no end. */
   readonly tasks: readonly Task[]
-  readonly ceph?: Told<Ceph>
+  readonly ceph?: Believed<Ceph>
   /** Of what is the same on every node: how old the newest reading is, and whether it is about now. */
   readonly sections: Readonly<Partial<Record<Section, SectionState>>>
   /** Endpoints that gave no view. */
@@ -81,14 +81,14 @@ export type NodeModel = {
   readonly stopping?: 'rebooting' | 'shut-down'
   /** Only while it is online. */
   readonly row?: NodeRow
-  readonly own?: Told<NodeStatus>
+  readonly own?: Believed<NodeStatus>
   readonly uptimeS?: number
   readonly version?: string
   readonly kernel?: string
-  readonly updates?: Told<Updates>
+  readonly updates?: Believed<Updates>
   readonly rebootRequired?: boolean
-  readonly certificates?: Told<readonly Certificate[]>
-  readonly services?: Told<readonly ServiceState[]>
+  readonly certificates?: Believed<readonly Certificate[]>
+  readonly services?: Believed<readonly ServiceState[]>
   /** Its clock minus ours, seconds. */
   readonly clockOffsetS?: number
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>

@@ -1,6 +1,7 @@
 import type { At } from '../time.ts'
 import { agree, type Standing } from './agreement.ts'
 import { backupsByGuest, brokenBackups } from './backup-results.ts'
+import { type Asked, type Believed, believe, believeOf, type Field, type Value } from './believed.ts'
 import { USUAL_POLL_MS } from './freshness.ts'
 import { judgeGuests } from './judge-guests.ts'
 import { judgeNodes } from './judge-nodes.ts'
@@ -9,7 +10,6 @@ import { quorumMargin } from './margin.ts'
 import type { ClusterModel, ReplicationModel, SectionState } from './model-types.ts'
 import { qdeviceTold } from './qdevice.ts'
 import { tasksOf } from './tasks.ts'
-import { type Asked, type Field, type Told, tell, tellOf, type Value } from './told.ts'
 import { type ClusterViews, type HaStatus, type QDevice, SECTIONS, type Section } from './types.ts'
 
 /** The views of one cluster, compared and merged: what faces, metrics, alerts and guards go by. */
@@ -20,14 +20,14 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_M
   const believed = views.views[agreement.believed ?? '']?.status?.value
   const online = new Set(believed?.members.filter((member) => member.online).map(({ name }) => name))
   const isOnline = (node: string) => online.has(node)
-  const ha = tell(asked, 'ha')
+  const ha = believe(asked, 'ha')
   const qdevice = qdeviceOf(asked)
-  const resources = tell(asked, 'resources') ?? lastResort(asked, 'resources')
-  const backups = tell(asked, 'backups')
+  const resources = believe(asked, 'resources') ?? lastResort(asked, 'resources')
+  const backups = believe(asked, 'backups')
   const tasks = tasksOf(asked, isOnline)
   const results = backupsByGuest(tasks)
   const guests = judgeGuests({ asked, resources, isOnline, ha, backups, tasks, results })
-  const votes = tell(asked, 'votes')?.value
+  const votes = believe(asked, 'votes')?.value
   const margin = believed && quorumMargin(believed, votes, qdevice?.value)
   return {
     cluster: views.cluster,
@@ -46,19 +46,19 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_M
     backups,
     brokenBackups: brokenBackups(tasks, guests, results),
     tasks,
-    ceph: tell(asked, 'ceph'),
+    ceph: believe(asked, 'ceph'),
     sections: sectionsOf(asked),
     unreached: views.unreached,
   }
 }
 
 /** Of the nodes with quorum, each for itself; else as it was last told. */
-function qdeviceOf(asked: Asked): Told<QDevice> | undefined {
+function qdeviceOf(asked: Asked): Believed<QDevice> | undefined {
   const told = Object.values(asked.views.views)
     .filter(({ node }) => asked.agreement.views[node]?.standing === 'fresh')
-    .flatMap((view) => tellOf(asked, view, 'qdevice') ?? [])
+    .flatMap((view) => believeOf(asked, view, 'qdevice') ?? [])
     .filter(({ fresh }) => fresh)
-  return qdeviceTold(told) ?? tell(asked, 'qdevice')
+  return qdeviceTold(told) ?? believe(asked, 'qdevice')
 }
 
 /** Of those that answer now: of one with quorum, else of one without, whose cluster file system stands still. */
@@ -66,15 +66,15 @@ function lastHaOf(asked: Asked): HaStatus | undefined {
   const told = (wanted: Standing) =>
     Object.values(asked.views.views)
       .filter(({ node, errors }) => asked.agreement.views[node]?.standing === wanted && errors.status === undefined)
-      .flatMap((view) => tellOf(asked, view, 'ha') ?? [])
+      .flatMap((view) => believeOf(asked, view, 'ha') ?? [])
       .filter(({ fresh }) => fresh)
       .sort((a, b) => a.ageMs - b.ageMs)[0]
   return (told('fresh') ?? told('no-quorum'))?.value
 }
 
 /** Where no node has quorum, what was last told is shown, and said to be no more than that. */
-function lastResort<F extends Field>(asked: Asked, field: F): Told<Value<F>> | undefined {
-  const told = Object.values(asked.views.views).flatMap((view) => tellOf(asked, view, field) ?? [])
+function lastResort<F extends Field>(asked: Asked, field: F): Believed<Value<F>> | undefined {
+  const told = Object.values(asked.views.views).flatMap((view) => believeOf(asked, view, field) ?? [])
   return told.sort((a, b) => a.ageMs - b.ageMs)[0]
 }
 
@@ -82,7 +82,7 @@ function lastResort<F extends Field>(asked: Asked, field: F): Told<Value<F>> | u
 function replicationOf(asked: Asked): readonly ReplicationModel[] {
   const jobs = new Map<string, ReplicationModel>()
   for (const view of Object.values(asked.views.views)) {
-    const told = tellOf(asked, view, 'replication')
+    const told = believeOf(asked, view, 'replication')
     if (told === undefined) continue
     for (const job of told.value) {
       const known = jobs.get(job.id)
@@ -96,7 +96,7 @@ function replicationOf(asked: Asked): readonly ReplicationModel[] {
 
 function sectionsOf(asked: Asked): ClusterModel['sections'] {
   const states = SECTIONS.flatMap((section: Section) => {
-    const told = tell(asked, section === 'node' ? 'own' : section)
+    const told = believe(asked, section === 'node' ? 'own' : section)
     const state: SectionState =
       told === undefined ? { fresh: false } : { node: told.node, ageMs: told.ageMs, fresh: told.fresh }
     return [[section, state] as const]

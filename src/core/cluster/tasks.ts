@@ -1,4 +1,4 @@
-import { type Asked, tell, tellOf } from './told.ts'
+import { type Asked, believe, believeOf } from './believed.ts'
 import type { Task } from './types.ts'
 
 /**
@@ -7,11 +7,11 @@ import type { Task } from './types.ts'
  */
 export function tasksOf(asked: Asked, isOnline: (node: string) => boolean): readonly Task[] {
   const byId = new Map<string, Task>()
-  for (const task of tell(asked, 'tasks')?.value ?? []) {
+  for (const task of believe(asked, 'tasks')?.value ?? []) {
     if (task.endS !== undefined || isOnline(task.node)) byId.set(task.upid, task)
   }
   for (const view of Object.values(asked.views.views)) {
-    const told = tellOf(asked, view, 'tasks')
+    const told = believeOf(asked, view, 'tasks')
     if (told?.fresh !== true) continue
     for (const task of told.value) {
       const known = byId.get(task.upid)
@@ -28,7 +28,7 @@ export function isRunning({ endS }: Task): boolean {
   return endS === undefined
 }
 
-export function endedWell({ status = '' }: Task): boolean {
+export function endedOk({ status = '' }: Task): boolean {
   return status === 'OK' || status.startsWith('WARNINGS')
 }
 

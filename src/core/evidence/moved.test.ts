@@ -28,6 +28,6 @@ describe('hosts that a reload asks elsewhere', () => {
     expect(after.hostsNow.pve2).toBeUndefined()
     const round = [{ ...hostNow('pve2', 'down').latest.icmp, sentAt: ago(0), receivedAt: NOON, round: 121 }]
     const next = decide(after, { kind: 'round', round: 121, evidence: round as never }, NOON)
-    expect(next.told.map(({ code }) => code)).not.toContain('cycle-planned')
+    expect(next.events.map(({ code }) => code)).not.toContain('cycle-planned')
   })
 })

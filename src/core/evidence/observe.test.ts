@@ -25,7 +25,7 @@ function roundWith(says: Evidence['says'], detail: string) {
   }
   const decision = decide(state, { kind: 'round', round: 1, evidence: [answer] }, now)
   const { referencesAnswer } = apply(state, decision.changes).roundNow.now ?? {}
-  return { told: decision.told.map(({ code }) => code), referencesAnswer }
+  return { told: decision.events.map(({ code }) => code), referencesAnswer }
 }
 
 test('references that cannot be asked are no isolation: the broken probe is named, and only it', () => {

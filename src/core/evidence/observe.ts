@@ -1,7 +1,7 @@
 import { list, spell } from '../phrase.ts'
 import type { HostPolicy } from '../policy.ts'
 import { policyIndex } from '../policy-index.ts'
-import { intentOn } from '../power/arbiter.ts'
+import { operationOn } from '../power/arbiter.ts'
 import { offOnPurpose } from '../power/outlets.ts'
 import { knownOffIn } from '../recovery/known-off.ts'
 import type { Draft } from '../state/draft.ts'
@@ -28,7 +28,7 @@ export function voidAfterGap(draft: Draft): void {
   const monoGap = draft.now.monoMs - round.lastTickAt.monoMs
   const wallGap = draft.now.wallMs - round.lastTickAt.wallMs - monoGap
   if (monoGap > limit || wallGap > limit) {
-    draft.tell(
+    draft.report(
       'watchdog-suspended',
       `The watchdog stood still for ${spell(Math.max(monoGap, wallGap))}. What it knew of the hosts is dropped, and the start-up grace begins anew.`,
     )
@@ -168,32 +168,32 @@ function tellHost(draft: Draft, host: HostPolicy, before: HostNow, after: HostNo
   const threshold = draft.state.policy.failureThreshold
   const seen = describe(answers)
   if (after.failures > 0 && after.failures < threshold && before.verdict === 'up') {
-    draft.tell('host-silent', `${host.name} did not answer (${after.failures} of ${threshold}): ${seen}.`, about)
+    draft.report('host-silent', `${host.name} did not answer (${after.failures} of ${threshold}): ${seen}.`, about)
   }
   if (after.unknownRounds === threshold) {
-    draft.tell('host-unknown', `Nothing certain is known about ${host.name} for ${threshold} rounds: ${seen}.`, about)
+    draft.report('host-unknown', `Nothing certain is known about ${host.name} for ${threshold} rounds: ${seen}.`, about)
   }
   if (after.verdict === before.verdict) return
   const expected = after.verdict === 'down' ? expectedSilence(draft, host) : undefined
   if (after.verdict === 'down' && expected !== undefined) {
-    draft.tell('host-down', `${host.name} is silent: ${expected}.`, { ...about, severity: 'info' })
+    draft.report('host-down', `${host.name} is silent: ${expected}.`, { ...about, severity: 'info' })
   } else if (after.verdict === 'down') {
-    draft.tell('host-down', `${host.name} is down: no answer in ${after.failures} rounds (${seen}).`, about)
+    draft.report('host-down', `${host.name} is down: no answer in ${after.failures} rounds (${seen}).`, about)
   } else if (after.verdict === 'wedged') {
     const why =
       after.contradictedSince === undefined
         ? 'its kernel answers, its userland does not'
         : 'it answers nothing here, but the other nodes still see it as a member of the cluster'
-    draft.tell('host-wedged', `${host.name} is wedged: ${why} (${seen}).`, about)
+    draft.report('host-wedged', `${host.name} is wedged: ${why} (${seen}).`, about)
   } else if (after.verdict === 'up' && draft.state.hosts[host.name]?.outage === undefined) {
-    draft.tell('host-up', `${host.name} answers (${seen}).`, about)
+    draft.report('host-up', `${host.name} answers (${seen}).`, about)
   }
 }
 
 /** Why nobody should be alarmed that a host is silent. */
 function expectedSilence(draft: Draft, host: HostPolicy): string | undefined {
   if (offOnPurpose(draft.state, host)) return 'its outlet is off, as ordered'
-  if (intentOn(draft.state, host.name) !== undefined) return 'it is being switched'
+  if (operationOn(draft.state, host.name) !== undefined) return 'it is being switched'
   const grace = draft.state.hosts[host.name]?.bootGraceUntil
   return grace !== undefined && !reached(grace, draft.now) ? 'it was switched on a short while ago' : undefined
 }
@@ -228,7 +228,7 @@ function observeReferences(draft: Draft, number: number, byHost: ReadonlyMap<str
   const beganNow = couldAsk ? draft.now : undefined
   const isolatedSince = referencesAnswer === false ? (round.isolatedSince ?? beganNow) : undefined
   if (isolatedSince !== undefined && round.isolatedSince === undefined) {
-    draft.tell(
+    draft.report(
       'self-isolated',
       configured
         ? 'No reference target answers. The trouble may be our own network: no host is power-cycled meanwhile.'
@@ -236,7 +236,7 @@ function observeReferences(draft: Draft, number: number, byHost: ReadonlyMap<str
     )
   } else if (round.isolatedSince !== undefined && referencesAnswer === true) {
     const ms = elapsedMs(round.isolatedSince, draft.now)
-    draft.tell('self-isolated-over', `Reference targets answer again, after ${spell(ms)}.`)
+    draft.report('self-isolated-over', `Reference targets answer again, after ${spell(ms)}.`)
   }
   draft.putRound({ round: number, at: draft.now, referencesAnswer, isolatedSince })
 }
@@ -252,10 +252,10 @@ function observeBroken(draft: Draft, evidence: readonly Evidence[]): void {
   if (broken.size === 0 && before.length === 0) return
   for (const [channel, detail] of broken) {
     if (before.includes(channel)) continue
-    draft.tell('probe-broken', `The probe ${channel} cannot work: ${detail}. Its silence proves nothing meanwhile.`)
+    draft.report('probe-broken', `The probe ${channel} cannot work: ${detail}. Its silence proves nothing meanwhile.`)
   }
   for (const channel of before) {
-    if (!broken.has(channel)) draft.tell('probe-mended', `The probe ${channel} works again.`)
+    if (!broken.has(channel)) draft.report('probe-mended', `The probe ${channel} works again.`)
   }
   draft.putRound({ brokenChannels: [...broken.keys()] })
 }

@@ -16,7 +16,7 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
   [/^d(?:ays?)?$/, 86_400_000],
   [/^w(?:eeks?)?$/, 604_800_000],
 ]
-const LONGEST = 40
+const MAX = 40
 
 /**
  * What people say of the past: `2025-03-01`, `2025-03-01 12:00`, `2025-03-01T12:00Z`, `15:00` (the last time that it
@@ -25,7 +25,7 @@ const LONGEST = 40
  */
 export function parseMoment(text: string, nowMs: number, calendar: Calendar): Moment | undefined {
   const phrase = text.trim().toLowerCase().replaceAll(/\s+/g, ' ')
-  if (phrase.length === 0 || phrase.length > LONGEST) return undefined
+  if (phrase.length === 0 || phrase.length > MAX) return undefined
   if (phrase === 'now') return { wallMs: nowMs, length: 'moment' }
   return dated(phrase, calendar) ?? before(phrase, nowMs, calendar) ?? named(phrase, nowMs, calendar)
 }

@@ -3,13 +3,13 @@ import type { Draft } from '../state/draft.ts'
 import type { Order } from '../state/types.ts'
 
 /** The one answer that each order gets. */
-export function answer(draft: Draft, ok: boolean, code: string, sentence: string, intent?: string): void {
-  draft.effect({ kind: 'answer', ok, code, sentence, ...(intent === undefined ? {} : { intent }) })
+export function answer(draft: Draft, ok: boolean, code: string, sentence: string, operation?: string): void {
+  draft.effect({ kind: 'answer', ok, code, sentence, ...(operation === undefined ? {} : { intent: operation }) })
 }
 
 export function refuse(draft: Draft, order: Order, code: string, sentence: string, host?: string): void {
   const about = host === undefined ? {} : { host }
-  draft.tell('order-refused', `${order.by} asked for ${order.order}: refused. ${sentence}`, {
+  draft.report('order-refused', `${order.by} asked for ${order.order}: refused. ${sentence}`, {
     ...about,
     guards: [code],
   })

@@ -1,9 +1,9 @@
 import type { Refusal } from '../codes.ts'
 import { spell } from '../phrase.ts'
-import { hostOf, intentOn, ON_CLAIM_MS, OUTLET, subjectOf } from '../power/arbiter.ts'
-import { endClaim, makeClaim } from '../power/claims.ts'
+import { hostOf, ON_REQUEST_MS, OUTLET, operationOn, subjectOf } from '../power/arbiter.ts'
 import { deviceOf, hostsOn, offOnPurpose, outletOf } from '../power/outlets.ts'
-import { type Claim, type DeviceRef, outletKey } from '../power/types.ts'
+import { endRequest, makeRequest } from '../power/requests.ts'
+import { type DeviceRef, outletKey, type PowerRequest } from '../power/types.ts'
 import { refusalsFor } from '../recovery/guards/evaluate.ts'
 import type { Draft } from '../state/draft.ts'
 import { roundOf } from '../state/initial.ts'
@@ -83,7 +83,7 @@ function hasOutlet(draft: Draft, ref: DeviceRef): boolean {
 function busyElsewhere(draft: Draft, target: string): string | undefined {
   const keys = keysOf(draft, target)
   const other = Object.values(draft.state.intents).find(
-    (intent) => intent.target !== target && intent.legs.some(({ ref }) => keys.has(outletKey(ref))),
+    (operation) => operation.target !== target && operation.legs.some(({ ref }) => keys.has(outletKey(ref))),
   )
   return other === undefined ? undefined : `${other.target} is being switched through the same outlet.`
 }
@@ -91,7 +91,7 @@ function busyElsewhere(draft: Draft, target: string): string | undefined {
 function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Refusal[] {
   const subject = subjectOf(draft.state, target)
   if (subject === undefined) return []
-  const live = intentOn(draft.state, target)
+  const live = operationOn(draft.state, target)
   return refusalsFor(draft.state, subject, 'operator', draft.now).filter(({ code }) => {
     if (code === 'protected-outlet') return !order.protected
     // An OFF for the host that is being cycled takes its plan over; a second cycle has to wait.
@@ -101,22 +101,22 @@ function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Refusal[]
 
 function isOffByUs({ state }: Draft, target: string): boolean {
   const subject = subjectOf(state, target)
-  return intentOn(state, target) !== undefined || (subject !== undefined && offOnPurpose(state, subject))
+  return operationOn(state, target) !== undefined || (subject !== undefined && offOnPurpose(state, subject))
 }
 
 function turnOn(draft: Draft, order: SwitchOrder, target: string): void {
-  endEarlierWishes(draft, target)
-  claimFor(draft, order, target, { goal: 'on', until: { at: later(draft.now, ON_CLAIM_MS) } })
+  endEarlierRequests(draft, target)
+  requestFor(draft, order, target, { goal: 'on', until: { at: later(draft.now, ON_REQUEST_MS) } })
   answer(draft, true, 'turning-on', `${order.target} is being turned on.`)
 }
 
 /** The operator's last word counts: an earlier one, under whatever name of the outlet, does not come back. */
-function endEarlierWishes(draft: Draft, target: string): void {
+function endEarlierRequests(draft: Draft, target: string): void {
   const keys = keysOf(draft, target)
-  for (const claim of Object.values(draft.state.claims)) {
-    if (claim.purpose !== 'operator' || claim.goal === 'hands-off') continue
-    const same = claim.target === target || [...keysOf(draft, claim.target)].some((key) => keys.has(key))
-    if (same) endClaim(draft, claim.id)
+  for (const request of Object.values(draft.state.claims)) {
+    if (request.purpose !== 'operator' || request.goal === 'hands-off') continue
+    const same = request.target === target || [...keysOf(draft, request.target)].some((key) => keys.has(key))
+    if (same) endRequest(draft, request.id)
   }
 }
 
@@ -129,8 +129,8 @@ function turnOff(draft: Draft, order: SwitchOrder, target: string): void {
     return refuse(draft, order, 'end-missing', 'Say how long it stays off: --for 2h, or --until-released.', target)
   }
   const until = order.untilMs === 'release' ? 'release' : { at: later(draft.now, order.untilMs) }
-  endEarlierWishes(draft, target)
-  claimFor(draft, order, target, { goal: 'off', until })
+  endEarlierRequests(draft, target)
+  requestFor(draft, order, target, { goal: 'off', until })
   const long = order.untilMs === 'release' ? 'until it is turned on by hand' : `for ${spell(order.untilMs)}`
   answer(draft, true, 'turning-off', `${order.target} is being turned off ${long}.`)
 }
@@ -146,22 +146,22 @@ function cycle(draft: Draft, order: SwitchOrder, target: string): void {
     )
   }
   const holdMs = order.holdMs ?? (verify ? VERIFY_HOLD_MS : undefined)
-  claimFor(draft, order, target, {
+  requestFor(draft, order, target, {
     goal: 'cycle',
-    until: { at: later(draft.now, ON_CLAIM_MS) },
+    until: { at: later(draft.now, ON_REQUEST_MS) },
     ...(holdMs === undefined ? {} : { holdMs }),
     ...(verify ? { verifiesMapping: true } : {}),
   })
   answer(draft, true, 'cycling', `The ${verify ? 'supervised ' : ''}power cycle of ${order.target} begins.`)
 }
 
-function claimFor(
+function requestFor(
   draft: Draft,
   order: SwitchOrder,
   target: string,
-  wish: Pick<Claim, 'goal' | 'until'> & Partial<Claim>,
+  wish: Pick<PowerRequest, 'goal' | 'until'> & Partial<PowerRequest>,
 ): void {
-  makeClaim(draft, {
+  makeRequest(draft, {
     target,
     purpose: 'operator',
     by: order.by,

@@ -1,8 +1,8 @@
 import { list, spell } from '../phrase.ts'
 import { policyIndex } from '../policy-index.ts'
 import { hostOf } from '../power/arbiter.ts'
-import { endClaim, makeClaim } from '../power/claims.ts'
 import { outletDoubts } from '../power/outlet-doubts.ts'
+import { endRequest, makeRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { recordOf } from '../state/initial.ts'
 import type { Order } from '../state/types.ts'
@@ -39,7 +39,7 @@ function knows(draft: Draft, order: Order, target: string): boolean {
 
 function pause(draft: Draft, order: Extract<Order, { order: 'pause' }>): void {
   if (!knows(draft, order, order.target)) return
-  makeClaim(draft, {
+  makeRequest(draft, {
     target: order.target,
     purpose: 'operator',
     by: order.by,
@@ -51,7 +51,7 @@ function pause(draft: Draft, order: Extract<Order, { order: 'pause' }>): void {
   const what = order.target === '*' ? 'all hosts' : order.target
   const long = order.forMs === undefined ? 'until resumed' : `for ${spell(order.forMs)}`
   const sentence = `Recovery of ${what} is paused ${long}. A cycle that has begun is carried to its end.`
-  draft.tell('claim-made', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
+  draft.report('claim-made', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
   answer(draft, true, 'paused', sentence)
 }
 
@@ -60,20 +60,20 @@ function resume(draft: Draft, order: Extract<Order, { order: 'resume' }>): void 
   const pauses = Object.values(draft.state.claims).filter(
     ({ purpose, goal, target }) => purpose === 'operator' && goal === 'hands-off' && target === order.target,
   )
-  for (const { id } of pauses) endClaim(draft, id)
+  for (const { id } of pauses) endRequest(draft, id)
   const forced = draft.state.meta.meta?.forcedDryRun
   if (order.target === '*' && forced !== undefined) draft.putMeta({ forcedDryRun: undefined })
   const what = order.target === '*' ? 'all hosts' : order.target
   const did = pauses.length > 0 || (order.target === '*' && forced !== undefined)
   const sentence = did ? `Recovery of ${what} is resumed.` : `Recovery of ${what} was not paused.`
-  if (did) draft.tell('claim-ended', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
+  if (did) draft.report('claim-ended', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
   answer(draft, true, 'resumed', sentence)
 }
 
 function maintenance(draft: Draft, order: Extract<Order, { order: 'maintenance' }>): void {
   if (!knows(draft, order, order.host)) return
-  endMaintenanceClaims(draft, order.host)
-  makeClaim(draft, {
+  endMaintenanceRequests(draft, order.host)
+  makeRequest(draft, {
     target: order.host,
     purpose: 'maintenance',
     by: order.by,
@@ -83,23 +83,23 @@ function maintenance(draft: Draft, order: Extract<Order, { order: 'maintenance' 
     until: { at: later(draft.now, order.forMs) },
   })
   const sentence = `${order.host} is in maintenance for ${spell(order.forMs)}: it is watched, and not power-cycled.`
-  draft.tell('claim-made', `${order.by}: ${sentence}`, { host: order.host })
+  draft.report('claim-made', `${order.by}: ${sentence}`, { host: order.host })
   answer(draft, true, 'maintenance', sentence)
 }
 
-function endMaintenanceClaims(draft: Draft, host: string): number {
-  const claims = Object.values(draft.state.claims).filter(
+function endMaintenanceRequests(draft: Draft, host: string): number {
+  const requests = Object.values(draft.state.claims).filter(
     ({ purpose, target }) => purpose === 'maintenance' && target === host,
   )
-  for (const { id } of claims) endClaim(draft, id)
-  return claims.length
+  for (const { id } of requests) endRequest(draft, id)
+  return requests.length
 }
 
 function endMaintenance(draft: Draft, order: Extract<Order, { order: 'maintenance-end' }>): void {
   if (!knows(draft, order, order.host)) return
-  const ended = endMaintenanceClaims(draft, order.host)
+  const ended = endMaintenanceRequests(draft, order.host)
   const sentence = ended > 0 ? `The maintenance of ${order.host} is ended.` : `${order.host} was not in maintenance.`
-  if (ended > 0) draft.tell('claim-ended', `${order.by}: ${sentence}`, { host: order.host })
+  if (ended > 0) draft.report('claim-ended', `${order.by}: ${sentence}`, { host: order.host })
   answer(draft, true, 'maintenance-ended', sentence)
 }
 
@@ -118,7 +118,7 @@ function clearLockout(draft: Draft, order: Extract<Order, { order: 'clear-lockou
   const host = hostOf(draft.state, order.host)
   const doubts = host === undefined ? [] : outletDoubts(draft.state, host).map((doubt) => ` ${doubt.sentence}`)
   const sentence = `Cleared for ${order.host}: ${list(cleared)}.${doubts.join('')}`
-  draft.tell('lockout-cleared', `${order.by}: ${sentence}`, { host: order.host })
+  draft.report('lockout-cleared', `${order.by}: ${sentence}`, { host: order.host })
   answer(draft, true, 'cleared', sentence)
 }
 
@@ -149,7 +149,7 @@ function acceptDevice(draft: Draft, order: Extract<Order, { order: 'accept-devic
   const now = draft.state.devicesNow[order.device]
   if (now !== undefined) draft.put('devicesNow', order.device, { ...now, identityOk: undefined })
   const sentence = `The next device that answers as ${order.device} is pinned. Verify each of its hosts: proxmox-watchdog outlets verify HOST.`
-  draft.tell('identity-accepted', `${order.by}: ${sentence}`, { device: order.device })
+  draft.report('identity-accepted', `${order.by}: ${sentence}`, { device: order.device })
   for (const host of policyIndex(draft.state.policy).hostsOfDevice(order.device)) {
     const suspect = {
       at: draft.now,

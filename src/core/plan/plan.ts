@@ -1,14 +1,14 @@
 import type { Refusal } from '../codes.ts'
 import type { Verdict } from '../evidence/types.ts'
 import { list, spell } from '../phrase.ts'
-import { hostOf, intentOn } from '../power/arbiter.ts'
+import { hostOf, operationOn } from '../power/arbiter.ts'
 import { type Command, outletKey } from '../power/types.ts'
-import { type Explanation, explainHost, silentIn } from '../recovery/explain.ts'
+import { type Explanation, explainHost, unresponsiveIn } from '../recovery/explain.ts'
 import { refusalsFor } from '../recovery/guards/evaluate.ts'
 import { decide } from '../state/decide.ts'
-import type { Effect, State, Told } from '../state/types.ts'
+import type { Effect, Event, State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { describeErrand } from '../ups/describe-errand.ts'
+import { describeAction } from '../ups/actions.ts'
 import type { Situation } from './situation.ts'
 
 /** What the watchdog would do in a situation, and why: the same code that decides on real machines, without effects. */
@@ -17,7 +17,7 @@ export type Plan = {
   readonly mode: 'dry-run' | 'act'
   readonly hosts: readonly HostPlan[]
   /** What would be told in the next step. */
-  readonly tells: readonly Told[]
+  readonly tells: readonly Event[]
   /** What would be done after it, as sentences. */
   readonly does: readonly string[]
   /** Milliseconds until it would look again by itself; undefined where it waits for the next round. */
@@ -41,7 +41,7 @@ export function planSituation({ state, at }: Situation): Plan {
     at,
     mode: state.policy.mode,
     hosts: state.policy.hosts.map(({ name }) => planHost(state, name, at)),
-    tells: decision.told,
+    tells: decision.events,
     does: decision.effects.map(describeEffect),
     ...(againInMs === undefined ? {} : { againInMs }),
   }
@@ -52,12 +52,12 @@ function planHost(state: State, name: string, at: At): HostPlan {
   const host = hostOf(state, name)
   const seen = state.hostsNow[name]
   const dead = seen?.verdict === 'down' || seen?.verdict === 'wedged'
-  const asked = host !== undefined && dead && intentOn(state, name) === undefined
+  const asked = host !== undefined && dead && operationOn(state, name) === undefined
   return {
     host: name,
     verdict: explanation.verdict,
     sentence: explanation.sentence,
-    refusals: asked ? refusalsFor(state, host, 'recovery', at, undefined, silentIn(state)) : [],
+    refusals: asked ? refusalsFor(state, host, 'recovery', at, undefined, unresponsiveIn(state)) : [],
     next: explanation.next,
   }
 }
@@ -70,8 +70,8 @@ function describeEffect(effect: Effect): string {
       return `ask ${list(effect.hosts)} once more, outside the rounds`
     case 'breadcrumb-remove':
       return `forget the mark of ${effect.intent}: nothing is owed any more`
-    case 'errand':
-      return describeErrand(effect.errand)
+    case 'action':
+      return describeAction(effect.action)
     case 'answer':
       return `answer: ${effect.sentence}`
   }

@@ -5,39 +5,39 @@ import { stepChecking } from './steps/checking.ts'
 import { stepHolding } from './steps/holding.ts'
 import { stepAllOff, toAllOn } from './steps/turning-off.ts'
 import { stepAllOn } from './steps/turning-on.ts'
-import type { Intent } from './types.ts'
+import type { PowerOperation } from './types.ts'
 
 /** Lets each live plan take its next step. A plan written down in this very decision waits for the next one. */
-export function advanceIntents(draft: Draft, before: State['intents']): void {
+export function advanceOperations(draft: Draft, before: State['intents']): void {
   for (const { id } of Object.values(draft.state.intents)) {
-    const intent = draft.state.intents[id]
-    if (intent === undefined || before[id] === undefined) continue
-    advance(draft, overdue(draft, intent) ?? intent)
+    const operation = draft.state.intents[id]
+    if (operation === undefined || before[id] === undefined) continue
+    advance(draft, overdue(draft, operation) ?? operation)
   }
 }
 
-function advance(draft: Draft, intent: Intent): void {
-  switch (intent.barrier) {
+function advance(draft: Draft, operation: PowerOperation): void {
+  switch (operation.barrier) {
     case 'checking':
-      return stepChecking(draft, intent)
+      return stepChecking(draft, operation)
     case 'all-off':
-      return stepAllOff(draft, intent)
+      return stepAllOff(draft, operation)
     case 'holding':
-      return stepHolding(draft, intent)
+      return stepHolding(draft, operation)
     case 'all-on':
     case 'stuck':
-      return stepAllOn(draft, intent)
+      return stepAllOn(draft, operation)
   }
 }
 
 /** Whatever else holds a plan up: past `mustBeOnBy` it turns on. */
-function overdue(draft: Draft, intent: Intent): Intent | undefined {
-  if (intent.mustBeOnBy === undefined || (intent.barrier !== 'all-off' && intent.barrier !== 'holding'))
+function overdue(draft: Draft, operation: PowerOperation): PowerOperation | undefined {
+  if (operation.mustBeOnBy === undefined || (operation.barrier !== 'all-off' && operation.barrier !== 'holding'))
     return undefined
-  if (!reached(intent.mustBeOnBy, draft.now)) {
-    draft.wakeBy(intent.mustBeOnBy)
+  if (!reached(operation.mustBeOnBy, draft.now)) {
+    draft.wakeBy(operation.mustBeOnBy)
     return undefined
   }
-  toAllOn(draft, intent)
-  return draft.state.intents[intent.id]
+  toAllOn(draft, operation)
+  return draft.state.intents[operation.id]
 }

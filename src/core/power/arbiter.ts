@@ -6,9 +6,9 @@ import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
-import { describeClaim, endClaim, winnerOf } from './claims.ts'
 import { deviceOf, offByUs } from './outlets.ts'
-import { type Claim, type DeviceRef, type Intent, type Leg, outletKey } from './types.ts'
+import { describeRequest, endRequest, winnerOf } from './requests.ts'
+import { type DeviceRef, type Leg, outletKey, type PowerOperation, type PowerRequest } from './types.ts'
 
 /** Targets that are bare outlets carry this before `DEVICE/OUTLET`. */
 export const OUTLET = 'outlet:'
@@ -26,7 +26,7 @@ export function arbitrate(draft: Draft): void {
 
 export function arbitrateTarget(draft: Draft, target: string): void {
   const winner = winnerOf(draft.state, target)
-  const live = intentOn(draft.state, target)
+  const live = operationOn(draft.state, target)
   if (live !== undefined) {
     steer(draft, live, winner)
     return
@@ -37,47 +37,47 @@ export function arbitrateTarget(draft: Draft, target: string): void {
 }
 
 /** A live plan follows the wish that counts now, but never leaves a host half way. */
-function steer(draft: Draft, intent: Intent, winner: Claim | undefined): void {
-  if (winner?.id === intent.claim.id) return
-  const own = draft.state.claims[intent.claim.id]
+function steer(draft: Draft, operation: PowerOperation, winner: PowerRequest | undefined): void {
+  if (winner?.id === operation.claim.id) return
+  const own = draft.state.claims[operation.claim.id]
   if (winner !== undefined && (own === undefined || winner.purpose !== own.purpose || winner.goal !== own.goal)) {
-    if (winner.goal === 'off') return convert(draft, intent, 'off', winner)
-    if (winner.goal === 'on' && intent.kind === 'off') return convert(draft, intent, 'on', winner)
-    if (winner.goal === 'on' && intent.kind === 'cycle')
-      return endEarly(draft, intent, 'outranked', describeClaim(winner))
+    if (winner.goal === 'off') return convert(draft, operation, 'off', winner)
+    if (winner.goal === 'on' && operation.kind === 'off') return convert(draft, operation, 'on', winner)
+    if (winner.goal === 'on' && operation.kind === 'cycle')
+      return endEarly(draft, operation, 'outranked', describeRequest(winner))
   }
-  if (own !== undefined || intent.barrier === 'all-on' || intent.barrier === 'stuck') return
-  endEarly(draft, intent, 'claim-ended', `The wish behind it has ended: ${intent.reason}.`)
+  if (own !== undefined || operation.barrier === 'all-on' || operation.barrier === 'stuck') return
+  endEarly(draft, operation, 'claim-ended', `The wish behind it has ended: ${operation.reason}.`)
 }
 
-function endEarly(draft: Draft, intent: Intent, code: string, sentence: string): void {
-  if (intent.aborted === undefined) draft.put('intents', intent.id, { ...intent, aborted: { code, sentence } })
+function endEarly(draft: Draft, operation: PowerOperation, code: string, sentence: string): void {
+  if (operation.aborted === undefined) draft.put('intents', operation.id, { ...operation, aborted: { code, sentence } })
 }
 
 /** The stronger wish replaces what comes next; what was already done to the outlets stays known. */
-function convert(draft: Draft, intent: Intent, kind: 'off' | 'on', claim: Claim): void {
-  if (kind === 'off' && subjectOf(draft.state, intent.target)?.mappingHash !== intent.mappingHash) {
+function convert(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', request: PowerRequest): void {
+  if (kind === 'off' && subjectOf(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
     // These outlets are not the target's any more: they end on, and a plan of its own turns the right ones off.
-    return endEarly(draft, intent, 'outranked', describeClaim(claim))
+    return endEarly(draft, operation, 'outranked', describeRequest(request))
   }
   // A cycle is a wish for once: what has taken its place does not hand back to it.
-  if (draft.state.claims[intent.claim.id]?.goal === 'cycle') endClaim(draft, intent.claim.id)
-  const backToOff = kind === 'off' && (intent.barrier === 'all-on' || intent.barrier === 'stuck')
-  draft.put('intents', intent.id, {
-    ...intent,
+  if (draft.state.claims[operation.claim.id]?.goal === 'cycle') endRequest(draft, operation.claim.id)
+  const backToOff = kind === 'off' && (operation.barrier === 'all-on' || operation.barrier === 'stuck')
+  draft.put('intents', operation.id, {
+    ...operation,
     kind,
-    purpose: claim.purpose,
-    reason: claim.reason,
-    claim: { id: claim.id, revision: claim.revision },
+    purpose: request.purpose,
+    reason: request.reason,
+    claim: { id: request.id, revision: request.revision },
     aborted: undefined,
     finalProbe: undefined,
     verifiesMapping: undefined,
-    overridesProtected: claim.overridesProtected,
+    overridesProtected: request.overridesProtected,
     turningOnSince: undefined,
     onFailedTold: undefined,
-    mustBeOnBy: kind === 'off' ? undefined : intent.mustBeOnBy,
-    barrier: kind === 'on' ? 'all-on' : backToOff ? 'all-off' : intent.barrier,
-    legs: intent.legs.map((leg): Leg => {
+    mustBeOnBy: kind === 'off' ? undefined : operation.mustBeOnBy,
+    barrier: kind === 'on' ? 'all-on' : backToOff ? 'all-off' : operation.barrier,
+    legs: operation.legs.map((leg): Leg => {
       const restart = { ...leg, identityOk: undefined, attempts: 0, nextAt: undefined }
       if (kind === 'on') return { ...restart, step: 'turning-on' }
       if (backToOff) return { ...restart, step: 'turning-off', offMayLandUntil: undefined }
@@ -85,23 +85,23 @@ function convert(draft: Draft, intent: Intent, kind: 'off' | 'on', claim: Claim)
       return leg.step === 'arming' ? { ...leg, step: 'turning-off', attempts: 0, nextAt: undefined } : leg
     }),
   })
-  draft.tell('claim-made', `${describeClaim(claim)} takes over the plan for ${intent.target}.`, {
-    intent: intent.id,
-    host: intent.target,
+  draft.report('claim-made', `${describeRequest(request)} takes over the plan for ${operation.target}.`, {
+    intent: operation.id,
+    host: operation.target,
   })
 }
 
-export function intentOn(state: State, target: string): Intent | undefined {
-  return intentsByTarget(state.intents).get(target)
+export function operationOn(state: State, target: string): PowerOperation | undefined {
+  return operationsByTarget(state.intents).get(target)
 }
 
 /** Of several on one target the first. */
-const intentsByTarget = derived(
-  (intents: State['intents']) =>
+const operationsByTarget = derived(
+  (operations: State['intents']) =>
     new Map(
-      Object.values(intents)
+      Object.values(operations)
         .reverse()
-        .map((intent) => [intent.target, intent]),
+        .map((operation) => [operation.target, operation]),
     ),
 )
 
@@ -126,22 +126,22 @@ export function subjectOf(state: State, target: string): HostPolicy | undefined 
   }
 }
 
-function isOff(state: State, claim: Claim): boolean {
-  return offByUs(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.claim === claim.id)
+function isOff(state: State, request: PowerRequest): boolean {
+  return offByUs(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.claim === request.id)
 }
 
 /** Writes the plan down. Nothing is sent to a device in this step. */
-function begin(draft: Draft, claim: Claim): void {
-  const subject = subjectOf(draft.state, claim.target)
-  const level = subject === undefined ? 0 : (levelFor(draft.state, subject, 0, claim.purpose) ?? 0)
-  const off = claim.goal === 'on' ? offOutlets(draft.state, claim.target, subject) : []
+function begin(draft: Draft, request: PowerRequest): void {
+  const subject = subjectOf(draft.state, request.target)
+  const level = subject === undefined ? 0 : (levelFor(draft.state, subject, 0, request.purpose) ?? 0)
+  const off = request.goal === 'on' ? offOutlets(draft.state, request.target, subject) : []
   const refs = off.length > 0 ? off : (subject?.levels[level] ?? [])
   if (refs.length === 0) {
-    endClaim(draft, claim.id)
-    draft.tell('order-refused', `${claim.target} has no outlet that could be switched.`, { host: claim.target })
+    endRequest(draft, request.id)
+    draft.report('order-refused', `${request.target} has no outlet that could be switched.`, { host: request.target })
     return
   }
-  planIntent(draft, claim, level, refs)
+  planOperation(draft, request, level, refs)
 }
 
 /** What is known to be off of a target's power, by us on purpose or by a person: that is what an ON is about. */
@@ -160,42 +160,47 @@ function refOf(key: string): DeviceRef {
   return { device, outlet: outlet.join('/') }
 }
 
-export function planIntent(draft: Draft, claim: Claim, level: number, refs: readonly DeviceRef[]): Intent {
-  const host = subjectOf(draft.state, claim.target)
-  const isAutomatic = claim.purpose === 'recovery' || claim.purpose === 'ups'
+export function planOperation(
+  draft: Draft,
+  request: PowerRequest,
+  level: number,
+  refs: readonly DeviceRef[],
+): PowerOperation {
+  const host = subjectOf(draft.state, request.target)
+  const isAutomatic = request.purpose === 'recovery' || request.purpose === 'ups'
   const needsLook =
-    claim.goal === 'cycle' && (isAutomatic || claim.verifiesMapping === true || seemsDead(draft, claim.target))
-  const intent: Intent = {
+    request.goal === 'cycle' && (isAutomatic || request.verifiesMapping === true || seemsDead(draft, request.target))
+  const operation: PowerOperation = {
     id: draft.newId('plan'),
-    target: claim.target,
-    kind: claim.goal === 'off' ? 'off' : claim.goal === 'on' ? 'on' : 'cycle',
-    purpose: claim.purpose,
-    reason: claim.reason,
+    target: request.target,
+    kind: request.goal === 'off' ? 'off' : request.goal === 'on' ? 'on' : 'cycle',
+    purpose: request.purpose,
+    reason: request.reason,
     level,
-    outage: draft.state.hosts[claim.target]?.outage?.id,
+    outage: draft.state.hosts[request.target]?.outage?.id,
     epoch: draft.state.meta.meta?.epoch ?? 0,
-    claim: { id: claim.id, revision: claim.revision },
-    mappingHash: host?.mappingHash ?? claim.target,
-    legs: refs.map((ref) => newLeg(draft, claim, ref)),
-    basis: [claim.reason],
-    barrier: claim.goal === 'on' ? 'all-on' : 'checking',
+    claim: { id: request.id, revision: request.revision },
+    mappingHash: host?.mappingHash ?? request.target,
+    legs: refs.map((ref) => newLeg(draft, request, ref)),
+    basis: [request.reason],
+    barrier: request.goal === 'on' ? 'all-on' : 'checking',
     createdAt: draft.now,
-    holdMs: claim.holdMs ?? host?.offHoldMs ?? 0,
+    holdMs: request.holdMs ?? host?.offHoldMs ?? 0,
     ...(needsLook ? { finalProbe: { askedAt: draft.now } } : {}),
-    ...(claim.overridesProtected === true ? { overridesProtected: true } : {}),
-    ...(claim.verifiesMapping === true ? { verifiesMapping: true } : {}),
+    ...(request.overridesProtected === true ? { overridesProtected: true } : {}),
+    ...(request.verifiesMapping === true ? { verifiesMapping: true } : {}),
   }
-  draft.put('intents', intent.id, intent)
-  if (needsLook) draft.effect({ kind: 'probe', hosts: [claim.target] })
-  if (intent.kind === 'cycle') {
-    draft.tell(
+  draft.put('intents', operation.id, operation)
+  if (needsLook) draft.effect({ kind: 'probe', hosts: [request.target] })
+  if (operation.kind === 'cycle') {
+    draft.report(
       'cycle-planned',
-      `A power cycle of ${claim.target} is planned (outlet ${list(refs.map(outletKey))}): ${claim.reason}. Before anything is switched the host is asked once more.`,
-      { host: claim.target, intent: intent.id },
+      `A power cycle of ${request.target} is planned (outlet ${list(refs.map(outletKey))}): ${request.reason}. Before anything is switched the host is asked once more.`,
+      { host: request.target, intent: operation.id },
     )
   }
   draft.wakeIn(0)
-  return intent
+  return operation
 }
 
 /** Who has a dead host cycled does not mean the one that came back a moment before the OFF. */
@@ -205,7 +210,7 @@ function seemsDead(draft: Draft, target: string): boolean {
   return seen.lastLifeAt === undefined || elapsedMs(seen.lastLifeAt, draft.now) > draft.state.policy.intervalMs
 }
 
-function newLeg(draft: Draft, { goal }: Claim, ref: DeviceRef): Leg {
+function newLeg(draft: Draft, { goal }: PowerRequest, ref: DeviceRef): Leg {
   const timerUntil = draft.state.outlets[outletKey(ref)]?.timerUntil
   const timer =
     timerUntil === undefined || goal !== 'off' ? {} : { timerArmed: 'yes' as const, deviceTimerAt: timerUntil }
@@ -217,12 +222,12 @@ function returnWhatIsOff(draft: Draft): void {
   for (const outlet of offByUs(draft.state.outlets)) {
     const off = outlet.offOnPurpose
     if (off === undefined || draft.state.claims[off.claim] !== undefined) continue
-    if (intentOn(draft.state, off.target) !== undefined || winnerOf(draft.state, off.target) !== undefined) continue
+    if (operationOn(draft.state, off.target) !== undefined || winnerOf(draft.state, off.target) !== undefined) continue
     if (deviceOf(draft.state, refOf(outlet.key).device) === undefined) {
       orphan(draft, outlet.key, off.by)
       continue
     }
-    const claim: Claim = {
+    const request: PowerRequest = {
       id: draft.newId('claim'),
       revision: 1,
       target: off.target,
@@ -231,17 +236,17 @@ function returnWhatIsOff(draft: Draft): void {
       reason: 'the order to keep it off has ended',
       goal: 'on',
       blocks: [],
-      until: { at: later(draft.now, ON_CLAIM_MS) },
+      until: { at: later(draft.now, ON_REQUEST_MS) },
       madeAt: draft.now,
     }
-    draft.put('claims', claim.id, claim)
-    begin(draft, claim)
+    draft.put('claims', request.id, request)
+    begin(draft, request)
   }
 }
 
 function orphan(draft: Draft, key: string, by: string): void {
   draft.put('outlets', key, undefined)
-  draft.tell(
+  draft.report(
     'breadcrumb-orphaned',
     `Outlet ${key} was turned off by us on order of ${by}; that order has ended, but its device is not configured any more. Turn it on by hand.`,
     refOf(key),
@@ -249,4 +254,4 @@ function orphan(draft: Draft, key: string, by: string): void {
 }
 
 /** A wish to turn on is fulfilled by its plan, which retries for ever; the claim itself need not live as long. */
-export const ON_CLAIM_MS = 3_600_000
+export const ON_REQUEST_MS = 3_600_000

@@ -14,11 +14,12 @@ export function isInHands(state: State, host: HostPolicy): boolean {
 }
 
 /** Targets that somebody other than recovery wishes off, or has taken over. A pause is no reason to stay silent. */
-const claimedIn = derived((claims: State['claims']): ReadonlySet<string> | undefined => {
+const claimedIn = derived((requests: State['claims']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()
-  for (const claim of Object.values(claims)) {
-    if (claim.purpose === 'recovery') continue
-    if (claim.goal === 'off' || (claim.goal === 'hands-off' && claim.purpose !== 'operator')) targets.add(claim.target)
+  for (const request of Object.values(requests)) {
+    if (request.purpose === 'recovery') continue
+    if (request.goal === 'off' || (request.goal === 'hands-off' && request.purpose !== 'operator'))
+      targets.add(request.target)
   }
   return targets.size === 0 ? undefined : targets
 })

@@ -4,7 +4,7 @@ import type { HostPolicy, Policy } from '../policy.ts'
 import { apply } from '../state/apply.ts'
 import { decide } from '../state/decide.ts'
 import { initialState } from '../state/initial.ts'
-import type { Event, HostRecord, Pin, State } from '../state/types.ts'
+import type { HostRecord, Input, Pin, State } from '../state/types.ts'
 import { hostsCalled, type OutletFacts, outletDoubts } from './outlet-doubts.ts'
 
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
@@ -92,10 +92,10 @@ describe('what speaks against a configured outlet', () => {
   })
 })
 
-const step = (state: State, event: Event): State => apply(state, decide(state, event, at(1_000)).changes)
+const step = (state: State, input: Input): State => apply(state, decide(state, input, at(1_000)).changes)
 
 test('a strip that was replaced by a smaller one has none of the outlets of the larger', () => {
-  const read = (deviceId: string, count: number): Event => {
+  const read = (deviceId: string, count: number): Input => {
     const readings = Array.from({ length: count }, (_, outlet) => {
       return [`${outlet}`, { state: 'on' as const, alias: `Plug ${outlet + 1}`, at: at(1_000) }] as const
     })
@@ -128,7 +128,7 @@ describe('a state from before outlets had to prove themselves', () => {
       pins: { strip: pin('strip', ['pve4', 'pve2']) },
       hosts: { pve1: { host: 'pve1', cycleTimes: [], ...part } },
     })
-    const started: Event = { kind: 'started', breadcrumbs: [] }
+    const started: Input = { kind: 'started', breadcrumbs: [] }
     const state = step(initialState(stored, POLICY, at(0)), started)
     expect(outletDoubts(state, MODEL)).toHaveLength(trusted ? 0 : 1)
     // What is proven from now on is noted: cycles alone count no more.

@@ -66,7 +66,7 @@ function spanOf(outlets: readonly string[]): string {
 }
 
 /** Tells what speaks against the outlets of all hosts, or only what did not before `pin` became what it is. */
-export function tellOutletDoubts(
+export function reportOutletDoubts(
   draft: Draft,
   since?: { readonly device: string; readonly pin: Pin | undefined },
 ): void {
@@ -79,7 +79,7 @@ export function tellOutletDoubts(
     for (const { code, ref, sentence } of outletDoubts(state, host)) {
       if (since !== undefined && ref.device !== since.device) continue
       if (before !== undefined && outletDoubt(before, host, ref)?.code === code) continue
-      draft.tell(code, `${sentence} ${remedyFor(code, host.name)}`, { host: host.name, ...ref })
+      draft.report(code, `${sentence} ${remedyFor(code, host.name)}`, { host: host.name, ...ref })
     }
   }
 }

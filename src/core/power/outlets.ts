@@ -4,11 +4,11 @@ import { policyIndex } from '../policy-index.ts'
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import { recordOf } from '../state/initial.ts'
-import type { DeviceNow, Event, OutletRecord, Pin, State } from '../state/types.ts'
+import type { DeviceNow, Input, OutletRecord, Pin, State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
-import { downByPlan } from '../ups/down-by-plan.ts'
-import { endClaim } from './claims.ts'
-import { hostsCalled, tellOutletDoubts } from './outlet-doubts.ts'
+import { downByPlan } from '../ups/hosts/progress.ts'
+import { hostsCalled, reportOutletDoubts } from './outlet-doubts.ts'
+import { endRequest } from './requests.ts'
 import { type DeviceRef, outletKey, type Reading } from './types.ts'
 
 /** How long an outlet must draw too much before it is told. */
@@ -78,18 +78,18 @@ export function inPlan(state: State, key: string): boolean {
   return plannedOutlets(state.intents).has(key)
 }
 
-const plannedOutlets = derived((intents: State['intents']) => {
-  return new Set(Object.values(intents).flatMap(({ legs }) => legs.map(({ ref }) => outletKey(ref))))
+const plannedOutlets = derived((operations: State['intents']) => {
+  return new Set(Object.values(operations).flatMap(({ legs }) => legs.map(({ ref }) => outletKey(ref))))
 })
 
 /** Takes in a look at a whole device: its identity, and what each outlet does. */
 export function observeDevice(
   draft: Draft,
-  { device, identity, readings: taken, areAll = false }: Extract<Event, { kind: 'device-read' }>,
+  { device, identity, readings: taken, areAll = false }: Extract<Input, { kind: 'device-read' }>,
 ): void {
   const before = deviceNowOf(draft, device)
   if (before.troubleTold) {
-    draft.tell('power-device-back', `The power device ${device} answers again.`, { device })
+    draft.report('power-device-back', `The power device ${device} answers again.`, { device })
   }
   const identityOk = identity === undefined ? before.identityOk : checkIdentity(draft, device, identity, taken, areAll)
   // What another device says of its outlets is nothing about ours.
@@ -137,7 +137,7 @@ export function observeDeviceFailure(draft: Draft, device: string, code: string,
   const failures = before.failures + 1
   const loud = !before.troubleTold && (failures >= TELL_AFTER_FAILURES || code === 'credentials-refused')
   if (loud) {
-    draft.tell('power-device-unreachable', `The power device ${device} cannot be used: ${sentence}`, { device })
+    draft.report('power-device-unreachable', `The power device ${device} cannot be used: ${sentence}`, { device })
   }
   draft.put('devicesNow', device, {
     ...before,
@@ -161,13 +161,13 @@ export function checkIdentity(
   const outlets = areAll ? { outlets: Object.keys(readings) } : {}
   if (pin === undefined) {
     draft.put('pins', device, { device, ...identity, at: draft.now, aliases: aliasesOf(readings), ...outlets })
-    draft.tell('identity-pinned', `${device} is ${identity.model} with id ${identity.deviceId}: pinned.`, { device })
-    tellOutletDoubts(draft, { device, pin })
+    draft.report('identity-pinned', `${device} is ${identity.model} with id ${identity.deviceId}: pinned.`, { device })
+    reportOutletDoubts(draft, { device, pin })
     return true
   }
   if (pin.deviceId !== identity.deviceId) {
     if (draft.state.devicesNow[device]?.identityOk !== false) {
-      draft.tell(
+      draft.report(
         'identity-mismatch',
         `${device} says it is ${identity.deviceId} (${identity.model}), but ${pin.deviceId} (${pin.model}) was pinned. Nothing is switched on it. If it was replaced: proxmox-watchdog devices accept ${device}.`,
         { device },
@@ -180,7 +180,7 @@ export function checkIdentity(
   if (outlets.outlets !== undefined && outlets.outlets.join() !== known.outlets?.join()) {
     draft.put('pins', device, { ...known, ...outlets })
   }
-  tellOutletDoubts(draft, { device, pin })
+  reportOutletDoubts(draft, { device, pin })
   return true
 }
 
@@ -225,7 +225,7 @@ export function suspectMapping(draft: Draft, host: string, sentence: string): vo
     mappingVerifiedAt: undefined,
     provenOutlets: undefined,
   })
-  draft.tell(
+  draft.report(
     'mapping-suspect',
     `${sentence} ${host} is not power-cycled until the mapping is verified: proxmox-watchdog outlets verify ${host}.`,
     { host },
@@ -244,7 +244,7 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
     const mapped = about.host !== undefined || outletOf(draft.state, ref) !== undefined
     if (mapped) {
       const of = about.host === undefined ? '' : ` of ${about.host}`
-      draft.tell('person-switched-off', `Outlet ${key}${of} is off and we did not do it: it is left alone.`, about)
+      draft.report('person-switched-off', `Outlet ${key}${of} is off and we did not do it: it is left alone.`, about)
     }
     return
   }
@@ -253,14 +253,14 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   draft.put('outlets', key, { key, lastState: 'on', ...(timerUntil === undefined ? {} : { timerUntil }) })
   if (before.offOnPurpose !== undefined || before.personOffSince !== undefined) letBoot(draft, ref)
   if (before.offOnPurpose !== undefined) {
-    endClaim(draft, before.offOnPurpose.claim)
-    draft.tell(
+    endRequest(draft, before.offOnPurpose.claim)
+    draft.report(
       'person-switched-on',
       `Outlet ${key} is on again, and we did not do it: the order of ${before.offOnPurpose.by} to keep it off is over.`,
       about,
     )
   } else if (before.personOffSince !== undefined && about.host !== undefined) {
-    draft.tell('person-switched-on', `Outlet ${key} of ${about.host} is on again.`, about)
+    draft.report('person-switched-on', `Outlet ${key} of ${about.host} is on again.`, about)
   }
 }
 
@@ -308,7 +308,7 @@ function observePower(
     const known = before.highPower[outlet]
     if (watts === undefined || maxWatts === undefined || watts <= maxWatts) {
       if (known?.told === true) {
-        draft.tell('high-power-over', `Outlet ${device}/${outlet} is within its limit again.`, { device, outlet })
+        draft.report('high-power-over', `Outlet ${device}/${outlet} is within its limit again.`, { device, outlet })
       }
       continue
     }
@@ -316,7 +316,7 @@ function observePower(
     const ms = elapsedMs(since, draft.now)
     const told = known?.told === true || ms >= HIGH_POWER_AFTER_MS
     if (told && known?.told !== true) {
-      draft.tell(
+      draft.report(
         'high-power',
         `Outlet ${device}/${outlet} has drawn more than its limit of ${maxWatts} W for ${spell(ms)}: ${Math.round(watts)} W now.`,
         { device, outlet },

@@ -10,7 +10,7 @@ export type Goal = 'on' | 'off' | 'cycle' | 'hands-off'
 export type Until = { readonly at: At } | { readonly renewedAt: At; readonly ttlMs: number } | 'release'
 
 /** A wish about a target's power. Claims never act; the arbiter picks the winner. */
-export type Claim = {
+export type PowerRequest = {
   readonly id: string
   /** Raised by each change of the claim, so that an intent knows which wish it carries out. */
   readonly revision: number
@@ -81,7 +81,7 @@ export type Leg = {
 export type Barrier = 'checking' | 'all-off' | 'holding' | 'all-on' | 'stuck'
 
 /** A durable plan to switch one target. Removed when it is done; its story stays in the event history. */
-export type Intent = {
+export type PowerOperation = {
   readonly id: string
   readonly target: string
   readonly kind: 'cycle' | 'off' | 'on'

@@ -72,11 +72,11 @@ function earlyLines(boot: string[], first: string): string[] {
 }
 
 /** Of one boot, at its begin and at its end. */
-const MOST_LINES = 4_000
+const MAX_LINES = 4_000
 /** Of HA and quorum, from days before the end: whether a watchdog was open says one of them. */
-const MOST_OLD_CLUES = 2_000
+const MAX_OLD_CLUES = 2_000
 const MAY_BE_OLD_CLUE = /corosync|pmxcfs|pve-cluster|pve-ha-|watchdog-mux/
-const MOST_CHARACTERS = 4_096
+const MAX_CHARACTERS = 4_096
 
 /** The newest boots of a record that may be larger than the memory: the begin, the clues and the end of each. */
 export class NewestBoots {
@@ -90,7 +90,7 @@ export class NewestBoots {
   }
 
   take(whole: string): void {
-    const text = whole.length > MOST_CHARACTERS ? whole.slice(0, MOST_CHARACTERS) : whole
+    const text = whole.length > MAX_CHARACTERS ? whole.slice(0, MAX_CHARACTERS) : whole
     const border = this.#borders.look(text)
     if (border !== 'none') {
       const early = border === 'before-it' ? earlyLines(this.#newest.end, text) : []
@@ -129,14 +129,14 @@ class KeptBoot {
 
   take(text: string): void {
     this.end.push(text)
-    if (this.end.length < 2 * MOST_LINES) return
-    const old = this.end.slice(0, MOST_LINES)
-    this.end = this.end.slice(MOST_LINES)
+    if (this.end.length < 2 * MAX_LINES) return
+    const old = this.end.slice(0, MAX_LINES)
+    this.end = this.end.slice(MAX_LINES)
     if (this.#begin.length === 0) {
       this.#begin.push(...old)
       return
     }
     const clues = cluesIn(old.filter((line) => MAY_BE_OLD_CLUE.test(line))).map(({ line }) => copyOf(line.text))
-    this.#clues = [...this.#clues, ...clues].slice(-MOST_OLD_CLUES)
+    this.#clues = [...this.#clues, ...clues].slice(-MAX_OLD_CLUES)
   }
 }

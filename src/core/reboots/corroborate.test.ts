@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { Told } from '../state/types.ts'
+import type { Event } from '../state/types.ts'
 import { corroborate } from './corroborate.ts'
 import { REBOOT_CAUSES, type RebootCause } from './types.ts'
 import { isExpected, severityOf } from './weight.ts'
@@ -7,7 +7,7 @@ import { isExpected, severityOf } from './weight.ts'
 const MINUTE = 60_000
 const DIED = 1_000 * MINUTE
 const window = { fromMs: DIED, untilMs: DIED + 10 * MINUTE }
-const told = (code: Told['code'], afterMs: number, about: Partial<Told> = {}): Told => ({
+const told = (code: Event['code'], afterMs: number, about: Partial<Event> = {}): Event => ({
   code,
   severity: 'info',
   at: { wallMs: DIED + afterMs, bootId: 'boot', monoMs: 0 },

@@ -1,5 +1,5 @@
-import type { HappeningCode } from '../codes.ts'
-import type { Told } from '../state/types.ts'
+import type { EventCode } from '../codes.ts'
+import type { Event } from '../state/types.ts'
 import type { Corroboration } from './types.ts'
 
 /** When the reboot happened, by our own clock. */
@@ -16,8 +16,8 @@ const AFTER_MS = 60_000
 /** Hosts are asked in rounds: those that die together are found down within one or two of them. */
 const TOGETHER_MS = 30_000
 
-const OURS: readonly HappeningCode[] = ['cycle-begun', 'outlets-off']
-const OTHERS: readonly HappeningCode[] = ['switched-off', 'person-switched-off']
+const OURS: readonly EventCode[] = ['cycle-begun', 'outlets-off']
+const OTHERS: readonly EventCode[] = ['switched-off', 'person-switched-off']
 
 /** The part of the history that can say something about the window. */
 export function historyWindow({ fromMs, untilMs }: RebootWindow): RebootWindow {
@@ -28,7 +28,7 @@ export function historyWindow({ fromMs, untilMs }: RebootWindow): RebootWindow {
 export function corroborate(
   host: string,
   window: RebootWindow,
-  events: readonly Told[],
+  events: readonly Event[],
 ): Pick<Corroboration, 'ownCycle' | 'outletOff' | 'diedTogether'> {
   const { fromMs, untilMs } = historyWindow(window)
   const near = events.filter(({ at }) => at.wallMs >= fromMs && at.wallMs <= untilMs)
@@ -42,7 +42,7 @@ export function corroborate(
   }
 }
 
-function diedTogether(host: string, events: readonly Told[]): readonly string[] {
+function diedTogether(host: string, events: readonly Event[]): readonly string[] {
   const downs = events.filter(({ code }) => code === 'host-down')
   const own = downs.findLast((event) => event.host === host)
   if (own === undefined) return []

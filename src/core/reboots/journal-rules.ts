@@ -12,7 +12,7 @@ const WARNED_WITHIN_MS = 15_000
 const QUORUM_TO_RESET_MS = 120_000
 const STALL_WITHIN_MS = 300_000
 /** `Journal stopped` is the last line but for stragglers. */
-const MOST_LAST_LINES = 3
+const MAX_LAST_LINES = 3
 
 /** What the record of the boot says itself, from what ends a boot for certain to what only precedes an end. */
 export const JOURNAL_RULES: readonly ((end: BootEnd, evidence: RebootEvidence) => Finding | undefined)[] = [
@@ -54,7 +54,7 @@ function clean(end: BootEnd, { current, also }: RebootEvidence): Finding | undef
 
 /** A journald that is only restarted says the same, and its successor writes on. */
 function atTheVeryEnd({ lines }: BootEnd, clue: Clue | undefined): Clue | undefined {
-  return clue !== undefined && lines.length - clue.index <= MOST_LAST_LINES ? clue : undefined
+  return clue !== undefined && lines.length - clue.index <= MAX_LAST_LINES ? clue : undefined
 }
 
 const versionOf = (clue: Clue | undefined) => clue?.line.message.split(' ')[2]

@@ -2,13 +2,13 @@ import type { GuardCode } from '../codes.ts'
 import type { Evidence, Verdict } from '../evidence/types.ts'
 import { spell } from '../phrase.ts'
 import type { HostPolicy } from '../policy.ts'
-import { hostOf, intentOn } from '../power/arbiter.ts'
-import { type Intent, outletKey } from '../power/types.ts'
+import { hostOf, operationOn } from '../power/arbiter.ts'
+import { outletKey, type PowerOperation } from '../power/types.ts'
 import { recordOf, roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs, later } from '../time.ts'
 import { refusalsFor, wordOfEveryGuard } from './guards/evaluate.ts'
-import { type SilentHosts, silentHosts } from './guards/storm.ts'
+import { type UnresponsiveHosts, unresponsiveHosts } from './guards/storm.ts'
 
 /** Why a host stands where it stands, what holds, and what happens next. */
 export type Explanation = {
@@ -21,11 +21,11 @@ export type Explanation = {
 }
 
 /** A state outside of a decision never changes: whoever explains each host of it counts once. */
-const counted = new WeakMap<State, SilentHosts>()
+const counted = new WeakMap<State, UnresponsiveHosts>()
 
 /** Who is silent in a state that is no longer decided on. */
-export function silentIn(state: State): SilentHosts {
-  const silent = counted.get(state) ?? silentHosts(state)
+export function unresponsiveIn(state: State): UnresponsiveHosts {
+  const silent = counted.get(state) ?? unresponsiveHosts(state)
   counted.set(state, silent)
   return silent
 }
@@ -40,7 +40,7 @@ export function explainHost(state: State, name: string, now: At): Explanation | 
     verdict: seen?.verdict ?? 'unknown',
     sentence: describeVerdict(state, host, now),
     evidence: Object.values(seen?.latest ?? {}),
-    guards: wordOfEveryGuard(state, host, 'recovery', now, intentOn(state, name), silentIn(state)),
+    guards: wordOfEveryGuard(state, host, 'recovery', now, operationOn(state, name), unresponsiveIn(state)),
     next: whatNext(state, host, now),
   }
 }
@@ -57,8 +57,8 @@ function describeVerdict(state: State, host: HostPolicy, now: At): string {
 }
 
 function whatNext(state: State, host: HostPolicy, now: At): Explanation['next'] {
-  const intent = intentOn(state, host.name)
-  if (intent !== undefined) return nextOfPlan(intent, now)
+  const operation = operationOn(state, host.name)
+  if (operation !== undefined) return nextOfPlan(operation, now)
   const seen = state.hostsNow[host.name]
   const { failureThreshold, intervalMs } = state.policy
   const nextRound = later(roundOf(state).at, intervalMs)
@@ -77,30 +77,30 @@ function whatNext(state: State, host: HostPolicy, now: At): Explanation['next'] 
       at: later(roundOf(state).at, left * intervalMs),
     }
   }
-  const refusals = refusalsFor(state, host, 'recovery', now, undefined, silentIn(state))
+  const refusals = refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state))
   if (refusals.length === 0) return { sentence: 'It is power-cycled.', at: now }
   const codes = refusals.map(({ code }) => code).join(', ')
   return { sentence: `It is not power-cycled while this holds: ${codes}. Every round asks again.`, at: nextRound }
 }
 
-function nextOfPlan(intent: Intent, now: At): Explanation['next'] {
-  const outlets = intent.legs.map(({ ref }) => outletKey(ref)).join(', ')
-  switch (intent.barrier) {
+function nextOfPlan(operation: PowerOperation, now: At): Explanation['next'] {
+  const outlets = operation.legs.map(({ ref }) => outletKey(ref)).join(', ')
+  switch (operation.barrier) {
     case 'checking':
       return {
-        sentence: `Plan ${intent.id}: the host and outlet ${outlets} are asked once more before anything is switched.`,
+        sentence: `Plan ${operation.id}: the host and outlet ${outlets} are asked once more before anything is switched.`,
       }
     case 'all-off':
-      return { sentence: `Plan ${intent.id}: outlet ${outlets} is being turned off.` }
+      return { sentence: `Plan ${operation.id}: outlet ${outlets} is being turned off.` }
     case 'holding': {
-      const at = intent.allOffAt === undefined ? now : later(intent.allOffAt, intent.holdMs)
-      return { sentence: `Plan ${intent.id}: outlet ${outlets} is off and is turned on when the hold ends.`, at }
+      const at = operation.allOffAt === undefined ? now : later(operation.allOffAt, operation.holdMs)
+      return { sentence: `Plan ${operation.id}: outlet ${outlets} is off and is turned on when the hold ends.`, at }
     }
     case 'all-on':
     case 'stuck': {
-      const error = intent.legs.find(({ lastError }) => lastError !== undefined)?.lastError
+      const error = operation.legs.find(({ lastError }) => lastError !== undefined)?.lastError
       const trouble = error === undefined ? '' : ` Last trouble: ${error.sentence}`
-      return { sentence: `Plan ${intent.id}: outlet ${outlets} is being turned on.${trouble}` }
+      return { sentence: `Plan ${operation.id}: outlet ${outlets} is being turned on.${trouble}` }
     }
   }
 }

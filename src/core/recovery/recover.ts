@@ -2,9 +2,9 @@ import type { Refusal } from '../codes.ts'
 import { nowOf } from '../evidence/observe.ts'
 import { list, spell } from '../phrase.ts'
 import type { HostPolicy } from '../policy.ts'
-import { arbitrateTarget, intentOn } from '../power/arbiter.ts'
-import { claimsOn, makeClaim } from '../power/claims.ts'
+import { arbitrateTarget, operationOn } from '../power/arbiter.ts'
 import { offOnPurposeIn } from '../power/outlets.ts'
+import { makeRequest, requestsOn } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { recordOf, roundOf } from '../state/initial.ts'
 import { sinceMs } from '../state/since.ts'
@@ -12,19 +12,19 @@ import type { HostNow, Outage } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { refusalsFor } from './guards/evaluate.ts'
 import { cyclesInADay } from './guards/power.ts'
-import { type SilentHosts, silentHosts } from './guards/storm.ts'
+import { type UnresponsiveHosts, unresponsiveHosts } from './guards/storm.ts'
 import { watchStorms } from './storms.ts'
 import { proveOutlets, watchVerification } from './verification.ts'
 
 /** A recovery claim that nobody carries out lapses after this: it must not act on old evidence. */
-const CLAIM_TTL_MS = 120_000
-const LONGEST_WAIT_ROUNDS = 16
+const REQUEST_TTL_MS = 120_000
+const MAX_WAIT_ROUNDS = 16
 
 /** Outages, their ends, and the wish to cycle what is dead. Guards decide; this only asks them and tells. */
 export function recover(draft: Draft): void {
   watchStorms(draft)
   const isOffOnPurpose = offOnPurposeIn(draft.state)
-  const silent = silentHosts(draft.state)
+  const silent = unresponsiveHosts(draft.state)
   for (const host of draft.state.policy.hosts) {
     const now = draft.state.hostsNow[host.name]
     if (now === undefined) continue
@@ -51,7 +51,7 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
     record.bootGraceUntil !== undefined &&
     livesSinceOn(host, record.bootGraceUntil, now) &&
     record.verifying === undefined &&
-    intentOn(draft.state, host.name) === undefined
+    operationOn(draft.state, host.name) === undefined
   ) {
     draft.putRecord(host.name, { bootGraceUntil: undefined })
     const { mappingSuspect, outage, bootGraceUntil } = record
@@ -63,7 +63,7 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
   if (record.outage !== undefined && record.outage.recoveredAt === undefined) {
     draft.putRecord(host.name, { outage: { ...record.outage, recoveredAt: draft.now } })
     const ms = sinceMs(draft.state, record.outage.startedAt, draft.now)
-    draft.tell('host-recovered', `${host.name} answers again after ${spell(ms)} (${cycles(record.outage)}).`, {
+    draft.report('host-recovered', `${host.name} answers again after ${spell(ms)} (${cycles(record.outage)}).`, {
       host: host.name,
     })
   }
@@ -84,7 +84,7 @@ function closeOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
   if (healthyMs < needMs) return draft.wakeIn(needMs - healthyMs)
   const locked = recordOf(draft.state, host.name).lockout !== undefined
   draft.putRecord(host.name, { outage: undefined, lockout: undefined })
-  draft.tell(
+  draft.report(
     'outage-closed',
     `${host.name} has been healthy for ${spell(healthyMs)}: its cycle counter${locked ? ' and its lockout are' : ' is'} cleared.`,
     { host: host.name },
@@ -95,9 +95,9 @@ function cycles(outage: Outage): string {
   return outage.cycles === 1 ? '1 power cycle' : `${outage.cycles} power cycles`
 }
 
-function considerDead(draft: Draft, host: HostPolicy, now: HostNow, silent: SilentHosts): void {
+function considerDead(draft: Draft, host: HostPolicy, now: HostNow, silent: UnresponsiveHosts): void {
   openOutage(draft, host, now)
-  if (intentOn(draft.state, host.name) !== undefined) return
+  if (operationOn(draft.state, host.name) !== undefined) return
   const refusals = reachLimit(draft, host, refusalsFor(draft.state, host, 'recovery', draft.now, undefined, silent))
   noteRefusals(draft, host, nowOf(draft, host.name), refusals)
   if (refusals.length === 0) return tryCycle(draft, host, now)
@@ -137,7 +137,7 @@ function reachLimit(draft: Draft, host: HostPolicy, refusals: readonly Refusal[]
       : `for good with ${cyclesInADay(draft.state, record, draft.now)} power cycles within a day`
   const sentence = `${host.name} did not come back ${tried}; it is left alone until a person clears the lockout.`
   draft.putRecord(host.name, { lockout: { at: draft.now, sentence } })
-  draft.tell('cycle-limit', sentence, { host: host.name })
+  draft.report('cycle-limit', sentence, { host: host.name })
   return refusals.map((refusal) => (refusal.code === 'cycle-limit' ? { ...refusal, sentence } : refusal))
 }
 
@@ -156,8 +156,9 @@ function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: re
   const about = { host: host.name, guards: codes }
   const givenUp = now.abandoned === undefined ? '' : `The last plan was given up: ${now.abandoned.sentence}`
   const why = refusals.length === 0 ? givenUp : refusals.map(({ sentence }) => sentence).join(' ')
-  if (changed && refusals.length > 0) draft.tell('refused', `${host.name} is not power-cycled now: ${why}`, about)
-  if (loud) draft.tell('recovery-held', `${host.name} has been dead and held back for ${spell(heldMs)}: ${why}`, about)
+  if (changed && refusals.length > 0) draft.report('refused', `${host.name} is not power-cycled now: ${why}`, about)
+  if (loud)
+    draft.report('recovery-held', `${host.name} has been dead and held back for ${spell(heldMs)}: ${why}`, about)
   if (refusedSince !== undefined && heldMs < draft.state.policy.heldAlertAfterMs) {
     draft.wakeIn(draft.state.policy.heldAlertAfterMs - heldMs)
   }
@@ -166,32 +167,32 @@ function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: re
 /** After a plan that was given up the next one waits: a round at first, then longer and longer. */
 function tryCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
   if (now.abandoned !== undefined) {
-    const rounds = Math.min(2 ** (now.abandoned.times - 1), LONGEST_WAIT_ROUNDS)
+    const rounds = Math.min(2 ** (now.abandoned.times - 1), MAX_WAIT_ROUNDS)
     const leftMs = rounds * draft.state.policy.intervalMs - elapsedMs(now.abandoned.at, draft.now)
     if (leftMs > 0) return draft.wakeIn(leftMs)
   }
-  claimCycle(draft, host, now)
+  requestCycle(draft, host, now)
 }
 
-function claimCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
-  if (claimsOn(draft.state, host.name).some(({ purpose, goal }) => purpose === 'recovery' && goal === 'cycle')) return
+function requestCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
+  if (requestsOn(draft.state, host.name).some(({ purpose, goal }) => purpose === 'recovery' && goal === 'cycle')) return
   const rounds = Math.max(now.failures, now.wedgedRounds)
   const round = roundOf(draft.state)
   const storm = round.storms[host.cluster] !== undefined
   if (storm) {
     draft.putRound({ stormCanary: { host: host.name, at: draft.now } })
-    draft.tell('storm-canary', `The storm lasts while the reference targets are well: ${host.name} is tried.`, {
+    draft.report('storm-canary', `The storm lasts while the reference targets are well: ${host.name} is tried.`, {
       host: host.name,
     })
   }
-  makeClaim(draft, {
+  makeRequest(draft, {
     target: host.name,
     purpose: 'recovery',
     by: 'recovery',
     reason: `${host.name} is ${now.verdict}, no life in ${rounds} rounds`,
     goal: 'cycle',
     blocks: [],
-    until: { renewedAt: draft.now, ttlMs: host.offHoldMs + host.bootGraceMs + CLAIM_TTL_MS },
+    until: { renewedAt: draft.now, ttlMs: host.offHoldMs + host.bootGraceMs + REQUEST_TTL_MS },
   })
   // At once, so that the next host sees that one is in flight.
   arbitrateTarget(draft, host.name)
@@ -206,7 +207,7 @@ function tellWouldCycle(draft: Draft, host: HostPolicy): void {
   const wouldCycles = outage.wouldCycles + 1
   draft.putRecord(host.name, { outage: { ...outage, wouldCycles, wouldCycleAt: draft.now } })
   const outlets = (host.levels[0] ?? []).map(({ device, outlet }) => `${device}/${outlet}`)
-  draft.tell(
+  draft.report(
     'cycle-would-begin',
     `DRY RUN: ${host.name} would be power-cycled now by outlet ${list(outlets)} (off for ${spell(host.offHoldMs)}), cycle ${wouldCycles} of ${draft.state.policy.maxCyclesPerOutage} in this outage. Nothing was switched.`,
     { host: host.name },

@@ -20,10 +20,10 @@ export function watchStorms(draft: Draft): void {
       storms[cluster] = since ?? draft.now
       if (since !== undefined) continue
       changed = true
-      draft.tell('storm', describeStorm(names, limit, draft.state.policy.stormCanaryAfterMs))
+      draft.report('storm', describeStorm(names, limit, draft.state.policy.stormCanaryAfterMs))
     } else if (since !== undefined) {
       changed = true
-      draft.tell('storm-over', `The storm is over after ${spell(elapsedMs(since, draft.now))}.`)
+      draft.report('storm-over', `The storm is over after ${spell(elapsedMs(since, draft.now))}.`)
     }
   }
   if (changed) draft.putRound({ storms, ...(Object.keys(storms).length === 0 ? { stormCanary: undefined } : {}) })

@@ -21,7 +21,7 @@ export function watchVerification(draft: Draft, host: HostPolicy, now: HostNow):
   if (reached(verifying.until, draft.now)) {
     draft.putRecord(host.name, { verifying: undefined })
     const sentence = `${host.name} did not come back in its boot grace: the mapping is not proven. Look at the host.`
-    return draft.tell('mapping-unproven', sentence, { host: host.name, intent: verifying.intent })
+    return draft.report('mapping-unproven', sentence, { host: host.name, intent: verifying.intent })
   }
   if (!verifying.sawSilence && isSilentSince(now, verifying)) {
     draft.putRecord(host.name, { verifying: { ...verifying, sawSilence: true } })
@@ -67,14 +67,14 @@ function conclude(draft: Draft, host: HostPolicy, verifying: Verifying): void {
     const how = verifying.sawSilence
       ? 'went silent with its outlet and came back with it'
       : 'has booted with its outlet'
-    return draft.tell('mapping-verified', `${host.name} ${how}: the mapping is verified.`, about)
+    return draft.report('mapping-verified', `${host.name} ${how}: the mapping is verified.`, about)
   }
   draft.putRecord(host.name, { verifying: undefined })
   if (boot === 'old') {
     return suspectMapping(draft, host.name, `${host.name} has run on since before its outlet was off.`)
   }
   const sentence = `${host.name} answers, but was not seen silent while its outlet was off: nothing is proven. Try again.`
-  draft.tell('mapping-unproven', sentence, about)
+  draft.report('mapping-unproven', sentence, about)
 }
 
 /** Uptime is told in whole seconds, and calls take a while. */

@@ -1,89 +1,89 @@
 import { announce } from '../alerts/own/announce.ts'
 import { freshOf, observeProbed, observeRound, voidAfterGap } from '../evidence/observe.ts'
 import { takeOrder } from '../orders/take-order.ts'
-import { advanceIntents } from '../power/advance.ts'
+import { advanceOperations } from '../power/advance.ts'
 import { arbitrate } from '../power/arbiter.ts'
-import { expireClaims } from '../power/claims.ts'
-import { observeForPlans } from '../power/mapping.ts'
-import { tellOutletDoubts } from '../power/outlet-doubts.ts'
+import { observeForOperations } from '../power/mapping.ts'
+import { reportOutletDoubts } from '../power/outlet-doubts.ts'
 import { observeDevice, observeDeviceFailure } from '../power/outlets.ts'
+import { expireRequests } from '../power/requests.ts'
 import { takeResult } from '../power/results.ts'
 import { recover } from '../recovery/recover.ts'
 import type { At } from '../time.ts'
+import { takeReadings } from '../ups/battery/units.ts'
 import { stepPower } from '../ups/step.ts'
-import { takeReadings } from '../ups/units.ts'
 import { Draft } from './draft.ts'
 import { feedsOf, metaOf, roundOf } from './initial.ts'
 import { prepareToStop, takeMarks, takeOver } from './restart.ts'
-import type { Decision, Event, Feeds, State } from './types.ts'
+import type { Decision, Feeds, Input, State } from './types.ts'
 
 /**
  * The whole of deciding: what changes, what is told, and what to do after the commit. Synchronous and deterministic.
  * The slices run in a fixed order, each seeing what those before it have changed.
  */
-export function decide(state: State, event: Event, now: At): Decision {
+export function decide(state: State, input: Input, now: At): Decision {
   const draft = new Draft(state, now)
-  if (event.kind !== 'started') voidAfterGap(draft)
-  observe(draft, event)
-  if (!roundOf(draft.state).stopping) stepPower(draft, event)
-  expireClaims(draft)
+  if (input.kind !== 'started') voidAfterGap(draft)
+  observe(draft, input)
+  if (!roundOf(draft.state).stopping) stepPower(draft, input)
+  expireRequests(draft)
   if (!roundOf(draft.state).stopping) {
     recover(draft)
     arbitrate(draft)
   }
-  advanceIntents(draft, state.intents)
-  announce(draft, state, event)
+  advanceOperations(draft, state.intents)
+  announce(draft, state, input)
   return draft.decision()
 }
 
-function observe(draft: Draft, event: Event): void {
-  switch (event.kind) {
+function observe(draft: Draft, input: Input): void {
+  switch (input.kind) {
     case 'started':
-      return takeOver(draft, event)
+      return takeOver(draft, input)
     case 'marks-found':
-      return takeMarks(draft, event.breadcrumbs)
+      return takeMarks(draft, input.breadcrumbs)
     case 'configured':
-      return configured(draft, event.moved ?? [])
+      return configured(draft, input.moved ?? [])
     case 'round': {
-      const fresh = freshOf(draft, event.evidence)
-      observeRound(draft, event.round, fresh)
-      return observeForPlans(draft, fresh)
+      const fresh = freshOf(draft, input.evidence)
+      observeRound(draft, input.round, fresh)
+      return observeForOperations(draft, fresh)
     }
     case 'probed': {
-      const fresh = freshOf(draft, event.evidence)
+      const fresh = freshOf(draft, input.evidence)
       observeProbed(draft, fresh)
-      return observeForPlans(draft, fresh)
+      return observeForOperations(draft, fresh)
     }
     case 'device-read':
-      return observeDevice(draft, event)
+      return observeDevice(draft, input)
     case 'device-failed':
-      return observeDeviceFailure(draft, event.device, event.code, event.sentence)
+      return observeDeviceFailure(draft, input.device, input.code, input.sentence)
     case 'devices-looked-at':
-      for (const look of event.looks) observe(draft, look)
+      for (const look of input.looks) observe(draft, look)
       return
     case 'command-result':
-      return takeResult(draft, event.command, event.result)
+      return takeResult(draft, input.command, input.result)
     case 'operator':
-      return takeOrder(draft, event.order)
+      return takeOrder(draft, input.order)
     case 'fed':
-      return takeFeeds(draft, event.feeds)
+      return takeFeeds(draft, input.feeds)
     case 'ups-read':
-      return takeReadings(draft, event.readings)
+      return takeReadings(draft, input.readings)
     case 'power-site':
-      return draft.put('powerSites', event.site.cluster, event.site)
+      return draft.put('powerSites', input.site.cluster, input.site)
     case 'store':
-      return observeStore(draft, event.ok, event.sentence)
+      return observeStore(draft, input.ok, input.sentence)
     case 'noted':
-      return draft.tell(event.code, event.sentence, {
-        ...(event.host === undefined ? {} : { host: event.host }),
-        ...(event.severity === undefined ? {} : { severity: event.severity }),
+      return draft.report(input.code, input.sentence, {
+        ...(input.host === undefined ? {} : { host: input.host }),
+        ...(input.severity === undefined ? {} : { severity: input.severity }),
       })
     case 'stopping':
       return prepareToStop(draft)
     // Only alerts are made of it.
     case 'observed':
     // Taken by the plan for power failures.
-    case 'errand-result':
+    case 'action-result':
     case 'wake':
       return
   }
@@ -111,15 +111,15 @@ function configured(draft: Draft, moved: readonly string[]): void {
   const names = new Set(draft.state.policy.hosts.map(({ name }) => name))
   for (const host of Object.keys(draft.state.hostsNow)) if (!names.has(host)) draft.put('hostsNow', host, undefined)
   for (const host of moved) draft.put('hostsNow', host, undefined)
-  draft.tell(
+  draft.report(
     'configuration-loaded',
     `The configuration is in force: ${names.size} hosts, mode ${draft.state.policy.mode}.`,
   )
-  tellOutletDoubts(draft)
+  reportOutletDoubts(draft)
 }
 
 function observeStore(draft: Draft, ok: boolean, sentence: string): void {
   if (roundOf(draft.state).storeOk === ok) return
   draft.putRound({ storeOk: ok })
-  draft.tell(ok ? 'store-recovered' : 'store-unavailable', sentence)
+  draft.report(ok ? 'store-recovered' : 'store-unavailable', sentence)
 }

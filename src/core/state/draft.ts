@@ -1,5 +1,5 @@
 import type { Incoming } from '../alerts/types.ts'
-import { HAPPENINGS, type HappeningCode, type Severity } from '../codes.ts'
+import { EVENT_CODES, type EventCode, type Severity } from '../codes.ts'
 import { type At, elapsedMs } from '../time.ts'
 import { Folder } from './apply.ts'
 import { metaOf, recordOf, roundOf } from './initial.ts'
@@ -9,21 +9,21 @@ import type {
   Collections,
   Decision,
   Effect,
+  Event,
   HostRecord,
   Meta,
   RoundNow,
   State,
-  Told,
 } from './types.ts'
 
 /** A clock that boots in 1970 puts things half a century away: looked at again every hour. */
-const LONGEST_SLEEP_MS = 3_600_000
+const MAX_SLEEP_MS = 3_600_000
 
 /** One decision while it is being made: what was changed is at once seen by the slices that come after. */
 export class Draft {
   readonly now: At
   readonly changes: Change[] = []
-  readonly told: Told[] = []
+  readonly events: Event[] = []
   readonly incoming: Incoming[] = []
   readonly effects: Effect[] = []
   #folder: Folder
@@ -63,9 +63,9 @@ export class Draft {
     return `${prefix}-${nextId}`
   }
 
-  tell(code: HappeningCode, sentence: string, about: Omit<Partial<Told>, 'code' | 'sentence' | 'at'> = {}): void {
-    const severity: Severity = about.severity ?? HAPPENINGS[code][0]
-    this.told.push({ ...about, code, severity, at: this.now, sentence })
+  report(code: EventCode, sentence: string, about: Omit<Partial<Event>, 'code' | 'sentence' | 'at'> = {}): void {
+    const severity: Severity = about.severity ?? EVENT_CODES[code][0]
+    this.events.push({ ...about, code, severity, at: this.now, sentence })
   }
 
   effect(effect: Effect): void {
@@ -83,13 +83,13 @@ export class Draft {
    * left to wait for, which the next sum loses again, without end.
    */
   wakeIn(ms: number): void {
-    this.#wakeInMs = Math.min(this.#wakeInMs ?? LONGEST_SLEEP_MS, Math.max(0, Math.ceil(ms)))
+    this.#wakeInMs = Math.min(this.#wakeInMs ?? MAX_SLEEP_MS, Math.max(0, Math.ceil(ms)))
   }
 
   decision(): Decision {
-    const { changes, told, incoming, effects, now } = this
-    if (this.#wakeInMs === undefined) return { changes, told, incoming, effects }
+    const { changes, events: told, incoming, effects, now } = this
+    if (this.#wakeInMs === undefined) return { changes, events: told, incoming, effects }
     const wakeAt: At = { wallMs: now.wallMs + this.#wakeInMs, bootId: now.bootId, monoMs: now.monoMs + this.#wakeInMs }
-    return { changes, told, incoming, effects, wakeAt }
+    return { changes, events: told, incoming, effects, wakeAt }
   }
 }

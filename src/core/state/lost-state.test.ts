@@ -4,7 +4,7 @@ import type { Policy } from '../policy.ts'
 import { apply } from './apply.ts'
 import { decide } from './decide.ts'
 import { EMPTY_SNAPSHOT, initialState } from './initial.ts'
-import type { Event, FoundBreadcrumb, State } from './types.ts'
+import type { FoundBreadcrumb, Input, State } from './types.ts'
 
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
 
@@ -28,18 +28,18 @@ const mark = (part: Partial<FoundBreadcrumb>): FoundBreadcrumb => ({
   ...part,
 })
 
-const step = (state: State, event: Event, monoMs: number): State =>
-  apply(state, decide(state, event, at(monoMs)).changes)
+const step = (state: State, input: Input, monoMs: number): State =>
+  apply(state, decide(state, input, at(monoMs)).changes)
 
 function started(...breadcrumbs: readonly FoundBreadcrumb[]): State {
-  const event: Event = { kind: 'started', breadcrumbs, storeLost: 'The state was lost.' }
-  return step(initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0)), event, 0)
+  const input: Input = { kind: 'started', breadcrumbs, storeLost: 'The state was lost.' }
+  return step(initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0)), input, 0)
 }
 
 test('a timer that may run inside the device is disarmed before the mark is forgotten', () => {
   const state = started(mark({}))
-  const intent = state.intents['plan-41']
-  expect(intent?.legs[0]?.timerArmed).toBe('yes')
+  const operation = state.intents['plan-41']
+  expect(operation?.legs[0]?.timerArmed).toBe('yes')
 })
 
 test('a number that a mark bears is given to no other plan', () => {
@@ -58,7 +58,7 @@ test('an outlet that was found off before its mark was read is ours, and turned 
     ...begun,
     outlets: { 'strip/1': { key: 'strip/1', lastState: 'off', personOffSince: at(monoMs) } },
   })
-  const found: Event = { kind: 'marks-found', breadcrumbs: [mark({})] }
+  const found: Input = { kind: 'marks-found', breadcrumbs: [mark({})] }
   const paid = step(person(5_000), found, 10_000)
   expect(paid.roundNow.now?.marksUnread).toBe(false)
   expect(Object.keys(paid.intents)).toEqual(['plan-41'])

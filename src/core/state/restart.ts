@@ -1,29 +1,29 @@
 import { spell } from '../phrase.ts'
-import { endClaim } from '../power/claims.ts'
-import { tellOutletDoubts } from '../power/outlet-doubts.ts'
+import { reportOutletDoubts } from '../power/outlet-doubts.ts'
 import { deviceOf, hostsOn } from '../power/outlets.ts'
+import { endRequest } from '../power/requests.ts'
 import { slowestMs } from '../power/steps/command.ts'
 import { toAllOn } from '../power/steps/turning-off.ts'
-import { type Intent, type Leg, outletKey } from '../power/types.ts'
+import { type Leg, outletKey, type PowerOperation } from '../power/types.ts'
 import { adoptProofs } from '../recovery/verification.ts'
 import { elapsedMs, later } from '../time.ts'
 import type { Draft } from './draft.ts'
 import { metaOf, roundOf } from './initial.ts'
-import type { Event, FoundBreadcrumb, State } from './types.ts'
+import type { FoundBreadcrumb, Input, State } from './types.ts'
 
-type Started = Extract<Event, { kind: 'started' }>
+type Started = Extract<Input, { kind: 'started' }>
 
 /** A new process takes over what an earlier one left: no old command counts, and what is off is owed an ON. */
 export function takeOver(draft: Draft, { breadcrumbs, storeLost, unreadMarks }: Started): void {
   const { epoch } = metaOf(draft.state)
   draft.putMeta({ epoch: epoch + 1, ...(storeLost === undefined ? {} : { forcedDryRun: storeLost }) })
   const open = Object.values(draft.state.intents)
-  draft.tell('watchdog-started', `The watchdog started (${draft.state.policy.mode}), ${describeOpen(open)}.`)
+  draft.report('watchdog-started', `The watchdog started (${draft.state.policy.mode}), ${describeOpen(open)}.`)
   adoptProofs(draft)
-  tellOutletDoubts(draft)
-  if (storeLost !== undefined) draft.tell('store-corrupt', storeLost)
+  reportOutletDoubts(draft)
+  if (storeLost !== undefined) draft.report('store-corrupt', storeLost)
   for (const { id } of Object.values(draft.state.commands)) draft.put('commands', id, undefined)
-  for (const intent of open) resumeIntent(draft, intent)
+  for (const operation of open) resumeOperation(draft, operation)
   reserveIds(draft, breadcrumbs, unreadMarks?.lastId ?? 0)
   if (unreadMarks !== undefined) draft.putRound({ marksUnread: true })
   honourAll(draft, breadcrumbs)
@@ -47,20 +47,20 @@ export function takeMarks(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[])
   draft.wakeIn(0)
 }
 
-function describeOpen(open: readonly Intent[]): string {
+function describeOpen(open: readonly PowerOperation[]): string {
   if (open.length === 0) return 'nothing was in flight'
   return `taking over ${open.map(({ kind, target, barrier }) => `the ${kind} of ${target} (${barrier})`).join(', ')}`
 }
 
 /** A plan that had sent nothing is dropped: recovery decides anew from fresh evidence. Others go on where they were. */
-function resumeIntent(draft: Draft, intent: Intent): void {
-  if (intent.barrier === 'checking') {
-    draft.put('intents', intent.id, undefined)
+function resumeOperation(draft: Draft, operation: PowerOperation): void {
+  if (operation.barrier === 'checking') {
+    draft.put('intents', operation.id, undefined)
     // A wish to cut power that is still standing after a restart was made in another situation.
-    if (intent.kind === 'cycle') endClaim(draft, intent.claim.id)
+    if (operation.kind === 'cycle') endRequest(draft, operation.claim.id)
     return
   }
-  const legs = intent.legs.map((leg): Leg => {
+  const legs = operation.legs.map((leg): Leg => {
     // Whatever was out may have been sent, and may still land: look before anything else.
     const out = leg.step === 'turning-off' || leg.command !== undefined
     const mayLand = out && leg.offCommittedAt !== undefined
@@ -68,7 +68,7 @@ function resumeIntent(draft: Draft, intent: Intent): void {
     return {
       ...leg,
       // What was on before we were gone is looked at once more before the plan is done.
-      step: leg.step === 'on' && (leg.offCommittedAt !== undefined || intent.kind === 'on') ? 'settling' : leg.step,
+      step: leg.step === 'on' && (leg.offCommittedAt !== undefined || operation.kind === 'on') ? 'settling' : leg.step,
       command: undefined,
       attempts: 0,
       nextAt: undefined,
@@ -78,15 +78,15 @@ function resumeIntent(draft: Draft, intent: Intent): void {
       ...(mayLand || leg.offMayLandUntil !== undefined ? { offMayLandUntil: until } : {}),
     }
   })
-  draft.put('intents', intent.id, { ...intent, legs, epoch: metaOf(draft.state).epoch })
+  draft.put('intents', operation.id, { ...operation, legs, epoch: metaOf(draft.state).epoch })
 }
 
 /** With the state lost the numbers begin anew: none that a mark bears is given to another plan, whose end would remove it. */
 function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastId: number): void {
   const { nextId } = metaOf(draft.state)
   let free = Math.max(nextId, lastId + 1)
-  for (const { intent } of breadcrumbs) {
-    const number = Number(/-(\d{1,15})$/.exec(intent)?.[1])
+  for (const { intent: operation } of breadcrumbs) {
+    const number = Number(/-(\d{1,15})$/.exec(operation)?.[1])
     if (number >= free) free = number + 1
   }
   if (free !== nextId) draft.putMeta({ nextId: free })
@@ -101,18 +101,18 @@ function honourAll(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void 
     if (isServed(draft.state, crumb)) served.add(crumb.intent)
     else honour(draft, crumb)
   }
-  for (const intent of served) {
-    if (draft.state.intents[intent] === undefined) draft.effect({ kind: 'breadcrumb-remove', intent })
+  for (const operation of served) {
+    if (draft.state.intents[operation] === undefined) draft.effect({ kind: 'breadcrumb-remove', intent: operation })
   }
 }
 
 /** Another plan holds the outlet, or it is off by somebody's will: what the mark stands for is over. */
-function isServed(state: State, { intent, device, outlet }: FoundBreadcrumb): boolean {
+function isServed(state: State, { intent: operation, device, outlet }: FoundBreadcrumb): boolean {
   const key = outletKey({ device, outlet })
   const record = state.outlets[key]
   if (record?.offOnPurpose !== undefined || record?.personOffSince !== undefined) return true
   return Object.values(state.intents).some(
-    ({ id, legs }) => id !== intent && legs.some(({ ref }) => outletKey(ref) === key),
+    ({ id, legs }) => id !== operation && legs.some(({ ref }) => outletKey(ref) === key),
   )
 }
 
@@ -124,7 +124,7 @@ function honour(draft: Draft, crumb: FoundBreadcrumb): void {
   const about = { host: crumb.target, device: crumb.device, outlet: crumb.outlet, intent: crumb.intent }
   const device = deviceOf(draft.state, crumb.device)
   if (device === undefined) {
-    draft.tell(
+    draft.report(
       'breadcrumb-orphaned',
       `Outlet ${key} of ${crumb.target} was turned off by us ${spell(elapsedMs(crumb.offAt, draft.now))} ago (${crumb.reason}), but ${crumb.device} is not configured any more. Turn it on by hand.`,
       about,
@@ -166,7 +166,7 @@ function honour(draft: Draft, crumb: FoundBreadcrumb): void {
     createdAt: crumb.offAt,
     holdMs: 0,
   })
-  draft.tell(
+  draft.report(
     'breadcrumb-honoured',
     `Outlet ${key} of ${crumb.target} was turned off by us and its plan was lost: it is turned on.`,
     about,
@@ -176,45 +176,45 @@ function honour(draft: Draft, crumb: FoundBreadcrumb): void {
 /** Asked to stop: what has cut nothing is dropped, what is off is turned on first, unless its own timer will do it. */
 export function prepareToStop(draft: Draft): void {
   draft.putRound({ stopping: true })
-  draft.tell('watchdog-stopping', 'The watchdog was asked to stop.')
-  for (const intent of Object.values(draft.state.intents)) {
-    if (intent.kind !== 'cycle') continue
-    if (intent.barrier === 'checking') {
-      draft.put('intents', intent.id, {
-        ...intent,
+  draft.report('watchdog-stopping', 'The watchdog was asked to stop.')
+  for (const operation of Object.values(draft.state.intents)) {
+    if (operation.kind !== 'cycle') continue
+    if (operation.barrier === 'checking') {
+      draft.put('intents', operation.id, {
+        ...operation,
         aborted: { code: 'stopping', sentence: 'The watchdog is stopping.' },
       })
-    } else if (intent.barrier === 'holding' && timersServe(intent)) {
-      draft.tell(
+    } else if (operation.barrier === 'holding' && timersServe(operation)) {
+      draft.report(
         'cycle-cut-short',
-        `${intent.target} stays off while the watchdog stops: a timer inside the device turns it on.`,
+        `${operation.target} stays off while the watchdog stops: a timer inside the device turns it on.`,
         {
-          host: intent.target,
-          intent: intent.id,
+          host: operation.target,
+          intent: operation.id,
           severity: 'info',
         },
       )
-    } else if (intent.barrier === 'all-off' || intent.barrier === 'holding') {
-      draft.tell('cycle-cut-short', `${intent.target} is turned on now: the watchdog is stopping.`, {
-        host: intent.target,
-        intent: intent.id,
+    } else if (operation.barrier === 'all-off' || operation.barrier === 'holding') {
+      draft.report('cycle-cut-short', `${operation.target} is turned on now: the watchdog is stopping.`, {
+        host: operation.target,
+        intent: operation.id,
       })
-      toAllOn(draft, { ...intent, aborted: { code: 'stopping', sentence: 'The watchdog is stopping.' } })
+      toAllOn(draft, { ...operation, aborted: { code: 'stopping', sentence: 'The watchdog is stopping.' } })
     }
   }
   draft.wakeIn(0)
 }
 
-function timersServe(intent: Intent): boolean {
-  return intent.legs.every(({ timerArmed, deviceTimerAt }) => timerArmed === 'yes' && deviceTimerAt !== undefined)
+function timersServe(operation: PowerOperation): boolean {
+  return operation.legs.every(({ timerArmed, deviceTimerAt }) => timerArmed === 'yes' && deviceTimerAt !== undefined)
 }
 
 /** Whether stopping has to wait: something we cut is not on yet, and no timer inside the device will do it. */
 export function owesPower(state: State): boolean {
   return Object.values(state.intents).some(
-    (intent) =>
-      intent.kind === 'cycle' &&
-      intent.barrier !== 'checking' &&
-      !(intent.barrier === 'holding' && timersServe(intent)),
+    (operation) =>
+      operation.kind === 'cycle' &&
+      operation.barrier !== 'checking' &&
+      !(operation.barrier === 'holding' && timersServe(operation)),
   )
 }

@@ -1,13 +1,13 @@
 import type { ObservedName } from '../alerts/own/table.ts'
 import type { AlertRecord } from '../alerts/own/types.ts'
 import type { Incoming } from '../alerts/types.ts'
-import type { HappeningCode, Refusal, Severity } from '../codes.ts'
+import type { EventCode, Refusal, Severity } from '../codes.ts'
 import type { Evidence, Verdict } from '../evidence/types.ts'
 import type { Policy } from '../policy.ts'
-import type { Claim, Command, CommandResult, Intent, Reading } from '../power/types.ts'
+import type { Command, CommandResult, PowerOperation, PowerRequest, Reading } from '../power/types.ts'
 import type { At } from '../time.ts'
-import type { Errand, ErrandResult } from '../ups/errands.ts'
-import type { UpsReading } from '../ups/reading.ts'
+import type { ActionResult, PlanAction } from '../ups/actions.ts'
+import type { UpsReading } from '../ups/battery/reading.ts'
 import type { PowerSite } from '../ups/site.ts'
 import type { LearnedTime, PowerOutage, UnitNow, UnitRow } from '../ups/types.ts'
 
@@ -90,8 +90,8 @@ export type Meta = {
 /** The durable collections: one row a key. */
 export type Durable = {
   hosts: Record<string, HostRecord>
-  claims: Record<string, Claim>
-  intents: Record<string, Intent>
+  claims: Record<string, PowerRequest>
+  intents: Record<string, PowerOperation>
   commands: Record<string, Command>
   pins: Record<string, Pin>
   outlets: Record<string, OutletRecord>
@@ -263,8 +263,8 @@ export type Change = {
 }[CollectionName]
 
 /** Something that happened and is told: goes into the event history in the same transaction as the changes. */
-export type Told = {
-  readonly code: HappeningCode
+export type Event = {
+  readonly code: EventCode
   readonly severity: Severity
   readonly at: At
   readonly host?: string
@@ -289,7 +289,7 @@ export type DeviceLook =
   | { readonly kind: 'device-failed'; readonly device: string; readonly code: string; readonly sentence: string }
 
 /** What the outside tells the core. */
-export type Event =
+export type Input =
   /** `unreadMarks`: there are too many for the start. `lastId` is the highest number that one of their plans bears. */
   | {
       readonly kind: 'started'
@@ -313,12 +313,12 @@ export type Event =
   | { readonly kind: 'ups-read'; readonly readings: readonly UpsReading[] }
   /** What a Proxmox cluster tells that a plan for a power failure needs. */
   | { readonly kind: 'power-site'; readonly site: PowerSite }
-  | { readonly kind: 'errand-result'; readonly errand: string; readonly result: ErrandResult }
+  | { readonly kind: 'action-result'; readonly action: string; readonly result: ActionResult }
   | { readonly kind: 'store'; readonly ok: boolean; readonly sentence: string }
   /** Something outside the core that is to be told and kept: a refused configuration, a late round. */
   | {
       readonly kind: 'noted'
-      readonly code: HappeningCode
+      readonly code: EventCode
       readonly sentence: string
       readonly host?: string
       /** Where it is not that of the code. */
@@ -375,8 +375,8 @@ export type Order = { readonly by: string } & (
 export type Effect =
   | { readonly kind: 'command'; readonly command: Command }
   | { readonly kind: 'probe'; readonly hosts: readonly string[] }
-  /** Asked of the world only once it is committed; answers with an `errand-result` event. */
-  | { readonly kind: 'errand'; readonly errand: Errand }
+  /** Asked of the world only once it is committed; answers with an `action-result` event. */
+  | { readonly kind: 'action'; readonly action: PlanAction }
   | { readonly kind: 'breadcrumb-remove'; readonly intent: string }
   | {
       readonly kind: 'answer'
@@ -388,7 +388,7 @@ export type Effect =
 
 export type Decision = {
   readonly changes: readonly Change[]
-  readonly told: readonly Told[]
+  readonly events: readonly Event[]
   /** What goes to the alerts' inbox in the same transaction, in its order. */
   readonly incoming: readonly Incoming[]
   readonly effects: readonly Effect[]

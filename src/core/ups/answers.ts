@@ -1,12 +1,12 @@
 import { later } from '../time.ts'
-import { noteCephFlags } from './ceph-flags.ts'
-import type { ErrandResult } from './errands.ts'
-import { noteHeldUp } from './held-up.ts'
-import { guestKey } from './learned.ts'
+import type { ActionResult } from './actions.ts'
+import { noteHeldUp } from './guests/order.ts'
+import { noteStopped } from './guests/stop.ts'
+import { noteCephFlags } from './ha/ceph-flags.ts'
+import { noteArmed, noteFollowed, noteQuiet } from './ha/quieting.ts'
+import { wokenAt } from './hosts/switching-on.ts'
 import type { OutageEdit } from './outage-edit.ts'
-import { noteArmed, noteFollowed, noteQuiet } from './quieting.ts'
-import { noteStopped } from './stop-guests.ts'
-import { wokenAt } from './switching-on.ts'
+import { guestKey } from './timing/learned.ts'
 import type { Ask, ClusterProgress, GuestProgress, HostProgress } from './types.ts'
 
 const FIRST_AGAIN_MS = 5_000
@@ -15,24 +15,24 @@ const LAST_AGAIN_MS = 60_000
 const TAKEN_AGAIN_MS = 60_000
 
 /** What came of an errand, for whoever asked it. An answer that nobody waits for any more changes nothing. */
-export function takeAnswer(edit: OutageEdit, errand: string, result: ErrandResult): void {
+export function takeAnswer(edit: OutageEdit, action: string, result: ActionResult): void {
   for (const host of edit.hosts()) {
-    if (host.ask.errand === errand) return answerHost(edit, host, result)
+    if (host.ask.errand === action) return answerHost(edit, host, result)
   }
   for (const cluster of Object.values(edit.outage.clusters)) {
-    if (cluster.haAsk.errand === errand) return answerHa(edit, cluster, result)
-    if (cluster.cephAsk.errand === errand) return answerCeph(edit, cluster, result)
-    if (cluster.replicateAsk.errand === errand) {
+    if (cluster.haAsk.errand === action) return answerHa(edit, cluster, result)
+    if (cluster.cephAsk.errand === action) return answerCeph(edit, cluster, result)
+    if (cluster.replicateAsk.errand === action) {
       return edit.setCluster(cluster.cluster, { replicateAsk: settled(edit, cluster.replicateAsk, result) })
     }
   }
   for (const guest of Object.values(edit.outage.guests)) {
-    if (guest.ask.errand === errand) return answerGuest(edit, guest, result)
+    if (guest.ask.errand === action) return answerGuest(edit, guest, result)
   }
 }
 
 /** `unclear` may have worked: it is asked again, which is harmless, only later than what certainly failed. */
-function settled(edit: OutageEdit, ask: Ask, { outcome, sentence }: ErrandResult): Ask {
+function settled(edit: OutageEdit, ask: Ask, { outcome, sentence }: ActionResult): Ask {
   if (outcome === 'done') {
     return { attempts: ask.attempts, taken: true, nextAt: later(edit.now, TAKEN_AGAIN_MS), ...askedOf(ask) }
   }
@@ -46,7 +46,7 @@ function askedOf({ askedAt }: Ask): { askedAt?: Ask['askedAt'] & {} } {
   return askedAt === undefined ? {} : { askedAt }
 }
 
-function answerHost(edit: OutageEdit, host: HostProgress, result: ErrandResult): void {
+function answerHost(edit: OutageEdit, host: HostProgress, result: ActionResult): void {
   const mayBoot = host.step === 'starting' && result.outcome !== 'failed'
   edit.setHost(host.host, {
     ask: settled(edit, host.ask, result),
@@ -54,18 +54,18 @@ function answerHost(edit: OutageEdit, host: HostProgress, result: ErrandResult):
   })
 }
 
-function answerHa(edit: OutageEdit, { cluster, ha, haAsk, haWay }: ClusterProgress, result: ErrandResult): void {
+function answerHa(edit: OutageEdit, { cluster, ha, haAsk, haWay }: ClusterProgress, result: ActionResult): void {
   if (result.outcome !== 'done') return edit.setCluster(cluster, { haAsk: settled(edit, haAsk, result) })
   if (ha === 'quieting') haWay === 'ignore' ? noteFollowed(edit, cluster) : noteQuiet(edit, cluster)
   else if (ha === 'arming') noteArmed(edit, cluster)
 }
 
-function answerCeph(edit: OutageEdit, { cluster, cephAsk }: ClusterProgress, result: ErrandResult): void {
+function answerCeph(edit: OutageEdit, { cluster, cephAsk }: ClusterProgress, result: ActionResult): void {
   if (result.outcome !== 'done') return edit.setCluster(cluster, { cephAsk: settled(edit, cephAsk, result) })
   noteCephFlags(edit, cluster)
 }
 
-function answerGuest(edit: OutageEdit, guest: GuestProgress, result: ErrandResult): void {
+function answerGuest(edit: OutageEdit, guest: GuestProgress, result: ActionResult): void {
   const ask = settled(edit, guest.ask, result)
   const key = guestKey(guest)
   if (result.outcome !== 'done') {

@@ -1,14 +1,14 @@
-import type { HappeningCode } from '../codes.ts'
+import type { EventCode } from '../codes.ts'
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
-import type { State, Told } from '../state/types.ts'
+import type { Event, State } from '../state/types.ts'
 import { type At, later, reached } from '../time.ts'
-import type { ErrandWork } from './errands.ts'
+import type { ActionWork } from './actions.ts'
 import type { UpsPolicy } from './policy.ts'
 import type { PowerSite } from './site.ts'
 import type { Ask, ClusterProgress, GuestProgress, HostProgress, PowerOutage, StageProgress } from './types.ts'
 
-const MOST_STORY = 200
+const MAX_STORY = 200
 /** An errand ends by its limit; this long after it nobody will answer any more. */
 const LOST_AFTER_MS = 30_000
 
@@ -80,16 +80,16 @@ export class OutageEdit {
   }
 
   /** Told, and kept with the failure for its report. */
-  tell(code: HappeningCode, sentence: string, about: Omit<Partial<Told>, 'code' | 'sentence' | 'at'> = {}): void {
-    this.draft.tell(code, sentence, about)
+  report(code: EventCode, sentence: string, about: Omit<Partial<Event>, 'code' | 'sentence' | 'at'> = {}): void {
+    this.draft.report(code, sentence, about)
     const story = [...this.outage.story, { at: this.now, sentence }]
-    this.set({ story: story.slice(-MOST_STORY) })
+    this.set({ story: story.slice(-MAX_STORY) })
   }
 
   /** Sends an errand, whose id is in the answered `Ask`: both are on disk before it leaves. */
-  ask(before: Ask, work: ErrandWork, limitMs: number): Ask {
-    const id = this.draft.newId('errand')
-    this.draft.effect({ kind: 'errand', errand: { id, limitMs, ...work } })
+  ask(before: Ask, work: ActionWork, limitMs: number): Ask {
+    const id = this.draft.newId('action')
+    this.draft.effect({ kind: 'action', action: { id, limitMs, ...work } })
     const lostAt = later(this.now, limitMs + LOST_AFTER_MS)
     this.draft.wakeBy(lostAt)
     return { attempts: before.attempts + 1, errand: id, askedAt: this.now, lostAt }

@@ -1,10 +1,10 @@
 import { list, spell } from '../phrase.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
-import { flagsOf } from './ceph-flags.ts'
-import { endLeases } from './leases.ts'
+import { flagsOf } from './ha/ceph-flags.ts'
+import { isOursToArm } from './ha/quieting.ts'
+import { endLeases } from './hosts/leases.ts'
 import type { OutageEdit } from './outage-edit.ts'
-import { isOursToArm } from './quieting.ts'
 import type { PowerOutage } from './types.ts'
 
 const KEPT = 50
@@ -14,7 +14,7 @@ const WATT_MS_PER_WH = 3_600_000
 export function endOutage(edit: OutageEdit): void {
   edit.set({ phase: 'over', endedAt: edit.now })
   const sentence = reportOf(edit.outage)
-  edit.tell('power-outage-over', sentence, isWhole(edit.outage) ? { severity: 'info' } : {})
+  edit.report('power-outage-over', sentence, isWhole(edit.outage) ? { severity: 'info' } : {})
   endLeases(edit.draft)
   for (const id of oldest(edit.state)) edit.draft.put('powerOutages', id, undefined)
 }

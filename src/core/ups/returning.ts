@@ -1,20 +1,18 @@
 import { clause, list, spell } from '../phrase.ts'
 import { elapsedMs } from '../time.ts'
-import { drainingUnits } from './battery.ts'
-import { bringBack, endOwnClaims, isOutOfPatience, mayStart } from './bring-back.ts'
-import { clearCephFlags } from './ceph-flags.ts'
-import { isSettled } from './host-step.ts'
-import { isOrderedDown } from './hurry.ts'
+import { drainingUnits, isOrderedDown } from './battery/runtime.ts'
+import { onBattery, wordOfMains } from './battery/supply.ts'
+import { catchUp, startGuests } from './guests/start.ts'
+import { clearCephFlags } from './ha/ceph-flags.ts'
+import { armHa } from './ha/quieting.ts'
+import { bringBack, endOwnRequests, isOutOfPatience, mayStart } from './hosts/bring-back.ts'
+import { isSettled } from './hosts/progress.ts'
 import { NOT_ASKED, type OutageEdit } from './outage-edit.ts'
-import { armHa } from './quieting.ts'
-import { catchUp } from './replicating.ts'
 import { endOutage } from './report.ts'
-import { startGuests } from './start-guests.ts'
-import { onBattery, wordOfMains } from './supply.ts'
 import type { HostProgress, OutageUnit } from './types.ts'
 
 /** After this what is not back is left to recovery and to people, who have been told long before. */
-const LONGEST_RETURN_MS = 24 * 3_600_000
+const MAX_RETURN_MS = 24 * 3_600_000
 /** HA is armed, and guests are started, without a node that does not come, after this many times its patience. */
 const PATIENCES = 3
 
@@ -53,8 +51,8 @@ function mayReturn(edit: OutageEdit): void {
     if (word === 'awaited') return
     edit.set({ mainsBackAt: now, urgent: undefined })
     const patience = spell(policy.stableMs)
-    if (word === 'said') edit.tell('power-mains-back', `Mains is back. If it lasts for ${patience}, it counts.`)
-    else edit.tell('power-mains-unsaid', `${NOBODY_SAYS} What was shut down is started after ${patience}.`)
+    if (word === 'said') edit.report('power-mains-back', `Mains is back. If it lasts for ${patience}, it counts.`)
+    else edit.report('power-mains-unsaid', `${NOBODY_SAYS} What was shut down is started after ${patience}.`)
     edit.draft.wakeIn(policy.stableMs)
     return
   }
@@ -76,12 +74,12 @@ function beginReturn(edit: OutageEdit): void {
       : `${list(down.map(({ host }) => host))} ${down.length === 1 ? 'comes' : 'come'} back, the last to go first`
   const isSaid = wordOfMains(edit.state, edit.policy, edit.outage, edit.now) === 'said'
   const why = isSaid ? `Mains has been back for ${spell(edit.policy.stableMs)}` : 'It is tried without a word of mains'
-  edit.tell('power-returning', `${why}: ${what}.`)
+  edit.report('power-returning', `${why}: ${what}.`)
 }
 
 /** The same failure goes on: there is never a second plan beside it. */
 function relapse(edit: OutageEdit): void {
-  edit.tell('power-relapsed', 'Mains failed again before everything was back: the plan begins anew where it stands.')
+  edit.report('power-relapsed', 'Mains failed again before everything was back: the plan begins anew where it stands.')
   edit.set({
     phase: 'on-battery',
     mainsBackAt: undefined,
@@ -110,7 +108,7 @@ function begunAnew({ outage, state, now }: OutageEdit): Record<string, OutageUni
 
 /** What is up is watched again from the start; what was only being started may be on its way: it is looked at. */
 function relapsed(edit: OutageEdit, host: HostProgress): Partial<HostProgress> {
-  endOwnClaims(edit, host.host)
+  endOwnRequests(edit, host.host)
   const fresh = { since: edit.now, ask: NOT_ASKED, startBegunAt: undefined, way: undefined, wayAt: undefined }
   if (host.step === 'on')
     return { ...fresh, step: 'running', shutdownAt: undefined, offAt: undefined, toldLate: undefined }
@@ -133,9 +131,9 @@ export function comeBack(edit: OutageEdit): void {
   const areClustersWell = clusters.map((name) => [armHa(edit, name), clearCephFlags(edit, name)].every(Boolean))
   const areGuestsBack = startGuests(edit)
   const isCaughtUp = catchUp(edit)
-  const isWell = areClustersWell.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0
-  if (!isWell && !isPatient) tellStuck(edit, missing)
-  if (isWell || passedMs >= LONGEST_RETURN_MS) endOutage(edit)
+  const isHealthy = areClustersWell.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0
+  if (!isHealthy && !isPatient) tellStuck(edit, missing)
+  if (isHealthy || passedMs >= MAX_RETURN_MS) endOutage(edit)
 }
 
 function tellStuck(edit: OutageEdit, missing: readonly HostProgress[]): void {
@@ -151,7 +149,7 @@ function tellStuck(edit: OutageEdit, missing: readonly HostProgress[]): void {
       .filter(({ step }) => step !== 'running')
       .map(({ name, guest, ask }) => `${name} (${guest}) does not run${because(ask.lastError)}`),
   ]
-  edit.tell(
+  edit.report(
     'power-return-stuck',
     `The cluster is not back whole: ${stuck.length === 0 ? 'replication has not caught up' : list(stuck.slice(0, 8))}. It is tried on.`,
   )

@@ -1,3 +1,10 @@
+import { majorOf } from '../audit/access/features.ts'
+import { missingFor, type Permissions } from '../audit/access/missing.ts'
+import { isManagedByHa, whyNotReplicated } from '../cluster/guest-duty.ts'
+import { haTransition } from '../cluster/ha-transition.ts'
+import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
+import type { Ceph } from '../cluster/types.ts'
+import { holdingNodes } from '../node-watchdog/holding.ts'
 import type { At } from '../time.ts'
 
 /** What a Proxmox cluster tells of itself that a plan for a power failure needs. Hosts by our names. */
@@ -54,7 +61,7 @@ export type SiteGuest = {
   readonly lock?: string
 }
 
-export type SiteHa = {
+type SiteHa = {
   /** No LRM holds a node's watchdog, and none takes one: nothing is managed, or HA is disarmed. */
   readonly quiet: boolean
   /** Nodes whose LRM holds its watchdog, or may. */
@@ -67,4 +74,115 @@ export type SiteHa = {
   readonly services: readonly { readonly sid: string; readonly request: string }[]
   /** Fence, recovery or migration under way. */
   readonly busy?: string
+}
+
+/** What the plan for power failures needs of a judged cluster. `hostOf`: our name of a node. */
+export function siteOf(
+  model: ClusterModel,
+  hostOf: (node: string) => string | undefined,
+  permissions?: Permissions,
+): PowerSite {
+  const { cluster, at, trusted, margin, ceph } = model
+  const hasCeph = ceph !== undefined && ceph.value.health !== 'unknown'
+  const lacks = permissions === undefined ? undefined : lacksOf(permissions, hasCeph, model)
+  return {
+    cluster,
+    at,
+    trusted,
+    nodes: model.nodes.map((node): SiteNode => {
+      const host = hostOf(node.name)
+      return {
+        node: node.name,
+        ...(host === undefined ? {} : { host }),
+        online: node.online === true,
+        votes: model.votes?.find((each) => each.node === node.name)?.votes ?? 1,
+      }
+    }),
+    guests: model.guests.filter(({ template }) => !template).map(siteGuest),
+    ha: siteHa(model, lacks),
+    ...(lacks === undefined ? {} : { lacks }),
+    ...(margin === undefined
+      ? {}
+      : {
+          quorum: {
+            present: margin.presentVotes,
+            needed: margin.neededVotes,
+            qdeviceVotes: margin.qdevice === 'connected' ? margin.qdeviceVotes : 0,
+          },
+        }),
+    ceph: hasCeph,
+    ...(hasCeph ? { cephFlags: cephFlagsOf(ceph.value) } : {}),
+    // Nobody waits for a job that is not to run.
+    replication: model.replication
+      .filter((job) => whyNotReplicated(job, model) === undefined)
+      .map(({ id, source, lastSyncS, failures }) => {
+        return { job: id, node: source, lastSyncMs: lastSyncS * 1_000, failing: failures > 0 }
+      }),
+  }
+}
+
+const LACKING = {
+  'Sys.PowerMgmt': 'nodes',
+  'VM.PowerMgmt': 'guests',
+  'Sys.Console': 'ha',
+  'Sys.Modify': 'ceph',
+} as const
+
+function lacksOf(permissions: Permissions, hasCeph: boolean, { nodes }: ClusterModel): NonNullable<PowerSite['lacks']> {
+  const major = majorOf(nodes.map(({ version }) => version))
+  const features = ['power', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const
+  const missing = features.flatMap((feature) => missingFor(feature, permissions, major))
+  return missing.flatMap(({ path, privilege }) => {
+    const what = LACKING[privilege as keyof typeof LACKING]
+    return what === undefined ? [] : [{ for: what, sentence: `our token lacks ${privilege} on ${path}` }]
+  })
+}
+
+function siteGuest(guest: GuestModel): SiteGuest {
+  const { id, name, node, running, tags, onboot, order, upS, downS, lock } = guest
+  return {
+    guest: id,
+    name: name === '' ? id : name,
+    node,
+    ...(running === undefined ? {} : { running }),
+    tags,
+    onboot: onboot === true,
+    ...(order === undefined ? {} : { order }),
+    ...(upS === undefined ? {} : { upMs: upS * 1_000 }),
+    ...(downS === undefined ? {} : { downMs: downS * 1_000 }),
+    ha: isManagedByHa(guest),
+    locked: lock !== undefined,
+    ...(lock === undefined ? {} : { lock }),
+  }
+}
+
+/** Ceph tells them as a warning of its health only: `OSDMAP_FLAGS: noout,pauserd,pausewr flag(s) set`. */
+function cephFlagsOf({ checks }: Ceph): readonly string[] {
+  const told = checks.map((check) => /^OSDMAP_FLAGS: (\S+) flag/.exec(check)?.[1]).find((flags) => flags !== undefined)
+  return told?.split(',') ?? []
+}
+
+/**
+ * HA that was disarmed holds no watchdog; nor does one that manages nothing, or only what is `ignored`, once its LRMs have
+ * gone idle. One that tells whether it is armed can be disarmed as a whole; before, each service is set to `ignored`.
+ */
+function siteHa(model: ClusterModel, lacks: PowerSite['lacks']): SiteHa {
+  const ha = model.ha?.value
+  if (ha === undefined) return { quiet: false, way: 'none', why: 'what HA manages could not be read', services: [] }
+  const services = ha.services
+    .filter(({ state, requestState }) => state !== 'ignored' && requestState !== 'ignored')
+    .map(({ sid, requestState }) => ({ sid, request: requestState ?? 'started' }))
+  const { busy } = haTransition(model)
+  const refused = lacks?.find((each) => each.for === 'ha')
+  const holding = holdingNodes(model)
+  const disarmed = ha.armed === 'disarmed'
+  return {
+    quiet: holding.length === 0 && (disarmed || services.length === 0),
+    holding,
+    disarmed,
+    way: refused !== undefined ? 'none' : ha.armed === 'unknown' ? 'ignore' : 'disarm',
+    ...(refused === undefined ? {} : { why: refused.sentence }),
+    services,
+    ...(busy === undefined ? {} : { busy }),
+  }
 }

@@ -1,15 +1,14 @@
 import { list, spell } from '../phrase.ts'
 import { elapsedMs } from '../time.ts'
-import { batteryOf } from './battery.ts'
-import { releaseOldFlags } from './ceph-flags.ts'
-import { type Due, dueFor } from './due.ts'
-import { carriesUs, isIdle, isSettled } from './host-step.ts'
-import { hurryOf, isOrderedDown } from './hurry.ts'
-import { guestKey } from './learned.ts'
+import { batteryOf, hurryOf, isOrderedDown } from './battery/runtime.ts'
+import { shedGuests, stopGroups } from './guests/stop.ts'
+import { releaseOldFlags } from './ha/ceph-flags.ts'
+import { quietHa } from './ha/quieting.ts'
+import { carriesUs, isIdle, isSettled } from './hosts/progress.ts'
+import { shutHostDown } from './hosts/shut-down.ts'
 import type { OutageEdit } from './outage-edit.ts'
-import { quietHa } from './quieting.ts'
-import { shutHostDown } from './shutting-down.ts'
-import { shedGuests, stopGroups } from './stop-guests.ts'
+import { type Due, dueFor } from './timing/due.ts'
+import { guestKey } from './timing/learned.ts'
 import type { HostProgress } from './types.ts'
 
 /** One step of the plan while the battery carries the site, or while a stage that was committed is finished. */
@@ -37,7 +36,7 @@ function noteUrgency(edit: OutageEdit): void {
     if (outage.urgent?.code === hurry.because) return
     edit.set({ urgent: { at: now, code: hurry.because, sentence: hurry.sentence } })
     const what = outage.dryRun ? 'In mode act everything that is left would be' : 'Everything that is left is'
-    return edit.tell('power-outage-urgent', `${what} shut down now, in order: ${hurry.sentence}.`)
+    return edit.report('power-outage-urgent', `${what} shut down now, in order: ${hurry.sentence}.`)
   }
 }
 
@@ -90,14 +89,17 @@ function beginStage(edit: OutageEdit, index: number, due: Due, own: readonly { h
     ...(names.length === 0 ? [] : [`${list(names)} ${names.length === 1 ? 'goes' : 'go'} down, guests first`]),
   ].join('; ')
   if (due.because === 'budget' && stage.plan.afterMs !== undefined) {
-    edit.tell(
+    edit.report(
       'power-stage-moved',
       `The stage ${stage.name} begins before its ${spell(stage.plan.afterMs)}: ${due.sentence}.`,
     )
   }
   if (edit.outage.dryRun) {
-    edit.tell('power-stage-would-begin', `In mode act the stage ${stage.name} would begin (${due.sentence}): ${what}.`)
-  } else edit.tell('power-stage-begun', `The stage ${stage.name} begins (${due.sentence}): ${what}.`)
+    edit.report(
+      'power-stage-would-begin',
+      `In mode act the stage ${stage.name} would begin (${due.sentence}): ${what}.`,
+    )
+  } else edit.report('power-stage-begun', `The stage ${stage.name} begins (${due.sentence}): ${what}.`)
 }
 
 function prepare(edit: OutageEdit, index: number, host: HostProgress): void {
@@ -141,7 +143,7 @@ function finishStages(edit: OutageEdit): void {
     const off = own.filter(({ step }) => step === 'off').map(({ host }) => host)
     const took = spell(elapsedMs(stage.begunAt, edit.now))
     const result = off.length === 0 ? '' : `: ${list(off)} ${off.length === 1 ? 'is' : 'are'} off`
-    edit.tell('power-stage-finished', `The stage ${stage.name} is finished after ${took}${result}.`)
+    edit.report('power-stage-finished', `The stage ${stage.name} is finished after ${took}${result}.`)
   })
 }
 

@@ -1,31 +1,34 @@
-import { list } from '../phrase.ts'
+import { list, spell } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
-import type { Event } from '../state/types.ts'
+import { metaOf } from '../state/initial.ts'
+import type { Input, State } from '../state/types.ts'
+import { type At, elapsedMs, later } from '../time.ts'
 import { takeAnswer } from './answers.ts'
-import { beginOutage } from './begin.ts'
-import { endLeases, renewLeases } from './leases.ts'
-import { meterUnits } from './metering.ts'
-import { OutageEdit } from './outage-edit.ts'
+import { meterUnits, takenPercentOf } from './battery/load.ts'
+import { drainingUnits } from './battery/runtime.ts'
+import { liveOutage } from './battery/supply.ts'
+import { watchUnits } from './battery/units.ts'
+import { endLeases, renewLeases } from './hosts/leases.ts'
+import { NOT_ASKED, OutageEdit } from './outage-edit.ts'
+import type { FedHost, UpsPolicy } from './policy.ts'
 import { missingOf } from './report.ts'
 import { comeBack, followMains } from './returning.ts'
 import { runStages } from './stages.ts'
-import { liveOutage } from './supply.ts'
-import { takeOverOutage } from './take-over.ts'
-import { watchUnits } from './watch-units.ts'
+import type { Ask, HostProgress, OutageUnit, PowerOutage, UnitRow } from './types.ts'
 
 /**
  * The plan for power failures: it shuts down in stages what the battery cannot carry and brings it back. Runs before
  * claims are judged, so that its leases are renewed before anybody takes their place.
  */
-export function stepPower(draft: Draft, event: Event): void {
+export function stepPower(draft: Draft, input: Input): void {
   const { ups } = draft.state.policy
-  if (ups === undefined) return event.kind === 'configured' || event.kind === 'started' ? abandon(draft) : undefined
+  if (ups === undefined) return input.kind === 'configured' || input.kind === 'started' ? abandon(draft) : undefined
   watchUnits(draft, ups)
   const live = liveOutage(draft.state)
   const edit = live === undefined ? beginOutage(draft, ups) : new OutageEdit(draft, ups, live)
   if (edit === undefined) return
-  if (event.kind === 'started') takeOverOutage(edit)
-  if (event.kind === 'errand-result') takeAnswer(edit, event.errand, event.result)
+  if (input.kind === 'started') takeOverOutage(edit)
+  if (input.kind === 'action-result') takeAnswer(edit, input.action, input.result)
   meterUnits(edit)
   followMains(edit)
   if (edit.outage.phase === 'on-battery') runStages(edit)
@@ -42,9 +45,179 @@ function abandon(draft: Draft): void {
   endLeases(draft)
   const missing = missingOf(live)
   const left = missing.length === 0 ? '' : ` Look after ${list(missing)}.`
-  draft.tell(
+  draft.report(
     'power-outage-over',
     `No UPS is configured any more: the plan for the power failure ends where it stands. What it shut down is started by hand.${left}`,
     { severity: 'critical' },
   )
+}
+
+/** A power failure begins once a host has been on battery for longer than a blip, or at once by an order or a low battery. */
+function beginOutage(draft: Draft, policy: UpsPolicy): OutageEdit | undefined {
+  const rows = new Map<string, UnitRow>()
+  let isTime = false
+  for (const host of policy.hosts) {
+    for (const row of drainingUnits(draft.state, policy, host, draft.now)) {
+      rows.set(row.unit, row)
+      const leftMs = policy.debounceMs - elapsedMs(row.since, draft.now)
+      if (leftMs <= 0 || row.low) isTime = true
+      else draft.wakeIn(leftMs)
+    }
+    for (const unit of host.units) {
+      const row = draft.state.upsUnits[unit]
+      if (row?.fsd !== 'ordered') continue
+      rows.set(unit, row)
+      isTime = true
+    }
+  }
+  if (!isTime) return undefined
+  const edit = new OutageEdit(draft, policy, freshOutage(draft, policy, [...rows.values()]))
+  edit.report('power-outage-begun', begunSentence(edit, [...rows.keys()]))
+  return edit
+}
+
+function freshOutage(draft: Draft, policy: UpsPolicy, rows: readonly UnitRow[]): PowerOutage {
+  const { state, now } = draft
+  const first = rows.filter(({ supply }) => supply === 'battery').map(({ since }) => since)
+  const startedAt = first.sort((a, b) => a.wallMs - b.wallMs)[0] ?? now
+  return {
+    id: draft.newId('outage'),
+    startedAt,
+    phase: 'on-battery',
+    dryRun: state.policy.mode === 'dry-run' || metaOf(state).forcedDryRun !== undefined,
+    relapses: 0,
+    units: {},
+    stages: policy.stages.map((plan) => ({ name: plan.name, plan })),
+    hosts: Object.fromEntries(policy.hosts.map((fed) => [fed.host, freshHost(state, policy, fed, now)])),
+    clusters: {},
+    guests: {},
+    story: [],
+  }
+}
+
+export function freshHost(state: State, policy: UpsPolicy, fed: FedHost, since: HostProgress['since']): HostProgress {
+  const site = Object.values(state.powerSites).find(({ nodes }) => nodes.some(({ host }) => host === fed.host))
+  const node = site?.nodes.find(({ host }) => host === fed.host)?.node
+  const cluster = site?.cluster ?? state.policy.hosts.find(({ name }) => name === fed.host)?.cluster
+  const takesPercent = takenPercentOf(state, policy, fed, since)
+  return {
+    host: fed.host,
+    cluster: cluster ?? '',
+    node: node ?? fed.host,
+    fed,
+    stage: policy.stages.findIndex(({ hosts }) => hosts.includes(fed.host)),
+    ...(takesPercent === undefined ? {} : { takesPercent }),
+    step: 'running',
+    since,
+    ask: NOT_ASKED,
+  }
+}
+
+function begunSentence(edit: OutageEdit, units: readonly string[]): string {
+  const { outage, policy, now } = edit
+  const stage = outage.stages[0]
+  const afterMs = stage?.plan.afterMs
+  const next =
+    stage === undefined
+      ? ' No stage is configured: nothing is shut down.'
+      : afterMs === undefined
+        ? ''
+        : ` ${outage.dryRun ? 'The mode is dry-run: what would be done is told.' : `If it lasts, ${stage.name} begins ${spell(Math.max(0, elapsedMs(now, later(outage.startedAt, afterMs))))} from now.`}`
+  const on = policy.hosts.filter(({ units: own }) => own.some((unit) => units.includes(unit))).map(({ host }) => host)
+  return `A power failure: UPS ${list(units)} ${units.length === 1 ? 'carries' : 'carry'} ${list(on)}.${next}`
+}
+
+/**
+ * A new process goes on where an earlier one was: what was out is asked again, since its answer went elsewhere. After a
+ * boot of our own machine an order to shut down is a latch, and the host that carries us is up whatever was planned.
+ */
+function takeOverOutage(edit: OutageEdit): void {
+  const { now } = edit
+  const isReboot = edit.outage.startedAt.bootId !== now.bootId || wasElsewhere(edit)
+  edit.set(clamped(edit))
+  for (const host of edit.hosts()) edit.setHost(host.host, resumed(edit, host))
+  for (const cluster of Object.values(edit.outage.clusters)) {
+    edit.setCluster(cluster.cluster, {
+      haAsk: again(cluster.haAsk),
+      cephAsk: again(cluster.cephAsk),
+      replicateAsk: again(cluster.replicateAsk),
+      ...(cluster.haSince === undefined ? {} : { haSince: notAhead(cluster.haSince, now) }),
+      ...(cluster.haFollowedAt === undefined ? {} : { haFollowedAt: notAhead(cluster.haFollowedAt, now) }),
+    })
+  }
+  for (const [key, guest] of Object.entries(edit.outage.guests)) {
+    const asked = guest.stopAskedAt === undefined ? {} : { stopAskedAt: notAhead(guest.stopAskedAt, now) }
+    edit.setGuest(key, { ...guest, ...asked, ask: again(guest.ask) })
+  }
+  if (isReboot) forgetOrders(edit)
+  edit.draft.wakeIn(0)
+}
+
+/** Some of it was written in another boot. */
+function wasElsewhere(edit: OutageEdit): boolean {
+  return edit.hosts().some(({ since }) => since.bootId !== edit.now.bootId)
+}
+
+function forgetOrders({ state, draft, now }: OutageEdit): void {
+  for (const row of Object.values(state.upsUnits)) {
+    if (row.fsd === 'ordered' && row.heardAt.bootId !== now.bootId) {
+      draft.put('upsUnits', row.unit, { ...row, fsd: 'latched' })
+    }
+  }
+}
+
+function again(ask: Ask): Ask {
+  const { attempts, askedAt, taken, lastError } = ask
+  return {
+    attempts,
+    ...(askedAt === undefined ? {} : { askedAt }),
+    ...(taken === undefined ? {} : { taken }),
+    ...(lastError === undefined ? {} : { lastError }),
+  }
+}
+
+/** A clock that was set back makes what has happened lie ahead: it is taken to have happened just now. */
+function notAhead(at: At, now: At): At {
+  return at.bootId !== now.bootId && at.wallMs > now.wallMs ? now : at
+}
+
+function resumed(edit: OutageEdit, host: HostProgress): Partial<HostProgress> {
+  const { now, state } = edit
+  const part: Partial<HostProgress> = {
+    since: notAhead(host.since, now),
+    ask: again(host.ask),
+    lookedAt: undefined,
+    ...(host.shutdownAt === undefined ? {} : { shutdownAt: notAhead(host.shutdownAt, now) }),
+    ...(host.offAt === undefined ? {} : { offAt: notAhead(host.offAt, now) }),
+    ...(host.wayAt === undefined ? {} : { wayAt: notAhead(host.wayAt, now) }),
+    ...(host.switchedOnAt === undefined ? {} : { switchedOnAt: notAhead(host.switchedOnAt, now) }),
+    ...(mayHaveSwitchedOn(host) ? { switchedOnAt: now } : {}),
+    ...(host.startBegunAt === undefined ? {} : { startBegunAt: notAhead(host.startBegunAt, now) }),
+  }
+  const isOurs = state.policy.hosts.find(({ name }) => name === host.host)?.runsHere === true
+  const wasOn = host.since.bootId === now.bootId
+  const isGoing = host.step === 'preparing' || host.step === 'stopping-guests' || host.step === 'shutting-down'
+  // We run, so it has booted since.
+  if (isOurs && !wasOn && isGoing) return { ...part, step: 'off', offAt: notAhead(host.since, now) }
+  return part
+}
+
+/** Its packet may have left just before; an earlier version did not write down when. */
+function mayHaveSwitchedOn({ step, ask, switchedOnAt }: HostProgress): boolean {
+  return step === 'starting' && ask.attempts > 0 && (ask.errand !== undefined || switchedOnAt === undefined)
+}
+
+function clamped(edit: OutageEdit): Partial<OutageEdit['outage']> {
+  const { now, outage } = edit
+  const units: Record<string, OutageUnit> = {}
+  for (const unit of Object.values(outage.units)) {
+    // What passed while nobody watched counts as on battery only as far as the clock can tell.
+    const since = unit.since === undefined ? {} : { since: notAhead(unit.since, now) }
+    units[unit.unit] = { ...unit, ...since, meteredAt: undefined }
+  }
+  return {
+    units,
+    ...(outage.mainsBackAt === undefined ? {} : { mainsBackAt: notAhead(outage.mainsBackAt, now) }),
+    ...(outage.returningAt === undefined ? {} : { returningAt: notAhead(outage.returningAt, now) }),
+  }
 }

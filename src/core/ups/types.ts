@@ -1,7 +1,7 @@
 import type { At } from '../time.ts'
-import type { CephFlag, HaWish } from './errands.ts'
+import type { CephFlag, HaRequestedState } from './actions.ts'
+import type { UpsReading } from './battery/reading.ts'
 import type { FedHost, StagePolicy } from './policy.ts'
-import type { UpsReading } from './reading.ts'
 
 export type Supply = 'mains' | 'battery' | 'unknown'
 
@@ -170,7 +170,7 @@ export type ClusterProgress = {
   /** `free`: there was nothing to be quieted. `refused`: it could not be; the plan goes on as far as that is safe. */
   readonly ha: 'armed' | 'quieting' | 'quiet' | 'free' | 'refused' | 'arming' | 'rearmed'
   readonly haWay?: 'disarm' | 'ignore'
-  readonly haServices: readonly HaWish[]
+  readonly haServices: readonly HaRequestedState[]
   readonly haSince?: At
   /** Its services are out of its hands since then, but LRMs may hold their watchdogs still. */
   readonly haFollowedAt?: At

@@ -10,11 +10,11 @@ import { replayLetters } from './replay.ts'
 import type { Setup } from './setup.ts'
 import { endSilence, silence } from './silencing.ts'
 
-const MOST_LINES = 500
-const MOST_DELIVERIES = 200
-const MOST_REPLAYED = 10_000
+const MAX_LINES = 500
+const MAX_DELIVERIES = 200
+const MAX_REPLAYED = 10_000
 const REPLAY_PAGE = 200
-const MOST_KEYS = 2_000
+const MAX_KEYS = 2_000
 
 type Parts = {
   readonly store: AlertStore
@@ -24,7 +24,7 @@ type Parts = {
 }
 
 /** What people (and the other relay) ask of the alert path: each order is one transaction, and its answer follows the commit. */
-export class AlertDesk {
+export class AlertOrders {
   readonly #parts: Parts
 
   constructor(parts: Parts) {
@@ -35,10 +35,10 @@ export class AlertDesk {
     const { ledger, store } = this.#parts
     const done = ledger.run(({ rows }) => {
       const [incident] = rows.incidents([id])
-      return incident && { incident, timeline: rows.timeline(id, MOST_LINES), folded: rows.foldedInto(id) }
+      return incident && { incident, timeline: rows.timeline(id, MAX_LINES), folded: rows.foldedInto(id) }
     })
     if (!done.ok || done.value === undefined) return undefined
-    return { ...done.value, deliveries: store.listDeliveries({ incident: id, limit: MOST_DELIVERIES }) }
+    return { ...done.value, deliveries: store.listDeliveries({ incident: id, limit: MAX_DELIVERIES }) }
   }
 
   acknowledge(id: number, by: string, comment: string): AlertAnswer {
@@ -68,7 +68,7 @@ export class AlertDesk {
     if (typeof replayed !== 'number') return replayed
     this.#reportGone()
     if (replayed === 0) return refusal('nothing-to-replay', 'There is no such dead letter whose channel is configured.')
-    const rest = replayed < MOST_REPLAYED ? '' : ' No more are taken at once: ask again for the rest.'
+    const rest = replayed < MAX_REPLAYED ? '' : ' No more are taken at once: ask again for the rest.'
     return answer(
       'replayed',
       `${replayed} dead ${replayed === 1 ? 'letter is' : 'letters are'} on the way again.${rest}`,
@@ -78,7 +78,7 @@ export class AlertDesk {
   /** For the other relay. */
   relayStates(keys: readonly string[]): Readonly<Record<string, KeyState>> {
     const done = this.#parts.ledger.run(({ rows }) =>
-      keys.slice(0, MOST_KEYS).map((key) => [key, rows.keyState(key)] as const),
+      keys.slice(0, MAX_KEYS).map((key) => [key, rows.keyState(key)] as const),
     )
     // What we cannot look up is unknown: the other one delivers it.
     return Object.fromEntries(done.ok ? done.value : [])
@@ -86,7 +86,7 @@ export class AlertDesk {
 
   #replaySome(ids: readonly number[], channel: string | undefined, by: string): number | AlertAnswer {
     const done = this.#parts.ledger.run((work) => {
-      const letters = work.rows.deliveries(ids.slice(0, MOST_REPLAYED))
+      const letters = work.rows.deliveries(ids.slice(0, MAX_REPLAYED))
       return replayLetters(
         work,
         letters.filter((letter) => channel === undefined || letter.channel === channel),
@@ -100,7 +100,7 @@ export class AlertDesk {
     const { ledger, store } = this.#parts
     let replayed = 0
     let beforeId: number | undefined
-    for (let looked = 0; looked < MOST_REPLAYED; looked += REPLAY_PAGE) {
+    for (let looked = 0; looked < MAX_REPLAYED; looked += REPLAY_PAGE) {
       const letters: readonly Delivery[] = store.listDeliveries({
         states: ['dead'],
         limit: REPLAY_PAGE,

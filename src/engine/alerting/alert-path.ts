@@ -12,9 +12,9 @@ import type {
 } from '../../ports/alerting.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
 import type { KeyState } from '../../ports/relay-peer.ts'
-import { AlertDesk } from './alert-desk.ts'
+import { AlertOrders } from './alert-desk.ts'
 import { Canaries } from './canary.ts'
-import { DirectTelling } from './direct-telling.ts'
+import { DirectDelivery } from './direct-telling.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { Drills } from './drills.ts'
 import { FirstChannel } from './first-channel.ts'
@@ -35,11 +35,11 @@ import type { Hands } from './work.ts'
 import { Workers } from './workers.ts'
 
 /** Alerts of one row of the inbox, which is taken in one go. */
-const MOST_A_ROW = 50
+const MAX_A_ROW = 50
 
 /**
  * The alert path: what comes in is written down, becomes incidents, is routed, and goes to the channels, until a person
- * has it. `wake` is called when something of our own was put into the inbox; `tellDirectly` when it could not be.
+ * has it. `wake` is called when something of our own was put into the inbox; `notifyDirectly` when it could not be.
  */
 export class AlertPath implements Alerting {
   #parts: AlertPathParts
@@ -54,10 +54,10 @@ export class AlertPath implements Alerting {
   readonly #observer: Observer
   readonly #ledger: Ledger
   readonly #relay: Relay
-  readonly #direct: DirectTelling
+  readonly #direct: DirectDelivery
   readonly #canaries: Canaries
   readonly #drills: Drills
-  readonly #desk: AlertDesk
+  readonly #desk: AlertOrders
   readonly #workers: Workers
   readonly #dispatcher: Dispatcher
   readonly #inflow = new Inflow()
@@ -83,7 +83,13 @@ export class AlertPath implements Alerting {
     const ledger = this.#ledger
     this.#relay = new Relay(clock, parts.peer, this.#closing.signal)
     const give: Workers['give'] = (channel, job) => this.#workers.give(channel, job)
-    this.#direct = new DirectTelling({ clock, setup, random, log, give: (channel, job) => give(channel, job) === true })
+    this.#direct = new DirectDelivery({
+      clock,
+      setup,
+      random,
+      log,
+      give: (channel, job) => give(channel, job) === true,
+    })
     this.#canaries = new Canaries({
       clock,
       random,
@@ -96,7 +102,7 @@ export class AlertPath implements Alerting {
       { clock, ledger, setup, canaries: this.#canaries, random, observe, localMinute },
       parts.drill,
     )
-    this.#desk = new AlertDesk({ store, ledger, setup, observe })
+    this.#desk = new AlertOrders({ store, ledger, setup, observe })
     this.#workers = new Workers({
       clock,
       store,
@@ -160,8 +166,8 @@ export class AlertPath implements Alerting {
   }
 
   /** Alerts of ours that could not be written down: they are told from memory, as well as that goes. */
-  tellDirectly(incoming: readonly Incoming[]): void {
-    this.#direct.tell(incoming)
+  notifyDirectly(incoming: readonly Incoming[]): void {
+    this.#direct.report(incoming)
   }
 
   async accept(incoming: readonly Incoming[]): Promise<CommitOutcome> {
@@ -171,7 +177,7 @@ export class AlertPath implements Alerting {
     // A sign of life is taken at once; only what is to be told is written down.
     const rest = incoming.filter((each) => each.kind === 'note' || heartbeatsIn?.takesAlert(each, nowMs) !== true)
     const rows: Promise<CommitOutcome>[] = []
-    for (let at = 0; at < rest.length; at += MOST_A_ROW) rows.push(store.accept(rest.slice(at, at + MOST_A_ROW), nowMs))
+    for (let at = 0; at < rest.length; at += MAX_A_ROW) rows.push(store.accept(rest.slice(at, at + MAX_A_ROW), nowMs))
     const outcomes = await Promise.all(rows)
     this.#dispatcher.wake()
     return outcomes.find(({ ok }) => !ok) ?? { ok: true }

@@ -16,8 +16,8 @@ export type CanaryParts = {
 
 /** What went to Alertmanager has to be back by then. */
 const RETURN_MS = 120_000
-const MOST_TRIES = 3
-const LONGEST_WAIT_MS = 60_000
+const MAX_TRIES = 3
+const MAX_WAIT_MS = 60_000
 
 type Sent = { readonly outcome: SendOutcome; readonly found: ReadBack | undefined }
 
@@ -37,7 +37,7 @@ export class Canaries {
   }
 
   /** `tries`: how often a channel is tried that says "later". Never rejects. */
-  async leg(channel: string, message: Message, tries = MOST_TRIES): Promise<LegResult> {
+  async leg(channel: string, message: Message, tries = MAX_TRIES): Promise<LegResult> {
     const { clock, loops } = this.#parts
     const begunMs = clock.now().monoMs
     const returned = loops(channel) && message.kind === 'drill' ? this.#await(message.key) : undefined
@@ -78,7 +78,7 @@ export class Canaries {
     for (let attempt = 1; attempt <= tries; attempt += 1) {
       last = await this.#try(channel, message, inMs)
       if (typeof last === 'string' || last.outcome.ok || last.outcome.advice !== 'later') return last
-      inMs = Math.min(LONGEST_WAIT_MS, waitMs(attempt, this.#parts.random(), last.outcome.retryAfterMs))
+      inMs = Math.min(MAX_WAIT_MS, waitMs(attempt, this.#parts.random(), last.outcome.retryAfterMs))
     }
     return last
   }

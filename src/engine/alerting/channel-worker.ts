@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { type Bucket, fullBucket, takeOne, untilFreeMs } from '../../core/alerts/delivery/rate.ts'
-import { LONGEST_WAIT_MS } from '../../core/alerts/delivery/retry.ts'
+import { MAX_WAIT_MS } from '../../core/alerts/delivery/retry.ts'
 import type { ChannelPolicy } from '../../core/alerts/policy.ts'
 import type { Delivery } from '../../core/alerts/types.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
@@ -13,10 +13,10 @@ import type { AlertObservation } from './parts.ts'
 import type { Sent } from './prepare-delivery.ts'
 import { Sleeper } from './sleeper.ts'
 import { Repeater, type RepeaterParts } from './states/repeater.ts'
-import type { ToldElsewhere } from './told-elsewhere.ts'
+import type { NotifiedElsewhere } from './told-elsewhere.ts'
 
 export type WorkerParts = RepeaterParts & {
-  readonly elsewhere: ToldElsewhere
+  readonly elsewhere: NotifiedElsewhere
   readonly onOutcome: (channel: ChannelPolicy, outcome: SendOutcome) => void
   readonly observe: (observation: AlertObservation) => void
 }
@@ -26,7 +26,7 @@ const IDLE_MS = 3_600_000
 const MISTAKE_MS = 60_000
 /** What is urgent tries a channel that waits to be tried again, but not more often than this. */
 const URGENT_EVERY_MS = 30_000
-const MOST_JOBS = 200
+const MAX_JOBS = 200
 
 /** Sends what is queued for one channel, one message at a time. However it fares, no other channel waits for it. */
 export class ChannelWorker {
@@ -58,7 +58,7 @@ export class ChannelWorker {
     this.#bucket = fullBucket(channel.rate, this.#nowMs())
     this.#outbox = new Outbox(channel.name, {
       ...parts,
-      onMistake: (error, sentence) => this.#mistake(error, sentence),
+      onInternalError: (error, sentence) => this.#mistake(error, sentence),
     })
     this.#repeater = new Repeater(
       channel.name,
@@ -87,7 +87,7 @@ export class ChannelWorker {
   /** `kept`: what an earlier process knew of the channel. */
   start(kept: unknown): void {
     const wallMs = this.#parts.ledger.nowMs()
-    const health = keptHealth(kept, wallMs, LONGEST_WAIT_MS)
+    const health = keptHealth(kept, wallMs, MAX_WAIT_MS)
     this.#outbox.begin(health)
     this.#pausedUntilMs = this.#nowMs() + Math.max(0, (health.pausedUntilMs ?? wallMs) - wallMs)
     this.#pauseAsked = health.pausedUntilMs !== undefined
@@ -103,7 +103,7 @@ export class ChannelWorker {
 
   /** Answers whether there was room for it. */
   direct(job: DirectJob): boolean {
-    if (this.#closed || this.#jobs.length >= MOST_JOBS) return false
+    if (this.#closed || this.#jobs.length >= MAX_JOBS) return false
     this.#jobs.push(job)
     this.#sleeper.wake()
     return true

@@ -12,8 +12,8 @@ describe('while the state cannot be written', () => {
     const bench = await new AlertBench({ policy: POLICY }).start()
     bench.store.full = true
     const alert = alertUpdate('StoreUnavailable', { startsMs: bench.wallMs })
-    bench.path.tellDirectly([alert, { kind: 'note', code: 'x', sentence: 'y', atMs: 1 }])
-    bench.path.tellDirectly([alert])
+    bench.path.notifyDirectly([alert, { kind: 'note', code: 'x', sentence: 'y', atMs: 1 }])
+    bench.path.notifyDirectly([alert])
     await bench.pass(1_000)
     expect(bench.channel('chat').told).toEqual(['firing StoreUnavailable'])
     bench.store.full = false
@@ -34,7 +34,7 @@ describe('while the state cannot be written', () => {
     bench.store.full = true
     bench.channel('chat').answer = () => refusedWith('unreachable')
     const alert = alertUpdate('StoreUnavailable', { startsMs: bench.wallMs })
-    bench.path.tellDirectly([alert])
+    bench.path.notifyDirectly([alert])
     await bench.pass(12_000)
     const tries = bench.channel('chat').requests.length
     expect(tries).toBeGreaterThan(1)
@@ -50,7 +50,7 @@ describe('while the state cannot be written', () => {
     const bench = await new AlertBench().start()
     bench.store.full = true
     bench.channel('chat').answer = () => refusedWith('unreachable')
-    for (let index = 0; index < 1_000; index += 1) bench.path.tellDirectly([alertUpdate(`Alert${index}`)])
+    for (let index = 0; index < 1_000; index += 1) bench.path.notifyDirectly([alertUpdate(`Alert${index}`)])
     await bench.pass(HOUR)
     expect(bench.channel('chat').requests.length).toBeLessThanOrEqual(200 * 6)
     expect(

@@ -21,8 +21,8 @@ export type DirectParts = {
   readonly give: (channel: string, job: DirectJob) => boolean
 }
 
-const MOST_TRIES = 6
-const MOST_REMEMBERED = 2_000
+const MAX_TRIES = 6
+const MAX_REMEMBERED = 2_000
 
 /** What happened to an alert, as its source said it. */
 export type Fact = Pick<Incident, 'fingerprint' | 'startsMs'> & { readonly kind: AlertEventKind }
@@ -33,7 +33,7 @@ type State = 'waiting' | 'told' | 'left'
  * Tells alerts of ours straight from memory while the state cannot be written. Who was told is remembered, so that the
  * delivery which follows once it can be written again is not told a second time.
  */
-export class DirectTelling {
+export class DirectDelivery {
   readonly #parts: DirectParts
   /** By channel and key. */
   readonly #states = new Map<string, State>()
@@ -42,8 +42,8 @@ export class DirectTelling {
     this.#parts = parts
   }
 
-  tell(incoming: readonly Incoming[]): void {
-    for (const update of incoming) if (update.kind === 'alert') this.#tell(update)
+  report(incoming: readonly Incoming[]): void {
+    for (const update of incoming) if (update.kind === 'alert') this.#report(update)
   }
 
   /**
@@ -58,7 +58,7 @@ export class DirectTelling {
     return state === 'told'
   }
 
-  #tell(update: AlertUpdate): void {
+  #report(update: AlertUpdate): void {
     const { setup, clock } = this.#parts
     const now = setup()
     const { policy, routing } = now
@@ -97,7 +97,7 @@ export class DirectTelling {
     const outcome = await line.send({ message, plain: attempt > 1 && attempt % 2 === 0 })
     if (outcome.ok) return this.#remember(id, 'told')
     if (this.#states.get(id) !== 'waiting') return
-    if (outcome.advice === 'never' || attempt >= MOST_TRIES) {
+    if (outcome.advice === 'never' || attempt >= MAX_TRIES) {
       this.#states.delete(id)
       this.#parts.log('error', `${message.title}: it could not be told by ${channel}: ${outcome.sentence}`)
       return
@@ -110,7 +110,7 @@ export class DirectTelling {
     this.#states.delete(id)
     this.#states.set(id, state)
     for (const oldest of this.#states.keys()) {
-      if (this.#states.size <= MOST_REMEMBERED) break
+      if (this.#states.size <= MAX_REMEMBERED) break
       this.#states.delete(oldest)
     }
   }

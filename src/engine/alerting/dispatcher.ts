@@ -26,15 +26,15 @@ export type DispatcherParts = {
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
-const MOST_STEPS = 50
-const MOST_EXPIRED = 50
+const MAX_STEPS = 50
+const MAX_EXPIRED = 50
 /** Of a few milliseconds each. */
-const MOST_FIRST_TURNS = 50
+const MAX_FIRST_TURNS = 50
 /** Where something is due that cannot be done yet, such as an answer of the other relay. */
-const LEAST_SLEEP_MS = 250
+const MIN_SLEEP_MS = 250
 
 /** The longest sleep: a clock that was set is noticed by then. */
-const LONGEST_SLEEP_MS = 3_600_000
+const MAX_SLEEP_MS = 3_600_000
 
 type Turn = 'more' | 'done' | 'unwritable'
 /** A part of a turn; answers whether it has more to do. */
@@ -65,7 +65,7 @@ export class Dispatcher {
       ['reminders', remind],
       ['muted', (work) => parts.sweep.look(work)],
       ['gone-channels', (work) => parts.gone.clear(work)],
-      ['first-channel', (work) => parts.firstChannel.tell(work)],
+      ['first-channel', (work) => parts.firstChannel.report(work)],
     ]
   }
 
@@ -83,7 +83,7 @@ export class Dispatcher {
    * inbox keeps nobody waiting.
    */
   takeWhatCameIn(): void {
-    for (let turn = 0; turn < MOST_FIRST_TURNS; turn += 1) {
+    for (let turn = 0; turn < MAX_FIRST_TURNS; turn += 1) {
       if (this.#alone('inbox', (work) => this.#inbox.take(work)) !== 'more') return
     }
   }
@@ -139,8 +139,8 @@ export class Dispatcher {
     } catch (error) {
       this.#mistake('next-due', error)
     }
-    const inMs = dueMs === undefined ? LONGEST_SLEEP_MS : dueMs - this.#parts.ledger.nowMs()
-    return Math.max(LEAST_SLEEP_MS, Math.min(LONGEST_SLEEP_MS, inMs))
+    const inMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#parts.ledger.nowMs()
+    return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, inMs))
   }
 
   /** Told once for each part, since it would come again with every turn. */
@@ -155,17 +155,17 @@ export class Dispatcher {
 }
 
 function takeSteps(work: Work): boolean {
-  const due = work.rows.dueNotifications(work.nowMs, MOST_STEPS)
+  const due = work.rows.dueNotifications(work.nowMs, MAX_STEPS)
   for (const { id } of due) reviewNotification(work, id)
-  return due.length === MOST_STEPS
+  return due.length === MAX_STEPS
 }
 
 function expire(work: Work): boolean {
-  const expired = work.rows.expiredDeliveries(work.nowMs, MOST_EXPIRED)
+  const expired = work.rows.expiredDeliveries(work.nowMs, MAX_EXPIRED)
   for (const delivery of expired) {
     const { lastError, expiresMs, createdMs } = delivery
     const why = lastError === undefined ? 'It waited for its turn.' : lastError.sentence
     bury(work, delivery, 'expired', `Not delivered within ${spell(expiresMs - createdMs)}: ${why}`)
   }
-  return expired.length === MOST_EXPIRED
+  return expired.length === MAX_EXPIRED
 }

@@ -16,7 +16,7 @@ export class FirstChannel {
   }
 
   /** Takes up a page of what reached nobody; answers whether more may be left. */
-  tell(work: Work): boolean {
+  report(work: Work): boolean {
     if (this.#sinceMs === undefined) return false
     const { rows, setup, nowMs } = work
     const isThere = setup.policy.channels.some(({ name }) => setup.isThere(name))

@@ -1,4 +1,4 @@
-import { isWorthTelling } from '../../core/alerts/delivery/worth-telling.ts'
+import { isWorthNotifying } from '../../core/alerts/delivery/worth-telling.ts'
 import { eventKey, isFromHook } from '../../core/alerts/incidents/event-key.ts'
 import { muted, whyMuted } from '../../core/alerts/incidents/muting.ts'
 import { toldNow } from '../../core/alerts/incidents/remind.ts'
@@ -12,7 +12,7 @@ import type { Relay } from './relay.ts'
 import type { Work } from './work.ts'
 
 /** Events a turn: what is looked at in one transaction. */
-export const MOST_FLUSHED = 100
+export const MAX_FLUSHED = 100
 
 export type Flushed = {
   /** More may be due. */
@@ -23,7 +23,7 @@ export type Flushed = {
 
 /** Puts on its way what has waited for its group, for the morning or for the other relay. */
 export function flushDue(work: Work, relay: Relay): Flushed {
-  const limit = MOST_FLUSHED + relay.asking
+  const limit = MAX_FLUSHED + relay.asking
   const due = work.rows.dueHeld(work.nowMs, limit)
   const ask: string[] = []
   let waiting = 0
@@ -71,7 +71,7 @@ function flushGroup(
   const done: number[] = []
   const ask: string[] = []
   let waiting = 0
-  const tell: AlertEvent[] = []
+  const report: AlertEvent[] = []
   for (const event of held) {
     const incident = incidents.get(event.incident)
     if (incident === undefined || !isStillTold(work, receiver, event, incident, held)) {
@@ -90,13 +90,13 @@ function flushGroup(
       continue
     }
     done.push(event.id)
-    if (verdict === 'deliver') tell.push(eventOnly(event))
+    if (verdict === 'deliver') report.push(eventOnly(event))
     else toldByOther(work, incident, event)
   }
   work.rows.removeHeld(done)
   const [first] = held
-  if (tell.length > 0 && first !== undefined) {
-    openNotifications(work, { receiver, group: first.group, digest: first.why === 'quiet-hours' }, tell, incidents)
+  if (report.length > 0 && first !== undefined) {
+    openNotifications(work, { receiver, group: first.group, digest: first.why === 'quiet-hours' }, report, incidents)
   }
   return { ask, waiting }
 }
@@ -132,7 +132,7 @@ function isStillTold(
   const end = eventKey(incident, 'resolved', 0)
   const endIsTold =
     incident.status === 'resolved' && !held.some(({ key }) => key === end) && rows.knowsEvent(receiver.name, end)
-  return isWorthTelling(event, incident, endIsTold)
+  return isWorthNotifying(event, incident, endIsTold)
 }
 
 function staysQuiet({ nowMs, setup }: Work, { severity }: Incident): boolean {

@@ -6,8 +6,8 @@ import { canaryMessage } from './canary-message.ts'
 import type { Ledger } from './ledger.ts'
 import type { Work } from './work.ts'
 
-const MOST_BURIED = 50
-const MOST_FIRING = 1_000
+const MAX_BURIED = 50
+const MAX_FIRING = 1_000
 
 /**
  * The last calls of a channel that is taken out of the configuration: what it would go on with by itself, such as a
@@ -31,7 +31,7 @@ export async function takeBackAll(
 
 function forgetOpen({ rows }: Work, channel: string): readonly string[] {
   const refs: string[] = []
-  for (const { id } of rows.firingIncidents(0, MOST_FIRING)) {
+  for (const { id } of rows.firingIncidents(0, MAX_FIRING)) {
     for (let shown = rows.messageOf(channel, id); shown !== undefined; shown = rows.messageOf(channel, id)) {
       refs.push(shown.ref)
       rows.forgetMessage(channel, shown.ref)
@@ -57,7 +57,7 @@ export class GoneChannels {
   clear(work: Work): boolean {
     const [channel] = this.#names
     if (channel === undefined) return false
-    for (let count = 0; count < MOST_BURIED; count += 1) {
+    for (let count = 0; count < MAX_BURIED; count += 1) {
       const delivery = work.rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
       if (delivery === undefined) {
         work.after(() => this.#names.delete(channel))

@@ -4,8 +4,8 @@ export class HookCounts {
 
   count(hook: string, result: string): void {
     const results = this.#counts.get(hook) ?? new Map<string, number>()
-    if (!this.#counts.has(hook) && this.#counts.size >= MOST) return
-    if (!results.has(result) && results.size >= MOST) return
+    if (!this.#counts.has(hook) && this.#counts.size >= MAX) return
+    if (!results.has(result) && results.size >= MAX) return
     this.#counts.set(hook, results)
     results.set(result, (results.get(result) ?? 0) + 1)
   }
@@ -15,4 +15,4 @@ export class HookCounts {
   }
 }
 
-const MOST = 50
+const MAX = 50

@@ -2,11 +2,11 @@ import type { Clock } from '../../ports/clock.ts'
 import { takeRow } from './inbox.ts'
 import type { Work } from './work.ts'
 
-const MOST_ROWS = 64
+const MAX_ROWS = 64
 /** After so long a turn takes no further row. */
 const TURN_MS = 4
 /** Rows that failed and are left where they are; more than this means that it is not the rows. */
-const MOST_SKIPPED = 100
+const MAX_SKIPPED = 100
 
 /** Takes rows out of the inbox, a few a turn. A row that fails stays in the inbox and keeps no other from its way. */
 export class InboxSlice {
@@ -29,7 +29,7 @@ export class InboxSlice {
       this.#singly = singly
     })
     // Twice as many each time: a row may hold one alert or fifty, and what is read and not taken is read again.
-    for (let count = 1; count <= MOST_ROWS; count *= 2) {
+    for (let count = 1; count <= MAX_ROWS; count *= 2) {
       const rows = work.rows.inbox(count + this.#skipped.size).filter(({ id }) => !this.#skipped.has(id))
       for (const row of rows) {
         this.#at = row.id
@@ -47,9 +47,9 @@ export class InboxSlice {
    */
   failed(): number | 'looking' | undefined {
     const at = this.#at
-    if (at === undefined || this.#skipped.size >= MOST_SKIPPED) return undefined
+    if (at === undefined || this.#skipped.size >= MAX_SKIPPED) return undefined
     if (this.#singly === 0) {
-      this.#singly = MOST_ROWS
+      this.#singly = MAX_ROWS
       return 'looking'
     }
     this.#skipped.add(at)

@@ -24,7 +24,7 @@ export const STORE_RETRY_MS = 5_000
 /** In a storm of alerts so much longer than its own turn the rest of the path lets them come in. */
 const GIVE_WAY = 9
 /** What is acknowledged must be told soon all the same. */
-const MOST_WAY_MS = 250
+const MAX_WAY_MS = 250
 
 type Task<T> = (work: Work) => T
 type Waiting = { readonly run: () => void; readonly task: Task<void>; readonly end: (done: Transacted<void>) => void }
@@ -111,7 +111,7 @@ export class Ledger {
     const begunMs = this.#parts.clock.now().monoMs
     this.#runAll(waiting)
     const { monoMs } = this.#parts.clock.now()
-    const wayMs = Math.min(MOST_WAY_MS * this.#parts.clock.pace, GIVE_WAY * (monoMs - begunMs))
+    const wayMs = Math.min(MAX_WAY_MS * this.#parts.clock.pace, GIVE_WAY * (monoMs - begunMs))
     this.#wayUntilMs = monoMs + wayMs
   }
 

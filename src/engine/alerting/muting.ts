@@ -8,9 +8,9 @@ import type { AlertRows } from '../../ports/alert-store.ts'
 
 const PAGE = 500
 /** Of folded into folded into ...; a longer chain is a circle. */
-const MOST_FOLDS = 8
+const MAX_FOLDS = 8
 /** Of many sources that agree any is as good as another. */
-const MOST_TRIED = 64
+const MAX_TRIED = 64
 
 type Firing = { readonly severity: AlertSeverity; readonly keys: readonly string[]; readonly foldedInto?: number }
 
@@ -121,7 +121,7 @@ export class Muting {
       let tries = 0
       for (const source of this.#sources.get(key) ?? []) {
         tries += 1
-        if (tries > MOST_TRIED) break
+        if (tries > MAX_TRIED) break
         const root = source === own ? undefined : this.#rootOf(source, own)
         if (root === undefined) continue
         // As it was, where that still holds.
@@ -134,7 +134,7 @@ export class Muting {
 
   #rootOf(source: number, own: number | undefined): number | undefined {
     let at = source
-    for (let steps = 0; steps < MOST_FOLDS; steps += 1) {
+    for (let steps = 0; steps < MAX_FOLDS; steps += 1) {
       const next = this.#firing.get(at)?.foldedInto
       if (next === undefined || !this.#firing.has(next)) return at
       if (next === own) return undefined

@@ -3,11 +3,11 @@ import { AlertBench } from '../testing/alert-bench.ts'
 import { alertUpdate } from '../testing/alert-samples.ts'
 
 /** Turns of the microtask queue between a channel's answer and the next alert: far more than a settled call takes. */
-const MOST_MICROTASKS = 60
+const MAX_MICROTASKS = 60
 
 test('an alert that comes at any moment around the end of a message is told at once', async () => {
   const late: number[] = []
-  for (let turns = 0; turns < MOST_MICROTASKS; turns += 1) {
+  for (let turns = 0; turns < MAX_MICROTASKS; turns += 1) {
     const bench = await new AlertBench().start()
     const channel = bench.channel('chat')
     channel.answer = () => {

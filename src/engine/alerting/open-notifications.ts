@@ -15,7 +15,7 @@ import type { Work } from './work.ts'
 export type Group = { readonly receiver: ReceiverPolicy; readonly group: string; readonly digest: boolean }
 
 /** More deliveries about one incident than a chain ever has steps and channels. */
-const MOST_DELIVERIES = 100
+const MAX_DELIVERIES = 100
 const UPLINK_DOWN: OwnAlertName = 'WatchdogUplinkDown'
 
 /** Puts events of a group on their way along the chain of its receiver, and notes that their incidents are told. */
@@ -78,7 +78,7 @@ function withLocal({ setup }: Work, posts: readonly Post[], about: readonly Inci
 function reachedStep({ listDeliveries }: Work, receiver: string, events: readonly AlertEvent[]): number {
   let reached = 0
   for (const incident of incidentsOf(events.filter(({ kind }) => kind === 'resolved'))) {
-    for (const delivery of listDeliveries({ incident, limit: MOST_DELIVERIES })) {
+    for (const delivery of listDeliveries({ incident, limit: MAX_DELIVERIES })) {
       if (delivery.receiver === receiver) reached = Math.max(reached, delivery.step)
     }
   }

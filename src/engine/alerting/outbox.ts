@@ -5,15 +5,15 @@ import { afterOutcome, type ChannelHealth, UNTRIED } from './channel-health.ts'
 import type { Ledger } from './ledger.ts'
 import { bringForward, type Prepared, prepareDelivery, type Sent } from './prepare-delivery.ts'
 import { giveBack, type Settled, settleDelivery } from './settle-delivery.ts'
-import type { ToldElsewhere } from './told-elsewhere.ts'
+import type { NotifiedElsewhere } from './told-elsewhere.ts'
 import type { Work } from './work.ts'
 
 export type OutboxParts = {
   readonly ledger: Ledger
-  readonly elsewhere: ToldElsewhere
+  readonly elsewhere: NotifiedElsewhere
   readonly random: () => number
   /** A mistake of ours, in words for people; the log has the rest. */
-  readonly onMistake: (error: unknown, sentence: string) => void
+  readonly onInternalError: (error: unknown, sentence: string) => void
 }
 
 type ReadyToSend = Extract<Prepared, { readonly kind: 'send' }>
@@ -64,14 +64,14 @@ export class Outbox {
 
   /** `goOn`: the next message may be taken with it. Undefined where it could not be written. */
   async settle(delivery: Delivery, sent: Sent, outcome: SendOutcome, goOn: boolean): Promise<Settled | undefined> {
-    const { ledger, onMistake } = this.#parts
+    const { ledger, onInternalError } = this.#parts
     try {
       const done = await ledger.together((work) => this.#settle(work, delivery, sent, outcome, goOn))
       return done.ok ? done.value : undefined
     } catch (error) {
       // The next one may be what fails.
       if (goOn) return this.settle(delivery, sent, outcome, false)
-      onMistake(error, `What came of a message to ${this.#channel} could not be noted.`)
+      onInternalError(error, `What came of a message to ${this.#channel} could not be noted.`)
       return this.#noteOnly(delivery, outcome)
     }
   }
@@ -121,8 +121,8 @@ export class Outbox {
 
   /** A delivery that cannot even be composed must not keep the others waiting. */
   #putAside(error: unknown): Prepared | 'mistaken' {
-    const { ledger, onMistake } = this.#parts
-    onMistake(error, `A message for ${this.#channel} could not be composed.`)
+    const { ledger, onInternalError } = this.#parts
+    onInternalError(error, `A message for ${this.#channel} could not be composed.`)
     try {
       const done = ledger.run((work) => {
         const delivery = work.rows.nextDelivery(this.#channel, work.nowMs)

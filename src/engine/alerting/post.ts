@@ -1,6 +1,6 @@
 import type { Post } from '../../core/alerts/delivery/chain.ts'
 import { priorityOf, URGENT } from '../../core/alerts/delivery/priority.ts'
-import { isWorthTelling } from '../../core/alerts/delivery/worth-telling.ts'
+import { isWorthNotifying } from '../../core/alerts/delivery/worth-telling.ts'
 import { eventKey, eventOf } from '../../core/alerts/incidents/event-key.ts'
 import type { AlertEvent, Delivery, Incident, Notification } from '../../core/alerts/types.ts'
 import type { Work } from './work.ts'
@@ -78,6 +78,6 @@ function worthTellingOn(
   )
   return events.filter((event) => {
     const incident = over.find(({ id }) => id === event.incident)
-    return incident === undefined || isWorthTelling(event, incident, ended.get(incident) === true)
+    return incident === undefined || isWorthNotifying(event, incident, ended.get(incident) === true)
   })
 }

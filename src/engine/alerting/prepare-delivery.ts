@@ -1,4 +1,4 @@
-import { compose, type ToldIncident, threadOf } from '../../core/alerts/delivery/compose.ts'
+import { compose, type NotifiedIncident, threadOf } from '../../core/alerts/delivery/compose.ts'
 import { editOf, mayEdit, onlyUpdates } from '../../core/alerts/delivery/edit.ts'
 import { lateSentence } from '../../core/alerts/delivery/late.ts'
 import { isRest, withoutParts } from '../../core/alerts/delivery/outcome.ts'
@@ -8,7 +8,7 @@ import { incidentsOf, weightiest } from '../../core/alerts/delivery/worth-tellin
 import { eventOf } from '../../core/alerts/incidents/event-key.ts'
 import type { AlertEvent, Delivery, Incident } from '../../core/alerts/types.ts'
 import type { Message } from '../../ports/notifier.ts'
-import { dropTold, keysToAsk, type ToldElsewhere } from './told-elsewhere.ts'
+import { dropTold, keysToAsk, type NotifiedElsewhere } from './told-elsewhere.ts'
 import type { Work } from './work.ts'
 
 /** Queued deliveries that are told by the one that is sent: these incidents of them. */
@@ -34,12 +34,12 @@ export type Prepared =
   | { readonly kind: 'send'; readonly delivery: Delivery; readonly sent: Sent }
 
 const AGAIN: Prepared = { kind: 'again' }
-const MOST_MERGED = 50
+const MAX_MERGED = 50
 const STORY_LINES = 20
 const BEHIND_MS = 1_000
 
 /** Picks the next delivery of a channel, writes it down as being sent, and composes what it says. */
-export function prepareDelivery(work: Work, channel: string, elsewhere: ToldElsewhere): Prepared {
+export function prepareDelivery(work: Work, channel: string, elsewhere: NotifiedElsewhere): Prepared {
   const { rows, nowMs } = work
   const delivery = rows.nextDelivery(channel, nowMs)
   if (delivery === undefined) {
@@ -53,7 +53,7 @@ export function prepareDelivery(work: Work, channel: string, elsewhere: ToldElse
   if (dropTold(work, delivery, elsewhere)) return AGAIN
   const events = rows.deliveryEvents(delivery.id)
   const others = rows
-    .queuedAbout(channel, incidentsOf(events), delivery.id, MOST_MERGED)
+    .queuedAbout(channel, incidentsOf(events), delivery.id, MAX_MERGED)
     .filter((other) => !isRest(other))
   const before = others.find(({ progress }) => progress !== undefined)
   if (before !== undefined) return behind(work, delivery, before)
@@ -105,7 +105,7 @@ function endsToldWith(
   { rows, nowMs }: Work,
   delivery: Delivery,
   events: readonly AlertEvent[],
-  told: readonly ToldIncident[],
+  told: readonly NotifiedIncident[],
 ): readonly Merged[] {
   const ends = told
     .filter(({ incident }) => incident.status === 'resolved')
@@ -118,10 +118,10 @@ function endsToldWith(
   return end === undefined ? [] : [{ delivery: end.id, incidents: incidentsOf(ends) }]
 }
 
-function toldIncidents({ rows }: Work, events: readonly AlertEvent[], asStates: boolean): readonly ToldIncident[] {
+function toldIncidents({ rows }: Work, events: readonly AlertEvent[], asStates: boolean): readonly NotifiedIncident[] {
   const shown = weightiest(events)
   const incidents = new Map(rows.incidents(incidentsOf(shown)).map((incident) => [incident.id, incident]))
-  return shown.flatMap(({ incident: id, kind }): ToldIncident[] => {
+  return shown.flatMap(({ incident: id, kind }): NotifiedIncident[] => {
     const incident = incidents.get(id)
     if (incident === undefined) return []
     const folded = incident.status === 'firing' ? rows.foldedInto(id) : 0
@@ -147,7 +147,7 @@ function firesAnew(rows: Work['rows'], { id, status, fingerprint }: Incident): b
 }
 
 /** The oldest incident of the message that shows one of these already; so that a thread stays one as alerts join and end. */
-function firstShown({ rows }: Work, channel: string, told: readonly ToldIncident[]) {
+function firstShown({ rows }: Work, channel: string, told: readonly NotifiedIncident[]) {
   const ids = told.flatMap(({ incident }) => [incident.id, ...(rows.messageOf(channel, incident.id)?.incidents ?? [])])
   const first = told[0]?.incident
   return rows.incidents([Math.min(...ids)])[0] ?? first ?? { fingerprint: 'none', startsMs: 0 }

@@ -9,8 +9,8 @@ const ANSWER_MS = 5_000
 const SILENT_MS = 30_000
 /** An answer is old after this; what it said may have changed. */
 const FRESH_MS = 60_000
-const MOST_KEYS = 200
-const MOST_ANSWERS = 5_000
+const MAX_KEYS = 200
+const MAX_ANSWERS = 5_000
 
 type Known = { readonly delivered: boolean; readonly atMs: number }
 
@@ -55,8 +55,8 @@ export class Relay {
   async ask(keys: readonly string[]): Promise<void> {
     const wanted = [...new Set(keys)]
     const fresh = wanted.filter((key) => !this.#asking.has(key))
-    for (let at = 0; at < fresh.length; at += MOST_KEYS) {
-      const part = fresh.slice(at, at + MOST_KEYS)
+    for (let at = 0; at < fresh.length; at += MAX_KEYS) {
+      const part = fresh.slice(at, at + MAX_KEYS)
       const answered = this.#learn(part)
       for (const key of part) this.#asking.set(key, answered)
     }
@@ -72,7 +72,7 @@ export class Relay {
       this.#known.set(key, { delivered: states?.[key] === 'delivered', atMs })
     }
     for (const key of this.#known.keys()) {
-      if (this.#known.size <= MOST_ANSWERS) break
+      if (this.#known.size <= MAX_ANSWERS) break
       this.#known.delete(key)
     }
   }

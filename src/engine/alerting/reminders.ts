@@ -7,13 +7,13 @@ import { announce, quietEndMs } from './announce.ts'
 import type { Work } from './work.ts'
 import { writeStep } from './write-step.ts'
 
-const MOST_REMINDED = 100
+const MAX_REMINDED = 100
 
 /** Tells again what still fires and nobody has acknowledged. Answers whether more may be due. */
 export function remind(work: Work): boolean {
-  const due = work.rows.remindersDue(work.nowMs, MOST_REMINDED)
+  const due = work.rows.remindersDue(work.nowMs, MAX_REMINDED)
   for (const incident of due) remindOf(work, incident)
-  return due.length === MOST_REMINDED
+  return due.length === MAX_REMINDED
 }
 
 function remindOf(work: Work, incident: Incident): void {

@@ -4,25 +4,25 @@ import type { AlertAnswer, SilenceRequest } from '../../ports/alerting.ts'
 import { answer, refusal } from './answers.ts'
 import type { Work } from './work.ts'
 
-const LONGEST_MS = 366 * 86_400_000
-const MOST_MATCHERS = 50
+const MAX_MS = 366 * 86_400_000
+const MAX_MATCHERS = 50
 
 type Silenced = AlertAnswer & { readonly id?: number }
 
 /** From now on what matches is recorded and told to nobody. */
 export function silence(work: Work, { matchers, forMs, by, comment }: SilenceRequest): Silenced {
   if (matchers.length === 0) return refusal('invalid-matcher', 'A silence without a matcher would silence everything.')
-  if (matchers.length > MOST_MATCHERS)
+  if (matchers.length > MAX_MATCHERS)
     return refusal(
       'invalid-matcher',
-      `A silence takes at most ${MOST_MATCHERS} matchers, and these are ${matchers.length}.`,
+      `A silence takes at most ${MAX_MATCHERS} matchers, and these are ${matchers.length}.`,
     )
   for (const text of matchers) {
     const parsed = parseMatcher(text)
     if (!parsed.ok) return refusal('invalid-matcher', parsed.sentence)
   }
-  if (!(forMs > 0 && forMs <= LONGEST_MS)) {
-    return refusal('invalid-time', `A silence lasts longer than nothing and at most ${spell(LONGEST_MS)}.`)
+  if (!(forMs > 0 && forMs <= MAX_MS)) {
+    return refusal('invalid-time', `A silence lasts longer than nothing and at most ${spell(MAX_MS)}.`)
   }
   const { rows, nowMs, hands } = work
   const { id } = rows.insertSilence({ matchers, startsMs: nowMs, endsMs: nowMs + Math.round(forMs), by, comment })

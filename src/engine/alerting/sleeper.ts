@@ -1,7 +1,7 @@
 import type { Clock } from '../../ports/clock.ts'
 
 /** The longest single wait of a Node timer. */
-const LONGEST_MS = 2_000_000_000
+const MAX_MS = 2_000_000_000
 /** Given as a reason, since one that Node makes costs more than all the rest. */
 const AWAKE = 'awake'
 
@@ -24,6 +24,6 @@ export class Sleeper {
   }
 
   sleep(ms: number): Promise<void> {
-    return this.#clock.sleep(Math.min(LONGEST_MS, Math.max(0, ms)), this.#awake.signal)
+    return this.#clock.sleep(Math.min(MAX_MS, Math.max(0, ms)), this.#awake.signal)
   }
 }

@@ -8,7 +8,7 @@ import { reviewNotification } from './review-notification.ts'
 import type { Work } from './work.ts'
 
 /** Who may have told an event already, other than by a delivery of ours. */
-export type ToldElsewhere = {
+export type NotifiedElsewhere = {
   readonly relay: Relay
   /** Told straight from memory while the state could not be written. What was not told yet is left to the delivery. */
   readonly toldDirectly: (channel: string, fact: Fact) => boolean
@@ -18,14 +18,14 @@ export type ToldElsewhere = {
 const OLD_MS = 60_000
 
 /** The events of a delivery that the other relay must be asked about before they are told. */
-export function keysToAsk(work: Work, delivery: Delivery, { relay }: ToldElsewhere): readonly string[] {
+export function keysToAsk(work: Work, delivery: Delivery, { relay }: NotifiedElsewhere): readonly string[] {
   return hookEvents(work, delivery, relay)
     .filter(({ key }) => relay.verdict(key) === 'ask' || relay.verdict(key) === 'asking')
     .map(({ key }) => key)
 }
 
 /** Takes out of a delivery what was told elsewhere. Answers whether nothing of it is left to tell. */
-export function dropTold(work: Work, delivery: Delivery, elsewhere: ToldElsewhere): boolean {
+export function dropTold(work: Work, delivery: Delivery, elsewhere: NotifiedElsewhere): boolean {
   const { rows } = work
   const { relay, toldDirectly } = elsewhere
   const events = rows.deliveryEvents(delivery.id)

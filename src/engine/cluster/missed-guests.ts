@@ -11,18 +11,18 @@ import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { clause } from '../../core/phrase.ts'
 import type { At } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
-import type { ClusterDeskParts } from './parts.ts'
+import type { ClusterMonitorParts } from './parts.ts'
 
 /** Starts guests of one cluster that a boot has not started, one after the other. */
 export class MissedGuests {
-  readonly #feed: ClusterDeskParts['feed']
+  readonly #feed: ClusterMonitorParts['feed']
   readonly #watch: ClusterWatch
   readonly #onEnd: () => void
   readonly #closing = new AbortController()
   #state: MissedStarts = {}
   #running: Promise<void> | undefined
 
-  constructor(watch: ClusterWatch, feed: ClusterDeskParts['feed'], onEnd: () => void) {
+  constructor(watch: ClusterWatch, feed: ClusterMonitorParts['feed'], onEnd: () => void) {
     this.#watch = watch
     this.#feed = feed
     this.#onEnd = onEnd

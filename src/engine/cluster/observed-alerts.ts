@@ -1,17 +1,17 @@
 import { CLUSTER_ALERTS } from '../../core/alerts/own/cluster-table.ts'
 import type { Finding, OpenAlert } from '../../core/cluster/conditions/judge.ts'
-import type { ClusterDeskParts } from './parts.ts'
+import type { ClusterMonitorParts } from './parts.ts'
 
 /**
  * Says to the core how it stands with the alerts about clusters, and each thing only once. What was said before is read
  * off the core's own rows, which outlive a restart.
  */
 export class ObservedAlerts {
-  readonly #parts: Pick<ClusterDeskParts, 'alerts' | 'feed'>
+  readonly #parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>
   /** What was said to hold, with its sentence: an alert that is disabled has no row to read it off. */
   #said = new Map<string, string>()
 
-  constructor(parts: Pick<ClusterDeskParts, 'alerts' | 'feed'>) {
+  constructor(parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>) {
     this.#parts = parts
   }
 

@@ -2,12 +2,12 @@ import type { AlertRecord } from '../../core/alerts/own/types.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { Clues } from '../../core/cluster/conditions/rule.ts'
 import type { ClusterHost } from '../../core/cluster/feeds.ts'
-import type { Event, Feeds } from '../../core/state/types.ts'
+import type { Feeds, Input } from '../../core/state/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 
 /** One cluster that is watched. The watch is begun and closed by whoever made it. */
-export type DeskCluster = {
+export type MonitoredCluster = {
   readonly watch: ClusterWatch
   /** As configured: from it follows how old what was read may be. */
   readonly pollMs?: number
@@ -15,10 +15,10 @@ export type DeskCluster = {
   readonly startMissed: boolean
 }
 
-export type ClusterDeskParts = {
+export type ClusterMonitorParts = {
   readonly clock: Clock
   /** Takes an event into the core; `Engine.feed`. */
-  readonly feed: (event: Event) => void
+  readonly feed: (input: Input) => void
   /** What the core was last fed, of which only the peers are ours. */
   readonly feeds: () => Feeds
   /** The core's rows of alerts: which of ours were said to hold, across restarts, too. */

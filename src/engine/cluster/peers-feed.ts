@@ -1,17 +1,17 @@
 import type { PeersView } from '../../core/state/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
-import type { ClusterDeskParts } from './parts.ts'
+import type { ClusterMonitorParts } from './parts.ts'
 
 /** The guards look at when the view was read: they are told at least so often that it is read anew. */
 const RENEW_MS = 10_000
 
 /** Feeds the core what the peers of each cluster say: when it changes, and to show that it is still so. */
 export class PeersFeed {
-  readonly #parts: Pick<ClusterDeskParts, 'feeds' | 'feed'>
+  readonly #parts: Pick<ClusterMonitorParts, 'feeds' | 'feed'>
   #fed: string | undefined
   #fedAt: Readonly<Record<string, At>> = {}
 
-  constructor(parts: Pick<ClusterDeskParts, 'feeds' | 'feed'>) {
+  constructor(parts: Pick<ClusterMonitorParts, 'feeds' | 'feed'>) {
     this.#parts = parts
   }
 

@@ -8,7 +8,7 @@ import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { PeersView } from '../../core/state/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import { MissedGuests } from './missed-guests.ts'
-import type { ClusterDeskParts, DeskCluster } from './parts.ts'
+import type { ClusterMonitorParts, MonitoredCluster } from './parts.ts'
 
 export type Review = {
   readonly peers: PeersView | undefined
@@ -22,8 +22,8 @@ const SHOWN_MS = 1_000
 
 /** One cluster: what was judged of it last, and what has to be remembered from one look to the next. */
 export class WatchedCluster {
-  readonly #parts: ClusterDeskParts
-  #cluster: DeskCluster
+  readonly #parts: ClusterMonitorParts
+  #cluster: MonitoredCluster
   readonly #missed: MissedGuests
   readonly #stopListening: () => void
   #model: ClusterModel | undefined
@@ -31,7 +31,7 @@ export class WatchedCluster {
   #stops: StopSigns = {}
   #episodes: Episodes = {}
 
-  constructor(cluster: DeskCluster, parts: ClusterDeskParts, onChange: () => void) {
+  constructor(cluster: MonitoredCluster, parts: ClusterMonitorParts, onChange: () => void) {
     this.#cluster = cluster
     this.#parts = parts
     this.#missed = new MissedGuests(cluster.watch, parts.feed, onChange)
@@ -47,12 +47,12 @@ export class WatchedCluster {
     return this.#cluster.watch.endpoints().filter(({ endpoint }) => endpoint !== '').length
   }
 
-  isOf({ watch }: DeskCluster): boolean {
+  isOf({ watch }: MonitoredCluster): boolean {
     return watch === this.#cluster.watch
   }
 
   /** Takes other settings for the same watch: what is remembered of it stays. */
-  configure(cluster: DeskCluster): void {
+  configure(cluster: MonitoredCluster): void {
     this.#cluster = cluster
   }
 

@@ -23,8 +23,8 @@ export type RunParts = {
 
 const POLL_MS = 2_000
 const LATE_MS = 300_000
-const MOST_STEPS = 100
-const LONGEST_SLEEP_MS = 3_600_000
+const MAX_STEPS = 100
+const MAX_SLEEP_MS = 3_600_000
 const SECTIONS = ['status', 'votes', 'qdevice', 'ha'] as const
 /** Trying again changes nothing about these. */
 const HARD: ReadonlySet<ApiFailure> = new Set(['not-supported', 'forbidden', 'rejected', 'not-found', 'unauthorized'])
@@ -212,7 +212,7 @@ export class DisarmRun {
     if (this.#steps.at(-1)?.sentence === sentence) return
     this.#lastId += 1
     const step = { id: this.#lastId, at: this.#parts.clock.now(), sentence }
-    this.#steps = [...this.#steps, step].slice(-MOST_STEPS)
+    this.#steps = [...this.#steps, step].slice(-MAX_STEPS)
   }
 
   #watchLateness(row: DisarmRow, sentence: string, now: At): void {
@@ -225,9 +225,9 @@ export class DisarmRun {
   async #sleep(row: DisarmRow): Promise<void> {
     const { clock } = this.#parts
     const rests = row.settledAt !== undefined && row.goal === 'disarmed'
-    const dueMs = row.rearmAt === undefined ? LONGEST_SLEEP_MS : Math.max(0, elapsedMs(clock.now(), row.rearmAt))
+    const dueMs = row.rearmAt === undefined ? MAX_SLEEP_MS : Math.max(0, elapsedMs(clock.now(), row.rearmAt))
     this.#nap = new AbortController()
     if (this.#closing.signal.aborted) return
-    await clock.sleep(rests ? Math.min(dueMs, LONGEST_SLEEP_MS) : POLL_MS, this.#nap.signal)
+    await clock.sleep(rests ? Math.min(dueMs, MAX_SLEEP_MS) : POLL_MS, this.#nap.signal)
   }
 }

@@ -2,7 +2,7 @@ import type { FenceSign, LiveSigns } from '../../core/reboots/live.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
-import type { RebootTelling } from './parts.ts'
+import type { RebootReporting } from './parts.ts'
 
 /** From a warning until the reset at the latest: a lost lock leads to it within some 80 s. */
 const OVER_MS = 150_000
@@ -11,14 +11,14 @@ const OVER_MS = 150_000
 export class FenceSigns {
   readonly #node: NodeKey
   readonly #clock: Clock
-  readonly #telling: RebootTelling
+  readonly #telling: RebootReporting
   readonly #host: () => string | undefined
   #since: At | undefined
   #isCertain = false
   #sentence = ''
   #stop: string | undefined
 
-  constructor(node: NodeKey, clock: Clock, telling: RebootTelling, host: () => string | undefined) {
+  constructor(node: NodeKey, clock: Clock, telling: RebootReporting, host: () => string | undefined) {
     this.#node = node
     this.#clock = clock
     this.#telling = telling

@@ -23,13 +23,13 @@ export type FollowerParts = {
 
 /** At the first look, and when there is more: the end counts. */
 const FIRST_LINES = 300
-const MOST_BYTES = 512 * 1024
+const MAX_BYTES = 512 * 1024
 /** Without the privilege: it may be given some day. */
 const REFUSED_MS = 600_000
 /** What was said longer ago than this is no news. */
 const LIVE_MS = 60_000
 /** A cursor that is refused so often points to nothing any more. */
-const MOST_FAILURES = 3
+const MAX_FAILURES = 3
 
 /** Reads what is new in one node's journal, again and again, and keeps the end of it off the node. */
 export class JournalFollower {
@@ -70,8 +70,8 @@ export class JournalFollower {
     const { watch, followMs } = this.#parts
     const query: JournalQuery =
       this.#cursor === undefined
-        ? { lastEntries: FIRST_LINES, maxBytes: MOST_BYTES }
-        : { startCursor: this.#cursor, maxBytes: MOST_BYTES }
+        ? { lastEntries: FIRST_LINES, maxBytes: MAX_BYTES }
+        : { startCursor: this.#cursor, maxBytes: MAX_BYTES }
     const outcome = await watch.journal(this.#node.node, query, this.#closing.signal)
     if (this.#closing.signal.aborted) return 0
     if (outcome.ok) {
@@ -83,7 +83,7 @@ export class JournalFollower {
     this.#tellOnce(outcome.code, outcome.sentence)
     if (outcome.code === 'forbidden' || outcome.code === 'not-supported') return REFUSED_MS
     this.#failures += 1
-    if (this.#failures >= MOST_FAILURES && isAboutTheQuery(outcome.code)) this.#cursor = undefined
+    if (this.#failures >= MAX_FAILURES && isAboutTheQuery(outcome.code)) this.#cursor = undefined
     return followMs
   }
 

@@ -1,7 +1,7 @@
 import type { Severity } from '../../core/codes.ts'
 import type { RebootWindow } from '../../core/reboots/corroborate.ts'
 import type { Corroboration, RebootVerdict } from '../../core/reboots/types.ts'
-import type { Told } from '../../core/state/types.ts'
+import type { Event } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -20,9 +20,9 @@ export type RebootWatchParts = {
   readonly clock: Clock
   readonly clusters: readonly WatchedCluster[]
   readonly tails: JournalTails
-  readonly telling: RebootTelling
+  readonly telling: RebootReporting
   /** Everything that was told in these minutes of our wall clock, oldest first. */
-  readonly history: (window: RebootWindow) => readonly Told[]
+  readonly history: (window: RebootWindow) => readonly Event[]
   /** What a UPS and a management controller recorded of a host in these minutes, where one is configured. */
   readonly also?: (host: string, window: RebootWindow) => Pick<Corroboration, 'upsLost' | 'controller'>
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
@@ -40,7 +40,7 @@ export type Rebooted = NodeKey & {
 }
 
 /** Who is told. Each is called at once and must not throw. */
-export type RebootTelling = {
+export type RebootReporting = {
   /** Once for each reboot. */
   readonly rebooted: (reboot: Rebooted) => void
   /** The last one that an earlier process of ours judged; said once after a start. */

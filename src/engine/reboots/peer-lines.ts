@@ -6,7 +6,7 @@ import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 const AFTER_MS = 600_000
 /** A journal that is quiet may be this much older than we think. */
 const SLACK_MS = 600_000
-const MOST_LINES = 20
+const MAX_LINES = 20
 
 /** What the HA managers of the other nodes said of it in these minutes, by our copies of their journals. */
 export function peerLines(
@@ -30,5 +30,5 @@ export function peerLines(
         return atMs >= fromMs - SLACK_MS && atMs <= untilMs + AFTER_MS + SLACK_MS
       })
     })
-    .slice(-MOST_LINES)
+    .slice(-MAX_LINES)
 }

@@ -20,10 +20,10 @@ const MINUTE_S = 60
 const DAY_S = 86_400
 /** The present boot's first words: what it found on its disks. */
 const AFTER_S = 45
-const MOST_LINES = 6_000
-const MOST_BYTES = 2 * 1024 * 1024
+const MAX_LINES = 6_000
+const MAX_BYTES = 2 * 1024 * 1024
 /** From a cursor on it is not known how much there is: most of it is the present boot, whose end nobody needs. */
-const MOST_BYTES_FROM_CURSOR = 8 * 1024 * 1024
+const MAX_BYTES_FROM_CURSOR = 8 * 1024 * 1024
 /** Of one boot. */
 const KEPT_LINES = 2_000
 
@@ -46,13 +46,13 @@ export async function readBoots(
   let begin: readonly string[] = []
   for (const backS of [gapS + 15 * MINUTE_S, Math.max(gapS, DAY_S) * 2, Math.max(gapS, 7 * DAY_S) * 4]) {
     const around = { sinceS: bootedS - backS, untilS: bootedS + AFTER_S }
-    const found = await ask({ ...around, lastEntries: MOST_LINES, maxBytes: MOST_BYTES })
+    const found = await ask({ ...around, lastEntries: MAX_LINES, maxBytes: MAX_BYTES })
     if (!found.ok) return found
     if (found.value.earlier.length > 0) return found
     begin = found.value.current
   }
   if (cursor !== undefined) {
-    const found = await ask({ startCursor: cursor, maxBytes: MOST_BYTES_FROM_CURSOR })
+    const found = await ask({ startCursor: cursor, maxBytes: MAX_BYTES_FROM_CURSOR })
     if (found.ok && found.value.earlier.length > 0) return found
   }
   return { ok: true, value: { earlier: [], current: begin } }

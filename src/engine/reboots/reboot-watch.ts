@@ -6,7 +6,7 @@ const FLUSH_MS = 10_000
 const TICK_MS = 10_000
 /** An answer is waited for no longer than a person would. */
 const ANSWER_MS = 12_000
-const MOST_REBOOTS = 50
+const MAX_REBOOTS = 50
 
 /**
  * Notices every reboot of every node and says why, keeping what a node cannot keep of itself. Reads only what the
@@ -49,7 +49,7 @@ export class RebootWatch {
     if (typeof found === 'string') return { ok: false, code: 'no-such-node', sentence: found }
     const { key, host } = found
     await this.#patiently(found.know())
-    const all = this.#parts.tails.judged(key, MOST_REBOOTS).map((each, index) => ({ ...each, boot: -1 - index }))
+    const all = this.#parts.tails.judged(key, MAX_REBOOTS).map((each, index) => ({ ...each, boot: -1 - index }))
     const reboots = boot === undefined ? all : all.filter((each) => each.boot === boot)
     if (boot !== undefined && reboots.length === 0) return noSuchBoot(key.node, all.length, found.answers)
     return { ok: true, cluster: key.cluster, node: key.node, ...(host === undefined ? {} : { host }), reboots }

@@ -2,10 +2,10 @@ import type { Incoming } from '../../core/alerts/types.ts'
 import type { Evidence } from '../../core/evidence/types.ts'
 import type { Policy } from '../../core/policy.ts'
 import { EMPTY_SNAPSHOT } from '../../core/state/initial.ts'
-import type { Change, Told } from '../../core/state/types.ts'
+import type { Change, Event } from '../../core/state/types.ts'
 import type { Breadcrumb, Breadcrumbs, CommitOutcome, Journal } from '../../ports/journal.ts'
 import type { DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
-import type { Probing } from '../../ports/probing.ts'
+import type { Probing } from '../../ports/probe.ts'
 import type { ManualClock } from './manual-clock.ts'
 
 /** What happened, in its order, over all the fakes of a test. */
@@ -16,8 +16,8 @@ const FULL: CommitOutcome = { ok: false, code: 'full', sentence: 'the disk is fu
 export class FakeJournal implements Journal {
   readonly #diary: Diary
   /** Whether a commit of these changes fails. */
-  refuses: (changes: readonly Change[], told: readonly Told[]) => boolean = () => false
-  readonly commits: { readonly changes: readonly Change[]; readonly told: readonly Told[] }[] = []
+  refuses: (changes: readonly Change[], told: readonly Event[]) => boolean = () => false
+  readonly commits: { readonly changes: readonly Change[]; readonly events: readonly Event[] }[] = []
   /** What went to the alerts' inbox, over all commits. */
   readonly inbox: Incoming[] = []
   /** The same by commit. */
@@ -31,12 +31,12 @@ export class FakeJournal implements Journal {
     return EMPTY_SNAPSHOT
   }
 
-  commit(changes: readonly Change[], told: readonly Told[], incoming: readonly Incoming[] = []): CommitOutcome {
+  commit(changes: readonly Change[], told: readonly Event[], incoming: readonly Incoming[] = []): CommitOutcome {
     if (this.refuses(changes, told)) {
       this.#diary.push('commit failed')
       return FULL
     }
-    this.commits.push({ changes, told })
+    this.commits.push({ changes, events: told })
     this.inbox.push(...incoming)
     this.announced.push(incoming)
     for (const { collection, value } of changes) {
@@ -65,9 +65,9 @@ export class FakeMarks implements Breadcrumbs {
     return outcome
   }
 
-  remove(intent: string): CommitOutcome {
+  remove(operation: string): CommitOutcome {
     const outcome = this.removes()
-    if (outcome.ok && this.marks.delete(intent)) this.#diary.push('mark removed')
+    if (outcome.ok && this.marks.delete(operation)) this.#diary.push('mark removed')
     return outcome
   }
 

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import type { Told } from '../../core/state/types.ts'
+import type { Event } from '../../core/state/types.ts'
 import type { JournalTails } from '../../ports/journal-tails.ts'
 import type { Rebooted, RebootWatchParts } from '../reboots/parts.ts'
 import { RebootWatch } from '../reboots/reboot-watch.ts'
@@ -16,7 +16,7 @@ export class RebootBench {
   readonly pve2 = new FakeNode('pve2', this.clock)
   readonly cluster = new FakeWatch('home', [this.pve1, this.pve2])
   readonly tails: JournalTails
-  readonly events: Told[] = []
+  readonly events: Event[] = []
   readonly rebooted: Rebooted[] = []
   /** What was told of alerts, fences and stops since it was last emptied. */
   said: string[] = []
@@ -73,7 +73,7 @@ export class RebootBench {
     await this.pass(20_000)
   }
 
-  tell(code: Told['code'], about: Partial<Told>): void {
+  report(code: Event['code'], about: Partial<Event>): void {
     this.events.push({ code, severity: 'info', at: this.clock.now(), sentence: `${code} of ${about.host}`, ...about })
   }
 

@@ -3,7 +3,7 @@ import type { PowerNight } from '../../../test/sim/power/power-night.ts'
 import { night } from '../../../test/sim/power/story.ts'
 import type { FedHost } from '../../core/ups/policy.ts'
 import type { PowerSite } from '../../core/ups/site.ts'
-import type { RehearsedPart } from '../../ports/ups-desk.ts'
+import type { RehearsedPart } from '../../ports/ups.ts'
 import { rehearse } from './rehearsal.ts'
 
 const MAC = 'bc:24:11:00:00:01'

@@ -1,17 +1,15 @@
 import { list, spell } from '../../core/phrase.ts'
 import type { State } from '../../core/state/types.ts'
-import { type Comeback, comebacksOf } from '../../core/ups/comeback.ts'
-import { needOf, runningOn } from '../../core/ups/need.ts'
-import { type PlanRisk, planRisks } from '../../core/ups/plan-risks.ts'
+import { isHeard, unitOf, wordsOf } from '../../core/ups/battery/supply.ts'
+import { UNIT_TROUBLES } from '../../core/ups/battery/units.ts'
+import { type Comeback, comebacksOf, type PlanRisk, planRisks } from '../../core/ups/forecast/risks.ts'
 import type { FedHost, UpsPolicy } from '../../core/ups/policy.ts'
 import type { PowerSite } from '../../core/ups/site.ts'
-import { isHeard, unitOf, wordsOf } from '../../core/ups/supply.ts'
-import { UNIT_TROUBLES } from '../../core/ups/watch-units.ts'
+import { needOf, runningOn } from '../../core/ups/timing/budget.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
-import type { UpsWatch } from '../../ports/ups.ts'
-import type { RehearsedPart } from '../../ports/ups-desk.ts'
+import type { RehearsedPart, UpsWatch } from '../../ports/ups.ts'
 
 export type RehearsalParts = {
   readonly clock: Clock

@@ -7,7 +7,7 @@ import { deadMansSnitchDriver } from './driver.ts'
 import { schema } from './settings.ts'
 
 const never = new AbortController().signal
-const WELL: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
+const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
 
 let server: ChannelServer
 let checkIns: LabCheckIn[]
@@ -26,9 +26,9 @@ const snitch = (token = 'c2354d53d2') =>
   })
 
 test('checks in, and with an exit status when something is wrong', async () => {
-  expect(await snitch().beat(WELL, never)).toEqual({ ok: true })
+  expect(await snitch().beat(HEALTHY, never)).toEqual({ ok: true })
   const reasons = ['The outbox is stuck.', 'x'.repeat(1_000)]
-  expect(await snitch().beat({ ...WELL, well: false, reasons }, never)).toEqual({ ok: true })
+  expect(await snitch().beat({ ...HEALTHY, well: false, reasons }, never)).toEqual({ ok: true })
   expect(checkIns).toEqual([
     { ok: true, message: 'pve-watch: all is well' },
     { ok: false, message: expect.stringMatching(/^pve-watch: The outbox is stuck\. x+…$/) },
@@ -37,17 +37,17 @@ test('checks in, and with an exit status when something is wrong', async () => {
 })
 
 test('an unknown token is a sentence; and no token is a way to another address', async () => {
-  expect(await snitch('other').beat(WELL, never)).toMatchObject({
+  expect(await snitch('other').beat(HEALTHY, never)).toMatchObject({
     code: 'not-found',
     sentence: expect.stringMatching(/no snitch/),
   })
-  await snitch('../x?y#z').beat(WELL, never)
+  await snitch('../x?y#z').beat(HEALTHY, never)
   expect(server.requests.at(-1)?.path).toBe('/..%2Fx%3Fy%23z')
 })
 
 test('what it wants to wait for is passed on', async () => {
   server.mode = 'ratelimit'
-  expect(await snitch().beat(WELL, never)).toMatchObject({ code: 'rate-limited', retryAfterMs: 30_000 })
+  expect(await snitch().beat(HEALTHY, never)).toMatchObject({ code: 'rate-limited', retryAfterMs: 30_000 })
 })
 
 test('it is nosnch.in where nothing else is said', () => {

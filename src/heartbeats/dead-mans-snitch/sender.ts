@@ -6,7 +6,7 @@ import { cutBytes, reportLine } from '../report-text.ts'
 import type { DeadMansSnitchSettings } from './settings.ts'
 
 /** Longer messages are cut there. */
-const LONGEST_MESSAGE_BYTES = 256
+const MAX_MESSAGE_BYTES = 256
 
 /**
  * A check-in with Dead Man's Snitch: `GET <base>/<token>?m=<message>&s=<exit status>`. An `s` of 0 is a success, any
@@ -28,7 +28,7 @@ export class DeadMansSnitch implements HeartbeatSender {
       const server = addressOf(base)
       if (server === undefined) return missed('bad-address', 'its address does not begin with https:// or http://')
       const url = below(server, token.reveal())
-      url.searchParams.set('m', cutBytes(reportLine(report), LONGEST_MESSAGE_BYTES))
+      url.searchParams.set('m', cutBytes(reportLine(report), MAX_MESSAGE_BYTES))
       url.searchParams.set('s', report.well ? '0' : '1')
       const answer = await httpCall({
         url: url.href,

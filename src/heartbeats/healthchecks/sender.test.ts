@@ -14,8 +14,8 @@ const UUID = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278'
 const RUN = '11111111-2222-4333-8444-555555555555'
 const KEY = 'fqOOd6-F4MMNuCEnzTU01w'
 const never = new AbortController().signal
-const WELL: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
-const ill = (...reasons: string[]): HeartbeatReport => ({ ...WELL, well: false, reasons })
+const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
+const ill = (...reasons: string[]): HeartbeatReport => ({ ...HEALTHY, well: false, reasons })
 
 let server: ChannelServer
 let manners: HealthchecksManners
@@ -56,7 +56,7 @@ const bySlug = (slug: string, more: Record<string, unknown> = {}, key = KEY) =>
 describe('a check', () => {
   test('is told that all is well, and the reasons where it is not', async () => {
     const outside = byUuid()
-    expect(await outside.beat(WELL, never)).toEqual({ ok: true })
+    expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
     expect(check).toMatchObject({
       status: 'up',
       pings: [{ action: 'success', body: 'pve-watch: all is well' }],
@@ -71,20 +71,20 @@ describe('a check', () => {
 
   test('does not wait for the end of what was started, by whichever process', async () => {
     const outside = byUuid()
-    expect(await outside.start?.(WELL, never)).toEqual({ ok: true })
+    expect(await outside.start?.(HEALTHY, never)).toEqual({ ok: true })
     expect(check).toMatchObject({ status: 'new', startedRun: '' })
-    await outside.beat(WELL, never)
+    await outside.beat(HEALTHY, never)
     expect(check.startedRun).toBeUndefined()
     // As an older version did it, and was killed.
     check.startedRun = RUN
-    await outside.beat(WELL, never)
+    await outside.beat(HEALTHY, never)
     expect(check.startedRun).toBeUndefined()
   })
 
   test('is found by its slug, and made by its first ping where that is wanted', async () => {
-    expect(await bySlug('watchdog').beat(WELL, never)).toEqual({ ok: true })
+    expect(await bySlug('watchdog').beat(HEALTHY, never)).toEqual({ ok: true })
     expect(check.status).toBe('up')
-    expect(await bySlug('new-one', { create: true }).beat(WELL, never)).toEqual({ ok: true })
+    expect(await bySlug('new-one', { create: true }).beat(HEALTHY, never)).toEqual({ ok: true })
     expect(await bySlug('new-one', { create: true }).beat(ill('x'), never)).toEqual({ ok: true })
     expect(manners.checks.map(({ slug, status }) => [slug, status])).toEqual([
       ['watchdog', 'up'],
@@ -116,12 +116,12 @@ describe('the body', () => {
     expect(server.requests.at(-1)?.text).not.toContain('\uFFFD')
     await reopen({ bodyLimit: 500 })
     const elsewhere = byUuid()
-    await elsewhere.beat(WELL, never)
+    await elsewhere.beat(HEALTHY, never)
     await elsewhere.beat(long, never)
     expect(sentBytes()).toBeLessThanOrEqual(500)
     await reopen({ bodyLimit: 100_000 })
     const hosted = byUuid()
-    await hosted.beat(WELL, never)
+    await hosted.beat(HEALTHY, never)
     await hosted.beat(long, never)
     expect(sentBytes()).toBeGreaterThan(50_000)
     expect(sentBytes()).toBeLessThanOrEqual(100_000)
@@ -130,12 +130,12 @@ describe('the body', () => {
   test('has its usual limit where the server says none, or nonsense', async () => {
     await reopen({ bodyLimit: undefined })
     const outside = byUuid()
-    await outside.beat(WELL, never)
+    await outside.beat(HEALTHY, never)
     await outside.beat(long, never)
     expect(sentBytes()).toBeLessThanOrEqual(10_000)
     await reopen({ bodyLimit: 0 })
     const none = byUuid()
-    await none.beat(WELL, never)
+    await none.beat(HEALTHY, never)
     await none.beat(long, never)
     expect(sentBytes()).toBe(0)
   })
@@ -149,29 +149,29 @@ describe('a refusal is a sentence with a way out', () => {
     [true, '200'],
   ])('where nobody is told (a server that says OK anyway: %s)', async (saysOkAnyway, status) => {
     await reopen({ saysOkAnyway })
-    expect(await byUuid(unknown).beat(WELL, never)).toEqual({
+    expect(await byUuid(unknown).beat(HEALTHY, never)).toEqual({
       ok: false,
       code: 'not-found',
       sentence: `Healthchecks has no check with this address (${status}): copy its ping URL anew`,
     })
-    expect(await bySlug('nobody').beat(WELL, never)).toEqual({
+    expect(await bySlug('nobody').beat(HEALTHY, never)).toEqual({
       ok: false,
       code: 'not-found',
       sentence: `Healthchecks has no check with this ping key and slug (${status}): make one, or set \`create: true\``,
     })
     const outside = byUuid()
-    for (let ping = 0; ping < 5; ping += 1) expect(await outside.beat(WELL, never)).toEqual({ ok: true })
-    expect(await outside.beat(WELL, never)).toMatchObject({
+    for (let ping = 0; ping < 5; ping += 1) expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
+    expect(await outside.beat(HEALTHY, never)).toMatchObject({
       code: 'rate-limited',
       sentence: expect.stringMatching(/at most 5 pings/),
     })
     nowMs += 60_000
-    expect(await outside.beat(WELL, never)).toEqual({ ok: true })
+    expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
   })
 
   test('where several have the slug', async () => {
     manners.add(unknown, 'watchdog')
-    const outcome = await bySlug('watchdog').beat(WELL, never)
+    const outcome = await bySlug('watchdog').beat(HEALTHY, never)
     expect(outcome).toMatchObject({
       code: 'ambiguous',
       sentence: expect.stringMatching(/several checks .* have this slug \(409\)/),
@@ -180,17 +180,21 @@ describe('a refusal is a sentence with a way out', () => {
   })
 
   test('where the address is none, or leads elsewhere', async () => {
-    expect(await byUuid('not-a-uuid').beat(WELL, never)).toMatchObject({
+    expect(await byUuid('not-a-uuid').beat(HEALTHY, never)).toMatchObject({
       code: 'rejected',
       sentence: expect.stringMatching(/\(400\)/),
     })
     server.mode = 'garbage'
-    expect(await byUuid().beat(WELL, never)).toMatchObject({
+    expect(await byUuid().beat(HEALTHY, never)).toMatchObject({
       code: 'malformed-answer',
       sentence: expect.stringMatching(/^it answered 200, but not as Healthchecks does/),
     })
     server.mode = 'error'
-    expect(await byUuid().beat(WELL, never)).toEqual({ ok: false, code: 'server-error', sentence: 'it answered 500' })
+    expect(await byUuid().beat(HEALTHY, never)).toEqual({
+      ok: false,
+      code: 'server-error',
+      sentence: 'it answered 500',
+    })
   })
 })
 

@@ -7,8 +7,8 @@ import type { HealthchecksSettings } from './settings.ts'
 
 /** What a server stores of a body if it does not say otherwise (`PING_BODY_LIMIT`); hc-ping.com takes 100 kB. */
 const USUAL_BODY_LIMIT = 10_000
-const LONGEST_BODY_LIMIT = 100_000
-const LONGEST_ANSWER = 200
+const MAX_BODY_LIMIT = 100_000
+const MAX_ANSWER = 200
 
 /**
  * Healthchecks' pinging API (https://healthchecks.io/docs/http_api/): success is the bare address, `/start` and `/fail`
@@ -65,7 +65,7 @@ export class Healthchecks implements HeartbeatSender {
 
   #learnLimit({ headers }: HttpAnswer): void {
     const limit = Number(headers['ping-body-limit'])
-    if (Number.isInteger(limit) && limit >= 0) this.#bodyLimit = Math.min(limit, LONGEST_BODY_LIMIT)
+    if (Number.isInteger(limit) && limit >= 0) this.#bodyLimit = Math.min(limit, MAX_BODY_LIMIT)
   }
 
   #outcome(answer: HttpAnswer): BeatOutcome {
@@ -89,7 +89,7 @@ export class Healthchecks implements HeartbeatSender {
       )
     }
     // A login page or a proxy's greeting is no ping: the answers are a word or two of plain text.
-    if (status >= 200 && status < 300 && (text.length > LONGEST_ANSWER || text.includes('<'))) {
+    if (status >= 200 && status < 300 && (text.length > MAX_ANSWER || text.includes('<'))) {
       return missed(
         'malformed-answer',
         `it answered ${status}, but not as Healthchecks does: is the address that of its pings?`,

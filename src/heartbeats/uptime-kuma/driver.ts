@@ -11,6 +11,6 @@ export const uptimeKumaDriver = {
   type: 'uptime-kuma',
   schema,
   callsAPeriod: 3,
-  mostAMinute: 30,
+  maxPerMinute: 30,
   create: (name, settings) => new UptimeKuma(name, settings),
 } satisfies HeartbeatDriver<UptimeKumaSettings> & { readonly schema: typeof schema }

@@ -7,7 +7,7 @@ import { uptimeKumaDriver } from './driver.ts'
 import { schema } from './settings.ts'
 
 const never = new AbortController().signal
-const WELL: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
+const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
 
 let server: ChannelServer
 let manners: UptimeKumaManners
@@ -28,8 +28,8 @@ const kuma = (path = '/api/push/tOkEn?status=up&msg=OK&ping=') =>
 
 test('is told up or down, with what people read and how long the last call took', async () => {
   const outside = kuma()
-  expect(await outside.beat(WELL, never)).toEqual({ ok: true })
-  const report = { ...WELL, well: false, reasons: ['The outbox is stuck & more.', 'No\ndrill.'] }
+  expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
+  const report = { ...HEALTHY, well: false, reasons: ['The outbox is stuck & more.', 'No\ndrill.'] }
   expect(await outside.beat(report, never)).toEqual({ ok: true })
   expect(pushes).toEqual([
     { up: true, msg: 'pve-watch: all is well', ping: undefined },
@@ -39,7 +39,7 @@ test('is told up or down, with what people read and how long the last call took'
 
 test('is not told more than fits into an address', async () => {
   const reasons = Array.from({ length: 5_000 }, () => 'ünï 💥')
-  expect(await kuma().beat({ ...WELL, well: false, reasons }, never)).toEqual({ ok: true })
+  expect(await kuma().beat({ ...HEALTHY, well: false, reasons }, never)).toEqual({ ok: true })
   expect(Buffer.byteLength(pushes[0]?.msg ?? '')).toBeLessThanOrEqual(1_000)
   expect(pushes[0]?.msg.endsWith('…')).toBe(true)
 })
@@ -47,25 +47,25 @@ test('is not told more than fits into an address', async () => {
 test.each([404, 500, 200])('a monitor that is paused or unknown is nobody (%i)', async (status) => {
   manners.unknownStatus = status
   const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): is it paused, or deleted?`
-  expect(await kuma('/api/push/other').beat(WELL, never)).toEqual({ ok: false, code: 'not-found', sentence })
+  expect(await kuma('/api/push/other').beat(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
   manners.monitors.set('tOkEn', { active: false, pushes })
-  expect(await kuma().beat(WELL, never)).toEqual({ ok: false, code: 'not-found', sentence })
+  expect(await kuma().beat(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
 })
 
 test('an answer that is not its own is no success', async () => {
   server.mode = 'garbage'
-  expect(await kuma().beat(WELL, never)).toMatchObject({ code: 'malformed-answer' })
+  expect(await kuma().beat(HEALTHY, never)).toMatchObject({ code: 'malformed-answer' })
   server.mode = 'error'
-  expect(await kuma().beat(WELL, never)).toMatchObject({ code: 'server-error' })
+  expect(await kuma().beat(HEALTHY, never)).toMatchObject({ code: 'server-error' })
   server.mode = 'ratelimit'
-  expect(await kuma().beat(WELL, never)).toMatchObject({ code: 'rate-limited' })
+  expect(await kuma().beat(HEALTHY, never)).toMatchObject({ code: 'rate-limited' })
 })
 
 test('what it says it did not do is no success', async () => {
   const refusing = { status: 200, body: '{"ok":false,"msg":"database is locked"}' }
   await server.stop()
   server = await ChannelServer.open({ name: 'kuma', reply: () => refusing, rateLimited: () => refusing })
-  expect(await kuma().beat(WELL, never)).toEqual({
+  expect(await kuma().beat(HEALTHY, never)).toEqual({
     ok: false,
     code: 'rejected',
     sentence: 'Uptime Kuma did not take it (ok: false)',

@@ -6,7 +6,7 @@ import { cutBytes, reportLine } from '../report-text.ts'
 import type { UptimeKumaSettings } from './settings.ts'
 
 /** It goes into a query, and on to whoever Kuma tells. */
-const LONGEST_MESSAGE_BYTES = 1_000
+const MAX_MESSAGE_BYTES = 1_000
 
 /**
  * A Push monitor of Uptime Kuma (`server/routers/api-router.js`): `status` is up or down, `msg` what people read, `ping`
@@ -30,7 +30,7 @@ export class UptimeKuma implements HeartbeatSender {
       if (url === undefined) return missed('bad-address', NO_ADDRESS)
       // The URL that Kuma shows has these already, with its own values.
       url.searchParams.set('status', report.well ? 'up' : 'down')
-      url.searchParams.set('msg', cutBytes(reportLine(report), LONGEST_MESSAGE_BYTES))
+      url.searchParams.set('msg', cutBytes(reportLine(report), MAX_MESSAGE_BYTES))
       url.searchParams.set('ping', this.#lastTookMs === undefined ? '' : String(Math.round(this.#lastTookMs)))
       const begunMs = performance.now()
       const answer = await httpCall({

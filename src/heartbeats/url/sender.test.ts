@@ -7,8 +7,8 @@ import { urlDriver } from './driver.ts'
 import { schema } from './settings.ts'
 
 const never = new AbortController().signal
-const WELL: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
-const ILL: HeartbeatReport = { ...WELL, well: false, reasons: ['The outbox is stuck.'] }
+const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
+const ILL: HeartbeatReport = { ...HEALTHY, well: false, reasons: ['The outbox is stuck.'] }
 
 let server: Server
 let got: { readonly line: string; readonly body: string; readonly authorization: string | undefined }[]
@@ -42,7 +42,7 @@ function call(more: Record<string, unknown> = {}, settings: Record<string, unkno
 }
 
 test('is called while all is well, and not at all when it is not', async () => {
-  expect(await call().beat(WELL, never)).toEqual({ ok: true })
+  expect(await call().beat(HEALTHY, never)).toEqual({ ok: true })
   expect(await call().beat(ILL, never)).toEqual({ ok: true, silent: true })
   expect(got).toEqual([{ line: 'GET /beat?key=1', body: '', authorization: undefined }])
 })
@@ -55,9 +55,9 @@ test('has another address for when it is not', async () => {
 test('takes a body and a token where the service wants them', async () => {
   const settings = { method: 'POST' }
   const more = { token: new Disclosed('hunter2'), failUrl: at('/fail') }
-  await call(more, settings).beat(WELL, never)
+  await call(more, settings).beat(HEALTHY, never)
   await call(more, settings).beat(ILL, never)
-  await call({}, { method: 'HEAD' }).beat(WELL, never)
+  await call({}, { method: 'HEAD' }).beat(HEALTHY, never)
   expect(got).toEqual([
     { line: 'POST /beat?key=1', body: 'pve-watch: all is well', authorization: 'Bearer hunter2' },
     { line: 'POST /fail', body: 'pve-watch: not well\n- The outbox is stuck.', authorization: 'Bearer hunter2' },
@@ -75,6 +75,6 @@ test.each([
 ])('%i is no success', async (status, code, sentence) => {
   answer = { status, headers: { location: '/elsewhere', 'retry-after': '7' } }
   const waits = status === 429 || status === 503 ? { retryAfterMs: 7_000 } : {}
-  expect(await call().beat(WELL, never)).toEqual({ ok: false, code, sentence, ...waits })
+  expect(await call().beat(HEALTHY, never)).toEqual({ ok: false, code, sentence, ...waits })
   expect(got).toHaveLength(1)
 })

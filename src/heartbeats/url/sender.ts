@@ -5,7 +5,7 @@ import { missed, outcomeOf, unanswered, withSecrets } from '../outcome.ts'
 import { cutBytes, reportText } from '../report-text.ts'
 import type { UrlSettings } from './settings.ts'
 
-const LONGEST_BODY_BYTES = 10_000
+const MAX_BODY_BYTES = 10_000
 
 /** Whatever notices that an address is called no more. Any answer from 200 to 299 is its word that it heard us. */
 export class UrlHeartbeat implements HeartbeatSender {
@@ -33,7 +33,7 @@ export class UrlHeartbeat implements HeartbeatSender {
           ...(hasBody ? { 'content-type': 'text/plain; charset=utf-8' } : {}),
           ...(token === undefined ? {} : { authorization: `Bearer ${token.reveal()}` }),
         },
-        ...(hasBody ? { body: cutBytes(reportText(report), LONGEST_BODY_BYTES) } : {}),
+        ...(hasBody ? { body: cutBytes(reportText(report), MAX_BODY_BYTES) } : {}),
         timeoutMs: timeout,
         signal,
         ...(tls === undefined ? {} : { tls }),

@@ -10,7 +10,7 @@ import { watchdogDriver } from './driver.ts'
 import { schema } from './settings.ts'
 
 const never = new AbortController().signal
-const WELL: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
+const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
 const { cert, key } = selfSigned('other')
 const { fingerprint256 } = new X509Certificate(cert)
 
@@ -47,9 +47,9 @@ function other(tls: Record<string, unknown>, path = '') {
 
 test('is told how we are, who we are and by what right', async () => {
   const pinned = other({ fingerprint: fingerprint256 })
-  expect(await pinned.beat(WELL, never)).toEqual({ ok: true })
+  expect(await pinned.beat(HEALTHY, never)).toEqual({ ok: true })
   const reasons = Array.from({ length: 30 }, (_, index) => `${index} ${'ü'.repeat(1_000)}`)
-  expect(await pinned.beat({ ...WELL, well: false, reasons }, never)).toEqual({ ok: true })
+  expect(await pinned.beat({ ...HEALTHY, well: false, reasons }, never)).toEqual({ ok: true })
   expect(got[0]).toMatchObject({
     line: 'POST /heartbeats/site.a',
     headers: { authorization: 'Bearer hunter2', 'content-type': 'application/json' },
@@ -62,13 +62,13 @@ test('is told how we are, who we are and by what right', async () => {
 })
 
 test('stands behind a proxy, too', async () => {
-  await other({ verify: false }, '/watch/').beat(WELL, never)
+  await other({ verify: false }, '/watch/').beat(HEALTHY, never)
   expect(got.map(({ line }) => line)).toEqual(['POST /watch/heartbeats/site.a'])
 })
 
 test('gets nothing, and no token, where its certificate is not the pinned one', async () => {
   const fingerprint = fingerprint256.replace(/^../, fingerprint256.startsWith('00') ? '11' : '00')
-  expect(await other({ fingerprint }).beat(WELL, never)).toMatchObject({ code: 'tls' })
+  expect(await other({ fingerprint }).beat(HEALTHY, never)).toMatchObject({ code: 'tls' })
   expect(got).toEqual([])
 })
 
@@ -78,7 +78,7 @@ test.each([
   [503, 'server-error', /503/],
 ])('its %i is a sentence', async (answered, code, sentence) => {
   status = answered
-  expect(await other({ verify: false }).beat(WELL, never)).toMatchObject({
+  expect(await other({ verify: false }).beat(HEALTHY, never)).toMatchObject({
     ok: false,
     code,
     sentence: expect.stringMatching(sentence),

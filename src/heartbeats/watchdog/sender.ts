@@ -5,8 +5,8 @@ import { missed, outcomeOf, unanswered, withSecrets } from '../outcome.ts'
 import { cutBytes } from '../report-text.ts'
 import type { WatchdogSettings } from './settings.ts'
 
-const MOST_REASONS = 20
-const LONGEST_REASON_BYTES = 500
+const MAX_REASONS = 20
+const MAX_REASON_BYTES = 500
 
 /**
  * Another proxmox-watchdog that expects us: `POST /heartbeats/<name>` with `{ status: "well" | "ill", reasons, sender }`
@@ -31,7 +31,7 @@ export class WatchdogHeartbeat implements HeartbeatSender {
         url: below(server, 'heartbeats', expectedAs).href,
         body: JSON.stringify({
           status: report.well ? 'well' : 'ill',
-          reasons: report.reasons.slice(0, MOST_REASONS).map((reason) => cutBytes(reason, LONGEST_REASON_BYTES)),
+          reasons: report.reasons.slice(0, MAX_REASONS).map((reason) => cutBytes(reason, MAX_REASON_BYTES)),
           sender: report.sender,
         }),
         headers: { 'content-type': 'application/json', authorization: `Bearer ${token.reveal()}` },

@@ -6,7 +6,7 @@ import { type Timeframe, timeframeFor } from '../../core/history/timeframe.ts'
 import type { At } from '../../core/time.ts'
 import type { SeenCluster } from '../views/cluster-models.ts'
 import { isoOf } from '../views/moments.ts'
-import type { HistoryDesk } from './desk.ts'
+import type { HistoryQueue } from './queue.ts'
 import { findTarget, type HistoryTarget } from './target.ts'
 
 export type HistoryAnswer =
@@ -21,7 +21,7 @@ const HOUR_S = 3_600
 export async function historyAnswer(
   { watch, model }: SeenCluster,
   query: HistoryQuery,
-  desk: HistoryDesk,
+  desk: HistoryQueue,
   now: At,
 ): Promise<HistoryAnswer> {
   const found = findTarget(model, query.target)

@@ -29,7 +29,7 @@ const KNOWN_OF_PAYLOAD = new Set([
 ])
 const KNOWN_OF_ALERT = new Set(['status', 'labels', 'annotations', 'startsAt', 'endsAt', 'generatorURL', 'fingerprint'])
 const FINGERPRINT = /^[0-9a-f]{16}$/
-const MOST_REASONS = 5
+const MAX_REASONS = 5
 /** Of the fields that belong to all alerts of a payload and are kept with each of them. */
 const MAX_SHARED_LENGTH = 1024 * 1024
 
@@ -50,7 +50,7 @@ export function fromAlertmanager(payload: unknown, nowMs: number, part?: Part): 
   const reasons: string[] = []
   const unread: unknown[] = []
   const reason = (index: number, why: string) => {
-    if (reasons.length < MOST_REASONS) reasons.push(`alerts.${first + index}${why}`)
+    if (reasons.length < MAX_REASONS) reasons.push(`alerts.${first + index}${why}`)
   }
   for (const [index, alert] of alerts.entries()) {
     const one = isFields(alert) ? alertOf(alert, payload.status, shared, nowMs) : no(': an object is expected')

@@ -4,7 +4,7 @@ import { unzipSync } from 'node:zlib'
 /** What the headers say of a body. */
 export type BodyForm = { readonly type?: string | undefined; readonly encoding?: string | undefined }
 
-const MOST_UNPACKED_BYTES = 16 * 1024 * 1024
+const MAX_UNPACKED_BYTES = 16 * 1024 * 1024
 
 /**
  * The text of a body, without a byte order mark. Scripts on Windows write UTF-16, old ones Latin-1, and few say so: what
@@ -39,7 +39,7 @@ function decoded(bytes: Buffer, charset: string): string | undefined {
 
 function unpacked(bytes: Buffer): Buffer {
   try {
-    return unzipSync(bytes, { maxOutputLength: MOST_UNPACKED_BYTES })
+    return unzipSync(bytes, { maxOutputLength: MAX_UNPACKED_BYTES })
   } catch {
     return bytes
   }

@@ -43,10 +43,10 @@ function wordsOf(value: Fields): Labels {
   return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, wordOf(each)]))
 }
 
-const MOST_LINK_LENGTH = 2048
+const MAX_LINK_LENGTH = 2048
 const LINK = /^https?:\/\/[^\s\p{Cc}]+$/iu
 
 /** A page that can be opened; undefined for anything else, which stays among the unknown fields. */
 export function linkOf(value: unknown): string | undefined {
-  return typeof value === 'string' && value.length <= MOST_LINK_LENGTH && LINK.test(value) ? value : undefined
+  return typeof value === 'string' && value.length <= MAX_LINK_LENGTH && LINK.test(value) ? value : undefined
 }

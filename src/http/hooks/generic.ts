@@ -16,7 +16,7 @@ import {
 import { instantOf } from './instants.ts'
 import { knownSeverity } from './severity.ts'
 
-const MOST_TITLE = 255
+const MAX_TITLE = 255
 
 /** One alert, or a list of them, each looked at by itself. */
 export function fromGeneric(payload: unknown, nowMs: number, { first }: Pick<Part, 'first'> = { first: 0 }): Converted {
@@ -106,7 +106,7 @@ function looselyRead(written: unknown): GenericAlert | undefined {
   }
   return {
     status: status ?? 'notice',
-    ...(title === undefined ? {} : { title: shortened(title, MOST_TITLE) }),
+    ...(title === undefined ? {} : { title: shortened(title, MAX_TITLE) }),
     labels: labels ?? {},
     severity: text('severity'),
     summary: text('summary'),

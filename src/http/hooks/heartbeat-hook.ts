@@ -8,9 +8,9 @@ import type { Hook, HookTaking } from './hook.ts'
 import { parseBody } from './parse-body.ts'
 import { accepted, type HookReply, refusal, unavailable } from './reply.ts'
 
-const MOST_BODY_BYTES = 64 * 1024
-const MOST_REASONS = 100
-const MOST_REASON = 2000
+const MAX_BODY_BYTES = 64 * 1024
+const MAX_REASONS = 100
+const MAX_REASON = 2000
 const ILL = /^(?:ill|fail\w*|down|err\w*|bad|critical|not ok|false)$/i
 
 /** `/heartbeats/NAME`: a call is a sign of life; a body may say that the sender is ill, and why. */
@@ -18,7 +18,7 @@ export const heartbeatHook: Hook = {
   label: 'heartbeats',
   methods: ['POST', 'GET', 'HEAD'],
   closed: 'No heartbeat is expected here: `deadman.expect` names the senders.',
-  maxBodyBytes: MOST_BODY_BYTES,
+  maxBodyBytes: MAX_BODY_BYTES,
   admits: (gate, { name, authorization, token }) =>
     gate.checkHeartbeat === undefined
       ? gate.check?.(authorization, token)
@@ -51,7 +51,7 @@ function beatIn(bytes: Buffer, { form }: HookTaking['call']): { readonly beat: H
   // A body that broke off may still have said it.
   const status = wordOf(fields.status) || (/status["']?\s*[:=]\s*["']?([\w ]+)/i.exec(said.text)?.[1] ?? '')
   const reasons = (Array.isArray(fields.reasons) ? fields.reasons : [fields.reasons])
-    .map((reason) => shortened(wordOf(reason), MOST_REASON))
+    .map((reason) => shortened(wordOf(reason), MAX_REASON))
     .filter((reason) => reason !== '')
-  return { wrong, beat: { well: !ILL.test(status.trim()), reasons: reasons.slice(0, MOST_REASONS) } }
+  return { wrong, beat: { well: !ILL.test(status.trim()), reasons: reasons.slice(0, MAX_REASONS) } }
 }

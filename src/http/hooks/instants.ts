@@ -4,7 +4,7 @@ const INSTANT = /^\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:[Zz]|[+-]\
 export const TIME_EXPECTED = 'a time such as 2025-03-01T12:00:00Z is expected'
 
 /** Of numbers above it milliseconds are meant, below it seconds. */
-const MOST_SECONDS = 1e11
+const MAX_SECONDS = 1e11
 
 /**
  * Wall clock milliseconds of a time in a payload. `none`: nothing was said, or Go's zero time (`0001-01-01T00:00:00Z`),
@@ -13,7 +13,7 @@ const MOST_SECONDS = 1e11
 export function instantOf(value: unknown): number | 'none' | 'wrong' {
   if (value === undefined || value === null || value === '') return 'none'
   if (typeof value === 'number' && value >= 1 && value < 1e14) {
-    return Math.round(value > MOST_SECONDS ? value : value * 1000)
+    return Math.round(value > MAX_SECONDS ? value : value * 1000)
   }
   if (typeof value !== 'string' || !INSTANT.test(value)) return 'wrong'
   const ms = Date.parse(value)

@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
-import { MOST_NESTING, parseBody } from './parse-body.ts'
+import { MAX_NESTING, parseBody } from './parse-body.ts'
 
 const parse = (text: string) => parseBody(Buffer.from(text))
 const nested = (depth: number) => '['.repeat(depth) + ']'.repeat(depth)
@@ -22,16 +22,16 @@ describe('the body of a hook', () => {
   })
 
   it('may nest, but not without end', () => {
-    expect(parse(nested(MOST_NESTING)).ok).toBe(true)
-    expect(parse(nested(MOST_NESTING + 1)).ok).toBe(false)
-    expect(parse('{"a":'.repeat(MOST_NESTING + 1)).ok).toBe(false)
+    expect(parse(nested(MAX_NESTING)).ok).toBe(true)
+    expect(parse(nested(MAX_NESTING + 1)).ok).toBe(false)
+    expect(parse('{"a":'.repeat(MAX_NESTING + 1)).ok).toBe(false)
     expect(parse('['.repeat(1_000_000))).toMatchObject({ ok: false, sentence: 'The body nests deeper than 32 levels.' })
   })
 
   it('does not count brackets within texts', () => {
     const text = JSON.stringify({ a: '[{'.repeat(100), b: `"${'['.repeat(100)}\\`, c: '\\"['.repeat(50) })
     expect(parse(text).ok).toBe(true)
-    expect(parse(`["\\\\",${nested(MOST_NESTING)}]`).ok).toBe(false)
+    expect(parse(`["\\\\",${nested(MAX_NESTING)}]`).ok).toBe(false)
   })
 
   it.each([

@@ -1,7 +1,7 @@
 import { type BodyForm, textOfBody } from './body-text.ts'
 
 /** Deeper than any payload that means something, and shallow enough for whoever walks it. */
-export const MOST_NESTING = 32
+export const MAX_NESTING = 32
 
 /** `notes`: what was wrong with it all the same. `text`: what there is, for people. */
 export type ParsedBody =
@@ -25,7 +25,7 @@ export function parseBody(bytes: Buffer, form: BodyForm = {}): ParsedBody {
   if (text.trim() === '') {
     return no('The body is empty. A redirect on the way turns a POST into an empty call: use the final address.')
   }
-  if (nestsTooDeep(text)) return no(`The body nests deeper than ${MOST_NESTING} levels.`)
+  if (nestsTooDeep(text)) return no(`The body nests deeper than ${MAX_NESTING} levels.`)
   try {
     return { ok: true, value: JSON.parse(text), notes: [], text }
   } catch (error) {
@@ -52,7 +52,7 @@ function nestsTooDeep(text: string): boolean {
     // With this bit set, a square bracket is its curly one.
     else if ((character | 0x20) === 0x7b) {
       depth += 1
-      if (depth > MOST_NESTING) return true
+      if (depth > MAX_NESTING) return true
     } else if ((character | 0x20) === 0x7d) depth -= 1
   }
   return false

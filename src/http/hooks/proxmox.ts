@@ -5,7 +5,7 @@ import { type Converted, type Fields, isFields, rejectedWhole, wordOf } from './
 import { severityOf } from './severity.ts'
 
 const KNOWN = new Set(['title', 'message', 'severity', 'timestamp', 'fields'])
-const MOST_TITLE_LENGTH = 200
+const MAX_TITLE_LENGTH = 200
 
 /** What a notification of a type is called, and what where its severity is `error`. */
 const NAMES = new Map<string, readonly [string, string]>([
@@ -50,7 +50,7 @@ function noticeOf(
     severity: word,
     ...(fields.hostname === undefined ? {} : { host: fields.hostname }),
     // Two mails of one second differ in nothing else.
-    title: shortened(title, MOST_TITLE_LENGTH),
+    title: shortened(title, MAX_TITLE_LENGTH),
   }
   const unknown = Object.fromEntries(
     Object.entries(payload).filter(

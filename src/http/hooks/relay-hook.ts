@@ -5,14 +5,14 @@ import type { Hook } from './hook.ts'
 import { parseBody } from './parse-body.ts'
 import { accepted, refusal } from './reply.ts'
 
-const MOST_BODY_BYTES = 1024 * 1024
+const MAX_BODY_BYTES = 1024 * 1024
 
 /** Where events stand here, for the other relay: what this one delivered, that one need not. */
 export const relayHook: Hook = {
   label: 'relay',
   methods: ['POST'],
   closed: 'No other relay is configured: `relay` with the token that both share opens this.',
-  maxBodyBytes: MOST_BODY_BYTES,
+  maxBodyBytes: MAX_BODY_BYTES,
   admits: (gate, { authorization }) => gate.relayCheck?.(authorization),
   take: ({ alerting, bytes, excess }) => {
     if (excess !== undefined) {

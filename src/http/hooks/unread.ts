@@ -5,8 +5,8 @@ import { shortened } from './bounds.ts'
 import type { HookCall } from './hook.ts'
 import { severityOf } from './severity.ts'
 
-const MOST_TEXT = 2000
-const MOST_TITLE = 200
+const MAX_TEXT = 2000
+const MAX_TITLE = 200
 const HOUR_MS = 3_600_000
 
 const SECRET = '(?:pass(?:word|wd|phrase)?|secret|token|api[-_]?key|private[-_]?key|credentials?|authorization|cookie)'
@@ -44,7 +44,7 @@ export function unreadAlert({ hook, why, text, comesAgain }: Unread, call: HookC
     labels,
     annotations: {
       summary: title === '' ? what : `${what} (a call of the hook ${hook} that could not be read whole)`,
-      description: shortened([`${why}.`, clean].filter((part) => part !== '').join('\n'), MOST_TEXT),
+      description: shortened([`${why}.`, clean].filter((part) => part !== '').join('\n'), MAX_TEXT),
     },
     severity: severityIn(clean),
     startsMs: comesAgain ? hourOf(nowMs) : nowMs,
@@ -61,7 +61,7 @@ function cleaned(text: string, { authorization = '', token = '' }: HookCall): st
   const pair = /^basic /i.test(authorization) ? Buffer.from(shown, 'base64').toString('utf8') : ''
   const secrets = [shown, token, pair, pair.slice(pair.indexOf(':') + 1)].filter((secret) => secret !== '')
   // So much of it that what is shown can be cut out of it, and no more than can be looked through at once.
-  return withoutSecrets(text.slice(0, 8 * MOST_TEXT), secrets)
+  return withoutSecrets(text.slice(0, 8 * MAX_TEXT), secrets)
     .replace(KEY_BLOCK, '***')
     .replace(NAMED_SECRET, '$1***')
     .replace(IN_ADDRESS, '$1***@')
@@ -74,7 +74,7 @@ function cleaned(text: string, { authorization = '', token = '' }: HookCall): st
 function headline(text: string): string {
   const given = /["']?(?:title|subject|summary)["']?\s*[:=]\s*["']([^"\n]+)/i.exec(text)?.[1]
   const line = text.split('\n').find((one) => /\p{L}/u.test(one)) ?? ''
-  return shortened((given ?? line).trim(), MOST_TITLE)
+  return shortened((given ?? line).trim(), MAX_TITLE)
 }
 
 /** As loud as it says itself, but never less than a warning: nobody knows what was not read. */

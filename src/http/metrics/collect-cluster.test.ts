@@ -75,7 +75,7 @@ describe('metrics of a healthy cluster', () => {
     const text = await scrape(viewsWith(['pve3']))
     expect(of(text, 'replication_on_hold')).toEqual({ 'job="100-0"': 0, 'job="101-0"': 1 })
     const before = served.daemon.current
-    const claim = {
+    const request = {
       id: 'c',
       target: 'pve1',
       purpose: 'maintenance',
@@ -84,8 +84,11 @@ describe('metrics of a healthy cluster', () => {
       reason: 'disks',
     } as const
     const until = { at: served.daemon.clock }
-    const claims = { ...before.claims, c: { ...claim, revision: 1, blocks: [], until, madeAt: served.daemon.clock } }
-    served.daemon.current = { ...before, claims }
+    const requests = {
+      ...before.claims,
+      c: { ...request, revision: 1, blocks: [], until, madeAt: served.daemon.clock },
+    }
+    served.daemon.current = { ...before, claims: requests }
     expect(of(await scrape(viewsWith([])), 'replication_on_hold')).toEqual({ 'job="100-0"': 1, 'job="101-0"': 0 })
     served.daemon.current = before
   })

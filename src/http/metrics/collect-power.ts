@@ -1,12 +1,12 @@
 import type { Device, Outlet } from '../../api/outlets.ts'
-import type { Barrier, Intent, LegStep } from '../../core/power/types.ts'
+import type { Barrier, LegStep, PowerOperation } from '../../core/power/types.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import { leftMs } from '../views/moments.ts'
 import { devicesOf, outletsOf } from '../views/outlets.ts'
 import { asNumber, type Put } from './samples.ts'
 
-const KINDS: readonly Intent['kind'][] = ['cycle', 'off', 'on']
+const KINDS: readonly PowerOperation['kind'][] = ['cycle', 'off', 'on']
 const BARRIERS: readonly Barrier[] = ['checking', 'all-off', 'holding', 'all-on', 'stuck']
 const STEPS: readonly LegStep[] = ['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']
 
@@ -42,17 +42,19 @@ function collectDevice(device: Device, put: Put): void {
   }
 }
 
-function collectPlans(intents: readonly Intent[], now: At, put: Put): void {
+function collectPlans(operations: readonly PowerOperation[], now: At, put: Put): void {
   for (const kind of KINDS) {
     for (const barrier of BARRIERS) {
-      const count = intents.filter((intent) => intent.kind === kind && intent.barrier === barrier).length
+      const count = operations.filter((operation) => operation.kind === kind && operation.barrier === barrier).length
       put('proxmox_watchdog_plans', { kind, barrier }, count)
     }
   }
-  const legs = intents.flatMap((intent) => intent.legs)
+  const legs = operations.flatMap((operation) => operation.legs)
   for (const step of STEPS) {
     put('proxmox_watchdog_plan_outlets', { step }, legs.filter((leg) => leg.step === step).length)
   }
-  const overdueMs = intents.map((intent) => (intent.mustBeOnBy === undefined ? 0 : -leftMs(intent.mustBeOnBy, now)))
+  const overdueMs = operations.map((operation) =>
+    operation.mustBeOnBy === undefined ? 0 : -leftMs(operation.mustBeOnBy, now),
+  )
   put('proxmox_watchdog_plan_on_overdue_seconds', {}, Math.max(0, ...overdueMs) / 1000)
 }

@@ -3,7 +3,7 @@ import { ago, MINUTE, NOON, SECOND } from '../../../test/faces/clock.ts'
 import { calm } from '../../../test/faces/situation.ts'
 import { onBattery, outageOf, UPS } from '../../../test/faces/ups-situation.ts'
 import type { State } from '../../core/state/types.ts'
-import type { UpsDesk } from '../../ports/ups-desk.ts'
+import type { UpsControl } from '../../ports/ups.ts'
 import { labelText } from '../metric-text.ts'
 import { collectUps } from './collect-ups.ts'
 import { nutText } from './nut-text.ts'
@@ -100,7 +100,7 @@ describe('what UPSes tell, as nut_exporter names it', () => {
     'battery.charge-low': '21',
     'strange name': '1',
   }
-  const desk = { variables: () => told } as unknown as UpsDesk
+  const desk = { variables: () => told } as unknown as UpsControl
   const lines = (state: State) =>
     nutText(state, NOON, desk)
       .split('\n')

@@ -1,9 +1,9 @@
 import type { State } from '../../core/state/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
-import { budgetOf } from '../../core/ups/budget.ts'
-import { planRisks } from '../../core/ups/plan-risks.ts'
+import { isHeard, liveOutage, saysOff, supplyOf, wordsOf } from '../../core/ups/battery/supply.ts'
+import { planRisks } from '../../core/ups/forecast/risks.ts'
 import type { UpsPolicy } from '../../core/ups/policy.ts'
-import { isHeard, liveOutage, saysOff, supplyOf, wordsOf } from '../../core/ups/supply.ts'
+import { budgetOf } from '../../core/ups/timing/budget.ts'
 import type { HostStep, PowerOutage } from '../../core/ups/types.ts'
 import { asNumber, type Put } from './samples.ts'
 

@@ -98,9 +98,9 @@ function everything() {
     },
   ]
   served.daemon.watched = [cluster]
-  served.daemon.tell('refused', 'A guard holds.', { host: 'pve3', guards: ['cycle-limit', 'storm'] })
-  served.daemon.tell('cycle-begun', 'The power is being cut.', { host: 'pve2' })
-  served.daemon.tell('cycle-would-begin', 'In mode act it would be.', { host: 'pve1' })
+  served.daemon.report('refused', 'A guard holds.', { host: 'pve3', guards: ['cycle-limit', 'storm'] })
+  served.daemon.report('cycle-begun', 'The power is being cut.', { host: 'pve2' })
+  served.daemon.report('cycle-would-begin', 'In mode act it would be.', { host: 'pve1' })
 }
 
 describe('metrics', () => {
@@ -140,9 +140,9 @@ describe('metrics', () => {
     expect(lines(await scrape(), 'host_power_cycles_total')[0]).toBe(
       'host_power_cycles_total{host="pve1",cluster="home"} 0',
     )
-    served.daemon.tell('cycle-begun', 'x', { host: 'pve1' })
-    served.daemon.tell('refused', 'x', { host: 'pve1', guards: ['storm'] })
-    served.daemon.tell('refused', 'x', { host: 'pve1', guards: ['storm', 'paused'] })
+    served.daemon.report('cycle-begun', 'x', { host: 'pve1' })
+    served.daemon.report('refused', 'x', { host: 'pve1', guards: ['storm'] })
+    served.daemon.report('refused', 'x', { host: 'pve1', guards: ['storm', 'paused'] })
     await scrape()
     const text = await scrape()
     expect(lines(text, 'host_power_cycles_total')[0]).toBe('host_power_cycles_total{host="pve1",cluster="home"} 1')
@@ -166,12 +166,12 @@ describe('metrics', () => {
   })
 
   it('silence a host that is off because somebody wants it so', async () => {
-    const claims = {
+    const requests = {
       c: { ...(cycling().claims['claim-3'] as NonNullable<ReturnType<typeof cycling>['claims'][string]>), id: 'c' },
     }
-    served.daemon.current = calm({ claims: { c: { ...claims.c, purpose: 'maintenance', goal: 'hands-off' } } })
+    served.daemon.current = calm({ claims: { c: { ...requests.c, purpose: 'maintenance', goal: 'hands-off' } } })
     expect(lines(await scrape(), 'host_hands_off')[1]).toBe('host_hands_off{host="pve2",cluster="home"} 1')
-    served.daemon.current = calm({ claims })
+    served.daemon.current = calm({ claims: requests })
     expect(lines(await scrape(), 'host_hands_off')[1]).toBe('host_hands_off{host="pve2",cluster="home"} 0')
   })
 

@@ -8,10 +8,10 @@ import { collectPower } from './collect-power.ts'
 import { collectProbes } from './collect-probes.ts'
 import { collectUps } from './collect-ups.ts'
 import { collectWatchdog } from './collect-watchdog.ts'
+import { EventCounters } from './event-counters.ts'
 import { Families } from './families.ts'
 import { nutText } from './nut-text.ts'
 import { spared } from './spared.ts'
-import { ToldCounters } from './told-counters.ts'
 
 export type Metrics = {
   readonly contentType: string
@@ -21,7 +21,7 @@ export type Metrics = {
 }
 
 export function createMetrics(daemon: Daemon): Metrics {
-  const told = new ToldCounters(daemon)
+  const told = new EventCounters(daemon)
   const text = spared(
     () => textOf(daemon, told),
     () => daemon.now().monoMs,
@@ -34,7 +34,7 @@ export function createMetrics(daemon: Daemon): Metrics {
 }
 
 /** Everything is read anew from one state, so a host that is gone leaves no series behind. */
-function textOf(daemon: Daemon, told: ToldCounters): string {
+function textOf(daemon: Daemon, told: EventCounters): string {
   const families = new Families()
   const { put } = families
   const state = daemon.state()
@@ -48,5 +48,5 @@ function textOf(daemon: Daemon, told: ToldCounters): string {
   collectWatchdog(daemon, put)
   told.collect(state, put)
   for (const seen of clustersNow(daemon)) collectCluster(seen, state, put)
-  return `${families}${nutText(state, now, daemon.upsDesk?.())}`
+  return `${families}${nutText(state, now, daemon.upsControl?.())}`
 }

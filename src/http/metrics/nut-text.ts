@@ -1,7 +1,7 @@
 import type { State } from '../../core/state/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
-import { isHeard, wordsOf } from '../../core/ups/supply.ts'
-import type { UpsDesk } from '../../ports/ups-desk.ts'
+import { isHeard, wordsOf } from '../../core/ups/battery/supply.ts'
+import type { UpsControl } from '../../ports/ups.ts'
 import { labelText, MetricText } from '../metric-text.ts'
 
 const PREFIX = 'network_ups_tools_'
@@ -17,7 +17,7 @@ const NO_NUMBER = /\.(?:serial|id|macaddr|firmware|date|part|productid|vendorid)
  * What each UPS tells under the names and labels of nut_exporter (DRuggeri), so that its dashboards work: each variable
  * of NUT that is a number, `ups_status` by flag, and `device_info`. A UPS that is not heard is left out.
  */
-export function nutText(state: State, now: At, desk: UpsDesk | undefined): string {
+export function nutText(state: State, now: At, desk: UpsControl | undefined): string {
   if (desk === undefined) return ''
   const families = new Map<string, { readonly help: string; readonly samples: [string, number][] }>()
   const put = (name: string, help: string, labels: Readonly<Record<string, string>>, value: number) => {

@@ -1,6 +1,6 @@
+import { type Believed, believeOf } from '../../core/cluster/believed.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { qdeviceTold } from '../../core/cluster/qdevice.ts'
-import { type Told, tellOf } from '../../core/cluster/told.ts'
 import type {
   ApiVersion,
   Backups,
@@ -74,12 +74,12 @@ type Field = 'status' | 'resources' | 'version' | 'backups' | 'qdevice' | 'guest
 
 function fresh<F extends Field>({ views, model, pollMs }: Sight, view: NodeView, field: F) {
   const asked = { views, agreement: model.agreement, now: model.at }
-  const told = tellOf(pollMs === undefined ? asked : { ...asked, pollMs }, view, field)
-  return told?.fresh === true ? (told as Told<NonNullable<NodeView[F]>['value']>) : undefined
+  const told = believeOf(pollMs === undefined ? asked : { ...asked, pollMs }, view, field)
+  return told?.fresh === true ? (told as Believed<NonNullable<NodeView[F]>['value']>) : undefined
 }
 
 function newest<F extends Field>(sight: Sight, views: readonly NodeView[], field: F) {
-  let best: Told<NonNullable<NodeView[F]>['value']> | undefined
+  let best: Believed<NonNullable<NodeView[F]>['value']> | undefined
   for (const view of views) {
     const told = fresh(sight, view, field)
     if (told !== undefined && (best === undefined || told.ageMs < best.ageMs)) best = told

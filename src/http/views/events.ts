@@ -1,11 +1,11 @@
 import type { z } from 'zod'
-import type { Event, Events, eventsQuery } from '../../api/events.ts'
-import type { Told } from '../../core/state/types.ts'
+import type { Events, Event as EventView, eventsQuery } from '../../api/events.ts'
+import type { Event } from '../../core/state/types.ts'
 import type { EventQuery, StoredEvent } from '../../ports/daemon.ts'
 import { isoOf } from './moments.ts'
 
-export function eventOf(told: Told & { readonly id?: number }): Event {
-  const { id, at, code, severity, sentence, host, device, outlet, intent, guards } = told
+export function eventOf(told: Event & { readonly id?: number }): EventView {
+  const { id, at, code, severity, sentence, host, device, outlet, intent: operation, guards } = told
   return {
     id,
     at: isoOf(at.wallMs),
@@ -15,7 +15,7 @@ export function eventOf(told: Told & { readonly id?: number }): Event {
     host,
     device,
     outlet,
-    intent,
+    intent: operation,
     guards: guards === undefined ? undefined : [...guards],
   }
 }

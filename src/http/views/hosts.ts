@@ -8,7 +8,7 @@ import { type At, elapsedMs, reached } from '../../core/time.ts'
 import type { Daemon, Explanation, ProbeStat } from '../../ports/daemon.ts'
 import { futureOf, maybe, pastOf } from './moments.ts'
 import { outletsOf } from './outlets.ts'
-import { claimOf, plansOf } from './plans.ts'
+import { plansOf, requestOf } from './plans.ts'
 
 const DAY_MS = 86_400_000
 
@@ -88,13 +88,15 @@ function doubtsOf(state: State, host: HostPolicy) {
   return doubts.length === 0 ? undefined : doubts
 }
 
-const targetsIn = derived((intents: State['intents']) => new Set(Object.values(intents).map(({ target }) => target)))
+const targetsIn = derived(
+  (operations: State['intents']) => new Set(Object.values(operations).map(({ target }) => target)),
+)
 
 /**
  * Whether anything lies ahead of a host. Explaining one asks every guard about every host of its cluster, which is too
  * much to do for thousands that are well.
  */
-export function isWell(host: string, { state }: Look): boolean {
+export function isHealthy(host: string, { state }: Look): boolean {
   const known = state.hostsNow[host]
   return (
     known?.verdict === 'up' &&
@@ -133,7 +135,7 @@ export function hostReportOf(daemon: Daemon, name: string): HostReport | undefin
     guards: (explanation?.guards ?? []).map(({ code, holds, sentence }) => ({ code, holds, sentence })),
     plans: plansOf(look.state, look.now).filter((plan) => targets.has(plan.target)),
     claims: Object.values(look.state.claims)
-      .filter((claim) => claim.target === '*' || targets.has(claim.target))
-      .map((claim) => claimOf(claim, look.now)),
+      .filter((request) => request.target === '*' || targets.has(request.target))
+      .map((request) => requestOf(request, look.now)),
   }
 }

@@ -1,7 +1,7 @@
 import type { Device, Outlet } from '../../api/outlets.ts'
 import type { DevicePolicy, HostPolicy } from '../../core/policy.ts'
 import { policyIndex } from '../../core/policy-index.ts'
-import { type Intent, type Leg, outletKey } from '../../core/power/types.ts'
+import { type Leg, outletKey, type PowerOperation } from '../../core/power/types.ts'
 import { derived } from '../../core/state/derived.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
@@ -35,9 +35,9 @@ function feedingOf(state: State): Map<string, Feeding> {
 }
 
 /** What is being done with each outlet, by `DEVICE/OUTLET`. */
-const legsIn = derived((intents: State['intents']) => {
-  const legs = Object.values(intents).flatMap((intent: Intent) =>
-    intent.legs.map((leg: Leg) => ({ leg, owed: owesOn(intent, leg) })),
+const legsIn = derived((operations: State['intents']) => {
+  const legs = Object.values(operations).flatMap((operation: PowerOperation) =>
+    operation.legs.map((leg: Leg) => ({ leg, owed: owesOn(operation, leg) })),
   )
   return Map.groupBy(legs, ({ leg }) => outletKey(leg.ref))
 })

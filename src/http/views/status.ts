@@ -3,10 +3,10 @@ import type { State } from '../../core/state/types.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { eventsOf } from './events.ts'
 import { healthOf } from './health.ts'
-import { hostOf, isWell, type Look, lookAt } from './hosts.ts'
+import { hostOf, isHealthy, type Look, lookAt } from './hosts.ts'
 import { isoOf, maybe, pastOf } from './moments.ts'
 import { devicesOf } from './outlets.ts'
-import { claimOf, plansOf } from './plans.ts'
+import { plansOf, requestOf } from './plans.ts'
 import { siteTroubles } from './site.ts'
 
 /** How many of the last events a status shows. */
@@ -17,7 +17,7 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
   const { state, now } = look
   const round = state.roundNow.now
   const hosts = state.policy.hosts.map((host) =>
-    hostOf(host, isWell(host.name, look) ? undefined : daemon.explain(host.name), look),
+    hostOf(host, isHealthy(host.name, look) ? undefined : daemon.explain(host.name), look),
   )
   return {
     version: daemon.about.version,
@@ -42,7 +42,7 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
     devices: devicesOf(state, now),
     otherOutlets: look.outlets.filter((outlet) => outlet.host === undefined),
     plans: plansOf(state, now),
-    claims: Object.values(state.claims).map((claim) => claimOf(claim, now)),
+    claims: Object.values(state.claims).map((request) => requestOf(request, now)),
     events: eventsOf(recent).events,
   }
 }

@@ -1,9 +1,9 @@
 import type { UpsAnswer, UpsOutage, UpsUnit } from '../../api/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
+import { isHeard, liveOutage, saysOff, supplyOf, wordsOf } from '../../core/ups/battery/supply.ts'
 import type { UnitPolicy } from '../../core/ups/policy.ts'
 import { reportOf } from '../../core/ups/report.ts'
-import { isHeard, liveOutage, saysOff, supplyOf, wordsOf } from '../../core/ups/supply.ts'
 import type { PowerOutage } from '../../core/ups/types.ts'
 import { isoOf, maybe, pastOf } from './moments.ts'
 

@@ -17,7 +17,7 @@ import { describeLab, type LabServers, type LabState } from './state.ts'
 import type { UpsdServer } from './upsd/upsd-server.ts'
 
 /** No timer waits longer: `setTimeout` counts in 31 bits. */
-const LONGEST_WAIT_MS = 60_000
+const MAX_WAIT_MS = 60_000
 
 type OwnServers = LabServers & { readonly gateway: Listener; readonly pve: PveApi; readonly upsd?: UpsdServer }
 
@@ -147,7 +147,7 @@ export class Lab {
     clearTimeout(this.#timer)
     const dueMs = nextDueMs(this.world)
     if (dueMs === undefined) return
-    const waitMs = Math.min(LONGEST_WAIT_MS, Math.ceil(this.#clock.realUntilMs(dueMs)))
+    const waitMs = Math.min(MAX_WAIT_MS, Math.ceil(this.#clock.realUntilMs(dueMs)))
     this.#timer = setTimeout(() => {
       this.catchUp()
       this.#schedule()

@@ -9,7 +9,7 @@ import { LISTEN_BACKLOG, type Silence, silence } from './silence.ts'
  */
 export type ListenerMode = 'answering' | 'accepting' | 'silent' | 'closed'
 
-const MOST_CONNECTIONS = 256
+const MAX_CONNECTIONS = 256
 const LISTEN_TRIES = 40
 const LISTEN_RETRY_MS = 25
 
@@ -106,7 +106,7 @@ export class Listener {
 
   #accept(socket: Socket): void {
     socket.on('error', () => {})
-    if (this.#sockets.size >= MOST_CONNECTIONS) {
+    if (this.#sockets.size >= MAX_CONNECTIONS) {
       socket.resetAndDestroy()
       return
     }

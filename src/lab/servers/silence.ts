@@ -5,7 +5,7 @@ import { LabFault } from './lab-fault.ts'
 
 /** Of the lab's listening sockets. Small, so that few connections fill the queue; the kernel holds one more. */
 export const LISTEN_BACKLOG = 3
-const MOST_FILLERS = LISTEN_BACKLOG + 4
+const MAX_FILLERS = LISTEN_BACKLOG + 4
 const FILLER_WAIT_MS = 40
 
 /**
@@ -23,7 +23,7 @@ export async function silence(server: Server, address: string, port: number): Pr
   server.close()
   const fillers: Socket[] = []
   let full = false
-  while (!full && fillers.length < MOST_FILLERS) {
+  while (!full && fillers.length < MAX_FILLERS) {
     const filler = connect({ host: address, port })
     filler.on('error', () => {})
     fillers.push(filler)

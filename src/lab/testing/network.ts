@@ -18,9 +18,9 @@ export async function claimNetwork(): Promise<string> {
 }
 
 async function hasClaimed(network: string): Promise<boolean> {
-  const claim = createServer().unref().listen(CLAIM.port, `${network}.${CLAIM.host}`)
+  const request = createServer().unref().listen(CLAIM.port, `${network}.${CLAIM.host}`)
   try {
-    await once(claim, 'listening')
+    await once(request, 'listening')
     return true
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false

@@ -20,7 +20,7 @@ export type Postable = {
  * next look at its group (`group_interval`, 5 min where nothing else is said).
  */
 const NOTICE_MS = 900_000
-const MOST_PLAIN = 200
+const MAX_PLAIN = 200
 /** A clock that is merely not quite right. */
 const AHEAD_MS = 30_000
 
@@ -67,7 +67,7 @@ function postable(alert: MessageAlert, message: Message, { nowMs, firingForMs, p
   const labels = acceptable(alert.labels)
   return {
     labels: isOnce ? withOccurrence(labels, iso(begunMs)) : labels,
-    annotations: plain ? { summary: cut(oneLine(summary), MOST_PLAIN) } : annotationsOf({ ...alert, summary }),
+    annotations: plain ? { summary: cut(oneLine(summary), MAX_PLAIN) } : annotationsOf({ ...alert, summary }),
     startsAt: iso(startsMs),
     endsAt: iso(isMoment(endsMs) ? endsMs : nowMs),
     ...(address === undefined ? {} : { generatorURL: address }),

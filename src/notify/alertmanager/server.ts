@@ -17,9 +17,9 @@ export const REAL: Surroundings = {
   sleep: (ms, signal) => sleep(ms, undefined, { signal }).catch(() => undefined),
 }
 
-const MOST_BYTES_OF_ALERTS = 4 * 1024 * 1024
+const MAX_BYTES_OF_ALERTS = 4 * 1024 * 1024
 /** Calls that wait for one that is slow. Whatever is more is missed, and told once it answers. */
-const MOST_WAITING = 2
+const MAX_WAITING = 2
 /** `Date` has whole seconds, and an answer takes its time: clocks that are closer than this agree. */
 const CLOCKS_AGREE_MS = 30_000
 
@@ -66,7 +66,7 @@ export class AlertmanagerServer implements StateServer {
   }
 
   async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    if (this.#waiting > MOST_WAITING) {
+    if (this.#waiting > MAX_WAITING) {
       this.#missed += 1
       return refused('timeout', 'later', 'it has not answered the calls before this one yet')
     }
@@ -92,7 +92,7 @@ export class AlertmanagerServer implements StateServer {
     return this.#around.call({
       url: `${this.#url}/api/v2${path}`,
       timeoutMs: timeout,
-      maxAnswerBytes: MOST_BYTES_OF_ALERTS,
+      maxAnswerBytes: MAX_BYTES_OF_ALERTS,
       ...call,
       headers: { ...credentialsOf(this.#settings).header, ...call.headers },
       ...(tls === undefined ? {} : { tls }),

@@ -4,12 +4,12 @@ import { Disclosed } from '../../config/secret.ts'
 import { schema } from './settings.ts'
 import { fromUrl } from './short-url.ts'
 
-const LEAST = { servers: ['http://10.0.0.5:9093/'] }
+const MIN = { servers: ['http://10.0.0.5:9093/'] }
 
 describe('settings', () => {
   it('need an address', () => {
-    expect(schema.parse(LEAST)).toEqual({ servers: ['http://10.0.0.5:9093'], timeout: 10_000, firingFor: 300_000 })
-    expect(schema.parse({ ...LEAST, token: { env: 'TOKEN' } }).token?.toString()).toBe('secret from environment TOKEN')
+    expect(schema.parse(MIN)).toEqual({ servers: ['http://10.0.0.5:9093'], timeout: 10_000, firingFor: 300_000 })
+    expect(schema.parse({ ...MIN, token: { env: 'TOKEN' } }).token?.toString()).toBe('secret from environment TOKEN')
   })
 
   it.each([
@@ -27,14 +27,14 @@ describe('settings', () => {
     [{ firingFor: '30d' }],
     [{ receiver: 'x' }],
   ])('%j are none', (wrong) => {
-    expect(schema.safeParse({ ...LEAST, ...wrong }).success).toBe(false)
+    expect(schema.safeParse({ ...MIN, ...wrong }).success).toBe(false)
   })
 
   it('describe every key, and can be extended by what belongs to every channel', () => {
     const { properties = {} } = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' })
     expect(Object.keys(properties)).toContain('tls')
     for (const [key, value] of Object.entries(properties)) expect(value, key).toHaveProperty('description')
-    expect(schema.safeExtend({ name: z.string() }).parse({ ...LEAST, name: 'am' }).name).toBe('am')
+    expect(schema.safeExtend({ name: z.string() }).parse({ ...MIN, name: 'am' }).name).toBe('am')
   })
 })
 

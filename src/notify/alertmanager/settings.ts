@@ -6,14 +6,14 @@ import { serverAddress } from '../addresses.ts'
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
-const MOST_SERVERS = 8
+const MAX_SERVERS = 8
 
 /** What a short URL gives, too. */
 const inTheOpen = {
   servers: z
     .array(serverAddress())
     .min(1, 'at least one address is expected')
-    .max(MOST_SERVERS)
+    .max(MAX_SERVERS)
     .refine((all) => new Set(all).size === all.length, 'each address once is expected')
     .describe(
       'Each Alertmanager by its own address, such as http://10.0.0.5:9093, with its path where it lives below one. All get ' +

@@ -5,8 +5,8 @@ import { COLOURS, isMoment, mark, oneLine } from '../wording.ts'
 import { asText } from './markdown.ts'
 
 /** Limits of the API: https://docs.discord.com/developers/resources/message#embed-object-embed-limits */
-const MOST = { title: 256, description: 4096, fields: 25, name: 256, value: 1024 }
-const MOST_FOOTER = 80
+const MAX = { title: 256, description: 4096, fields: 25, name: 256, value: 1024 }
+const MAX_FOOTER = 80
 
 type Field = { readonly name: string; readonly value: string; readonly inline: true }
 /** No `url`: of embeds with one URL only the first would be shown. */
@@ -21,8 +21,8 @@ export type Embed = {
 
 /** One alert in at most `most` characters over all its texts. `most` is at least 500. */
 export function embedOf(alert: MessageAlert, message: Message, most: number): Embed {
-  const title = longestBeginning(oneLine(`${mark(alert)} ${alert.summary}`), MOST.title, asText)
-  const footer = longestBeginning(oneLine(`${message.sender} · incident ${alert.incident}`), MOST_FOOTER, asItIs)
+  const title = longestBeginning(oneLine(`${mark(alert)} ${alert.summary}`), MAX.title, asText)
+  const footer = longestBeginning(oneLine(`${message.sender} · incident ${alert.incident}`), MAX_FOOTER, asItIs)
   const left = most - title.length - footer.length
   const linked = linkLine(alert, left / 3)
   const fields = fieldsOf(alert, Math.floor(left / 3))
@@ -31,7 +31,7 @@ export function embedOf(alert: MessageAlert, message: Message, most: number): Em
   const atMs = alert.endsMs ?? alert.startsMs
   return {
     title,
-    description: `${longestBeginning(lines, Math.min(left - used, MOST.description - linked.length), asText)}${linked}`,
+    description: `${longestBeginning(lines, Math.min(left - used, MAX.description - linked.length), asText)}${linked}`,
     color: alert.status === 'resolved' ? COLOURS.resolved : COLOURS[alert.severity],
     fields,
     footer: { text: footer },
@@ -61,11 +61,11 @@ function fieldsOf({ labels }: MessageAlert, room: number): Field[] {
   let used = 0
   for (const [label, content] of Object.entries(labels)) {
     if (label === 'alertname' || label === 'severity') continue
-    const name = longestBeginning(oneLine(label), Math.min(MOST.name, Math.floor(room / 2)), asText)
-    const value = longestBeginning(oneLine(content), Math.min(MOST.value, Math.floor(room / 2)), asText)
+    const name = longestBeginning(oneLine(label), Math.min(MAX.name, Math.floor(room / 2)), asText)
+    const value = longestBeginning(oneLine(content), Math.min(MAX.value, Math.floor(room / 2)), asText)
     if (name === '' || value === '') continue
     used += name.length + value.length
-    if (used > room || fields.length === MOST.fields) break
+    if (used > room || fields.length === MAX.fields) break
     fields.push({ name, value, inline: true })
   }
   return fields

@@ -3,8 +3,8 @@ import { longestBeginning } from '../fit.ts'
 import { isAllInTitle, oneLine, titleLine } from '../wording.ts'
 import { asText } from './markdown.ts'
 
-const MOST_TITLE = 300
-const MOST_LATE = 300
+const MAX_TITLE = 300
+const MAX_LATE = 300
 
 /** Who may be pinged, in the API's words. Always sent: without it Discord pings whomever the text names. */
 export type AllowedMentions = {
@@ -21,10 +21,10 @@ export type Head = { readonly text: string; readonly mentions: AllowedMentions }
 export function headOf(message: Message, mention: readonly string[], isFirst: boolean, titled: boolean): Head {
   const title = titled || !isAllInTitle(message) || message.kind !== 'alerts' ? titleLine(message) : ''
   if (!isFirst)
-    return { text: `**${longestBeginning(titleLine(message), MOST_TITLE, asText)}** (continued)`, mentions: NOBODY }
+    return { text: `**${longestBeginning(titleLine(message), MAX_TITLE, asText)}** (continued)`, mentions: NOBODY }
   const pinged = rings(message) ? [...new Set(mention)] : []
-  const bold = title === '' ? '' : `**${longestBeginning(title, MOST_TITLE, asText)}**`
-  const late = message.late === undefined ? '' : longestBeginning(oneLine(message.late), MOST_LATE, asText)
+  const bold = title === '' ? '' : `**${longestBeginning(title, MAX_TITLE, asText)}**`
+  const late = message.late === undefined ? '' : longestBeginning(oneLine(message.late), MAX_LATE, asText)
   const first = [...pinged.map(written), bold].filter((word) => word !== '').join(' ')
   return { text: [first, late].filter((line) => line !== '').join('\n'), mentions: allowed(pinged) }
 }

@@ -6,9 +6,9 @@ import { type Embed, embedOf, sizeOf } from './embed.ts'
 import { type AllowedMentions, headOf } from './head.ts'
 import { asText } from './markdown.ts'
 
-const MOST_EMBEDS = 10
-const MOST_IN_EMBEDS = 6000
-const MOST_CONTENT = 2000
+const MAX_EMBEDS = 10
+const MAX_IN_EMBEDS = 6000
+const MAX_CONTENT = 2000
 
 /** What is posted. Empty `content` and `embeds` take away, in an edit, what stood there. */
 export type Post = {
@@ -31,7 +31,7 @@ function* richParts(from: number, { message, mention }: Layout): Generator<Part<
   const most = share(message.alerts.length, { total: 30_000, least: 580, most: 5900 })
   const embeds = written(message.alerts.slice(from), (alert) => embedOf(alert, message, most))
   let isFirst = from === 0
-  for (const group of packed(embeds, { count: MOST_EMBEDS, size: MOST_IN_EMBEDS, sizeOf })) {
+  for (const group of packed(embeds, { count: MAX_EMBEDS, size: MAX_IN_EMBEDS, sizeOf })) {
     const { text, mentions } = headOf(message, mention, isFirst, false)
     yield { alerts: group.length, body: { content: text, embeds: group, allowed_mentions: mentions } }
     isFirst = false
@@ -41,13 +41,13 @@ function* richParts(from: number, { message, mention }: Layout): Generator<Part<
 function* plainParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
   const first = headOf(message, mention, true, true)
   const next = headOf(message, mention, false, true)
-  const room = MOST_CONTENT - Math.max(first.text.length, next.text.length)
+  const room = MAX_CONTENT - Math.max(first.text.length, next.text.length)
   const most = share(message.alerts.length, { total: 10_000, least: 300, most: room - 2 })
   const texts = written(message.alerts.slice(from), (alert) => {
     return longestBeginning(plainAlert(alert, message), most, asText)
   })
   let head = from === 0 ? first : next
-  for (const group of packed(texts, { count: MOST_CONTENT, size: room, sizeOf: (text) => text.length + 2 })) {
+  for (const group of packed(texts, { count: MAX_CONTENT, size: room, sizeOf: (text) => text.length + 2 })) {
     const content = [head.text, ...group].join('\n\n')
     yield { alerts: group.length, body: { content, embeds: [], allowed_mentions: head.mentions } }
     head = next

@@ -5,9 +5,9 @@ import type { EmailSettings } from './settings.ts'
 import { idsOf } from './thread.ts'
 
 /** Longer subjects are cut by mail programs anyway. */
-const MOST_SUBJECT = 180
+const MAX_SUBJECT = 180
 /** Of the plain form, which is what is tried where the server said that a message is too large. */
-const MOST_PLAIN_BYTES = 64 * 1024
+const MAX_PLAIN_BYTES = 64 * 1024
 
 /** The whole message, MIME and all, ready for DATA. `plain`: without the HTML, and cut where it is very long. */
 export async function compose(
@@ -22,8 +22,8 @@ export async function compose(
   const composer = new MailComposer({
     from: { name: oneLine(message.sender), address: from },
     to: [...to],
-    subject: titleLine(message, MOST_SUBJECT),
-    text: plain ? cutBytes(text, MOST_PLAIN_BYTES) : text,
+    subject: titleLine(message, MAX_SUBJECT),
+    text: plain ? cutBytes(text, MAX_PLAIN_BYTES) : text,
     ...(plain ? {} : { html: htmlOf(message) }),
     messageId,
     inReplyTo: threadId,

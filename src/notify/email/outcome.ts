@@ -36,12 +36,12 @@ export function outcomeOf(trouble: Trouble, tried: Tried): Refused {
   return replyCode === undefined ? broken(trouble, tried) : answered(replyCode, trouble, tried)
 }
 
-function broken({ stage, code = 'UNKNOWN', handed, mostBytes }: Trouble, { plain }: Tried): Refused {
+function broken({ stage, code = 'UNKNOWN', handed, maxBytes }: Trouble, { plain }: Tried): Refused {
   if (TLS_CODE.test(code)) return refused('tls', 'later', `the secure connection to the mail server failed (${code})`)
   if (code === 'ENOAUTH') return refused('credentials-refused', 'later', 'the mail server takes no login')
   if (code === 'EAUTH') return refused('credentials-refused', 'later', 'the mail server takes no login that we know')
   if (code === 'EMESSAGE') {
-    const most = mostBytes === undefined ? '' : `, which is ${mostBytes.toLocaleString('en')} bytes`
+    const most = maxBytes === undefined ? '' : `, which is ${maxBytes.toLocaleString('en')} bytes`
     return refused('too-large', plain ? 'never' : 'plain', `the mail is larger than the mail server takes${most}`)
   }
   if (code === 'EPROTOCOL') {

@@ -4,13 +4,13 @@ import { Disclosed, Secret } from '../../config/secret.ts'
 import { schema, securityOf } from './settings.ts'
 import { fromUrl } from './short-url.ts'
 
-const LEAST = { host: 'mail.example.org', from: 'watchdog@example.org', to: ['anna@example.org'] }
+const MIN = { host: 'mail.example.org', from: 'watchdog@example.org', to: ['anna@example.org'] }
 
 describe('settings', () => {
   it('need a server and addresses', () => {
-    expect(schema.parse(LEAST)).toEqual({ ...LEAST, security: 'starttls', timeout: 60_000 })
+    expect(schema.parse(MIN)).toEqual({ ...MIN, security: 'starttls', timeout: 60_000 })
     const login = { user: 'watchdog', password: { env: 'MAIL_PASSWORD' } }
-    expect(schema.parse({ ...LEAST, ...login }).password).toEqual(new Secret({ env: 'MAIL_PASSWORD' }))
+    expect(schema.parse({ ...MIN, ...login }).password).toEqual(new Secret({ env: 'MAIL_PASSWORD' }))
   })
 
   it.each([
@@ -43,14 +43,14 @@ describe('settings', () => {
     [{ timeout: '10ms' }],
     [{ attach: true }],
   ])('%j are none', (wrong) => {
-    expect(schema.safeParse({ ...LEAST, ...wrong }).success).toBe(false)
+    expect(schema.safeParse({ ...MIN, ...wrong }).success).toBe(false)
   })
 
   it('describe every key, and can be extended by what belongs to every channel', () => {
     const { properties = {} } = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' })
     expect(Object.keys(properties)).toContain('tls')
     for (const [key, value] of Object.entries(properties)) expect(value, key).toHaveProperty('description')
-    expect(schema.safeExtend({ name: z.string() }).parse({ ...LEAST, name: 'mail' }).name).toBe('mail')
+    expect(schema.safeExtend({ name: z.string() }).parse({ ...MIN, name: 'mail' }).name).toBe('mail')
   })
 })
 

@@ -20,7 +20,7 @@ export function securityOf({ security, port }: Pick<EmailSettings, 'security' | 
 /** An address without a name: what may stand within `<...>` of an envelope, in plain ASCII, without quoting. */
 const ADDRESS = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/
 const ADDRESS_EXPECTED = 'an e-mail address is expected, such as admin@example.org'
-const MOST_RECIPIENTS = 50
+const MAX_RECIPIENTS = 50
 
 const address = () => z.string({ error: ADDRESS_EXPECTED }).regex(ADDRESS, ADDRESS_EXPECTED)
 
@@ -46,7 +46,7 @@ const inTheOpen = {
   to: z
     .array(address())
     .min(1, 'at least one address is expected')
-    .max(MOST_RECIPIENTS)
+    .max(MAX_RECIPIENTS)
     .refine((all) => new Set(all).size === all.length, 'each address once is expected')
     .describe(
       'Who gets them. A message counts as delivered once the server took it for one of them. Whom it refused for now gets ' +

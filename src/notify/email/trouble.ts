@@ -19,7 +19,7 @@ export type Trouble = {
   /** Where it was all recipients that were refused: each of them. */
   readonly refused?: readonly Refusal[]
   /** The largest mail that the server takes, where ours is larger. */
-  readonly mostBytes?: number
+  readonly maxBytes?: number
   /** A sentence of ours about the certificate. */
   readonly sentence?: string
 }
@@ -49,7 +49,7 @@ type LibraryError = {
 export function troubleOf(error: unknown, at: Pick<Trouble, 'stage' | 'handed'>): Trouble {
   const { message, code, originalCode, response, responseCode, command, rejectedErrors, syscall } =
     error as LibraryError
-  const mostBytes = code === 'EMESSAGE' ? /larger than allowed (\d+)/.exec(message ?? '')?.[1] : undefined
+  const maxBytes = code === 'EMESSAGE' ? /larger than allowed (\d+)/.exec(message ?? '')?.[1] : undefined
   const found = originalCode ?? code
   return {
     ok: false,
@@ -58,7 +58,7 @@ export function troubleOf(error: unknown, at: Pick<Trouble, 'stage' | 'handed'>)
     ...(found === undefined ? {} : { code: found }),
     ...(typeof response === 'string' ? { reply: response } : {}),
     ...(typeof responseCode === 'number' ? { replyCode: responseCode } : {}),
-    ...(mostBytes === undefined ? {} : { mostBytes: Number(mostBytes) }),
+    ...(maxBytes === undefined ? {} : { maxBytes: Number(maxBytes) }),
     ...(typeof command === 'string' ? { command } : {}),
     ...(rejectedErrors === undefined ? {} : { refused: refusalsOf(rejectedErrors) }),
   }

@@ -5,7 +5,7 @@ import type { TextLimits, TextPart } from '../text-parts.ts'
 import { cut, oneLine } from '../wording.ts'
 import type { NtfySettings } from './settings.ts'
 
-const ACTIONS_MOST = 3
+const ACTIONS_MAX = 3
 
 /**
  * From ntfy's documentation: a message of more than 4096 bytes becomes an attachment, and the JSON around it may have
@@ -75,7 +75,7 @@ function runbooksOf({ alerts }: TextPart): object[] {
     const url = webAddress(runbookUrl)
     if (url !== undefined && !found.has(url)) found.set(url, oneLine(labels.alertname ?? ''))
   }
-  return [...found].slice(0, ACTIONS_MOST).map(([url, name]) => ({
+  return [...found].slice(0, ACTIONS_MAX).map(([url, name]) => ({
     action: 'view',
     label: found.size === 1 || name === '' ? 'Runbook' : cut(`Runbook ${name}`, 40),
     url,

@@ -13,11 +13,11 @@ export type Block =
   | { readonly type: 'context'; readonly elements: readonly Markup[] }
   | { readonly type: 'divider' }
 
-const MOST_HEADER = 150
+const MAX_HEADER = 150
 export const DIVIDER: Block = { type: 'divider' }
 
 export function header(text: string, ending = ''): Block {
-  const beginning = longestBeginning(text, MOST_HEADER - ending.length, asText)
+  const beginning = longestBeginning(text, MAX_HEADER - ending.length, asText)
   return { type: 'header', text: { type: 'plain_text', text: `${beginning}${ending}`, emoji: false } }
 }
 

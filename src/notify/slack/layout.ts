@@ -7,15 +7,15 @@ import { type Block, DIVIDER, header, linkRow, markup, section, sizeOf } from '.
 import { asText } from './text.ts'
 
 /** Of 50 blocks that a message may have: three for each alert, and the head. */
-const MOST_ALERTS = 15
+const MAX_ALERTS = 15
 /** The documentation names no limit over all blocks. There is one a little above 13,000: `msg_blocks_too_long`. */
-const MOST_IN_BLOCKS = 9000
+const MAX_IN_BLOCKS = 9000
 /** Longer text is not shown well: https://docs.slack.dev/changelog/2018-truncating-really-long-messages */
-const MOST_PLAIN = 4000
+const MAX_PLAIN = 4000
 /** Of 3000 in a section; so three go into one post. */
-const MOST_OF_AN_ALERT = 2900
-const MOST_TITLE = 400
-const MOST_LATE = 400
+const MAX_OF_AN_ALERT = 2900
+const MAX_TITLE = 400
+const MAX_LATE = 400
 
 /** `text` is what notifications show, and all that there is without `blocks`; `mrkdwn: false`: its markup is text. */
 export type Post = { readonly text: string; readonly mrkdwn: false; readonly blocks?: readonly Block[] }
@@ -32,11 +32,11 @@ export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
 
 function* richParts(from: number, layout: Layout): Generator<Part<Post>> {
   const { message } = layout
-  const most = share(message.alerts.length, { total: 40_000, least: 400, most: MOST_OF_AN_ALERT })
+  const most = share(message.alerts.length, { total: 40_000, least: 400, most: MAX_OF_AN_ALERT })
   const bodies = written(message.alerts.slice(from), (alert) => blocksOf(alert, message, most))
-  const text = longestBeginning(titleLine(message), MOST_TITLE, asText)
+  const text = longestBeginning(titleLine(message), MAX_TITLE, asText)
   let isFirst = from === 0
-  for (const group of packed(bodies, { count: MOST_ALERTS, size: MOST_IN_BLOCKS, sizeOf })) {
+  for (const group of packed(bodies, { count: MAX_ALERTS, size: MAX_IN_BLOCKS, sizeOf })) {
     const body = group.flatMap((blocks, nth) => (nth === 0 ? blocks : [DIVIDER, ...blocks]))
     yield { alerts: group.length, body: { text, mrkdwn: false, blocks: [...headOf(layout, isFirst), ...body] } }
     isFirst = false
@@ -50,7 +50,7 @@ function headOf({ message, mention }: Layout, isFirst: boolean): Block[] {
   return [
     header(title),
     ...(pinged === '' ? [] : [markup(pinged)]),
-    ...(message.late === undefined || oneLine(message.late) === '' ? [] : [section(oneLine(message.late), MOST_LATE)]),
+    ...(message.late === undefined || oneLine(message.late) === '' ? [] : [section(oneLine(message.late), MAX_LATE)]),
   ]
 }
 
@@ -64,18 +64,18 @@ function blocksOf(alert: MessageAlert, message: Message, most: number): Block[] 
 }
 
 function* plainParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
-  const title = longestBeginning(titleLine(message), MOST_TITLE, asText)
-  const late = longestBeginning(oneLine(message.late ?? ''), MOST_LATE, asText)
+  const title = longestBeginning(titleLine(message), MAX_TITLE, asText)
+  const late = longestBeginning(oneLine(message.late ?? ''), MAX_LATE, asText)
   const first = [mentions(message, mention), title, late].filter((line) => line !== '').join('\n')
   const next = `${title} (continued)`
-  const room = MOST_PLAIN - Math.max(first.length, next.length)
+  const room = MAX_PLAIN - Math.max(first.length, next.length)
   const most = share(message.alerts.length, { total: 20_000, least: 400, most: room - 2 })
   const texts = written(message.alerts.slice(from), (alert) => {
     const head = isAllInTitle(message) ? [] : [oneLine(`${mark(alert)} ${alert.summary}`)]
     return longestBeginning([...head, ...alertLines(alert, message)].join('\n'), most, asText)
   })
   let head = from === 0 ? first : next
-  for (const group of packed(texts, { count: MOST_PLAIN, size: room, sizeOf: (text) => text.length + 2 })) {
+  for (const group of packed(texts, { count: MAX_PLAIN, size: room, sizeOf: (text) => text.length + 2 })) {
     yield { alerts: group.length, body: { text: [head, ...group].join('\n\n'), mrkdwn: false } }
     head = next
   }

@@ -103,10 +103,10 @@ describe('a message', () => {
   })
 
   it('is shortened where the receiver wants less', async () => {
-    const { send, manners } = await lab({ mostBodyBytes: 2000 })
+    const { send, manners } = await lab({ maxBodyBytes: 2000 })
     const message = sampleMessage({ alerts: [sampleAlert({ description: 'x'.repeat(5000) })] })
     expect(await send(rich(message))).toMatchObject({ code: 'too-large', advice: 'plain' })
-    const short = await lab({ mostBodyBytes: 3500 })
+    const short = await lab({ maxBodyBytes: 3500 })
     expect(await short.send({ message, plain: true })).toEqual({ ok: true })
     expect(short.manners.deliveries.get('n42-mail')?.payload).toMatchObject({
       alerts: [{ timeline: [], annotations: {} }],
@@ -116,7 +116,7 @@ describe('a message', () => {
   })
 
   it('arrives whatever is in it, as it was', async () => {
-    const { manners, server, send } = await lab({ mostBodyBytes: 4_000_000, signingSecret: 'k' }, () => ({
+    const { manners, server, send } = await lab({ maxBodyBytes: 4_000_000, signingSecret: 'k' }, () => ({
       signingSecret: new Disclosed('k'),
     }))
     await fc.assert(

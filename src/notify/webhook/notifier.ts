@@ -9,7 +9,7 @@ import type { WebhookSettings } from './settings.ts'
 import { signatureOf } from './signature.ts'
 
 /** Shorter parts of an address are words such as `hooks`. */
-const LEAST_OF_A_SECRET = 6
+const MIN_OF_A_SECRET = 6
 
 /**
  * Posts each message as JSON. Any 2xx is success; a redirect is never followed. `X-Watchdog-Delivery` is the message's
@@ -34,7 +34,7 @@ export class WebhookNotifier implements Notifier {
         if (typeof value === 'string') return value
         const secret = value.reveal()
         // Of `Bearer T0KEN` an answer may repeat the token alone.
-        secrets.push(secret, ...secret.split(' ').filter((part) => part.length >= LEAST_OF_A_SECRET))
+        secrets.push(secret, ...secret.split(' ').filter((part) => part.length >= MIN_OF_A_SECRET))
         return secret
       }
       const url = revealed(this.#settings.url)
@@ -83,7 +83,7 @@ function partsOf(address: string): string[] {
   const raw = [username, password, search.slice(1), ...search.slice(1).split(/[&=]/), ...pathname.split('/'), ...values]
   return raw
     .flatMap((part) => [part, decoded(part) ?? part])
-    .filter((part, index) => (index < 4 ? part !== '' : part.length >= LEAST_OF_A_SECRET))
+    .filter((part, index) => (index < 4 ? part !== '' : part.length >= MIN_OF_A_SECRET))
 }
 
 /** The text of an answer; of a page nothing, since it says nothing to anybody. */

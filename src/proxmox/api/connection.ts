@@ -38,7 +38,7 @@ export type ExchangeFailure = {
 
 /** pveproxy closes a connection that was idle for 5 s: ours are given up before, so that none is used while it closes. */
 const IDLE_MS = 4_000
-const MOST_SOCKETS = 8
+const MAX_SOCKETS = 8
 const SELF_MADE = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER)/
 
 /**
@@ -165,7 +165,7 @@ async function answered(incoming: IncomingMessage, limit: BodyLimit): Promise<Ra
 function newAgent(): Agent {
   return new Agent({
     keepAlive: true,
-    maxSockets: MOST_SOCKETS,
+    maxSockets: MAX_SOCKETS,
     maxFreeSockets: 2,
     maxCachedSessions: 0,
     timeout: IDLE_MS,

@@ -4,7 +4,7 @@ import type { RawAnswer } from './connection.ts'
 /** Goes on from the name of the endpoint. */
 export type Refusal = { readonly code: ApiFailure; readonly sentence: string }
 
-const MOST_WORDS = 300
+const MAX_WORDS = 300
 
 /**
  * What an answer other than 200 means. pveproxy puts the error's text into the reason phrase and, in most versions, into
@@ -75,7 +75,7 @@ function wordsOf({ reason, text }: RawAnswer): string {
 /** From outside: one line, no control characters, of bounded length. */
 export function tidy(text: string): string {
   const line = text.replace(/[\p{Cc}\s]+/gu, ' ').replace(/^[\s;]+|[\s;]+$/g, '')
-  return line.length > MOST_WORDS ? `${line.slice(0, MOST_WORDS)}...` : line
+  return line.length > MAX_WORDS ? `${line.slice(0, MAX_WORDS)}...` : line
 }
 
 function asRecord(text: string): Readonly<Record<string, unknown>> | undefined {

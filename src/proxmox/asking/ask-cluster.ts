@@ -13,7 +13,7 @@ const ELSEWHERE: ReadonlySet<ApiFailure> = new Set([
   'no-quorum',
   'server-error',
 ])
-const MOST_TRIES = 3
+const MAX_TRIES = 3
 
 /**
  * Asks one endpoint after the other until one answers; each call has its own deadline. A write goes on only where it
@@ -26,7 +26,7 @@ export async function askCluster<T>(
   call: (endpoint: Endpoint) => Promise<CallOutcome<T>>,
 ): Promise<CallOutcome<T> | undefined> {
   let first: CallFailure | undefined
-  for (const endpoint of endpoints.slice(0, MOST_TRIES)) {
+  for (const endpoint of endpoints.slice(0, MAX_TRIES)) {
     const outcome = await call(endpoint)
     if (outcome.ok) return outcome
     first ??= outcome

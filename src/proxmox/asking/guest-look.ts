@@ -7,7 +7,7 @@ import type { ClusterAsk } from './cluster-ask.ts'
 import { forPeople } from './outcome.ts'
 
 /** A list that is as long as this may be cut off. */
-const MOST_TASKS = 2_000
+const MAX_TASKS = 2_000
 
 /** `guest`: `qemu/100`. A list of tasks that cannot be had, or not as a whole, is missing in the answer. */
 export async function lookAtGuest(
@@ -25,7 +25,7 @@ export async function lookAtGuest(
   if (!settings.ok) return settings
   const config = readGuestConfig(settings.value.data)
   if (config === undefined) return forPeople('malformed-answer', `The settings of ${guest} are not of the known form.`)
-  const list = await ask('/nodes/{node}/tasks', { node, since: sinceS, source: 'all', limit: MOST_TASKS })
+  const list = await ask('/nodes/{node}/tasks', { node, since: sinceS, source: 'all', limit: MAX_TASKS })
   const tasks = list.ok ? readTasks(list.value.data) : undefined
-  return { ok: true, value: { config, ...(tasks === undefined || tasks.length >= MOST_TASKS ? {} : { tasks }) } }
+  return { ok: true, value: { config, ...(tasks === undefined || tasks.length >= MAX_TASKS ? {} : { tasks }) } }
 }

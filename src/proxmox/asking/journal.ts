@@ -4,7 +4,7 @@ import type { ClusterAsk } from './cluster-ask.ts'
 import { forPeople } from './outcome.ts'
 
 const DEFAULT_BYTES = 4 * 1024 * 1024
-const MOST_BYTES = 32 * 1024 * 1024
+const MAX_BYTES = 32 * 1024 * 1024
 /** Of the usual deadline. */
 const PATIENCE = 3
 const PATH = '/nodes/{node}/journal'
@@ -29,7 +29,7 @@ export async function askJournal(
     // 0 would be taken for no limit.
     ...(ranged ? {} : { lastentries: Math.max(1, whole(lastEntries ?? 1000) ?? 1) }),
   }
-  const maxBytes = Math.min(query.maxBytes ?? DEFAULT_BYTES, MOST_BYTES)
+  const maxBytes = Math.min(query.maxBytes ?? DEFAULT_BYTES, MAX_BYTES)
   const options = { section: 'journal', maxBytes, patience: PATIENCE, ...(signal === undefined ? {} : { signal }) }
   const outcome = await cluster.ask('read', node, (endpoint) =>
     endpoint.callText({ method: 'GET', path: PATH, params }, options, 'keep-end'),

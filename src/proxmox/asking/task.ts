@@ -7,7 +7,7 @@ import { forPeople } from './outcome.ts'
 
 const PATH = '/nodes/{node}/tasks/{upid}/status'
 const EVERY_MS = 1_000
-const AT_MOST_EVERY_MS = 5_000
+const AT_MAX_EVERY_MS = 5_000
 
 /**
  * Waits until a task has ended, asking once a second and then more seldom. A question that fails is asked again: the
@@ -25,7 +25,7 @@ export async function waitForTask(
   }
   const began = cluster.clock.now()
   let last = ''
-  for (let pauseMs = EVERY_MS; ; pauseMs = Math.min(AT_MOST_EVERY_MS, pauseMs * 1.5)) {
+  for (let pauseMs = EVERY_MS; ; pauseMs = Math.min(AT_MAX_EVERY_MS, pauseMs * 1.5)) {
     const outcome = await cluster.ask('read', node, (endpoint) =>
       endpoint.call(
         { method: 'GET', path: PATH, params: { node, upid } },

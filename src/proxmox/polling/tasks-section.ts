@@ -8,16 +8,16 @@ const LIST = '/cluster/tasks'
 const LOG = '/nodes/{node}/tasks/{upid}/log'
 /** A log is read in parts of so many lines, and a look reads no more parts than that: what is left waits for the next. */
 const LINES = 2_000
-const MOST_PARTS = 5
+const MAX_PARTS = 5
 /** A backup of a hundred guests writes some ten thousand lines. */
-const MOST_LINES = 100_000
+const MAX_LINES = 100_000
 /** A node that cannot be asked is left alone for so long. */
 const PAUSE_MS = 300_000
 /** For whatever else went wrong a log is asked for so often. */
 const TRIES = 3
 /** Weekly backups are remembered from one to the next. */
 const KEPT_S = 9 * 86_400
-const MOST_KEPT = 500
+const MAX_KEPT = 500
 
 type Known = {
   task: Task
@@ -67,7 +67,7 @@ export class TaskLogs {
   }
 
   async #read(asking: Asking, listed: ReadonlySet<string>): Promise<void> {
-    let parts = MOST_PARTS
+    let parts = MAX_PARTS
     for (const known of [...this.#known.values()].sort((a, b) => b.task.startS - a.task.startS)) {
       const { task } = known
       const paused = this.#paused.get(task.node)
@@ -98,7 +98,7 @@ export class TaskLogs {
     known.read += lines.length
     known.lines.push(...lines.filter(isTelling))
     const isWhole = lines.length < LINES
-    if (!isWhole && known.read < MOST_LINES) return true
+    if (!isWhole && known.read < MAX_LINES) return true
     this.#end(known, isWhole, asking)
     return false
   }
@@ -122,7 +122,7 @@ export class TaskLogs {
   #forget(now: At, listed: ReadonlySet<string>): void {
     const oldestS = now.wallMs / 1000 - KEPT_S
     for (const [upid, { task }] of this.#known) {
-      if (!listed.has(upid) && (task.startS < oldestS || this.#known.size > MOST_KEPT)) this.#known.delete(upid)
+      if (!listed.has(upid) && (task.startS < oldestS || this.#known.size > MAX_KEPT)) this.#known.delete(upid)
     }
   }
 }

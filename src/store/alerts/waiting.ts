@@ -3,7 +3,7 @@ import { given } from './columns.ts'
 import type { AlertSql } from './sql.ts'
 
 /** Looking further would cost more than it could tell: by then the first of them is long overdue. */
-const MOST_LOOKED_AT = 2_000
+const MAX_LOOKED_AT = 2_000
 
 /** What has waited longest, in the inbox and among critical messages that no channel has taken yet. */
 export function oldestWaiting(sql: AlertSql): OldestWaiting {
@@ -26,6 +26,6 @@ function oldestCritical(sql: AlertSql, state: 'queued' | 'sending'): number | un
        select 1 from delivery as taken
        where taken.notification = waits.notification and taken.state in ('delivered', 'merged')
      ) limit 1`,
-    MOST_LOOKED_AT,
+    MAX_LOOKED_AT,
   )
 }

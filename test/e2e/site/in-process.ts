@@ -1,15 +1,15 @@
 import { loadConfiguration } from '../../../src/app/configuration/load.ts'
 import { createLog } from '../../../src/app/log.ts'
 import { type Started, startDaemon } from '../../../src/app/start.ts'
-import type { HappeningCode } from '../../../src/core/codes.ts'
-import type { Told } from '../../../src/core/state/types.ts'
+import type { EventCode } from '../../../src/core/codes.ts'
+import type { Event } from '../../../src/core/state/types.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { LabSite } from './lab-site.ts'
 import { until } from './until.ts'
 
 /** The whole daemon within the test, for what a process of its own cannot be given: another clock. */
 export class InProcess {
-  readonly told: Told[] = []
+  readonly told: Event[] = []
   readonly #started: Started
 
   private constructor(started: Started) {
@@ -29,26 +29,23 @@ export class InProcess {
   }
 
   /** The newest of that code, or of one of these. */
-  async tells(
-    code: HappeningCode | readonly HappeningCode[],
-    isSo: (told: Told) => boolean = () => true,
-  ): Promise<Told> {
+  async tells(code: EventCode | readonly EventCode[], isSo: (told: Event) => boolean = () => true): Promise<Event> {
     const codes = [code].flat()
-    let found: Told | undefined
+    let found: Event | undefined
     const come = await until(() => {
       found = this.told.findLast((told) => codes.includes(told.code) && isSo(told))
       return found !== undefined
     })
     if (!come)
       throw new Error(`${codes.join(' or ')} was not told, but ${this.told.map((told) => told.code).join(', ')}`)
-    return found as Told
+    return found as Event
   }
 
   async seesAllUp(): Promise<void> {
     const isSo = () => {
-      const { policy, hostsNow, devicesNow, intents } = this.daemon.state()
+      const { policy, hostsNow, devicesNow, intents: operations } = this.daemon.state()
       return (
-        Object.keys(intents).length === 0 &&
+        Object.keys(operations).length === 0 &&
         policy.hosts.every(({ name }) => hostsNow[name]?.verdict === 'up') &&
         policy.devices.every(({ name }) => devicesNow[name]?.reachable === true)
       )

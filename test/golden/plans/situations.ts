@@ -23,7 +23,7 @@ function silent(names: readonly string[]): State {
   return { ...state, hostsNow }
 }
 
-function claim(part: Partial<State['claims'][string]>): State['claims'] {
+function request(part: Partial<State['claims'][string]>): State['claims'] {
   const id = 'claim-1'
   return {
     [id]: {
@@ -89,8 +89,8 @@ export const SITUATIONS: Record<string, State> = {
   'person-switched-off': dead({
     outlets: { 'strip/1': { key: 'strip/1', personOffSince: ago(HOUR), lastState: 'off' } },
   }),
-  paused: dead({ claims: claim({}) }),
-  maintenance: dead({ claims: claim({ target: 'pve2', purpose: 'maintenance', reason: 'new memory' }) }),
+  paused: dead({ claims: request({}) }),
+  maintenance: dead({ claims: request({ target: 'pve2', purpose: 'maintenance', reason: 'new memory' }) }),
   'strip-unreachable': dead({
     devicesNow: {
       strip: stripNow({

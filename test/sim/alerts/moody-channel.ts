@@ -88,7 +88,7 @@ export class MoodyChannel implements Notifier {
         await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
         return { ...REFUSED, code: 'aborted', sentence: 'it was given up', mayHaveArrived: true }
       case 'lost':
-        this.#tell(request, request.message.alerts)
+        this.#report(request, request.message.alerts)
         return { ...REFUSED, code: 'unreachable', sentence: 'the answer was lost', mayHaveArrived: true }
       case 'plain-only':
         return request.plain
@@ -102,7 +102,7 @@ export class MoodyChannel implements Notifier {
   }
 
   #take(request: SendRequest): SendOutcome {
-    this.#tell(request, request.message.alerts.slice(Number(request.progress ?? 0)))
+    this.#report(request, request.message.alerts.slice(Number(request.progress ?? 0)))
     this.#service.posts += 1
     return { ok: true, ref: request.edit ?? `${this.name}-${this.#service.posts}` }
   }
@@ -111,11 +111,11 @@ export class MoodyChannel implements Notifier {
     const done = Number(request.progress ?? 0)
     if (request.edit !== undefined) return { ...REFUSED, code: 'not-found', advice: 'anew', sentence: 'it is gone' }
     if (done + 1 >= request.message.alerts.length) return this.#take(request)
-    this.#tell(request, request.message.alerts.slice(done, done + 1))
+    this.#report(request, request.message.alerts.slice(done, done + 1))
     return { ...REFUSED, code: 'timeout', sentence: 'it is slow', mayHaveArrived: true, progress: `${done + 1}` }
   }
 
-  #tell(request: SendRequest, alerts: Message['alerts']): void {
+  #report(request: SendRequest, alerts: Message['alerts']): void {
     for (const { annotations, event, status, severity } of alerts) {
       this.#open.push(
         this.#arrived({

@@ -7,7 +7,7 @@ import { arbitraryMonth } from './arbitrary-month.ts'
 import { liveMonth } from './live-month.ts'
 
 const SEED = 99
-const MOST_MONTHS = 40
+const MAX_MONTHS = 40
 
 type Flaw = (store: MemoryAlertStore) => AlertStore
 
@@ -57,7 +57,7 @@ const MUTANTS: Record<string, Flaw> = {
 
 test.each(Object.entries(MUTANTS))('noticed: %s', { timeout: 600_000 }, async (_, flaw) => {
   let noticed = 0
-  for (const month of fc.sample(arbitraryMonth, { numRuns: MOST_MONTHS, seed: SEED })) {
+  for (const month of fc.sample(arbitraryMonth, { numRuns: MAX_MONTHS, seed: SEED })) {
     const store = flaw(new MemoryAlertStore())
     const { wrong } = await liveMonth(month, () => store)
     noticed += wrong.length

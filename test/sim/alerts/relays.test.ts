@@ -13,7 +13,7 @@ import { ProcessClock, VirtualTime } from './virtual-time.ts'
 
 const RETRY_MS = 20_000
 /** More steps than there are in the life of one alert. */
-const MOST_STEPS = 40
+const MAX_STEPS = 40
 
 /** One of two relays: its disk, and the process that lives on it now. */
 class RelaySite {
@@ -131,7 +131,7 @@ describe('two relays', () => {
     'the first killed %s, at every step, down for %s min: what it knew is told all the same',
     async (point, downMin) => {
       let killed = 0
-      for (let after = 0; after < MOST_STEPS; after += 1) {
+      for (let after = 0; after < MAX_STEPS; after += 1) {
         const pair = await withCrash('a', point, after, downMin)
         if (pair.a.crashes === 0) break
         killed += 1
@@ -151,7 +151,7 @@ describe('two relays', () => {
   test.each(POINTS.flatMap((point) => [[point, undefined] as const, [point, 10] as const]))(
     'the second killed %s, at every step, down for %s min: everything is told once',
     async (point, downMin) => {
-      for (let after = 0; after < MOST_STEPS; after += 1) {
+      for (let after = 0; after < MAX_STEPS; after += 1) {
         const pair = await withCrash('b', point, after, downMin)
         if (pair.b.crashes === 0) break
         expect(pair.told, `${point} ${after}`).toEqual(['firing', 'resolved'])

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { OLD_CEPH_FLAGS } from '../../../src/core/ups/errands.ts'
+import { OLD_CEPH_FLAGS } from '../../../src/core/ups/actions.ts'
 import type { ClusterProgress, HostProgress, PowerOutage } from '../../../src/core/ups/types.ts'
 import { about, comesBack, HOUR, haTwo, MINUTE, night, story, three } from './story.ts'
 
@@ -44,7 +44,7 @@ about('HA', () => {
     site.world.mains(false)
     site.run(25 * MINUTE)
     site.world.mains(true)
-    expect(site.until(() => site.errands.at(-1)?.do === 'arm-ha', HOUR)).toBe(true)
+    expect(site.until(() => site.actions.at(-1)?.do === 'arm-ha', HOUR)).toBe(true)
     site.world.mains(false)
     site.run(MINUTE)
     site.world.mains(true)
@@ -91,7 +91,7 @@ about('HA', () => {
     site.world.mains(false)
     expect(site.until(() => site.has('power-ha-letting-go'), 12 * MINUTE)).toBe(true)
     comesBack(site)
-    expect(site.errands.some((errand) => errand.do === 'shutdown-node')).toBe(false)
+    expect(site.actions.some((action) => action.do === 'shutdown-node')).toBe(false)
     expect(site.world.ha).toBe('managing')
   })
 

@@ -1,39 +1,44 @@
 import type { Snapshot, State } from '../../../src/core/state/types.ts'
-import type { Errand } from '../../../src/core/ups/errands.ts'
+import type { PlanAction } from '../../../src/core/ups/actions.ts'
 import type { Ask, PowerOutage } from '../../../src/core/ups/types.ts'
 import type { PowerWorld } from './power-world.ts'
 
 /** What is wrong with an errand at the moment it leaves; `durable` is what a restart would find. */
-export function judgeErrand(errand: Errand, state: State, durable: Snapshot, world: PowerWorld): string | undefined {
+export function judgeAction(
+  action: PlanAction,
+  state: State,
+  durable: Snapshot,
+  world: PowerWorld,
+): string | undefined {
   const outage = Object.values(durable.powerOutages).find(({ phase }) => phase !== 'over')
-  if (outage === undefined) return `${errand.do} left without a power failure on disk`
-  if (!asksOf(outage).some((ask) => ask.errand === errand.id)) return `${errand.do} left before it was on disk`
+  if (outage === undefined) return `${action.do} left without a power failure on disk`
+  if (!asksOf(outage).some((ask) => ask.errand === action.id)) return `${action.do} left before it was on disk`
   const isReturning = outage.phase === 'returning'
-  switch (errand.do) {
+  switch (action.do) {
     case 'shutdown-node':
-      return judgeShutdown(errand, outage, state, world)
+      return judgeShutdown(action, outage, state, world)
     case 'stop-guest':
-      if (world.guests[errand.guest]?.ha === true && world.haArmed) return `${errand.guest} was stopped against HA`
-      return isReturning ? `${errand.guest} was stopped during the return` : undefined
+      if (world.guests[action.guest]?.ha === true && world.haArmed) return `${action.guest} was stopped against HA`
+      return isReturning ? `${action.guest} was stopped during the return` : undefined
     case 'wake':
     case 'start-guest':
     case 'arm-ha':
-      return isReturning ? undefined : `${errand.do} before mains was back for good`
+      return isReturning ? undefined : `${action.do} before mains was back for good`
     default:
       return undefined
   }
 }
 
 function judgeShutdown(
-  errand: Extract<Errand, { do: 'shutdown-node' }>,
+  action: Extract<PlanAction, { do: 'shutdown-node' }>,
   outage: PowerOutage,
   state: State,
   world: PowerWorld,
 ): string | undefined {
-  const part = outage.hosts[errand.host]
-  if (part === undefined) return `${errand.host} is no part of the plan`
-  if (outage.stages[part.stage]?.committedAt === undefined) return `${errand.host} went before its stage was committed`
-  if (outage.phase === 'returning') return `${errand.host} was shut down during the return`
+  const part = outage.hosts[action.host]
+  if (part === undefined) return `${action.host} is no part of the plan`
+  if (outage.stages[part.stage]?.committedAt === undefined) return `${action.host} went before its stage was committed`
+  if (outage.phase === 'returning') return `${action.host} was shut down during the return`
   const isHurry = outage.urgent !== undefined
   const before = Object.values(outage.hosts).filter(({ stage }) => stage >= 0 && stage < part.stage)
   const runs = before.find(
@@ -45,7 +50,7 @@ function judgeShutdown(
     ({ ha }) => ha === 'refused' || ha === 'quieting' || (ha === 'armed' && isSameMoment),
   )
   const isOwn = state.policy.hosts.some(({ name, runsHere }) => runsHere && name === runs?.host)
-  if (runs !== undefined && !isHurry && !isTogether && !isOwn) return `${errand.host} went before ${runs.host}`
+  if (runs !== undefined && !isHurry && !isTogether && !isOwn) return `${action.host} went before ${runs.host}`
   return undefined
 }
 

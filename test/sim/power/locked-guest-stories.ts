@@ -79,7 +79,7 @@ about('a guest whose shutdown fails at once', () => {
     expect(site.until(() => site.has('power-guest-stopped'), 12 * MINUTE)).toBe(true)
     expect([site.world.guests['qemu/100']?.running, site.world.guests['qemu/101']?.running]).toEqual([false, true])
     site.run(5 * MINUTE)
-    const forced = site.errands.flatMap((errand) => (errand.do === 'stop-guest' && errand.force ? [errand.guest] : []))
+    const forced = site.actions.flatMap((action) => (action.do === 'stop-guest' && action.force ? [action.guest] : []))
     expect(forced).toEqual(['qemu/101'])
     expect(site.has('power-guest-left')).toBe(false)
     comesBack(site)

@@ -1,6 +1,6 @@
 import type { PowerNight } from './power-night.ts'
 
-const LONGEST_S = 8 * 3_600
+const MAX_S = 8 * 3_600
 
 /** Heals everything, waits for the end of the failure, and says what is not as it was, or happened and must not. */
 export function trouble(night: PowerNight): readonly string[] {
@@ -9,7 +9,7 @@ export function trouble(night: PowerNight): readonly string[] {
   night.healed = true
   for (const unit of Object.values(world.units)) unit.heard = true
   world.mains(true)
-  night.until(() => night.outage() === undefined, LONGEST_S)
+  night.until(() => night.outage() === undefined, MAX_S)
   night.run(600)
   return [
     ...night.broken,

@@ -60,7 +60,7 @@ about('a short power failure', () => {
     site.run(10 * MINUTE)
     expect(site.has('ups-on-battery') && site.has('ups-on-mains')).toBe(true)
     expect(site.has('power-outage-begun')).toBe(false)
-    expect(site.errands).toEqual([])
+    expect(site.actions).toEqual([])
     expectWhole(site)
   })
 
@@ -77,7 +77,7 @@ about('a short power failure', () => {
     site.world.mains(false)
     expect(site.until(() => site.has('power-guest-stopped'), 20 * MINUTE)).toBe(true)
     comesBack(site)
-    expect(site.errands.filter((errand) => errand.do === 'shutdown-node')).toEqual([])
+    expect(site.actions.filter((action) => action.do === 'shutdown-node')).toEqual([])
   })
 
   story('that ends right after a node was ordered down: the stage is finished, and then everything comes back', () => {
@@ -139,7 +139,7 @@ about('guests', () => {
     site.run(4 * MINUTE)
     expect(Object.values(site.world.guests).map(({ running }) => running)).toEqual([false, true])
     comesBack(site)
-    expect(site.errands.map((errand) => errand.do)).toEqual(['stop-guest', 'start-guest'])
+    expect(site.actions.map((action) => action.do)).toEqual(['stop-guest', 'start-guest'])
   })
 
   story('go by their order, the highest first, and one that ignores it is stopped hard', () => {
@@ -151,7 +151,7 @@ about('guests', () => {
     const site = night({ world: { ...three, guests } })
     site.world.mains(false)
     site.run(16 * MINUTE)
-    const stopped = site.errands.flatMap((errand) => (errand.do === 'stop-guest' ? [errand.guest] : []))
+    const stopped = site.actions.flatMap((action) => (action.do === 'stop-guest' ? [action.guest] : []))
     expect(stopped).toEqual(['qemu/102', 'qemu/101', 'qemu/100'])
     comesBack(site)
   })
@@ -175,7 +175,7 @@ about('a forced shutdown', () => {
     for (const unit of Object.values(site.world.units)) unit.fsd = true
     site.run(HOUR)
     expect(site.has('ups-fsd-latched')).toBe(true)
-    expect(site.errands).toEqual([])
+    expect(site.actions).toEqual([])
     expectWhole(site)
   })
 
@@ -191,6 +191,6 @@ about('a forced shutdown', () => {
     comesBack(site)
     site.run(HOUR)
     expectWhole(site)
-    expect(site.errands.filter((errand) => errand.do === 'shutdown-node' && errand.host === 'pve1')).toHaveLength(1)
+    expect(site.actions.filter((action) => action.do === 'shutdown-node' && action.host === 'pve1')).toHaveLength(1)
   })
 })

@@ -2,17 +2,17 @@ import type { Evidence } from '../../../src/core/evidence/types.ts'
 import type { HostPolicy, Policy } from '../../../src/core/policy.ts'
 import type { Command, CommandResult } from '../../../src/core/power/types.ts'
 import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
-import type { Effect, Event, PeersView, Snapshot, State, Told } from '../../../src/core/state/types.ts'
+import type { Effect, Event, Input, PeersView, Snapshot, State } from '../../../src/core/state/types.ts'
 import type { At } from '../../../src/core/time.ts'
-import type { Errand, ErrandResult } from '../../../src/core/ups/errands.ts'
+import type { ActionResult, PlanAction } from '../../../src/core/ups/actions.ts'
+import type { UpsReading } from '../../../src/core/ups/battery/reading.ts'
 import type { FedHost, UpsPolicy } from '../../../src/core/ups/policy.ts'
-import type { UpsReading } from '../../../src/core/ups/reading.ts'
 import type { PowerSite } from '../../../src/core/ups/site.ts'
 import type { PowerOutage } from '../../../src/core/ups/types.ts'
 import { POLICY } from '../../faces/situation.ts'
 import { UPS } from '../../faces/ups-situation.ts'
 import { type Core, realCore } from '../core.ts'
-import { judgeErrand } from './judge.ts'
+import { judgeAction } from './judge.ts'
 import { PowerWorld } from './power-world.ts'
 import type { WorldSpec } from './world-spec.ts'
 
@@ -28,7 +28,7 @@ export type NightOptions = {
   /** 0: no meter tells a host that stands by from one that runs. */
   readonly standbyWatts?: number
   /** What becomes of an errand: by its number. */
-  readonly fault?: (errand: Errand, number: number) => 'none' | 'lost' | 'unclear' | 'failed'
+  readonly fault?: (action: PlanAction, number: number) => 'none' | 'lost' | 'unclear' | 'failed'
   /** A mutant in place of the real one. */
   readonly core?: Core
 }
@@ -36,8 +36,8 @@ export type NightOptions = {
 /** The plan for power failures on a small site, second by second of virtual time: the core decides, the world obeys. */
 export class PowerNight {
   readonly world: PowerWorld
-  readonly told: Told[] = []
-  readonly errands: Errand[] = []
+  readonly told: Event[] = []
+  readonly actions: PlanAction[] = []
   readonly broken: string[] = []
   policy: Policy
   durable: Snapshot = EMPTY_SNAPSHOT
@@ -52,7 +52,7 @@ export class PowerNight {
   #round = 0
   #wakeAtMs: number | undefined
   #process = 1
-  #later: { atS: number; process: number; event: () => Event }[] = []
+  #later: { atS: number; process: number; event: () => Input }[] = []
   wallJumpMs = 0
   /** Hosts that our probes do not reach, whatever becomes of them. */
   readonly unreached = new Set<string>()
@@ -124,14 +124,14 @@ export class PowerNight {
     return Object.values(this.state.powerOutages).find(({ phase }) => phase !== 'over')
   }
 
-  deliver(event: Event): void {
+  deliver(input: Input): void {
     const before = this.state
-    const decision = this.#core.decide(this.state, event, this.now())
+    const decision = this.#core.decide(this.state, input, this.now())
     this.state = this.#core.apply(this.state, decision.changes)
     if (this.storeOk) this.durable = this.#core.snapshotOf(this.state)
-    this.told.push(...decision.told)
+    this.told.push(...decision.events)
     const holding = this.world.holding()
-    if (holding.length > 0 && decision.told.some(({ code }) => code === 'power-ha-quiet')) {
+    if (holding.length > 0 && decision.events.some(({ code }) => code === 'power-ha-quiet')) {
       this.broken.push(`HA was called quiet while ${holding.join(', ')} held the watchdog at ${this.world.nowS} s`)
     }
     for (const effect of decision.effects) this.#act(effect)
@@ -157,8 +157,8 @@ export class PowerNight {
     const { nowS } = this.world
     const due = this.#later.filter(({ atS }) => atS <= nowS)
     this.#later = this.#later.filter(({ atS }) => atS > nowS)
-    for (const { process, event } of due) {
-      const made = event()
+    for (const { process, event: input } of due) {
+      const made = input()
       if (process === this.#process) this.deliver(made)
     }
     if (nowS % 5 === 0) this.#units()
@@ -283,7 +283,7 @@ export class PowerNight {
   }
 
   #act(effect: Effect): void {
-    if (effect.kind === 'errand') return this.#errand(effect.errand)
+    if (effect.kind === 'action') return this.#action(effect.action)
     if (effect.kind === 'probe') {
       return this.#soon(1, () => ({ kind: 'probed', evidence: this.#evidence(0, effect.hosts) }))
     }
@@ -293,21 +293,21 @@ export class PowerNight {
     }
   }
 
-  #errand(errand: Errand): void {
-    const failed = (sentence: string): ErrandResult => ({ outcome: 'failed', code: 'store-unavailable', sentence })
-    const answer = (result: ErrandResult): Event => ({ kind: 'errand-result', errand: errand.id, result })
+  #action(action: PlanAction): void {
+    const failed = (sentence: string): ActionResult => ({ outcome: 'failed', code: 'store-unavailable', sentence })
+    const answer = (result: ActionResult): Input => ({ kind: 'action-result', action: action.id, result })
     if (!this.storeOk) return this.#soon(1, () => answer(failed('The state could not be written.')))
-    this.errands.push(errand)
-    const wrong = judgeErrand(errand, this.state, this.durable, this.world)
+    this.actions.push(action)
+    const wrong = judgeAction(action, this.state, this.durable, this.world)
     if (wrong !== undefined) this.broken.push(`${wrong} at ${this.world.nowS} s`)
-    const fault = this.healed ? 'none' : (this.#options.fault?.(errand, this.errands.length) ?? 'none')
+    const fault = this.healed ? 'none' : (this.#options.fault?.(action, this.actions.length) ?? 'none')
     if (fault === 'lost' || fault === 'failed') {
       const outcome = fault === 'lost' ? 'unclear' : 'failed'
-      return this.#soon(fault === 'lost' ? errand.limitMs / SECOND : 2, () =>
+      return this.#soon(fault === 'lost' ? action.limitMs / SECOND : 2, () =>
         answer({ outcome, code: fault, sentence: `The errand was ${fault}.` }),
       )
     }
-    const { afterS, end } = this.world.carryOut(errand)
+    const { afterS, end } = this.world.carryOut(action)
     this.#soon(afterS, () => {
       const result = end()
       return answer(fault === 'unclear' ? { ...result, outcome: 'unclear' } : result)
@@ -328,8 +328,8 @@ export class PowerNight {
     return { outcome: 'ok', reading: this.#reading(ref.outlet), identity: { deviceId: 'ID', model: 'M' } }
   }
 
-  #soon(afterS: number, event: () => Event): void {
-    this.#later.push({ atS: this.world.nowS + Math.max(1, Math.round(afterS)), process: this.#process, event })
+  #soon(afterS: number, input: () => Input): void {
+    this.#later.push({ atS: this.world.nowS + Math.max(1, Math.round(afterS)), process: this.#process, event: input })
   }
 }
 

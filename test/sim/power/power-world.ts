@@ -1,4 +1,4 @@
-import type { Errand, ErrandResult } from '../../../src/core/ups/errands.ts'
+import type { ActionResult, PlanAction } from '../../../src/core/ups/actions.ts'
 import type { GuestSpec, HostSpec, WorldSpec } from './world-spec.ts'
 
 type Host = HostSpec & {
@@ -148,16 +148,16 @@ export class PowerWorld {
   }
 
   /** Seconds that the errand takes, and what comes of it then. */
-  carryOut(errand: Errand): { readonly afterS: number; readonly end: () => ErrandResult } {
-    const done: ErrandResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
-    const failed = (sentence: string): ErrandResult => ({ outcome: 'failed', code: 'refused', sentence })
-    switch (errand.do) {
+  carryOut(action: PlanAction): { readonly afterS: number; readonly end: () => ActionResult } {
+    const done: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
+    const failed = (sentence: string): ActionResult => ({ outcome: 'failed', code: 'refused', sentence })
+    switch (action.do) {
       case 'quiet-ha':
         return {
-          afterS: errand.way === 'disarm' ? DISARM_S : MANAGER_ROUND_S,
+          afterS: action.way === 'disarm' ? DISARM_S : MANAGER_ROUND_S,
           end: () => {
             if (!this.#quorate()) return failed('no quorum')
-            return this.#setHa(errand.way === 'disarm' ? 'disarmed' : 'ignoring', done)
+            return this.#setHa(action.way === 'disarm' ? 'disarmed' : 'ignoring', done)
           },
         }
       case 'arm-ha':
@@ -166,29 +166,29 @@ export class PowerWorld {
         return {
           afterS: 2,
           end: () => {
-            for (const flag of errand.flags) errand.set ? this.cephFlags.add(flag) : this.cephFlags.delete(flag)
+            for (const flag of action.flags) action.set ? this.cephFlags.add(flag) : this.cephFlags.delete(flag)
             return done
           },
         }
       case 'stop-guest':
-        return this.#stopGuest(errand, done)
+        return this.#stopGuest(action, done)
       case 'start-guest': {
-        const guest = this.guests[errand.guest]
+        const guest = this.guests[action.guest]
         const host = guest === undefined ? undefined : this.hosts[guest.host]
         if (guest === undefined || host?.state !== 'up') return { afterS: 1, end: () => failed('the node is away') }
         if (guest.lock !== undefined) return { afterS: 1, end: () => failed(`VM is locked (${guest.lock})`) }
         return { afterS: 3, end: () => Object.assign(guest, { running: host.state === 'up' }) && done }
       }
       case 'shutdown-node': {
-        const host = this.hosts[errand.host]
+        const host = this.hosts[action.host]
         if (host?.state !== 'up') return { afterS: 1, end: () => failed('no answer') }
-        if (host.refuses === true && errand.by === 'api') return { afterS: 1, end: () => failed('permission denied') }
+        if (host.refuses === true && action.by === 'api') return { afterS: 1, end: () => failed('permission denied') }
         return { afterS: 1, end: () => this.#shutDown(host, done) }
       }
       case 'wake': {
-        const host = this.hosts[errand.host]
+        const host = this.hosts[action.host]
         if (host?.state === 'off' && host.wakes === true && host.outlet) {
-          this.rush(errand.host)
+          this.rush(action.host)
           this.#set(host, 'booting')
         }
         return { afterS: 1, end: () => done }
@@ -198,18 +198,18 @@ export class PowerWorld {
     }
   }
 
-  #setHa(ha: PowerWorld['ha'], done: ErrandResult): ErrandResult {
+  #setHa(ha: PowerWorld['ha'], done: ActionResult): ActionResult {
     this.ha = ha
     if (ha === 'disarmed') for (const host of Object.values(this.hosts)) host.holding = false
     return done
   }
 
   #stopGuest(
-    errand: Extract<Errand, { do: 'stop-guest' }>,
-    done: ErrandResult,
-  ): { afterS: number; end: () => ErrandResult } {
-    const guest = this.guests[errand.guest]
-    const timeoutS = errand.force === true ? 1 : errand.timeoutMs / 1_000
+    action: Extract<PlanAction, { do: 'stop-guest' }>,
+    done: ActionResult,
+  ): { afterS: number; end: () => ActionResult } {
+    const guest = this.guests[action.guest]
+    const timeoutS = action.force === true ? 1 : action.timeoutMs / 1_000
     if (guest === undefined || !guest.running) return { afterS: 1, end: () => done }
     const takesS = guest.ignores === true ? timeoutS : Math.min(timeoutS, guest.stopS ?? 20)
     const host = this.hosts[guest.host]
@@ -217,7 +217,7 @@ export class PowerWorld {
       const sentence = `The task ended with: VM is locked (${guest.lock}).`
       return { afterS: 1, end: () => ({ outcome: 'failed', code: 'not-stopped', sentence }) }
     }
-    if (guest.busy === true && errand.force !== true) {
+    if (guest.busy === true && action.force !== true) {
       const sentence = "The task ended with: can't lock file: got timeout."
       return { afterS: 10, end: () => ({ outcome: 'failed', code: 'not-stopped', sentence }) }
     }
@@ -232,7 +232,7 @@ export class PowerWorld {
     }
   }
 
-  #shutDown(host: Host, done: ErrandResult): ErrandResult {
+  #shutDown(host: Host, done: ActionResult): ActionResult {
     if (host.state === 'up') this.#set(host, 'going-down')
     return done
   }

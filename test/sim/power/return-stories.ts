@@ -39,7 +39,7 @@ about('the way back', () => {
       const site = night({
         world: { hosts, batteryS: 7_200, ...(nominalWatts === undefined ? {} : { nominalWatts }) },
         fed: startBy('wake'),
-        fault: (errand) => (errand.do === 'wake' && site.world.nowS < carriesFromS ? 'lost' : 'none'),
+        fault: (action) => (action.do === 'wake' && site.world.nowS < carriesFromS ? 'lost' : 'none'),
       })
       site.world.mains(false)
       site.run(30 * MINUTE)

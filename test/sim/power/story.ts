@@ -19,9 +19,9 @@ export function tellUnder(other: Core, { run }: Story): void {
   }
 }
 
-export function about(name: string, tell: () => void): void {
+export function about(name: string, report: () => void): void {
   chapter = name
-  tell()
+  report()
 }
 
 export function story(name: string, run: () => void): void {

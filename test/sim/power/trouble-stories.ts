@@ -49,10 +49,10 @@ about('a UPS', () => {
     site.run(MINUTE)
     expect(site.world.hosts.pve1?.state).toBe('no-power')
     for (const unit of Object.values(site.world.units)) unit.heard = false
-    const before = site.errands.length
+    const before = site.actions.length
     site.world.mains(true)
     site.run(5 * MINUTE)
-    expect(site.errands.slice(before)).toEqual([])
+    expect(site.actions.slice(before)).toEqual([])
     expect(Object.values(site.world.hosts).map(({ state }) => state)).toEqual(['up', 'up', 'up'])
     for (const unit of Object.values(site.world.units)) unit.heard = true
     comesBack(site)
@@ -63,7 +63,7 @@ about('a UPS', () => {
     for (const unit of Object.values(site.world.units)) unit.heard = false
     site.run(HOUR)
     expect(site.has('ups-silent')).toBe(true)
-    expect(site.errands).toEqual([])
+    expect(site.actions).toEqual([])
   })
 
   story('beside another one: with `all` a host goes only when both are on battery', () => {
@@ -157,7 +157,7 @@ about('what goes wrong', () => {
     const site = night({ world: { ...three, hosts } })
     site.world.mains(false)
     site.run(12 * MINUTE)
-    expect(site.errands.some((errand) => errand.do === 'shutdown-node' && errand.by === 'ssh')).toBe(true)
+    expect(site.actions.some((action) => action.do === 'shutdown-node' && action.by === 'ssh')).toBe(true)
     expect(site.has('power-node-off', 'pve2')).toBe(true)
     comesBack(site)
   })
@@ -176,7 +176,7 @@ about('what goes wrong', () => {
     site.run(MINUTE)
     site.storeOk = false
     site.run(6 * MINUTE)
-    expect(site.errands).toEqual([])
+    expect(site.actions).toEqual([])
     site.storeOk = true
     site.run(20 * MINUTE)
     comesBack(site)
@@ -236,7 +236,7 @@ about('what goes wrong', () => {
     site.world.mains(false)
     site.run(30 * MINUTE)
     expect(site.told.filter(({ code }) => code === 'power-stage-would-begin')).toHaveLength(2)
-    expect(site.errands).toEqual([])
+    expect(site.actions).toEqual([])
     comesBack(site)
   })
 

@@ -1,9 +1,9 @@
 import type { HostPolicy } from '../../../src/core/policy.ts'
-import type { Claim } from '../../../src/core/power/types.ts'
+import type { PowerRequest } from '../../../src/core/power/types.ts'
 import { NO_FEEDS } from '../../../src/core/state/initial.ts'
 import type { PeersView } from '../../../src/core/state/types.ts'
+import type { UpsReading } from '../../../src/core/ups/battery/reading.ts'
 import type { UpsPolicy } from '../../../src/core/ups/policy.ts'
-import type { UpsReading } from '../../../src/core/ups/reading.ts'
 import { UPS } from '../../faces/ups-situation.ts'
 import { fullSite, HOUR, MINUTE, SECOND, type Setup, threeHosts } from '../setup.ts'
 import type { Simulation } from '../simulation.ts'
@@ -231,7 +231,7 @@ const seenScenarios: readonly Scenario[] = [
     name: 'updating: an update of the host is under way, and ends or is renewed',
     run: (under) => {
       const sim = site(under)
-      const claim = {
+      const request = {
         id: 'update-1',
         revision: 1,
         target: 'pve1',
@@ -240,7 +240,7 @@ const seenScenarios: readonly Scenario[] = [
         reason: 'kernel',
       } as const
       const until = { renewedAt: sim.now(), ttlMs: 15 * MINUTE }
-      const value: Claim = { ...claim, goal: 'hands-off', blocks: ['recovery'], until, madeAt: sim.now() }
+      const value: PowerRequest = { ...request, goal: 'hands-off', blocks: ['recovery'], until, madeAt: sim.now() }
       sim.rewrite({ collection: 'claims', key: value.id, value })
       sim.act({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'updating', 14 * MINUTE)

@@ -2,7 +2,17 @@ import { withCluster } from '../cluster/cluster-site.ts'
 import { Safety } from '../safety.ts'
 import { fullSite, HOUR, host, MINUTE, ref, SECOND, type Setup, threeHosts } from '../setup.ts'
 import { Simulation } from '../simulation.ts'
-import { demand, demandCut, demandHeld, intentOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
+import {
+  demand,
+  demandCut,
+  demandHeld,
+  operationOf,
+  type Scenario,
+  site,
+  untilCut,
+  wait,
+  withPolicy,
+} from './scenario.ts'
 
 const verify = {
   by: 'op',
@@ -118,8 +128,8 @@ const namingScenarios: readonly Scenario[] = [
       const strips = world.strips.map((strip) => (strip.name === 'rack' ? { ...strip, aliases } : strip))
       const sim = site(under, { ...rest, world: { ...world, strips } })
       sim.act({ kind: 'hang', host: 'fall' })
-      wait(sim, 5 * MINUTE, 'it is cut', () => intentOf(sim, 'fall')?.barrier === 'holding')
-      demand(sim, intentOf(sim, 'fall')?.level === 1 && sim.isOn('rack', 1), 'by its BMC')
+      wait(sim, 5 * MINUTE, 'it is cut', () => operationOf(sim, 'fall')?.barrier === 'holding')
+      demand(sim, operationOf(sim, 'fall')?.level === 1 && sim.isOn('rack', 1), 'by its BMC')
     },
   },
 ]
@@ -133,7 +143,7 @@ export const mappingScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.act({ kind: 'break-boot', host: 'pve1', boots: 5 })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'it is cut', () => intentOf(sim, 'pve1')?.barrier === 'holding')
+      wait(sim, 3 * MINUTE, 'it is cut', () => operationOf(sim, 'pve1')?.barrier === 'holding')
       sim.lies.push({ host: 'pve1', says: 'life' })
       wait(sim, 40 * SECOND, 'it is on', () => sim.isOn('strip', 0))
       demand(sim, sim.has('mapping-suspect', 'pve1'), 'it is told')
@@ -166,9 +176,9 @@ export const mappingScenarios: readonly Scenario[] = [
       sim.lies.push({ host: 'pve2', says: 'silence' })
       sim.runFor(10.1 * SECOND)
       sim.lies.length = 0
-      wait(sim, SECOND, 'it is seen silent', () => (intentOf(sim, 'pve1')?.othersSilent?.length ?? 0) > 0)
+      wait(sim, SECOND, 'it is seen silent', () => (operationOf(sim, 'pve1')?.othersSilent?.length ?? 0) > 0)
       sim.runFor(2 * MINUTE)
-      demand(sim, intentOf(sim, 'pve1')?.barrier === 'holding', 'chance does not end the hold')
+      demand(sim, operationOf(sim, 'pve1')?.barrier === 'holding', 'chance does not end the hold')
     },
   },
   {

@@ -1,6 +1,6 @@
 import type { Order } from '../../../src/core/state/types.ts'
 import { fullSite, HOUR, MINUTE, SECOND } from '../setup.ts'
-import { demand, demandCut, intentOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
+import { demand, demandCut, operationOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
 const by = 'op'
 
@@ -59,7 +59,7 @@ export const peopleScenarios: readonly Scenario[] = [
       const sim = site(under)
       untilCut(sim)
       sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
-      wait(sim, 3 * MINUTE, 'the plan is done', () => intentOf(sim, 'pve1') === undefined)
+      wait(sim, 3 * MINUTE, 'the plan is done', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.state.hosts.pve1?.mappingSuspect === undefined, 'the mapping is not doubted for it')
       sim.runFor(5 * MINUTE)
       demand(sim, sim.hostState('pve1') === 'up', 'and the host is back')

@@ -1,5 +1,5 @@
 import { fullSite, HOUR, MINUTE, SECOND, threeHosts } from '../setup.ts'
-import { demand, demandCut, intentOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
+import { demand, demandCut, operationOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
 /** What goes wrong between us and the outlets, and that they end on. */
 export const powerScenarios: readonly Scenario[] = [
@@ -21,7 +21,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'late', op: 'off', ms: 14_900 })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'the OFF is out', () => intentOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
+      wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
       sim.act({ kind: 'heal', host: 'pve1' })
       sim.order({ by: 'op', order: 'maintenance', host: 'pve1', forMs: HOUR, reason: 'hands off' })
@@ -45,10 +45,10 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'slow', op: 'off', ms: 14 * SECOND })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'the OFF is out', () => intentOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
+      wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
       sim.runFor(3 * SECOND)
       sim.act({ kind: 'heal', host: 'pve1' })
-      wait(sim, 5 * MINUTE, 'the plan is over', () => intentOf(sim, 'pve1') === undefined)
+      wait(sim, 5 * MINUTE, 'the plan is over', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.world.switchings.length === 0, 'its outlet was on all the time')
       demand(sim, sim.has('cycle-cut-short', 'pve1'), 'and that is told')
     },
@@ -61,7 +61,7 @@ export const powerScenarios: readonly Scenario[] = [
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'nothing landed, and that is told', () => sim.has('off-not-landed', 'pve1'))
       sim.act({ kind: 'heal', host: 'pve1' })
-      wait(sim, MINUTE, 'the plan is over', () => intentOf(sim, 'pve1') === undefined)
+      wait(sim, MINUTE, 'the plan is over', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.world.switchings.length === 0, 'what came back is not cut')
     },
   },
@@ -123,7 +123,7 @@ export const powerScenarios: readonly Scenario[] = [
       sim.runFor(3 * HOUR)
       sim.act({ kind: 'strip-online', strip: 'strip' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
-      wait(sim, MINUTE, 'the plan is done', () => intentOf(sim, 'pve1') === undefined)
+      wait(sim, MINUTE, 'the plan is done', () => operationOf(sim, 'pve1') === undefined)
     },
   },
   {
@@ -132,7 +132,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under, fullSite({}, {}, false))
       untilCut(sim, 'pve1', 0)
       sim.act({ kind: 'strip-offline', strip: 'strip' })
-      wait(sim, HOUR, 'it is stuck', () => intentOf(sim, 'pve1')?.barrier === 'stuck')
+      wait(sim, HOUR, 'it is stuck', () => operationOf(sim, 'pve1')?.barrier === 'stuck')
       sim.act({ kind: 'hang', host: 'fall' })
       wait(sim, 5 * MINUTE, 'another device’s host is cycled', () => !sim.isOn('rack', 1))
       sim.act({ kind: 'hang', host: 'pve2' })
@@ -156,7 +156,7 @@ export const powerScenarios: readonly Scenario[] = [
         untilMs: 5 * HOUR,
       })
       sim.runFor(MINUTE)
-      demand(sim, intentOf(sim, 'pve1')?.kind === 'off', 'the disarming is owed')
+      demand(sim, operationOf(sim, 'pve1')?.kind === 'off', 'the disarming is owed')
       sim.act({ kind: 'hang', host: 'fall' })
       wait(sim, 5 * MINUTE, 'another device’s host is cycled', () => !sim.isOn('rack', 1))
     },
@@ -199,7 +199,7 @@ export const powerScenarios: readonly Scenario[] = [
       sim.mishap({ kind: 'lost', op: 'off', device: 'rack' })
       sim.act({ kind: 'hang', host: 'duo' })
       wait(sim, 4 * MINUTE, 'the first is off', () => !sim.isOn('strip', 2))
-      demand(sim, intentOf(sim, 'duo')?.barrier === 'all-off', 'the hold waits for the second')
+      demand(sim, operationOf(sim, 'duo')?.barrier === 'all-off', 'the hold waits for the second')
       wait(sim, MINUTE, 'the second is off', () => !sim.isOn('rack', 0))
       const offMs = sim.nowMs
       demand(sim, sim.hostState('duo') === 'off', 'only now the host is without power')
@@ -293,10 +293,10 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
-      const claim = intentOf(sim, 'pve1')?.claim.id ?? ''
-      sim.rewrite({ collection: 'claims', key: claim, value: undefined })
+      const request = operationOf(sim, 'pve1')?.claim.id ?? ''
+      sim.rewrite({ collection: 'claims', key: request, value: undefined })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
-      wait(sim, MINUTE, 'the plan is done', () => intentOf(sim, 'pve1') === undefined)
+      wait(sim, MINUTE, 'the plan is done', () => operationOf(sim, 'pve1') === undefined)
     },
   },
   {
@@ -306,7 +306,7 @@ export const powerScenarios: readonly Scenario[] = [
       untilCut(sim)
       sim.act({ kind: 'strip-offline', strip: 'strip' })
       sim.runFor(HOUR)
-      demand(sim, intentOf(sim, 'pve1') !== undefined, 'the ON is still owed')
+      demand(sim, operationOf(sim, 'pve1') !== undefined, 'the ON is still owed')
       sim.act({ kind: 'strip-online', strip: 'strip' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       const setup = threeHosts()

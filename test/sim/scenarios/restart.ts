@@ -1,5 +1,5 @@
 import { HOUR, MINUTE, SECOND, WALL_START } from '../setup.ts'
-import { demand, demandCut, intentOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
+import { demand, demandCut, operationOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
 const IN_1970 = -WALL_START + 10_000
 
@@ -110,14 +110,14 @@ export const restartScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'late', op: 'off', ms: 14_000 })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'the OFF is out', () => intentOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
+      wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
       sim.crash({ downMs: SECOND })
-      wait(sim, MINUTE, 'what landed late is seen', () => intentOf(sim, 'pve1')?.barrier === 'holding')
+      wait(sim, MINUTE, 'what landed late is seen', () => operationOf(sim, 'pve1')?.barrier === 'holding')
       wait(sim, 11 * MINUTE, 'and undone', () => sim.isOn('strip', 0))
       wait(sim, MINUTE, 'the plan is done', () => sim.has('cycle-done', 'pve1'))
       demand(sim, sim.world.switchings.length === 2, 'it was sent once')
-      demand(sim, sim.crumbs.length === 0 && intentOf(sim, 'pve1') === undefined, 'and nothing is left open')
+      demand(sim, sim.crumbs.length === 0 && operationOf(sim, 'pve1') === undefined, 'and nothing is left open')
       demand(sim, !sim.has('person-switched-off'), 'nor taken for a person’s doing')
     },
   },
@@ -161,13 +161,13 @@ export const restartScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'late', op: 'off', ms: 14_900 })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'the OFF is out', () => intentOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
+      wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
       sim.order({ by: 'op', order: 'switch', target: 'pve1', goal: 'on', reason: 'stop it', protected: false })
-      demand(sim, intentOf(sim, 'pve1')?.barrier === 'all-on', 'the plan has turned back')
+      demand(sim, operationOf(sim, 'pve1')?.barrier === 'all-on', 'the plan has turned back')
       sim.crash({ downMs: 500 })
       sim.runFor(MINUTE)
-      demand(sim, sim.isOn('strip', 0) && intentOf(sim, 'pve1') === undefined, 'it is on, and the plan is done')
+      demand(sim, sim.isOn('strip', 0) && operationOf(sim, 'pve1') === undefined, 'it is on, and the plan is done')
       sim.runFor(5 * MINUTE)
       demand(sim, !sim.has('person-switched-off'), 'nobody else is blamed')
     },
@@ -178,14 +178,14 @@ export const restartScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'lost', op: 'off' })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'the OFF is out', () => intentOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
+      wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
       const old = Object.values(sim.state.commands).find(({ op }) => op === 'off')
       demand(sim, old !== undefined, 'it is under way')
       sim.crash({ downMs: 500 })
       sim.runFor(600)
       const reading = { state: 'off', at: sim.now() } as const
       sim.deliver({ kind: 'command-result', command: old?.id ?? '', result: { outcome: 'ok', reading } })
-      demand(sim, intentOf(sim, 'pve1')?.legs[0]?.step === 'turning-off', 'nothing is believed')
+      demand(sim, operationOf(sim, 'pve1')?.legs[0]?.step === 'turning-off', 'nothing is believed')
       sim.runFor(2 * MINUTE)
       demand(sim, !sim.has('outlets-off'), 'no hold begins')
     },
@@ -201,7 +201,7 @@ export const restartScenarios: readonly Scenario[] = [
       sim.runFor(2 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'a stranger is not switched')
       sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
-      wait(sim, 5 * MINUTE, 'the plan ends', () => intentOf(sim, 'pve1') === undefined)
+      wait(sim, 5 * MINUTE, 'the plan ends', () => operationOf(sim, 'pve1') === undefined)
     },
   },
   {
@@ -280,7 +280,7 @@ export const restartScenarios: readonly Scenario[] = [
       sim.diskFull = true
       sim.runFor(10 * MINUTE)
       demand(sim, sim.isOn('strip', 0) && sim.crumbs.length === 0, 'it keeps its power')
-      demand(sim, intentOf(sim, 'pve1') === undefined, 'and no plan hangs on')
+      demand(sim, operationOf(sim, 'pve1') === undefined, 'and no plan hangs on')
     },
   },
   {

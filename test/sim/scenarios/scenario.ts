@@ -1,5 +1,5 @@
 import type { HostPolicy, Policy } from '../../../src/core/policy.ts'
-import type { Intent } from '../../../src/core/power/types.ts'
+import type { PowerOperation } from '../../../src/core/power/types.ts'
 import type { Order } from '../../../src/core/state/types.ts'
 import type { Core, EngineFlaws } from '../core.ts'
 import { Safety, Violation } from '../safety.ts'
@@ -33,16 +33,16 @@ export function wait(sim: Simulation, ms: number, rule: string, done: () => bool
   return sim.nowMs - from
 }
 
-export function intentOf(sim: Simulation, target: string): Intent | undefined {
+export function operationOf(sim: Simulation, target: string): PowerOperation | undefined {
   if (!sim.running) return undefined
-  return Object.values(sim.state.intents).find((intent) => intent.target === target)
+  return Object.values(sim.state.intents).find((operation) => operation.target === target)
 }
 
 /** Hangs a host and runs until its outlet is off. */
 export function untilCut(sim: Simulation, host = 'pve1', outlet = 0): void {
   sim.act({ kind: 'hang', host })
   wait(sim, 5 * MINUTE, `${host} is cut`, () => !sim.isOn('strip', outlet))
-  wait(sim, MINUTE, 'the hold begins', () => intentOf(sim, host)?.barrier === 'holding')
+  wait(sim, MINUTE, 'the hold begins', () => operationOf(sim, host)?.barrier === 'holding')
 }
 
 /** The guards that hold a host back now. */

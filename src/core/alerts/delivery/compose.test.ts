@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { AlertEventKind, Incident, TimelineKind } from '../types.ts'
-import { compose, type ToldIncident, threadOf } from './compose.ts'
+import { compose, type NotifiedIncident, threadOf } from './compose.ts'
 
 const incident = (id: number, more: Partial<Incident> = {}): Incident => ({
   id,
@@ -16,11 +16,11 @@ const incident = (id: number, more: Partial<Incident> = {}): Incident => ({
   ...more,
 })
 const line = (kind: TimelineKind, sentence: string, atMs = 5) => ({ incident: 1, atMs, kind, sentence })
-const told = (of: Incident, event: AlertEventKind = 'firing'): ToldIncident => {
+const told = (of: Incident, event: AlertEventKind = 'firing'): NotifiedIncident => {
   return { incident: of, event, story: [], folded: 0 }
 }
 const delivery = { id: 12, createdMs: 1_700_000_000_000, digest: false }
-const message = (...alerts: ToldIncident[]) =>
+const message = (...alerts: NotifiedIncident[]) =>
   compose(delivery, alerts, { thread: 't', late: undefined }, { sender: 'watchdog' })
 
 describe('a message', () => {

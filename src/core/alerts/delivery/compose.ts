@@ -3,7 +3,7 @@ import type { Message, MessageAlert } from '../message.ts'
 import type { AlertEventKind, Delivery, Incident, TimelineEntry, TimelineKind } from '../types.ts'
 
 /** One incident that is told, and what of it. */
-export type ToldIncident = {
+export type NotifiedIncident = {
   readonly incident: Incident
   readonly event: AlertEventKind
   /** The newest lines of its story, oldest first. */
@@ -22,13 +22,13 @@ export type Speaker = {
 
 /** Lines of a story that a message shows. That it was sent, and where, is of no use to who reads it. */
 const SHOWN: readonly TimelineKind[] = ['changed', 'escalated', 'note', 'acknowledged']
-const MOST_LINES = 5
-const MOST_NAMED = 2
+const MAX_LINES = 5
+const MAX_NAMED = 2
 
 /** The message of a delivery, about incidents as they are now. There is at least one. */
 export function compose(
   delivery: Pick<Delivery, 'id' | 'createdMs' | 'digest'>,
-  told: readonly ToldIncident[],
+  told: readonly NotifiedIncident[],
   { thread, late }: { readonly thread: string; readonly late: string | undefined },
   { sender, timeZone, runbookUrl }: Speaker,
 ): Message {
@@ -57,7 +57,7 @@ export function threadOf({ fingerprint, startsMs }: Pick<Incident, 'fingerprint'
 /** The path of the page that says what to do about alerts of ours. */
 const OWN_RUNBOOK = 'docs/runbook.md'
 
-function alertOf({ incident, event, story, folded, state }: ToldIncident, base: string | undefined): MessageAlert {
+function alertOf({ incident, event, story, folded, state }: NotifiedIncident, base: string | undefined): MessageAlert {
   const { labels, annotations, link, acknowledged, endsMs } = incident
   const given = annotations.runbook_url ?? annotations.runbook
   const own = base !== undefined && given?.startsWith(OWN_RUNBOOK) === true
@@ -79,7 +79,7 @@ function alertOf({ incident, event, story, folded, state }: ToldIncident, base: 
     ...(acknowledged === undefined ? {} : { acknowledgedBy: acknowledged.by }),
     timeline: story
       .filter(({ kind }) => SHOWN.includes(kind))
-      .slice(-MOST_LINES)
+      .slice(-MAX_LINES)
       .map(({ atMs, sentence }) => ({ atMs, sentence })),
     folded,
     ...(state === undefined ? {} : { state }),
@@ -98,7 +98,7 @@ function titleOf(alerts: readonly MessageAlert[]): string {
   if (others.length === 0) return only.summary
   const resolved = alerts.filter(({ status }) => status === 'resolved').length
   const ended = resolved > 0 && resolved < alerts.length ? ` (${resolved} resolved)` : ''
-  const named = alerts.slice(0, MOST_NAMED).map(({ summary }) => summary)
+  const named = alerts.slice(0, MAX_NAMED).map(({ summary }) => summary)
   const more = alerts.length - named.length
   const list = more === 0 ? named.join(' and ') : `${named.join(', ')} and ${more} more`
   return `${alerts.length} alerts${ended}: ${list}`

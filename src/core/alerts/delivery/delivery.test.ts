@@ -6,7 +6,7 @@ import { editOf, mayEdit, onlyUpdates } from './edit.ts'
 import { lateSentence } from './late.ts'
 import { priorityOf } from './priority.ts'
 import { fullBucket, takeOne, untilFreeMs } from './rate.ts'
-import { incidentsOf, isWorthTelling, weightiest } from './worth-telling.ts'
+import { incidentsOf, isWorthNotifying, weightiest } from './worth-telling.ts'
 
 const event = (incident: number, kind: AlertEventKind): AlertEvent => ({
   incident,
@@ -79,7 +79,7 @@ describe('what is told of an incident', () => {
     ['update', 'resolved', true, true],
     ['notice', 'notice', false, true],
   ])('%s of one that is %s, its end told: %s -> %s', (kind, status, endIsTold, expected) => {
-    expect(isWorthTelling(event(1, kind), { status } as Incident, endIsTold)).toBe(expected)
+    expect(isWorthNotifying(event(1, kind), { status } as Incident, endIsTold)).toBe(expected)
   })
 })
 

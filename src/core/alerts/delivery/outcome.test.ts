@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Delivery } from '../types.ts'
 import { afterTry, type Tried } from './outcome.ts'
-import { LONGEST_WAIT_MS, waitMs } from './retry.ts'
+import { MAX_WAIT_MS, waitMs } from './retry.ts'
 
 const NOW = 1_000_000
 const delivery = (more: Partial<Delivery> = {}): Delivery => ({
@@ -118,8 +118,8 @@ describe('after a try', () => {
         const { delivery: next, pauseMs } = afterOne(outcome as Tried, delivery({ plain, attempts }), failures)
         expect(['delivered', 'queued', 'dead']).toContain(next.state)
         if (next.state === 'dead') expect(next.lastError).toBeDefined()
-        expect(pauseMs).toBeLessThanOrEqual(LONGEST_WAIT_MS)
-        expect(next.dueMs).toBeLessThanOrEqual(NOW + LONGEST_WAIT_MS + 15_000)
+        expect(pauseMs).toBeLessThanOrEqual(MAX_WAIT_MS)
+        expect(next.dueMs).toBeLessThanOrEqual(NOW + MAX_WAIT_MS + 15_000)
       }),
     )
   })

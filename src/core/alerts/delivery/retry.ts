@@ -1,8 +1,8 @@
 const FIRST_MS = 5_000
-const MOST_MS = 600_000
+const MAX_MS = 600_000
 /** A service may ask for more patience than our own schedule has, but not for ever. */
-const MOST_ASKED_MS = 3_600_000
-const LEAST_ASKED_MS = 250
+const MAX_ASKED_MS = 3_600_000
+const MIN_ASKED_MS = 250
 const JITTER = 0.25
 
 /**
@@ -13,12 +13,12 @@ const JITTER = 0.25
 export function waitMs(failures: number, random: number, retryAfterMs?: number): number {
   const doublings = Math.min(20, Math.max(0, failures - 1))
   if (retryAfterMs !== undefined) {
-    const leastMs = Math.min(MOST_MS, LEAST_ASKED_MS * 2 ** doublings)
-    return Math.min(MOST_ASKED_MS, Math.max(leastMs, retryAfterMs)) + Math.round(random * LEAST_ASKED_MS)
+    const leastMs = Math.min(MAX_MS, MIN_ASKED_MS * 2 ** doublings)
+    return Math.min(MAX_ASKED_MS, Math.max(leastMs, retryAfterMs)) + Math.round(random * MIN_ASKED_MS)
   }
-  const baseMs = Math.min(MOST_MS, FIRST_MS * 2 ** doublings)
+  const baseMs = Math.min(MAX_MS, FIRST_MS * 2 ** doublings)
   return Math.round(baseMs * (1 - JITTER + random * 2 * JITTER))
 }
 
 /** The furthest that anything of a delivery is ever put off. */
-export const LONGEST_WAIT_MS = MOST_ASKED_MS + LEAST_ASKED_MS
+export const MAX_WAIT_MS = MAX_ASKED_MS + MIN_ASKED_MS

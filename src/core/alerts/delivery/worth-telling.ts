@@ -23,7 +23,7 @@ export function incidentsOf(events: readonly AlertEvent[]): readonly number[] {
  * Whether an event still has something to say: that something fires has not once its end was told, and a reminder or a
  * mere change has not once it is over.
  */
-export function isWorthTelling(event: AlertEvent, incident: Incident, endIsTold: boolean): boolean {
+export function isWorthNotifying(event: AlertEvent, incident: Incident, endIsTold: boolean): boolean {
   if (incident.status !== 'resolved' || event.kind === 'resolved') return true
   if (event.kind === 'reminder') return false
   return event.kind === 'update' || !endIsTold

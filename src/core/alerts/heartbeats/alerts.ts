@@ -6,9 +6,9 @@ import type { Expectation, Watched } from './expect.ts'
 export const HEARTBEAT_MISSING = 'HeartbeatMissing'
 export const HEARTBEAT_ILL = 'HeartbeatIll'
 
-const MOST_REASONS = 10
-const LONGEST_REASON = 300
-const LONGEST_SENDER = 100
+const MAX_REASONS = 10
+const MAX_REASON = 300
+const MAX_SENDER = 100
 
 /** A sender fell silent. It began when it was last heard of. `usualMs`: its period, where that is known. */
 export function missingAlert(
@@ -44,9 +44,9 @@ export function illAlert(
   reasons: readonly string[],
   startsMs: number,
 ): AlertUpdate {
-  const said = reasons.map((reason) => oneLine(reason, LONGEST_REASON)).filter((reason) => reason !== '')
-  const more = said.length > MOST_REASONS ? ` And ${said.length - MOST_REASONS} more.` : ''
-  const words = said.length === 0 ? 'It gives no reason.' : `${said.slice(0, MOST_REASONS).join(' ')}${more}`
+  const said = reasons.map((reason) => oneLine(reason, MAX_REASON)).filter((reason) => reason !== '')
+  const more = said.length > MAX_REASONS ? ` And ${said.length - MAX_REASONS} more.` : ''
+  const words = said.length === 0 ? 'It gives no reason.' : `${said.slice(0, MAX_REASONS).join(' ')}${more}`
   return alert(expectation, HEARTBEAT_ILL, startsMs, {
     summary: `${expectation.name} says that it is not well`,
     description: `${called(expectation.name, watched)} reports: ${words}`,
@@ -76,7 +76,7 @@ function alert(
 
 /** `site` or `site (pve-watch-1)`, where it calls itself otherwise. */
 function called(name: string, { sender }: Watched): string {
-  const own = sender === undefined ? '' : oneLine(sender, LONGEST_SENDER)
+  const own = sender === undefined ? '' : oneLine(sender, MAX_SENDER)
   return own === '' || own === name ? name : `${name} (${own})`
 }
 

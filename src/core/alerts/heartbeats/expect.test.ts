@@ -20,7 +20,7 @@ import {
 import { statusOf } from './status.ts'
 
 const START: At = { wallMs: 1.7e12, bootId: 'boot', monoMs: 5_000_000 }
-const WELL: Beat = { well: true, reasons: [] }
+const HEALTHY: Beat = { well: true, reasons: [] }
 const MINUTE = 60_000
 const past = (ms: number) => later(START, ms)
 
@@ -38,7 +38,7 @@ function run(
   const beats = beatsMs.toSorted((a, b) => a - b)
   for (let ms = 0; ; ms = Math.min(ms + stepMs, endMs)) {
     while (beats[0] !== undefined && beats[0] <= ms) {
-      watched = takeBeat(expectation, watched, WELL, past(beats.shift() ?? 0))
+      watched = takeBeat(expectation, watched, HEALTHY, past(beats.shift() ?? 0))
     }
     watched = look(expectation, watched, START, past(ms))
     if (ms >= endMs) return watched
@@ -65,7 +65,7 @@ describe('a sender that falls silent', () => {
     expect(alert?.annotations.description).toBe(
       'No sign of life of site for 15 min. It comes every 5 min. It is down, or its way to us is: it can tell nobody itself.',
     )
-    const back = takeBeat(SITE, quiet, WELL, past(50 * MINUTE))
+    const back = takeBeat(SITE, quiet, HEALTHY, past(50 * MINUTE))
     expect(back.missing).toBeUndefined()
     expect(back.owed.at(-1)).toEqual({ ...alert, status: 'resolved', endsMs: past(50 * MINUTE).wallMs })
   })
@@ -130,7 +130,7 @@ describe('a sender that is ill', () => {
     watched = takeBeat(SITE, watched, ill('The outbox is stuck.'), past(MINUTE))
     expect(watched.owed).toHaveLength(2)
     expect(watched.ill?.startsMs).toBe(START.wallMs)
-    watched = takeBeat(SITE, watched, WELL, past(2 * MINUTE))
+    watched = takeBeat(SITE, watched, HEALTHY, past(2 * MINUTE))
     expect(told(watched)).toEqual(['firing HeartbeatIll', 'firing HeartbeatIll', 'resolved HeartbeatIll'])
     expect(watched.ill).toBeUndefined()
   })
@@ -179,9 +179,9 @@ describe('our own absence', () => {
 
   test('is not learned as an interval', () => {
     const back = later(past(9 * MINUTE), 3_600_000)
-    const watched = takeBeat(SITE, resumed(usual, back), WELL, later(back, 1_000))
+    const watched = takeBeat(SITE, resumed(usual, back), HEALTHY, later(back, 1_000))
     expect(watched.intervalsMs).toEqual(usual.intervalsMs)
-    expect(takeBeat(SITE, watched, WELL, later(back, 61_000)).intervalsMs.at(-1)).toBe(MINUTE)
+    expect(takeBeat(SITE, watched, HEALTHY, later(back, 61_000)).intervalsMs.at(-1)).toBe(MINUTE)
   })
 
   test('over a boot with a wrong clock still ends: the time counts from here', () => {
@@ -211,14 +211,14 @@ describe('clocks', () => {
       expect(look(SITE, usual, START, at(10 * MINUTE)).missing).toBeUndefined()
       const missing = look(SITE, usual, START, at(12 * MINUTE)).missing
       expect(missing?.startsMs).toBe(at(9 * MINUTE).wallMs)
-      const beat = takeBeat(SITE, usual, WELL, at(10 * MINUTE))
+      const beat = takeBeat(SITE, usual, HEALTHY, at(10 * MINUTE))
       expect(beat.intervalsMs.at(-1)).toBe(MINUTE)
     }
   })
 
   test('a beat that was long on its way does not turn time back', () => {
     const usual = run(SITE, every(MINUTE, 10), 9 * MINUTE)
-    const watched = takeBeat(SITE, usual, WELL, past(2 * MINUTE))
+    const watched = takeBeat(SITE, usual, HEALTHY, past(2 * MINUTE))
     expect(watched.last).toEqual(usual.last)
     expect(watched.intervalsMs).toEqual(usual.intervalsMs)
   })

@@ -42,10 +42,10 @@ export const UNKNOWN_PERIOD_MS = 900_000
 /** Who was never heard of in this time was forgotten to be configured. */
 export const NEVER_SEEN_MS = 1_800_000
 const LATE_PERIODS = 2
-const LEAST_LATE_MS = 90_000
-const LEAST_OWN_GRACE_MS = 120_000
+const MIN_LATE_MS = 90_000
+const MIN_OWN_GRACE_MS = 120_000
 const OWN_GRACE_MARGIN_MS = 30_000
-const MOST_OWED = 32
+const MAX_OWED = 32
 
 export function expected(name: string, now: At): Watched {
   return { name, since: now, intervalsMs: [], owed: [] }
@@ -63,7 +63,7 @@ export function allowedMs(expectation: Expectation, watched: Watched): number {
   const allowed =
     period === undefined
       ? Math.max(UNKNOWN_PERIOD_MS, graceMs ?? 0)
-      : period + (graceMs ?? Math.max(LATE_PERIODS * period, LEAST_LATE_MS))
+      : period + (graceMs ?? Math.max(LATE_PERIODS * period, MIN_LATE_MS))
   return watched.last === undefined ? Math.max(NEVER_SEEN_MS, allowed) : allowed
 }
 
@@ -74,7 +74,7 @@ export function allowedMs(expectation: Expectation, watched: Watched): number {
  */
 export function leftMs(expectation: Expectation, watched: Watched, graceFrom: At, now: At): number {
   const period = periodMs(expectation, watched)
-  const grace = period === undefined ? UNKNOWN_PERIOD_MS : Math.max(LEAST_OWN_GRACE_MS, period + OWN_GRACE_MARGIN_MS)
+  const grace = period === undefined ? UNKNOWN_PERIOD_MS : Math.max(MIN_OWN_GRACE_MS, period + OWN_GRACE_MARGIN_MS)
   const quietMs = elapsedMs(watched.last ?? watched.since, now)
   return Math.max(allowedMs(expectation, watched) - quietMs, grace - elapsedMs(graceFrom, now))
 }
@@ -144,5 +144,5 @@ function withoutAlert(watched: Watched, which: 'missing' | 'ill', endsMs: number
 }
 
 function owing(watched: Watched, update: AlertUpdate): Watched {
-  return { ...watched, owed: [...watched.owed, update].slice(-MOST_OWED) }
+  return { ...watched, owed: [...watched.owed, update].slice(-MAX_OWED) }
 }

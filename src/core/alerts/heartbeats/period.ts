@@ -8,7 +8,7 @@ const REPLICAS_MS = 45_000
 /** But what comes this evenly is the rhythm itself. */
 const REPLICAS_PART = 0.4
 /** Until beats have come over so long a time, their rhythm is not known: somebody may be trying the address out. */
-const LEAST_SPAN_MS = 90_000
+const MIN_SPAN_MS = 90_000
 /** Three beats tell it if their two intervals agree to this factor; four always do. */
 const AGREE_FACTOR = 2
 
@@ -23,7 +23,7 @@ export function periodOf(intervalsMs: readonly number[]): number | undefined {
   const usualMs = sorted[Math.ceil(sorted.length * 0.75) - 1]
   if (usualMs === undefined) return undefined
   const whole = withoutReplicas(intervalsMs, Math.min(REPLICAS_MS, usualMs * REPLICAS_PART))
-  if (whole.reduce((sum, ms) => sum + ms, 0) < LEAST_SPAN_MS) return undefined
+  if (whole.reduce((sum, ms) => sum + ms, 0) < MIN_SPAN_MS) return undefined
   const ordered = whole.toSorted((a, b) => a - b)
   const [shortest = 0, second] = ordered
   if (second === undefined || (ordered.length === 2 && second > AGREE_FACTOR * shortest)) return undefined

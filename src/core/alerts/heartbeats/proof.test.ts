@@ -5,7 +5,7 @@ const NOW = 1.7e12
 const MINUTE = 60_000
 const DAY = 86_400_000
 
-const WELL: HealthFacts = {
+const HEALTHY: HealthFacts = {
   startedMs: NOW - DAY,
   rounds: { intervalMs: 30_000, lastDoneMs: NOW - 20_000, lost: 0 },
   storeWritable: true,
@@ -15,14 +15,14 @@ const WELL: HealthFacts = {
   tellsSomebody: true,
 }
 const prove = (facts: Partial<HealthFacts>, counts?: readonly HealthPart[]) =>
-  proveHealth({ ...WELL, ...facts }, NOW, counts)
+  proveHealth({ ...HEALTHY, ...facts }, NOW, counts)
 
 test('all is well where everything was seen to work', () => {
   expect(prove({})).toEqual({ well: true, early: false, reasons: [] })
 })
 
 test('what is not configured proves nothing and is not asked for: a pure dead man’s switch', () => {
-  const { rounds: _, drill: __, ...rest } = WELL
+  const { rounds: _, drill: __, ...rest } = HEALTHY
   expect(proveHealth({ ...rest, devices: [] }, NOW)).toEqual({ well: true, early: false, reasons: [] })
 })
 

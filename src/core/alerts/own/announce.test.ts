@@ -100,8 +100,8 @@ describe('the order of what is announced', () => {
     const { all } = rig.change((draft) => {
       draft.put('intents', 'plan-1', undefined)
       draft.put('hostsNow', 'pve2', { ...hostNow('pve2', 'down', 3) })
-      draft.tell('cycle-done', 'It is on.', { host: 'pve2', intent: 'plan-1' })
-      draft.tell('cycle-cut-short', 'It is ended early.', { host: 'pve2' })
+      draft.report('cycle-done', 'It is on.', { host: 'pve2', intent: 'plan-1' })
+      draft.report('cycle-cut-short', 'It is ended early.', { host: 'pve2' })
     })
     const words = all.map((each) => (each.kind === 'note' ? each.code : `${each.labels.alertname} ${each.status}`))
     expect(words).toEqual([
@@ -133,39 +133,41 @@ describe('notes', () => {
 
   test('are made of what is told of a host that an alert is about, and of no other', () => {
     const rig = new Rig()
-    expect(rig.tell('refused', note.sentence, { host: 'pve2' }).notes).toEqual([])
+    expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toEqual([])
     rig.host('pve2', { verdict: 'down', failures: 3 })
-    expect(rig.tell('refused', note.sentence, { host: 'pve2' }).notes).toEqual([
+    expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toEqual([
       { kind: 'note', host: 'pve2', ...note, atMs: rig.now.wallMs },
     ])
-    expect(rig.tell('refused', note.sentence, { host: 'pve3' }).notes).toEqual([])
-    expect(rig.tell('watchdog-stopping', 'Asked to stop.').notes).toEqual([])
+    expect(rig.report('refused', note.sentence, { host: 'pve3' }).notes).toEqual([])
+    expect(rig.report('watchdog-stopping', 'Asked to stop.').notes).toEqual([])
     rig.host('pve2', { verdict: 'up' })
     rig.pass(MINUTE)
     rig.change()
-    expect(rig.tell('refused', note.sentence, { host: 'pve2' }).notes).toEqual([])
+    expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toEqual([])
   })
 
   test('begin while the alert still waits for its time', () => {
     const rig = new Rig()
     rig.host('pve2', { verdict: 'unknown', unknownRounds: 3 })
-    expect(rig.tell('refused', note.sentence, { host: 'pve2' }).notes).toHaveLength(1)
+    expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toHaveLength(1)
   })
 
   test('are made for devices, and for outlets by their device', () => {
     const rig = new Rig()
     rig.device({ identityOk: false })
-    expect(rig.tell('identity-accepted', 'Accepted.', { device: 'strip' }).notes).toMatchObject([{ device: 'strip' }])
+    expect(rig.report('identity-accepted', 'Accepted.', { device: 'strip' }).notes).toMatchObject([{ device: 'strip' }])
     rig.device({ identityOk: true })
     rig.plan({ target: 'outlet:strip/3' }, [{ offCommittedAt: rig.now }])
-    expect(rig.tell('outlets-off', 'It is off.', { host: 'outlet:strip/3' }).notes).toMatchObject([{ device: 'strip' }])
+    expect(rig.report('outlets-off', 'It is off.', { host: 'outlet:strip/3' }).notes).toMatchObject([
+      { device: 'strip' },
+    ])
   })
 
   test('do not repeat what the alert itself says', () => {
     const rig = new Rig()
     const both = rig.change((draft) => {
       draft.put('hostsNow', 'pve2', hostNow('pve2', 'down', 3))
-      draft.tell('host-down', 'pve2 is down.', { host: 'pve2' })
+      draft.report('host-down', 'pve2 is down.', { host: 'pve2' })
     })
     expect(both.notes).toEqual([])
   })

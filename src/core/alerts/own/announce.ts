@@ -1,6 +1,6 @@
 import { outletKey } from '../../power/types.ts'
 import type { Draft } from '../../state/draft.ts'
-import type { Event, State, Told } from '../../state/types.ts'
+import type { Event, Input, State } from '../../state/types.ts'
 import { discover, discoverAll } from './discover.ts'
 import { lower, raise, type Steps, step } from './lifecycle.ts'
 import { notesOf } from './notes.ts'
@@ -15,12 +15,12 @@ import { isDisabled } from './update.ts'
  * The last slice of a decision: what begins or ends to hold by it is announced in its own transaction. `before` is the
  * state that the decision is made from.
  */
-export function announce(draft: Draft, before: State, event: Event): void {
-  const anew = event.kind === 'started' || event.kind === 'configured'
+export function announce(draft: Draft, before: State, input: Input): void {
+  const anew = input.kind === 'started' || input.kind === 'configured'
   const sight = new Sight(draft, before, anew)
-  if (event.kind === 'started') forgetProcess(sight)
-  if (event.kind === 'observed') observe(sight, event)
-  for (const told of draft.told) takeTold(sight, told)
+  if (input.kind === 'started') forgetProcess(sight)
+  if (input.kind === 'observed') observe(sight, input)
+  for (const told of draft.events) takeTold(sight, told)
   if (anew) discoverAll(sight)
   else discover(sight)
   // Before the alerts take their steps: what ends in this very decision is noted to, as well.
@@ -45,14 +45,14 @@ function forgetProcess(sight: Sight): void {
   }
 }
 
-function observe(sight: Sight, { name, subject, holds, sentence }: Extract<Event, { kind: 'observed' }>): void {
+function observe(sight: Sight, { name, subject, holds, sentence }: Extract<Input, { kind: 'observed' }>): void {
   if (OWN_ALERTS[name]?.kind !== 'observed' || isDisabled(sight, name)) return
   if (holds) raise(sight, name, subject, sentence)
   else lower(sight, name, subject, sentence)
 }
 
 /** What happened and is not to be read off the state afterwards. */
-function takeTold(sight: Sight, { code, sentence, host, device, outlet }: Told): void {
+function takeTold(sight: Sight, { code, sentence, host, device, outlet }: Event): void {
   switch (code) {
     case 'cycle-failed':
       if (host !== undefined && sight.host(host) !== undefined) raise(sight, 'ProxmoxPowerCycleFailed', host, sentence)

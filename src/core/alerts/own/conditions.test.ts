@@ -67,7 +67,7 @@ const EXAMPLES: readonly Example[] = [
     end: (rig) =>
       rig.change((draft) => {
         draft.put('intents', 'plan-1', undefined)
-        draft.tell('cycle-done', 'Outlet strip/1 of pve2 is verified on.', { host: 'pve2' })
+        draft.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', { host: 'pve2' })
       }),
     over: 'Outlet strip/1 of pve2 is verified on.',
   },
@@ -76,7 +76,7 @@ const EXAMPLES: readonly Example[] = [
     labels: host,
     begin(rig) {
       rig.host('pve2', { verdict: 'down' })
-      return rig.tell('cycle-failed', 'pve2 could not be switched off; outlet strip/1 is verified on.', {
+      return rig.report('cycle-failed', 'pve2 could not be switched off; outlet strip/1 is verified on.', {
         host: 'pve2',
       })
     },
@@ -210,7 +210,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) =>
       rig.change((draft) => {
         draft.putRound({ storeOk: false })
-        draft.tell('store-unavailable', 'The state cannot be written (full): no space.')
+        draft.report('store-unavailable', 'The state cannot be written (full): no space.')
       }),
     why: 'The state cannot be written (full): no space. No power cycle is begun; what is off is turned on.',
     end: (rig) => round(rig, { storeOk: true }),
@@ -235,17 +235,17 @@ const EXAMPLES: readonly Example[] = [
   {
     name: 'WatchdogConfigurationRefused',
     labels: {},
-    begin: (rig) => rig.tell('configuration-refused', 'Line 3: unknown key.'),
+    begin: (rig) => rig.report('configuration-refused', 'Line 3: unknown key.'),
     why: 'Line 3: unknown key.',
-    end: (rig) => rig.tell('configuration-loaded', 'The configuration is in force.'),
+    end: (rig) => rig.report('configuration-loaded', 'The configuration is in force.'),
     over: 'A configuration has taken effect.',
   },
   {
     name: 'WatchdogHttpUnavailable',
     labels: {},
-    begin: (rig) => rig.tell('http-unavailable', 'Port 8000 is taken.'),
+    begin: (rig) => rig.report('http-unavailable', 'Port 8000 is taken.'),
     why: 'Port 8000 is taken.',
-    end: (rig) => rig.tell('http-available', 'HTTP is served on port 8000 now.'),
+    end: (rig) => rig.report('http-available', 'HTTP is served on port 8000 now.'),
     over: 'HTTP is served on port 8000 now.',
   },
   {

@@ -1,6 +1,6 @@
 import { policyIndex } from '../../policy-index.ts'
 import type { HostNow } from '../../state/types.ts'
-import { liveOutage } from '../../ups/supply.ts'
+import { liveOutage } from '../../ups/battery/supply.ts'
 import { conditionOf, type Known } from './conditions.ts'
 import { open } from './lifecycle.ts'
 import { hasCut, isCycle, isNotOn } from './plan-conditions.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { ahead, HOUR, MINUTE } from '../../../../test/faces/clock.ts'
-import { claimOf, planOf, Rig } from '../../../../test/own-alerts/rig.ts'
+import { planOf, Rig, requestOf } from '../../../../test/own-alerts/rig.ts'
 import { feedsOf } from '../../state/initial.ts'
 import type { PeersView } from '../../state/types.ts'
 
@@ -13,9 +13,9 @@ describe('a host', () => {
     ['an OFF on order', {}],
     ['an OFF of its outlet on order', { target: 'outlet:strip/1' }],
     ['a power plan', { purpose: 'ups' }],
-  ] as const)('alarms nobody in %s, and what fires ends at once', (_what, claim) => {
+  ] as const)('alarms nobody in %s, and what fires ends at once', (_what, request) => {
     const rig = new Rig()
-    const put = () => rig.change((draft) => draft.put('claims', 'claim-1', claimOf(rig.now, claim)))
+    const put = () => rig.change((draft) => draft.put('claims', 'claim-1', requestOf(rig.now, request)))
     put()
     expect(down(rig).words).toEqual([])
     rig.change((draft) => draft.put('claims', 'claim-1', undefined))
@@ -35,9 +35,9 @@ describe('a host', () => {
   test.each([
     ['a pause', { goal: 'hands-off', blocks: ['recovery'] }],
     ['the wish to recover it', { purpose: 'recovery', goal: 'cycle' }],
-  ] as const)('alarms in spite of %s', (_what, claim) => {
+  ] as const)('alarms in spite of %s', (_what, request) => {
     const rig = new Rig()
-    rig.change((draft) => draft.put('claims', 'claim-1', claimOf(rig.now, claim)))
+    rig.change((draft) => draft.put('claims', 'claim-1', requestOf(rig.now, request)))
     expect(down(rig).words).toEqual(['ProxmoxHostDown firing'])
   })
 

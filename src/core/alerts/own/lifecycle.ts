@@ -111,7 +111,7 @@ function waitOrFire(sight: Sight, known: Known, record: AlertRecord, steps: Step
   steps.fired.push(firing(fired, flapping ? `${why} ${DAMPED}` : why))
   const { kind, severity } = known.alert
   if (kind !== 'observed') return
-  sight.draft.tell('trouble-observed', why, { severity: severity === 'emergency' ? 'critical' : severity })
+  sight.draft.report('trouble-observed', why, { severity: severity === 'emergency' ? 'critical' : severity })
 }
 
 const DAMPED = `It came and went ${FLAPS} times within an hour: it keeps firing until it was quiet for ${spell(QUIET_AFTER_FLAPS_MS)}.`
@@ -137,7 +137,7 @@ function waitOrResolve(sight: Sight, known: Known, record: AlertRecord, steps: S
 }
 
 function resolve(sight: Sight, known: Known, record: AlertRecord, sentence: string, steps: Steps): void {
-  if (known.alert.kind === 'observed' && sentence !== '') sight.draft.tell('trouble-over', sentence)
+  if (known.alert.kind === 'observed' && sentence !== '') sight.draft.report('trouble-over', sentence)
   if (record.fired !== undefined) {
     steps.ended.push(resolved(record.fired, sentence, record.overSince?.wallMs ?? sight.now.wallMs))
   }

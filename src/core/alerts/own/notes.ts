@@ -1,6 +1,6 @@
-import type { HappeningCode } from '../../codes.ts'
+import type { EventCode } from '../../codes.ts'
 import { OUTLET } from '../../power/arbiter.ts'
-import type { Told } from '../../state/types.ts'
+import type { Event } from '../../state/types.ts'
 import type { AlertNote } from '../types.ts'
 import { conditionOf } from './conditions.ts'
 import { partsOf } from './device-conditions.ts'
@@ -8,7 +8,7 @@ import type { Sight } from './sight.ts'
 import type { AlertRecord } from './types.ts'
 
 /** What the alerts themselves say. */
-const SAID_BY_ALERTS: ReadonlySet<HappeningCode> = new Set<HappeningCode>([
+const SAID_BY_ALERTS: ReadonlySet<EventCode> = new Set<EventCode>([
   'host-silent',
   'host-down',
   'host-wedged',
@@ -20,10 +20,10 @@ const SAID_BY_ALERTS: ReadonlySet<HappeningCode> = new Set<HappeningCode>([
 
 /** What was told of a host or device that one of these alerts is about: lines for its timeline. */
 export function notesOf({ draft }: Sight, records: readonly AlertRecord[]): AlertNote[] | undefined {
-  if (draft.told.length === 0 || records.length === 0) return undefined
+  if (draft.events.length === 0 || records.length === 0) return undefined
   let open: Open | undefined
   let notes: AlertNote[] | undefined
-  for (const told of draft.told) {
+  for (const told of draft.events) {
     if ((told.host === undefined && told.device === undefined) || SAID_BY_ALERTS.has(told.code)) continue
     open ??= openOf(records)
     const note = noteOf(told, open)
@@ -34,7 +34,7 @@ export function notesOf({ draft }: Sight, records: readonly AlertRecord[]): Aler
   return notes
 }
 
-function noteOf(told: Told, open: Open): AlertNote | undefined {
+function noteOf(told: Event, open: Open): AlertNote | undefined {
   const bare = told.host?.startsWith(OUTLET) === true ? partsOf(told.host.slice(OUTLET.length)).device : undefined
   const host = bare === undefined ? told.host : undefined
   const device = bare ?? told.device

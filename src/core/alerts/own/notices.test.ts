@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { MINUTE, SECOND } from '../../../../test/faces/clock.ts'
-import { claimOf, planOf, Rig } from '../../../../test/own-alerts/rig.ts'
+import { planOf, Rig, requestOf } from '../../../../test/own-alerts/rig.ts'
 
 const host = { host: 'pve2', cluster: 'home' }
 const about = { host: 'pve2', intent: 'plan-1' }
@@ -8,7 +8,7 @@ const about = { host: 'pve2', intent: 'plan-1' }
 describe('each switching is told once, with its reason', () => {
   test('an OFF on order, in the decision that writes it down', () => {
     const rig = new Rig()
-    rig.change((draft) => draft.put('claims', 'claim-1', claimOf(rig.now, {})))
+    rig.change((draft) => draft.put('claims', 'claim-1', requestOf(rig.now, {})))
     const off = { kind: 'off', purpose: 'operator', reason: 'new disks' } as const
     expect(rig.plan(off).alerts).toEqual([])
     const { only } = rig.plan(off, [{ offCommittedAt: rig.now }])
@@ -40,7 +40,7 @@ describe('each switching is told once, with its reason', () => {
     rig.plan({ aborted, barrier: 'all-on' }, [{ offCommittedAt: rig.now, step: 'turning-on' }])
     const { only } = rig.change((draft) => {
       draft.put('intents', 'plan-1', undefined)
-      draft.tell('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
+      draft.report('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
     })
     expect(only.status).toBe('resolved')
     expect(only.annotations.description).toBe(
@@ -51,12 +51,12 @@ describe('each switching is told once, with its reason', () => {
   test('an ON, but not the end of a cycle, which its own alert tells', () => {
     const rig = new Rig()
     rig.plan({ kind: 'on', reason: 'the disks are in' })
-    const { only } = rig.tell('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
+    const { only } = rig.report('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
     expect(only).toMatchObject({ status: 'notice', labels: { alertname: 'ProxmoxSwitchedOn', ...host } })
     expect(only.annotations.description).toContain('verified on. The reason for it was: the disks are in.')
     rig.plan({ kind: 'cycle' })
-    expect(rig.tell('switched-on', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([])
-    expect(rig.tell('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([])
+    expect(rig.report('switched-on', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([])
+    expect(rig.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([])
   })
 
   test('what a mark had turned on is no cycle: its begin and its end are notices', () => {
@@ -66,11 +66,11 @@ describe('each switching is told once, with its reason', () => {
     ])
     const honoured = rig.change((draft) => {
       draft.put('intents', 'plan-1', marked)
-      draft.tell('breadcrumb-honoured', 'Outlet strip/1 of pve2 was turned off by us.', { ...about, device: 'strip' })
+      draft.report('breadcrumb-honoured', 'Outlet strip/1 of pve2 was turned off by us.', { ...about, device: 'strip' })
     })
     expect(honoured.words).toEqual(['ProxmoxBreadcrumbHonoured notice'])
     expect(honoured.only.labels).toMatchObject(host)
-    expect(rig.tell('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([
+    expect(rig.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([
       'ProxmoxSwitchedOn notice',
     ])
   })
@@ -80,7 +80,7 @@ describe('each switching is told once, with its reason', () => {
     ['cycle-fallback', 'ProxmoxPowerCycleFallback'],
   ] as const)('%s', (code, name) => {
     const rig = new Rig()
-    const { only } = rig.tell(code, 'Because.', about)
+    const { only } = rig.report(code, 'Because.', about)
     expect(only).toMatchObject({ status: 'notice', labels: { alertname: name, ...host } })
     expect(only.annotations.description).toBe('Because.')
   })
@@ -106,7 +106,7 @@ describe('a person’s switching', () => {
     expect(only.labels).toMatchObject({ alertname: 'OutletSwitchedByPerson', device: 'strip', outlet: '1', ...host })
     expect(only.annotations.summary).toBe('Outlet strip/1 was switched off by somebody else')
     rig.pass(MINUTE)
-    const on = rig.tell('person-switched-on', 'Outlet strip/1 of pve2 is on again.', { device: 'strip', outlet: '1' })
+    const on = rig.report('person-switched-on', 'Outlet strip/1 of pve2 is on again.', { device: 'strip', outlet: '1' })
     expect(on.only.annotations.summary).toBe('Outlet strip/1 was switched on by somebody else')
     expect(on.only.fingerprint).toBe(only.fingerprint)
   })
@@ -129,11 +129,11 @@ describe('a person’s switching', () => {
 describe('lateness', () => {
   test('is told at most every ten minutes, over restarts as well; an end of the process always', () => {
     const rig = new Rig()
-    const late = () => rig.tell('watchdog-late', 'A round started 20000 ms late.').words
+    const late = () => rig.report('watchdog-late', 'A round started 20000 ms late.').words
     expect(late()).toEqual(['WatchdogLate notice'])
     rig.pass(5 * MINUTE)
     expect(late()).toEqual([])
-    expect(rig.tell('watchdog-late-exit', 'Three rounds were lost.').words).toEqual(['WatchdogLate notice'])
+    expect(rig.report('watchdog-late-exit', 'Three rounds were lost.').words).toEqual(['WatchdogLate notice'])
     rig.restart()
     expect(late()).toEqual([])
     rig.pass(5 * MINUTE)
@@ -144,8 +144,8 @@ describe('lateness', () => {
     const rig = new Rig()
     rig.pass(0.4 * SECOND)
     const both = rig.change((draft) => {
-      draft.tell('watchdog-late', 'Late.')
-      draft.tell('watchdog-suspended', 'It stood still.')
+      draft.report('watchdog-late', 'Late.')
+      draft.report('watchdog-suspended', 'It stood still.')
     })
     const [first, second] = both.alerts
     expect(first?.fingerprint).toBe(second?.fingerprint)
@@ -155,6 +155,6 @@ describe('lateness', () => {
   test('disabled, it is not told', () => {
     const rig = new Rig()
     rig.reload({ disabledAlerts: ['WatchdogLate'] })
-    expect(rig.tell('watchdog-late', 'Late.').words).toEqual([])
+    expect(rig.report('watchdog-late', 'Late.').words).toEqual([])
   })
 })

@@ -1,8 +1,8 @@
-import type { HappeningCode } from '../../codes.ts'
+import type { EventCode } from '../../codes.ts'
 import { list } from '../../phrase.ts'
 import { hostsOn, outletOf } from '../../power/outlets.ts'
-import { type Intent, outletKey } from '../../power/types.ts'
-import type { Told } from '../../state/types.ts'
+import { outletKey, type PowerOperation } from '../../power/types.ts'
+import type { Event } from '../../state/types.ts'
 import type { AlertUpdate, Labels } from '../types.ts'
 import { nameOf } from './condition.ts'
 import { partsOf } from './device-conditions.ts'
@@ -12,7 +12,7 @@ import { type NoticeName, OWN_ALERTS } from './table.ts'
 import { isDisabled, labelsOf, notice } from './update.ts'
 
 /** What of what was told is a notice of its own. */
-const TOLD: Partial<Record<HappeningCode, NoticeName>> = {
+const TOLD: Partial<Record<EventCode, NoticeName>> = {
   'switched-on': 'ProxmoxSwitchedOn',
   'cycle-done': 'ProxmoxSwitchedOn',
   'cycle-cut-short': 'ProxmoxPowerCycleCutShort',
@@ -44,14 +44,14 @@ const TOLD: Partial<Record<HappeningCode, NoticeName>> = {
 /** What happened to power in this decision and is told once: each switching, with its reason. */
 export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
   const { before } = sight
-  const { intents, outlets } = sight.state
-  if (sight.draft.told.length === 0 && intents === before.intents && outlets === before.outlets) return undefined
+  const { intents: operations, outlets } = sight.state
+  if (sight.draft.events.length === 0 && operations === before.intents && outlets === before.outlets) return undefined
   const notices: AlertUpdate[] = []
-  for (const told of sight.draft.told) {
+  for (const told of sight.draft.events) {
     const name = TOLD[told.code]
     if (name !== undefined && isNews(sight, told)) add(sight, notices, name, subjectOf(told), sentenceOf(sight, told))
   }
-  for (const plan of Object.values(intents)) {
+  for (const plan of Object.values(operations)) {
     if (turnsOff(plan) && !turnsOff(before.intents[plan.id])) {
       add(sight, notices, 'ProxmoxSwitchedOff', plan.target, whyOff(sight, plan))
     }
@@ -61,15 +61,15 @@ export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
 }
 
 /** A cycle's own alert says how it ended; what a mark had turned on was never begun by an alert. */
-function isNews(sight: Sight, { code, intent }: Told): boolean {
+function isNews(sight: Sight, { code, intent: operation }: Event): boolean {
   if (code === 'watchdog-late' || code === 'watchdog-suspended') return takesTurn(sight, code)
   if (code !== 'switched-on' && code !== 'cycle-done') return true
-  const plan = intent === undefined ? undefined : sight.before.intents[intent]
+  const plan = operation === undefined ? undefined : sight.before.intents[operation]
   return plan?.kind !== 'cycle' || plan.claim.id.startsWith('breadcrumb:')
 }
 
 /** What comes again and again is told once in a while; when it was told last is kept as a quiet alert. */
-function takesTurn(sight: Sight, code: HappeningCode): boolean {
+function takesTurn(sight: Sight, code: EventCode): boolean {
   const key = `WatchdogLate/${code}`
   const last = sight.state.alerts[key]?.resolvedAt?.at(-1)
   if (last !== undefined && sight.sinceMs(last) < OWN_ALERTS.WatchdogLate.keepFiringMs) return false
@@ -79,22 +79,22 @@ function takesTurn(sight: Sight, code: HappeningCode): boolean {
   return true
 }
 
-function subjectOf({ code, host, device, outlet }: Told): string {
+function subjectOf({ code, host, device, outlet }: Event): string {
   if (code === 'person-switched-on') return `${device}/${outlet}`
   return host ?? ''
 }
 
 /** With its reason, where the word itself has none. */
-function sentenceOf({ before }: Sight, { code, intent, sentence }: Told): string {
-  const plan = code === 'switched-on' && intent !== undefined ? before.intents[intent] : undefined
+function sentenceOf({ before }: Sight, { code, intent: operation, sentence }: Event): string {
+  const plan = code === 'switched-on' && operation !== undefined ? before.intents[operation] : undefined
   return plan === undefined ? sentence : `${sentence} The reason for it was: ${plan.reason}.`
 }
 
-function turnsOff(plan: Intent | undefined): boolean {
+function turnsOff(plan: PowerOperation | undefined): boolean {
   return plan !== undefined && plan.kind === 'off' && hasCut(plan)
 }
 
-function whyOff({ state }: Sight, plan: Intent): string {
+function whyOff({ state }: Sight, plan: PowerOperation): string {
   const by = state.claims[plan.claim.id]?.by ?? plan.purpose
   return `Outlet ${list(plan.legs.map(({ ref }) => outletKey(ref)))} of ${nameOf(plan.target)} is being turned off on order of ${by}: ${plan.reason}.`
 }
@@ -129,12 +129,12 @@ function withHost(sight: Sight, name: NoticeName, subject: string, labels: Label
   return host === undefined ? labels : { ...labels, host: host.name, cluster: host.cluster }
 }
 
-const MOST_SUMMARY = 120
+const MAX_SUMMARY = 120
 
 /** The first part of what was told, as one line. */
 function firstOf(sentence: string): string {
   const first = sentence.split(/[:.](?: |$)/)[0] ?? sentence
-  return first.length <= MOST_SUMMARY ? first : `${first.slice(0, MOST_SUMMARY - 1)}…`
+  return first.length <= MAX_SUMMARY ? first : `${first.slice(0, MAX_SUMMARY - 1)}…`
 }
 
 const SUMMARIES: Record<NoticeName, (subject: string, sentence: string) => string> = {

@@ -34,7 +34,7 @@ describe('an outlet that is owed an ON', () => {
   test('without a plan is known by its outlet, and ends when that is seen on', () => {
     const rig = new Rig()
     const about = { host: 'pve9', device: 'strip', outlet: '3' }
-    const { only } = rig.tell('breadcrumb-orphaned', 'Outlet strip/3 of pve9 was turned off by us.', about)
+    const { only } = rig.report('breadcrumb-orphaned', 'Outlet strip/3 of pve9 was turned off by us.', about)
     expect(only).toMatchObject({ status: 'firing', severity: 'emergency', labels: { device: 'strip', outlet: '3' } })
     rig.device({ readings: { '3': { state: 'on', at: rig.now } } })
     rig.pass(MINUTE)

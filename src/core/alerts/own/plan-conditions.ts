@@ -1,6 +1,6 @@
-import type { HappeningCode } from '../../codes.ts'
+import type { EventCode } from '../../codes.ts'
 import { list, spell } from '../../phrase.ts'
-import { type Intent, outletKey } from '../../power/types.ts'
+import { outletKey, type PowerOperation } from '../../power/types.ts'
 import { reached } from '../../time.ts'
 import { type Condition, isRaised, nameOf, wordOf } from './condition.ts'
 import type { Sight } from './sight.ts'
@@ -11,7 +11,7 @@ export const ORPHAN = 'orphan:'
 /** How long an overdue ON is tried before everybody is called: most are done within seconds. */
 const OVERDUE_SLACK_MS = 60_000
 /** What tells how a plan ended. */
-const ENDINGS: readonly HappeningCode[] = [
+const ENDINGS: readonly EventCode[] = [
   'cycle-done',
   'cycle-failed',
   'cycle-abandoned',
@@ -78,18 +78,18 @@ export const planConditions: Record<OfPlans, Condition> = {
 }
 
 /** A plan that was made from a breadcrumb only turns on. */
-export function isCycle({ kind, claim }: Intent): boolean {
-  return kind === 'cycle' && !claim.id.startsWith('breadcrumb:')
+export function isCycle({ kind, claim: request }: PowerOperation): boolean {
+  return kind === 'cycle' && !request.id.startsWith('breadcrumb:')
 }
 
 /** From the decision on in which an OFF of it is written down. */
-export function hasCut({ legs }: Intent): boolean {
+export function hasCut({ legs }: PowerOperation): boolean {
   for (const { offCommittedAt } of legs) if (offCommittedAt !== undefined) return true
   return false
 }
 
 /** Its ON fails, or an outlet of it is off for longer than was promised when it was cut. */
-export function isNotOn(sight: Sight, plan: Intent): boolean {
+export function isNotOn(sight: Sight, plan: PowerOperation): boolean {
   if (plan.barrier !== 'all-on' && plan.barrier !== 'stuck') return false
   if (plan.onFailedTold === true || plan.barrier === 'stuck') return true
   if (plan.mustBeOnBy === undefined || plan.turningOnSince === undefined || !hasCut(plan)) return false
@@ -105,16 +105,16 @@ function isOn(sight: Sight, subject: string): boolean {
   return now?.identityOk === true && now.readings[outlet.join('/')]?.state === 'on'
 }
 
-function outletsOf({ legs }: Intent): string {
+function outletsOf({ legs }: PowerOperation): string {
   return list(legs.map(({ ref }) => outletKey(ref)))
 }
 
-function orderOf({ state }: Sight, plan: Intent): string {
+function orderOf({ state }: Sight, plan: PowerOperation): string {
   if (plan.purpose === 'recovery') return ''
   return `, on order of ${state.claims[plan.claim.id]?.by ?? plan.purpose}`
 }
 
 /** What this decision told about how a plan for the target ended. */
 function lastWord({ draft }: Sight, target: string): string | undefined {
-  return draft.told.findLast(({ host, code }) => host === target && ENDINGS.includes(code))?.sentence
+  return draft.events.findLast(({ host, code }) => host === target && ENDINGS.includes(code))?.sentence
 }

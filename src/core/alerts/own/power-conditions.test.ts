@@ -3,11 +3,11 @@ import { HOUR, MINUTE, SECOND } from '../../../../test/faces/clock.ts'
 import { outageOf, UPS } from '../../../../test/faces/ups-situation.ts'
 import { type Example, playExample } from '../../../../test/own-alerts/example.ts'
 import { type Announced, Rig } from '../../../../test/own-alerts/rig.ts'
-import type { UpsReading } from '../../ups/reading.ts'
+import type { UpsReading } from '../../ups/battery/reading.ts'
+import { takeReadings } from '../../ups/battery/units.ts'
 import type { PowerSite } from '../../ups/site.ts'
 import { stepPower } from '../../ups/step.ts'
 import type { HostProgress } from '../../ups/types.ts'
-import { takeReadings } from '../../ups/units.ts'
 import { powerConditions } from './power-conditions.ts'
 
 /** Silent for longer than any of these waits. */
@@ -45,7 +45,7 @@ function returning(rig: Rig, toldNotBack: boolean): Announced {
   const code = toldNotBack ? 'power-return-stuck' : 'power-outage-over'
   return withUps(rig).change((draft) => {
     draft.put('powerOutages', 'outage-1', toldNotBack ? row : { ...row, phase: 'over' })
-    draft.tell(code, `As ${code} says.`)
+    draft.report(code, `As ${code} says.`)
   })
 }
 
@@ -54,7 +54,7 @@ function outage(rig: Rig, host: Partial<HostProgress>): Announced {
   const code = host.step === 'not-off' ? 'power-node-not-off' : host.step === 'off' ? 'power-node-off' : undefined
   return withUps(rig).change((draft) => {
     draft.put('powerOutages', 'outage-1', row)
-    if (code !== undefined) draft.tell(code, `As ${code} says.`, { host: 'pve2' })
+    if (code !== undefined) draft.report(code, `As ${code} says.`, { host: 'pve2' })
   })
 }
 

@@ -1,11 +1,11 @@
-import type { HappeningCode } from '../../codes.ts'
+import type { EventCode } from '../../codes.ts'
 import { list, spell } from '../../phrase.ts'
 import type { State } from '../../state/types.ts'
-import { budgetRisk, planRisks } from '../../ups/plan-risks.ts'
+import { isHeard, liveOutage, restsAfterSilence, saysOff, supplyOf, unitOf, wordsOf } from '../../ups/battery/supply.ts'
+import { UNIT_TROUBLES, type UnitTrouble } from '../../ups/battery/units.ts'
+import { budgetRisk, planRisks } from '../../ups/forecast/risks.ts'
 import type { UnitPolicy } from '../../ups/policy.ts'
-import { isHeard, liveOutage, restsAfterSilence, saysOff, supplyOf, unitOf, wordsOf } from '../../ups/supply.ts'
 import type { HostProgress, UnitNow } from '../../ups/types.ts'
-import { UNIT_TROUBLES, type UnitTrouble } from '../../ups/watch-units.ts'
 import type { Condition } from './condition.ts'
 import type { Sight } from './sight.ts'
 import type { ConditionName } from './table.ts'
@@ -185,6 +185,6 @@ function leftOf(state: State, unit: string): string {
   return parts.length === 0 ? '' : ` Left: ${list(parts)}.`
 }
 
-function told({ draft }: Sight, code: HappeningCode, host?: string): string | undefined {
-  return draft.told.findLast((each) => each.code === code && each.host === host)?.sentence
+function told({ draft }: Sight, code: EventCode, host?: string): string | undefined {
+  return draft.events.findLast((each) => each.code === code && each.host === host)?.sentence
 }

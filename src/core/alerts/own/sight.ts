@@ -1,9 +1,9 @@
 import { SHUT_DOWN_MS } from '../../cluster/clean-stops.ts'
 import type { Verdict } from '../../evidence/types.ts'
 import type { DevicePolicy, HostPolicy, Policy } from '../../policy.ts'
-import { intentOn } from '../../power/arbiter.ts'
+import { operationOn } from '../../power/arbiter.ts'
 import { isInHands } from '../../power/in-hands.ts'
-import type { Intent } from '../../power/types.ts'
+import type { PowerOperation } from '../../power/types.ts'
 import type { Draft } from '../../state/draft.ts'
 import { feedsOf } from '../../state/initial.ts'
 import { sinceMs, sinceStartMs } from '../../state/since.ts'
@@ -109,18 +109,18 @@ export class Sight {
 
   #isSwitched(host: HostPolicy): boolean {
     return Object.values(this.state.intents).some(
-      (intent) => intent.barrier !== 'checking' && (intent.target === host.name || switches(intent, host)),
+      (operation) => operation.barrier !== 'checking' && (operation.target === host.name || switches(operation, host)),
     )
   }
 
   /** The live plan for a host or bare outlet. */
-  planFor(target: string): Intent | undefined {
-    return intentOn(this.state, target)
+  planFor(target: string): PowerOperation | undefined {
+    return operationOn(this.state, target)
   }
 }
 
-function switches(intent: Intent, host: HostPolicy): boolean {
-  return intent.legs.some(({ ref }) =>
+function switches(operation: PowerOperation, host: HostPolicy): boolean {
+  return operation.legs.some(({ ref }) =>
     host.levels.some((level) => level.some(({ device, outlet }) => device === ref.device && outlet === ref.outlet)),
   )
 }

@@ -54,7 +54,7 @@ export const siteConditions: Record<OfSite, Condition> = {
     judge: ({ state }) => (roundOf(state).storeOk ? 'over' : 'holds'),
     summary: () => 'The state of the watchdog cannot be written',
     why: ({ draft }) =>
-      `${draft.told.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No power cycle is begun; what is off is turned on.`.trim(),
+      `${draft.events.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No power cycle is begun; what is off is turned on.`.trim(),
     end: () => 'The state can be written again.',
   },
   WatchdogDryRunForced: {

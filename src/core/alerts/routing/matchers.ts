@@ -15,7 +15,7 @@ export type ParsedMatcher =
 
 const FORM = /^\s*([^\s=!~"'{},]+)\s*(=~|!~|!=|=)\s*([\s\S]*?)\s*$/
 /** Longer values are compared by their begin: a label from outside must not keep a pattern busy. */
-const LONGEST_MATCHED = 4_096
+const MAX_MATCHED = 4_096
 
 /**
  * One matcher in Alertmanager's form: `name=value`, `name!=value`, `name=~regex`, `name!~regex`; the value plain or in
@@ -45,9 +45,9 @@ export function matches({ label, op, value, pattern }: Matcher, labels: Labels):
     case '!=':
       return found !== value
     case '=~':
-      return pattern?.test(found.slice(0, LONGEST_MATCHED)) === true
+      return pattern?.test(found.slice(0, MAX_MATCHED)) === true
     case '!~':
-      return pattern?.test(found.slice(0, LONGEST_MATCHED)) === false
+      return pattern?.test(found.slice(0, MAX_MATCHED)) === false
   }
 }
 

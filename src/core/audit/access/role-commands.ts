@@ -1,6 +1,6 @@
 import { FEATURES, type Need, needsOf, type ProxmoxFeature } from './features.ts'
 
-export type RoleWish = {
+export type RoleRequest = {
   readonly features: readonly ProxmoxFeature[]
   /** `user@realm`. */
   readonly user: string
@@ -24,7 +24,7 @@ type Role = {
  * there up to date: `pveum role add` fails where the role exists, `role modify` where it does not. A token whose privileges
  * are separate has what both it and its user have, so that both are granted the same. Its secret is shown once.
  */
-export function roleCommands(wish: RoleWish): readonly string[] {
+export function roleCommands(wish: RoleRequest): readonly string[] {
   const { user, token, major } = wish
   const roles = rolesFor(wish)
   const who = `--users ${user}${token === undefined ? '' : ` --tokens '${user}!${token}'`}`
@@ -50,7 +50,7 @@ export function roleCommands(wish: RoleWish): readonly string[] {
 }
 
 /** Each is made where it is not there: the tokens of a user that does not exist cannot be listed. */
-function userCommands({ user, token }: RoleWish): readonly string[] {
+function userCommands({ user, token }: RoleRequest): readonly string[] {
   const add = `pveum user token list ${user} >/dev/null 2>&1 || pveum user add ${user} --comment "proxmox-watchdog"`
   if (token === undefined) return ['# The user. Give it a password with: pveum passwd.', add]
   return [
@@ -65,7 +65,7 @@ function userCommands({ user, token }: RoleWish): readonly string[] {
  * One role for what is the same everywhere, and one for each branch that needs more. A role further down replaces what
  * is inherited, so that those hold what is needed for looking, too.
  */
-function rolesFor({ features, major }: RoleWish): readonly Role[] {
+function rolesFor({ features, major }: RoleRequest): readonly Role[] {
   const needs = features.flatMap((feature) => needsOf(feature, major))
   const at = (path: Need['path']) =>
     [...new Set(needs.filter((need) => need.path === path).map(({ anyOf }) => anyOf[0] ?? ''))].sort()

@@ -5,10 +5,10 @@ import { levelFor } from '../../recovery/level.ts'
 import type { Draft } from '../../state/draft.ts'
 import { recordOf } from '../../state/initial.ts'
 import { later, reached } from '../../time.ts'
-import { hostOf, planIntent, subjectOf } from '../arbiter.ts'
-import { endClaim } from '../claims.ts'
-import { type Intent, outletKey } from '../types.ts'
-import { issue, putIntent, slowestMs } from './command.ts'
+import { hostOf, planOperation, subjectOf } from '../arbiter.ts'
+import { endRequest } from '../requests.ts'
+import { outletKey, type PowerOperation } from '../types.ts'
+import { issue, putOperation, slowestMs } from './command.ts'
 import { lookIsFresh } from './last-look.ts'
 
 /** Tries to reach a device before its level is given up. */
@@ -20,110 +20,113 @@ const ON_SLACK_MS = 60_000
 const MAPPING_CHANGED = 'The configuration of its outlets has changed.'
 
 /** Before anything is cut: the devices say who they are, the host is asked once more, and so are the guards. */
-export function stepChecking(draft: Draft, intent: Intent): void {
-  if (intent.aborted !== undefined) return abandon(draft, intent, intent.aborted.code, intent.aborted.sentence)
-  if (subjectOf(draft.state, intent.target)?.mappingHash !== intent.mappingHash) {
-    return abandon(draft, intent, 'mapping-changed', MAPPING_CHANGED)
+export function stepChecking(draft: Draft, operation: PowerOperation): void {
+  if (operation.aborted !== undefined)
+    return abandon(draft, operation, operation.aborted.code, operation.aborted.sentence)
+  if (subjectOf(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
+    return abandon(draft, operation, 'mapping-changed', MAPPING_CHANGED)
   }
-  if (intent.finalProbe?.alive === true && !intent.verifiesMapping) {
+  if (operation.finalProbe?.alive === true && !operation.verifiesMapping) {
     return abandon(
       draft,
-      intent,
+      operation,
       'host-alive',
-      `${intent.target} answered the last look (${intent.finalProbe.sentence}).`,
+      `${operation.target} answered the last look (${operation.finalProbe.sentence}).`,
     )
   }
-  for (const [index, leg] of intent.legs.entries()) {
+  for (const [index, leg] of operation.legs.entries()) {
     if (leg.identityOk === false) {
-      return abandon(draft, intent, 'identity-mismatch', `${leg.ref.device} is not the device that was pinned.`)
+      return abandon(draft, operation, 'identity-mismatch', `${leg.ref.device} is not the device that was pinned.`)
     }
     if (leg.identityOk === true || leg.command !== undefined) continue
-    if (leg.attempts >= IDENTIFY_TRIES) return giveUpLevel(draft, intent, leg.lastError?.sentence ?? 'no answer')
+    if (leg.attempts >= IDENTIFY_TRIES) return giveUpLevel(draft, operation, leg.lastError?.sentence ?? 'no answer')
     if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) draft.wakeBy(leg.nextAt)
-    else issue(draft, intent, index, 'identify')
+    else issue(draft, operation, index, 'identify')
   }
-  const current = draft.state.intents[intent.id] as Intent
+  const current = draft.state.intents[operation.id] as PowerOperation
   if (current.legs.some(({ identityOk }) => identityOk !== true) || !lookIsFresh(draft, current)) return
   decideToCut(draft, current)
 }
 
-function decideToCut(draft: Draft, intent: Intent): void {
-  const personOff = intent.legs.find(({ before }) => before?.state === 'off')
-  if (personOff !== undefined && intent.kind === 'cycle') {
+function decideToCut(draft: Draft, operation: PowerOperation): void {
+  const personOff = operation.legs.find(({ before }) => before?.state === 'off')
+  if (personOff !== undefined && operation.kind === 'cycle') {
     const key = outletKey(personOff.ref)
     draft.put('outlets', key, { key, lastState: 'off', ...draft.state.outlets[key], personOffSince: draft.now })
-    return abandon(draft, intent, 'switched-off-by-operator', `Outlet ${key} is already off and we did not do it.`)
+    return abandon(draft, operation, 'switched-off-by-operator', `Outlet ${key} is already off and we did not do it.`)
   }
-  const unread = intent.legs.find(({ before }) => before === undefined || before.state === 'unknown')
+  const unread = operation.legs.find(({ before }) => before === undefined || before.state === 'unknown')
   if (unread !== undefined) {
     const key = outletKey(unread.ref)
-    return abandon(draft, intent, 'power-device-unreachable', `Whether outlet ${key} is on cannot be read.`)
+    return abandon(draft, operation, 'power-device-unreachable', `Whether outlet ${key} is on cannot be read.`)
   }
-  const refusals = guardsFor(draft, intent)
+  const refusals = guardsFor(draft, operation)
   if (refusals.length > 0) {
     const guards = refusals.map(({ code }) => code)
-    return abandon(draft, intent, guards[0] as string, refusals.map(({ sentence }) => sentence).join(' '), guards)
+    return abandon(draft, operation, guards[0] as string, refusals.map(({ sentence }) => sentence).join(' '), guards)
   }
-  beginCutting(draft, intent)
+  beginCutting(draft, operation)
 }
 
 /** The guards' last word for a plan; asked before each OFF. */
-export function guardsFor(draft: Draft, intent: Intent): Refusal[] {
-  const host = subjectOf(draft.state, intent.target)
-  if (host?.mappingHash !== intent.mappingHash) return [{ code: 'mapping-suspect', sentence: MAPPING_CHANGED }]
-  return refusalsFor(draft.state, host, intent.purpose, draft.now, intent)
+export function guardsFor(draft: Draft, operation: PowerOperation): Refusal[] {
+  const host = subjectOf(draft.state, operation.target)
+  if (host?.mappingHash !== operation.mappingHash) return [{ code: 'mapping-suspect', sentence: MAPPING_CHANGED }]
+  return refusalsFor(draft.state, host, operation.purpose, draft.now, operation)
 }
 
 /** The budget is spent and the ON is owed in the same transaction that queues the first command towards OFF. */
-function beginCutting(draft: Draft, intent: Intent): void {
-  const slowest = Math.max(...intent.legs.map((leg) => slowestMs(draft, leg)))
-  const cycles = countCycle(draft, intent)
-  const seen = draft.state.hostsNow[intent.target]
+function beginCutting(draft: Draft, operation: PowerOperation): void {
+  const slowest = Math.max(...operation.legs.map((leg) => slowestMs(draft, leg)))
+  const cycles = countCycle(draft, operation)
+  const seen = draft.state.hostsNow[operation.target]
   if (seen !== undefined) {
-    draft.put('hostsNow', intent.target, {
+    draft.put('hostsNow', operation.target, {
       ...seen,
       refusedSince: undefined,
       heldTold: undefined,
       abandoned: undefined,
     })
   }
-  putIntent(draft, intent.id, {
+  putOperation(draft, operation.id, {
     barrier: 'all-off',
-    othersAlive: othersAlive(draft, intent),
-    ...(intent.kind === 'cycle' ? { mustBeOnBy: later(draft.now, 3 * slowest + intent.holdMs + ON_SLACK_MS) } : {}),
-    legs: intent.legs.map((leg) => ({
+    othersAlive: othersAlive(draft, operation),
+    ...(operation.kind === 'cycle'
+      ? { mustBeOnBy: later(draft.now, 3 * slowest + operation.holdMs + ON_SLACK_MS) }
+      : {}),
+    legs: operation.legs.map((leg) => ({
       ...leg,
       attempts: 0,
       nextAt: undefined,
-      step: intent.kind === 'cycle' ? 'arming' : 'turning-off',
+      step: operation.kind === 'cycle' ? 'arming' : 'turning-off',
     })),
   })
-  const outlets = list(intent.legs.map(({ ref }) => outletKey(ref)))
-  const code = intent.kind === 'cycle' ? 'cycle-begun' : 'switched-off'
-  const what = intent.kind === 'cycle' ? 'power-cycled' : 'switched off'
-  draft.tell(code, `${intent.target} is being ${what} by outlet ${outlets}${cycles}: ${intent.reason}.`, {
-    host: intent.target,
-    intent: intent.id,
+  const outlets = list(operation.legs.map(({ ref }) => outletKey(ref)))
+  const code = operation.kind === 'cycle' ? 'cycle-begun' : 'switched-off'
+  const what = operation.kind === 'cycle' ? 'power-cycled' : 'switched off'
+  draft.report(code, `${operation.target} is being ${what} by outlet ${outlets}${cycles}: ${operation.reason}.`, {
+    host: operation.target,
+    intent: operation.id,
   })
   draft.wakeIn(0)
 }
 
-function countCycle(draft: Draft, intent: Intent): string {
-  if (intent.kind !== 'cycle' || intent.purpose !== 'recovery') return ''
-  const record = recordOf(draft.state, intent.target)
+function countCycle(draft: Draft, operation: PowerOperation): string {
+  if (operation.kind !== 'cycle' || operation.purpose !== 'recovery') return ''
+  const record = recordOf(draft.state, operation.target)
   if (record.outage === undefined) return ''
   const outage = { ...record.outage, cycles: record.outage.cycles + 1 }
-  draft.putRecord(intent.target, { outage, cycleTimes: [...record.cycleTimes, draft.now].slice(-KEPT_CYCLE_TIMES) })
+  draft.putRecord(operation.target, { outage, cycleTimes: [...record.cycleTimes, draft.now].slice(-KEPT_CYCLE_TIMES) })
   return ` (cycle ${outage.cycles} of ${draft.state.policy.maxCyclesPerOutage})`
 }
 
 /** Hosts that answer now: those on the same devices and of the same cluster, as many as are worth asking again. */
-function othersAlive(draft: Draft, intent: Intent): string[] {
-  const own = hostOf(draft.state, intent.target)
-  const devices = new Set(intent.legs.map(({ ref }) => ref.device))
+function othersAlive(draft: Draft, operation: PowerOperation): string[] {
+  const own = hostOf(draft.state, operation.target)
+  const devices = new Set(operation.legs.map(({ ref }) => ref.device))
   const names: string[] = []
   for (const host of draft.state.policy.hosts) {
-    if (host.name === intent.target || names.length >= 64) continue
+    if (host.name === operation.target || names.length >= 64) continue
     const now = draft.state.hostsNow[host.name]
     if (now?.verdict !== 'up' || now.failures > 0) continue
     const near = host.cluster === own?.cluster || host.levels.flat().some(({ device }) => devices.has(device))
@@ -133,46 +136,52 @@ function othersAlive(draft: Draft, intent: Intent): string[] {
 }
 
 /** Ends a plan that has cut nothing. Its claim ends with it; recovery decides anew from fresh evidence. */
-export function abandon(draft: Draft, intent: Intent, code: string, sentence: string, guards = [code]): void {
-  draft.put('intents', intent.id, undefined)
-  endClaim(draft, intent.claim.id)
-  const seen = draft.state.hostsNow[intent.target]
-  if (seen !== undefined && intent.purpose === 'recovery') {
+export function abandon(
+  draft: Draft,
+  operation: PowerOperation,
+  code: string,
+  sentence: string,
+  guards = [code],
+): void {
+  draft.put('intents', operation.id, undefined)
+  endRequest(draft, operation.claim.id)
+  const seen = draft.state.hostsNow[operation.target]
+  if (seen !== undefined && operation.purpose === 'recovery') {
     const times = (seen.abandoned?.times ?? 0) + 1
-    draft.put('hostsNow', intent.target, { ...seen, abandoned: { at: draft.now, times, sentence } })
+    draft.put('hostsNow', operation.target, { ...seen, abandoned: { at: draft.now, times, sentence } })
   }
-  draft.tell(
+  draft.report(
     'cycle-abandoned',
-    `The planned ${intent.kind} of ${intent.target} is given up, nothing was switched: ${sentence}`,
+    `The planned ${operation.kind} of ${operation.target} is given up, nothing was switched: ${sentence}`,
     {
-      host: intent.target,
-      intent: intent.id,
+      host: operation.target,
+      intent: operation.id,
       guards,
     },
   )
 }
 
 /** A level whose devices do not answer hands over to the next; without one the plan ends and the guard holds. */
-function giveUpLevel(draft: Draft, intent: Intent, reason: string): void {
-  if (!fallBack(draft, intent, reason)) abandon(draft, intent, 'power-device-unreachable', reason)
+function giveUpLevel(draft: Draft, operation: PowerOperation, reason: string): void {
+  if (!fallBack(draft, operation, reason)) abandon(draft, operation, 'power-device-unreachable', reason)
 }
 
 /** Plans the same wish on the next level. False where there is none. The old plan must have left nothing off. */
-export function fallBack(draft: Draft, intent: Intent, reason: string): boolean {
-  const host = hostOf(draft.state, intent.target)
-  const claim = draft.state.claims[intent.claim.id]
-  const level = host === undefined ? undefined : levelFor(draft.state, host, intent.level + 1, intent.purpose)
+export function fallBack(draft: Draft, operation: PowerOperation, reason: string): boolean {
+  const host = hostOf(draft.state, operation.target)
+  const request = draft.state.claims[operation.claim.id]
+  const level = host === undefined ? undefined : levelFor(draft.state, host, operation.level + 1, operation.purpose)
   const refs = level === undefined ? undefined : host?.levels[level]
-  if (claim === undefined || level === undefined || refs === undefined) return false
-  draft.put('intents', intent.id, undefined)
-  draft.tell(
+  if (request === undefined || level === undefined || refs === undefined) return false
+  draft.put('intents', operation.id, undefined)
+  draft.report(
     'cycle-fallback',
-    `The next power device of ${intent.target} takes over (${list(refs.map(outletKey))}): ${reason}`,
+    `The next power device of ${operation.target} takes over (${list(refs.map(outletKey))}): ${reason}`,
     {
-      host: intent.target,
-      intent: intent.id,
+      host: operation.target,
+      intent: operation.id,
     },
   )
-  planIntent(draft, claim, level, refs)
+  planOperation(draft, request, level, refs)
   return true
 }

@@ -2,7 +2,7 @@ import type { Draft } from '../../state/draft.ts'
 import { metaOf } from '../../state/initial.ts'
 import { later } from '../../time.ts'
 import { deviceOf } from '../outlets.ts'
-import type { Command, CommandOp, Intent, Leg } from '../types.ts'
+import type { Command, CommandOp, Leg, PowerOperation } from '../types.ts'
 
 /** A command that could not leave within this is not sent: what it was decided on is no longer fresh. */
 const SEND_WITHIN_MS = 5_000
@@ -11,32 +11,32 @@ const FALLBACK_SLOWEST_MS = 60_000
 export const TIMER_SLACK_MS = 60_000
 
 /** Puts one leg into its place. */
-export function putLeg(draft: Draft, intent: string, index: number, part: Partial<Leg>): void {
-  const before = draft.state.intents[intent]
+export function putLeg(draft: Draft, operation: string, index: number, part: Partial<Leg>): void {
+  const before = draft.state.intents[operation]
   if (before === undefined) return
   const legs = before.legs.map((leg, at) => (at === index ? { ...leg, ...part } : leg))
-  draft.put('intents', intent, { ...before, legs })
+  draft.put('intents', operation, { ...before, legs })
 }
 
-export function putIntent(draft: Draft, intent: string, part: Partial<Intent>): void {
-  const before = draft.state.intents[intent]
-  if (before !== undefined) draft.put('intents', intent, { ...before, ...part })
+export function putOperation(draft: Draft, operation: string, part: Partial<PowerOperation>): void {
+  const before = draft.state.intents[operation]
+  if (before !== undefined) draft.put('intents', operation, { ...before, ...part })
 }
 
 /** Writes a command down and hands it over; it leaves only after the commit. One a leg at a time. */
 export function issue(
   draft: Draft,
-  intent: Intent,
+  operation: PowerOperation,
   index: number,
   op: CommandOp,
   more: Partial<Pick<Command, 'sendBefore' | 'armSeconds'>> = {},
 ): void {
-  const leg = draft.state.intents[intent.id]?.legs[index]
+  const leg = draft.state.intents[operation.id]?.legs[index]
   if (leg === undefined || leg.command !== undefined) return
   const id = draft.newId('cmd')
   const command = {
     id,
-    intent: intent.id,
+    intent: operation.id,
     leg: index,
     ref: leg.ref,
     op,
@@ -46,7 +46,7 @@ export function issue(
     ...more,
   }
   draft.put('commands', id, command)
-  putLeg(draft, intent.id, index, { command: id, attempts: leg.attempts + 1, nextAt: undefined })
+  putLeg(draft, operation.id, index, { command: id, attempts: leg.attempts + 1, nextAt: undefined })
   draft.effect({ kind: 'command', command })
 }
 

@@ -4,8 +4,8 @@ import type { HostPolicy } from '../../policy.ts'
 import type { Draft } from '../../state/draft.ts'
 import { type At, elapsedMs, later, reached } from '../../time.ts'
 import { hostOf } from '../arbiter.ts'
-import { type Intent, OFF_LEAVES_WITHIN_MS } from '../types.ts'
-import { issue, putIntent } from './command.ts'
+import { OFF_LEAVES_WITHIN_MS, type PowerOperation } from '../types.ts'
+import { issue, putOperation } from './command.ts'
 
 /** Between two looks at a host whose OFF is under way. */
 const WATCH_EVERY_MS = 2_000
@@ -20,84 +20,84 @@ function freshMs({ state }: Draft): number {
  * Whether an OFF may rest on the last look; a stale one is asked again. By both clocks: the monotonic one stands still
  * while the machine is suspended, and a wall clock that jumped costs but another look.
  */
-export function lookIsFresh(draft: Draft, intent: Intent): boolean {
-  const look = intent.finalProbe
+export function lookIsFresh(draft: Draft, operation: PowerOperation): boolean {
+  const look = operation.finalProbe
   if (look === undefined) return true
   const { answeredAt } = look
-  if (answeredAt === undefined) return waitForLook(draft, intent, look.askedAt)
+  if (answeredAt === undefined) return waitForLook(draft, operation, look.askedAt)
   const wallMs = draft.now.wallMs - answeredAt.wallMs
   const isFresh = elapsedMs(answeredAt, draft.now) < freshMs(draft) && wallMs < freshMs(draft)
   if (isFresh && look.spent !== true && answeredAt.bootId === draft.now.bootId) return true
-  lookAgain(draft, intent)
+  lookAgain(draft, operation)
   return false
 }
 
 /** One that was never answered is asked again. */
-function waitForLook(draft: Draft, intent: Intent, askedAt: At): false {
+function waitForLook(draft: Draft, operation: PowerOperation, askedAt: At): false {
   const again = later(askedAt, 2 * draft.state.policy.intervalMs)
-  if (reached(again, draft.now)) lookAgain(draft, intent)
+  if (reached(again, draft.now)) lookAgain(draft, operation)
   else draft.wakeBy(again)
   return false
 }
 
-function lookAgain(draft: Draft, intent: Intent): void {
-  putIntent(draft, intent.id, { finalProbe: { askedAt: draft.now } })
-  draft.effect({ kind: 'probe', hosts: [intent.target] })
+function lookAgain(draft: Draft, operation: PowerOperation): void {
+  putOperation(draft, operation.id, { finalProbe: { askedAt: draft.now } })
+  draft.effect({ kind: 'probe', hosts: [operation.target] })
 }
 
 /** An OFF leaves while what it was decided on is fresh: the last look, or the decision itself where a person gave the order. */
-export function issueOff(draft: Draft, intent: Intent, index: number): void {
-  const from = intent.finalProbe?.answeredAt ?? draft.now
-  issue(draft, intent, index, 'off', { sendBefore: later(from, freshMs(draft)) })
+export function issueOff(draft: Draft, operation: PowerOperation, index: number): void {
+  const from = operation.finalProbe?.answeredAt ?? draft.now
+  issue(draft, operation, index, 'off', { sendBefore: later(from, freshMs(draft)) })
 }
 
 /** Whether a sign of life ends the plan: it was made because there was none. */
-const endsByLife = ({ finalProbe, verifiesMapping }: Intent): boolean =>
+const endsByLife = ({ finalProbe, verifiesMapping }: PowerOperation): boolean =>
   finalProbe !== undefined && verifiesMapping !== true
 
 /** An OFF that has begun may take a minute to land: the host is asked all the while, and life ends it. */
-export function watchForLife(draft: Draft, intent: Intent): void {
-  const look = intent.finalProbe
-  if (look === undefined || !endsByLife(intent)) return
-  if (!intent.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)) return
-  if (look.answeredAt === undefined) return void waitForLook(draft, intent, look.askedAt)
+export function watchForLife(draft: Draft, operation: PowerOperation): void {
+  const look = operation.finalProbe
+  if (look === undefined || !endsByLife(operation)) return
+  if (!operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)) return
+  if (look.answeredAt === undefined) return void waitForLook(draft, operation, look.askedAt)
   const again = later(look.answeredAt, WATCH_EVERY_MS)
-  if (reached(again, draft.now)) lookAgain(draft, intent)
+  if (reached(again, draft.now)) lookAgain(draft, operation)
   else draft.wakeBy(again)
 }
 
 /** What fresh answers of its host mean for a plan that is about to cut it, or has just begun to. */
-export function takeLook(draft: Draft, intent: Intent, answers: readonly Evidence[] | undefined): void {
-  const look = intent.finalProbe
-  const host = hostOf(draft.state, intent.target)
+export function takeLook(draft: Draft, operation: PowerOperation, answers: readonly Evidence[] | undefined): void {
+  const look = operation.finalProbe
+  const host = hostOf(draft.state, operation.target)
   if (look === undefined || host === undefined || answers === undefined) return
   const fresh = answers.filter(({ sentAt }) => reached(look.askedAt, sentAt))
-  if (intent.barrier === 'checking') return takeLastLook(draft, intent, host, fresh)
-  const before = fresh.filter(({ sentAt }) => intent.allOffAt === undefined || !reached(intent.allOffAt, sentAt))
+  if (operation.barrier === 'checking') return takeLastLook(draft, operation, host, fresh)
+  const before = fresh.filter(({ sentAt }) => operation.allOffAt === undefined || !reached(operation.allOffAt, sentAt))
   const life = before.filter((each) => isLife(host, each))
-  if (endsByLife(intent) && life.length > 0 && intent.aborted === undefined) {
-    const sentence = `${intent.target} came back to life before it was off (${describe(life)}).`
-    return putIntent(draft, intent.id, { aborted: { code: 'host-alive', sentence } })
+  if (endsByLife(operation) && life.length > 0 && operation.aborted === undefined) {
+    const sentence = `${operation.target} came back to life before it was off (${describe(life)}).`
+    return putOperation(draft, operation.id, { aborted: { code: 'host-alive', sentence } })
   }
-  if (intent.barrier === 'all-off') takeLastLook(draft, intent, host, fresh)
+  if (operation.barrier === 'all-off') takeLastLook(draft, operation, host, fresh)
 }
 
-function takeLastLook(draft: Draft, intent: Intent, host: HostPolicy, fresh: readonly Evidence[]): void {
-  const look = intent.finalProbe
+function takeLastLook(draft: Draft, operation: PowerOperation, host: HostPolicy, fresh: readonly Evidence[]): void {
+  const look = operation.finalProbe
   if (look === undefined || look.answeredAt !== undefined) return
   const complete = host.channels.every(
     ({ name, proves }) => proves === 'none' || fresh.some(({ channel }) => channel === name),
   )
   if (fresh.length === 0 || !complete) return
   const broken = fresh.find(({ says, channel }) => says === 'probe-broken' && canProve(host, channel))
-  if (broken !== undefined && intent.purpose === 'recovery') {
+  if (broken !== undefined && operation.purpose === 'recovery') {
     const sentence = `The probe ${broken.channel} cannot work: ${broken.detail}.`
-    return putIntent(draft, intent.id, { aborted: { code: 'evidence-missing', sentence } })
+    return putOperation(draft, operation.id, { aborted: { code: 'evidence-missing', sentence } })
   }
   const alive = fresh.some((each) => isLife(host, each))
-  putIntent(draft, intent.id, {
+  putOperation(draft, operation.id, {
     finalProbe: { ...look, answeredAt: newest(fresh), alive, sentence: describe(fresh) },
-    basis: [...intent.basis.filter((each) => !each.startsWith(LAST_LOOK)), `${LAST_LOOK}${describe(fresh)}`],
+    basis: [...operation.basis.filter((each) => !each.startsWith(LAST_LOOK)), `${LAST_LOOK}${describe(fresh)}`],
   })
 }
 

@@ -5,11 +5,11 @@ import { recordOf } from '../../state/initial.ts'
 import type { HostRecord } from '../../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../../time.ts'
 import { hostOf } from '../arbiter.ts'
-import { endClaim } from '../claims.ts'
 import { hostsOn } from '../outlets.ts'
-import { type Intent, type Leg, outletKey } from '../types.ts'
+import { endRequest } from '../requests.ts'
+import { type Leg, outletKey, type PowerOperation } from '../types.ts'
 import { fallBack } from './checking.ts'
-import { backoffMs, issue, putIntent, putLeg, TIMER_SLACK_MS } from './command.ts'
+import { backoffMs, issue, putLeg, putOperation, TIMER_SLACK_MS } from './command.ts'
 
 /** After an ON the outlet is read again this much later, and not before an OFF could no longer land. */
 const SETTLE_MS = 2_000
@@ -19,14 +19,14 @@ const LOUD_AFTER_TRIES = 3
 const DISARM_TRIES = 2
 
 /** Every leg to a verified ON. No guard is asked but the identity of the device; it is retried for ever. */
-export function stepAllOn(draft: Draft, intent: Intent): void {
-  const since = intent.turningOnSince ?? draft.now
-  if (intent.turningOnSince === undefined) putIntent(draft, intent.id, { turningOnSince: since })
-  for (const index of intent.legs.keys()) {
-    const current = draft.state.intents[intent.id]
+export function stepAllOn(draft: Draft, operation: PowerOperation): void {
+  const since = operation.turningOnSince ?? draft.now
+  if (operation.turningOnSince === undefined) putOperation(draft, operation.id, { turningOnSince: since })
+  for (const index of operation.legs.keys()) {
+    const current = draft.state.intents[operation.id]
     if (current !== undefined) stepLeg(draft, current, index)
   }
-  const current = draft.state.intents[intent.id]
+  const current = draft.state.intents[operation.id]
   if (current === undefined) return
   if (current.legs.every(isDone)) return finish(draft, current)
   tellTrouble(draft, current, since)
@@ -40,26 +40,26 @@ function needsDisarm({ timerArmed, attempts }: Leg): boolean {
   return timerArmed === 'yes' && attempts < DISARM_TRIES
 }
 
-function stepLeg(draft: Draft, intent: Intent, index: number): void {
-  const leg = intent.legs[index] as Leg
+function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
+  const leg = operation.legs[index] as Leg
   if (leg.command !== undefined) return
   if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
   if (leg.step === 'on') {
     // The timer inside the device has served. Where it cannot be disarmed it may fire: it can only turn on what is on.
-    if (needsDisarm(leg)) issue(draft, intent, index, 'disarm')
+    if (needsDisarm(leg)) issue(draft, operation, index, 'disarm')
     return
   }
-  if (leg.identityOk !== true) return issue(draft, intent, index, 'identify')
-  issue(draft, intent, index, leg.step === 'settling' ? 'read' : 'on')
+  if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')
+  issue(draft, operation, index, leg.step === 'settling' ? 'read' : 'on')
 }
 
 /** The device says that it turned the outlet on: believed only after a second look. */
-export function onAcknowledged(draft: Draft, intent: Intent, index: number): void {
-  const leg = intent.legs[index] as Leg
+export function onAcknowledged(draft: Draft, operation: PowerOperation, index: number): void {
+  const leg = operation.legs[index] as Leg
   const soonest = later(draft.now, SETTLE_MS)
   const mayLand = leg.offMayLandUntil
   const at = mayLand === undefined || reached(mayLand, soonest) ? soonest : sameBoot(mayLand, soonest)
-  putLeg(draft, intent.id, index, { step: 'settling', nextAt: at, onSentAt: draft.now })
+  putLeg(draft, operation.id, index, { step: 'settling', nextAt: at, onSentAt: draft.now })
   draft.wakeBy(at)
 }
 
@@ -67,75 +67,80 @@ function sameBoot(mayLand: At, fallback: At): At {
   return mayLand.bootId === fallback.bootId ? later(mayLand, SETTLE_MS) : fallback
 }
 
-export function onWasRead(draft: Draft, intent: Intent, index: number, state: 'on' | 'off' | 'unknown'): void {
-  if (state !== 'on') return onFailed(draft, intent, index)
-  putLeg(draft, intent.id, index, { step: 'on', offMayLandUntil: undefined, attempts: 0, nextAt: undefined })
+export function onWasRead(
+  draft: Draft,
+  operation: PowerOperation,
+  index: number,
+  state: 'on' | 'off' | 'unknown',
+): void {
+  if (state !== 'on') return onFailed(draft, operation, index)
+  putLeg(draft, operation.id, index, { step: 'on', offMayLandUntil: undefined, attempts: 0, nextAt: undefined })
   draft.wakeIn(0)
 }
 
-export function onFailed(draft: Draft, intent: Intent, index: number): void {
-  const leg = intent.legs[index] as Leg
+export function onFailed(draft: Draft, operation: PowerOperation, index: number): void {
+  const leg = operation.legs[index] as Leg
   const waitMs = backoffMs(leg.attempts, ON_BACKOFF_MAX_MS)
-  putLeg(draft, intent.id, index, { step: 'turning-on', identityOk: undefined, nextAt: later(draft.now, waitMs) })
+  putLeg(draft, operation.id, index, { step: 'turning-on', identityOk: undefined, nextAt: later(draft.now, waitMs) })
   draft.wakeIn(waitMs)
 }
 
-function tellTrouble(draft: Draft, intent: Intent, since: At): void {
+function tellTrouble(draft: Draft, operation: PowerOperation, since: At): void {
   const overdueMs = elapsedMs(since, draft.now)
-  const failing = intent.legs.filter(({ step, attempts }) => step !== 'on' && attempts > 2 * LOUD_AFTER_TRIES)
-  const about = { host: intent.target, intent: intent.id }
-  if (failing.length > 0 && intent.onFailedTold !== true) {
+  const failing = operation.legs.filter(({ step, attempts }) => step !== 'on' && attempts > 2 * LOUD_AFTER_TRIES)
+  const about = { host: operation.target, intent: operation.id }
+  if (failing.length > 0 && operation.onFailedTold !== true) {
     const outlets = list(failing.map(({ ref }) => outletKey(ref)))
     const why = failing[0]?.lastError?.sentence ?? 'it stays off'
-    draft.tell(
+    draft.report(
       'on-failed',
-      `Outlet ${outlets} of ${intent.target} cannot be turned on: ${why} It is tried for ever. Go there.`,
+      `Outlet ${outlets} of ${operation.target} cannot be turned on: ${why} It is tried for ever. Go there.`,
       about,
     )
-    putIntent(draft, intent.id, { onFailedTold: true })
+    putOperation(draft, operation.id, { onFailedTold: true })
   }
-  if (intent.barrier === 'stuck') return
+  if (operation.barrier === 'stuck') return
   if (overdueMs < STUCK_AFTER_MS) return draft.wakeIn(STUCK_AFTER_MS - overdueMs)
-  putIntent(draft, intent.id, { barrier: 'stuck' })
-  draft.tell(
+  putOperation(draft, operation.id, { barrier: 'stuck' })
+  draft.report(
     'on-overdue',
-    `${intent.target} should have been turned on ${spell(overdueMs)} ago. It is tried for ever. Go there.`,
+    `${operation.target} should have been turned on ${spell(overdueMs)} ago. It is tried for ever. Go there.`,
     about,
   )
 }
 
 /** Everything is on and was seen on twice: the plan is done. */
-function finish(draft: Draft, intent: Intent): void {
-  const cut = intent.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)
-  const about = { host: intent.target, intent: intent.id }
-  draft.put('intents', intent.id, undefined)
-  draft.effect({ kind: 'breadcrumb-remove', intent: intent.id })
-  for (const leg of intent.legs) {
-    if (leg.offCommittedAt === undefined && intent.kind !== 'on') continue
+function finish(draft: Draft, operation: PowerOperation): void {
+  const cut = operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)
+  const about = { host: operation.target, intent: operation.id }
+  draft.put('intents', operation.id, undefined)
+  draft.effect({ kind: 'breadcrumb-remove', intent: operation.id })
+  for (const leg of operation.legs) {
+    if (leg.offCommittedAt === undefined && operation.kind !== 'on') continue
     const key = outletKey(leg.ref)
-    const timerUntil = leg.timerArmed === 'yes' ? (leg.deviceTimerAt ?? latestTimer(draft, intent)) : undefined
+    const timerUntil = leg.timerArmed === 'yes' ? (leg.deviceTimerAt ?? latestTimer(draft, operation)) : undefined
     draft.put('outlets', key, { key, lastState: 'on', ...(timerUntil === undefined ? {} : { timerUntil }) })
   }
-  tellFinish(draft, intent, about)
+  tellFinish(draft, operation, about)
   draft.wakeIn(0)
   // An outlet that never went off cost the host nothing: the next level may try at once.
-  if (intent.aborted?.code === 'off-failed' && fallBack(draft, intent, intent.aborted.sentence)) return
-  endClaim(draft, intent.claim.id)
+  if (operation.aborted?.code === 'off-failed' && fallBack(draft, operation, operation.aborted.sentence)) return
+  endRequest(draft, operation.claim.id)
   // By outlet: what boots now may have been given another name meanwhile.
-  const fed = cut || intent.kind === 'on' ? intent.legs.flatMap(({ ref }) => hostsOn(draft.state, ref)) : []
+  const fed = cut || operation.kind === 'on' ? operation.legs.flatMap(({ ref }) => hostsOn(draft.state, ref)) : []
   for (const { name, bootGraceMs } of fed) draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
-  const host = hostOf(draft.state, intent.target)
-  if (host !== undefined && (cut || intent.kind === 'on')) {
+  const host = hostOf(draft.state, operation.target)
+  if (host !== undefined && (cut || operation.kind === 'on')) {
     draft.putRecord(host.name, {
       bootGraceUntil: later(draft.now, host.bootGraceMs),
-      ...cycledBy(draft, intent),
-      ...(intent.verifiesMapping === true && intent.aborted === undefined
+      ...cycledBy(draft, operation),
+      ...(operation.verifiesMapping === true && operation.aborted === undefined
         ? {
             verifying: {
-              intent: intent.id,
-              outlets: intent.legs.map(({ ref }) => outletKey(ref)),
-              sawSilence: intent.sawSilence === true,
-              ...(intent.allOffAt === undefined ? {} : { offAt: intent.allOffAt }),
+              intent: operation.id,
+              outlets: operation.legs.map(({ ref }) => outletKey(ref)),
+              sawSilence: operation.sawSilence === true,
+              ...(operation.allOffAt === undefined ? {} : { offAt: operation.allOffAt }),
               since: draft.now,
               until: later(draft.now, host.bootGraceMs),
             },
@@ -143,11 +148,11 @@ function finish(draft: Draft, intent: Intent): void {
         : {}),
     })
   }
-  if (intent.kind === 'cycle' && cut) draft.putMeta({ lastCycleEndedAt: draft.now })
+  if (operation.kind === 'cycle' && cut) draft.putMeta({ lastCycleEndedAt: draft.now })
 }
 
 /** A recovery whose host comes back proves its outlets; after anything else that turned it on they prove nothing. */
-function cycledBy(draft: Draft, { target, purpose, kind, aborted, legs }: Intent): Pick<HostRecord, 'outage'> {
+function cycledBy(draft: Draft, { target, purpose, kind, aborted, legs }: PowerOperation): Pick<HostRecord, 'outage'> {
   const { outage } = recordOf(draft.state, target)
   if (outage === undefined) return {}
   const isRecovery = purpose === 'recovery' && kind === 'cycle' && aborted === undefined
@@ -155,25 +160,29 @@ function cycledBy(draft: Draft, { target, purpose, kind, aborted, legs }: Intent
 }
 
 /** A timer of which it is not known when it was armed has fired by then. */
-function latestTimer(draft: Draft, intent: Intent): At {
-  return later(draft.now, intent.holdMs + 2 * TIMER_SLACK_MS)
+function latestTimer(draft: Draft, operation: PowerOperation): At {
+  return later(draft.now, operation.holdMs + 2 * TIMER_SLACK_MS)
 }
 
-function tellFinish(draft: Draft, intent: Intent, about: { host: string; intent: string }): void {
-  const outlets = list(intent.legs.map(({ ref }) => outletKey(ref)))
-  if (intent.kind !== 'on' && intent.legs.every(({ offCommittedAt }) => offCommittedAt === undefined)) {
-    draft.tell('cycle-abandoned', `The ${intent.kind} of ${intent.target} is given up, nothing was switched.`, about)
-  } else if (intent.kind === 'cycle' && intent.aborted === undefined) {
-    const host = hostOf(draft.state, intent.target)
+function tellFinish(draft: Draft, operation: PowerOperation, about: { host: string; intent: string }): void {
+  const outlets = list(operation.legs.map(({ ref }) => outletKey(ref)))
+  if (operation.kind !== 'on' && operation.legs.every(({ offCommittedAt }) => offCommittedAt === undefined)) {
+    draft.report(
+      'cycle-abandoned',
+      `The ${operation.kind} of ${operation.target} is given up, nothing was switched.`,
+      about,
+    )
+  } else if (operation.kind === 'cycle' && operation.aborted === undefined) {
+    const host = hostOf(draft.state, operation.target)
     const grace = host === undefined ? '' : ` It has ${spell(host.bootGraceMs)} to boot.`
-    draft.tell('cycle-done', `Outlet ${outlets} of ${intent.target} is verified on.${grace}`, about)
-  } else if (intent.aborted?.code === 'off-failed' || intent.aborted?.code === 'off-unverified') {
-    draft.tell(
+    draft.report('cycle-done', `Outlet ${outlets} of ${operation.target} is verified on.${grace}`, about)
+  } else if (operation.aborted?.code === 'off-failed' || operation.aborted?.code === 'off-unverified') {
+    draft.report(
       'cycle-failed',
-      `${intent.target} could not be switched off; outlet ${outlets} is verified on. ${intent.aborted.sentence}`,
+      `${operation.target} could not be switched off; outlet ${outlets} is verified on. ${operation.aborted.sentence}`,
       about,
     )
   } else {
-    draft.tell('switched-on', `Outlet ${outlets} of ${intent.target} is verified on.`, about)
+    draft.report('switched-on', `Outlet ${outlets} of ${operation.target} is verified on.`, about)
   }
 }

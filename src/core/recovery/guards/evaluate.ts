@@ -1,6 +1,6 @@
 import { GUARDS, type GuardCode, type Refusal } from '../../codes.ts'
 import type { HostPolicy } from '../../policy.ts'
-import type { Intent, Purpose } from '../../power/types.ts'
+import type { PowerOperation, Purpose } from '../../power/types.ts'
 import { recordOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
@@ -9,7 +9,7 @@ import type { Guard, Situation } from './guard.ts'
 import { lifeGuards } from './life.ts'
 import { orderGuards } from './orders.ts'
 import { powerGuards } from './power.ts'
-import { type SilentHosts, silentHosts, stormGuards } from './storm.ts'
+import { stormGuards, type UnresponsiveHosts, unresponsiveHosts } from './storm.ts'
 
 /** All guards, in the order in which they are told. */
 export const ALL_GUARDS: readonly Guard[] = [
@@ -26,8 +26,8 @@ export function refusalsFor(
   host: HostPolicy,
   purpose: Purpose,
   now: At,
-  self?: Intent,
-  silent = silentHosts(state),
+  self?: PowerOperation,
+  silent = unresponsiveHosts(state),
 ): Refusal[] {
   const situation = situationOf(state, host, purpose, now, self, silent)
   const refusals: Refusal[] = []
@@ -46,8 +46,8 @@ export function wordOfEveryGuard(
   host: HostPolicy,
   purpose: Purpose,
   now: At,
-  self?: Intent,
-  silent = silentHosts(state),
+  self?: PowerOperation,
+  silent = unresponsiveHosts(state),
 ): { code: GuardCode; holds: boolean; sentence: string }[] {
   const refused = new Map(
     refusalsFor(state, host, purpose, now, self, silent).map(({ code, sentence }) => [code, sentence]),
@@ -64,8 +64,8 @@ function situationOf(
   host: HostPolicy,
   purpose: Purpose,
   now: At,
-  self: Intent | undefined,
-  silent: SilentHosts,
+  self: PowerOperation | undefined,
+  silent: UnresponsiveHosts,
 ): Situation {
   return {
     state,

@@ -1,9 +1,9 @@
 import type { GuardCode } from '../../codes.ts'
 import type { HostPolicy } from '../../policy.ts'
-import type { Intent, Purpose } from '../../power/types.ts'
+import type { PowerOperation, Purpose } from '../../power/types.ts'
 import type { HostNow, HostRecord, State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
-import type { SilentHosts } from './storm.ts'
+import type { UnresponsiveHosts } from './storm.ts'
 
 /** Everything a guard may look at: one host, the whole state, and now. */
 export type Situation = {
@@ -13,11 +13,11 @@ export type Situation = {
   readonly hostNow: HostNow | undefined
   readonly record: HostRecord
   readonly purpose: Purpose
-  readonly silent: SilentHosts
+  readonly silent: UnresponsiveHosts
   /** Whether anything else than a storm holds another host back. */
   readonly isHeldAnyway: (host: HostPolicy) => boolean
   /** The plan that asks again before its OFF; it does not stand in its own way. */
-  readonly self?: Intent
+  readonly self?: PowerOperation
 }
 
 /**

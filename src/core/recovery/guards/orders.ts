@@ -1,9 +1,9 @@
 import { list, spell } from '../../phrase.ts'
-import { blockerOf, endOf } from '../../power/claims.ts'
+import { blockerOf, endOf } from '../../power/requests.ts'
 import { metaOf } from '../../state/initial.ts'
 import { sinceMs } from '../../state/since.ts'
 import { elapsedMs } from '../../time.ts'
-import { anyOnBattery, fedHost, liveOutage, onBattery, unknownUnits } from '../../ups/supply.ts'
+import { anyOnBattery, fedHost, liveOutage, onBattery, unknownUnits } from '../../ups/battery/supply.ts'
 import { AUTOMATIC, type Guard, RECOVERY, type Situation } from './guard.ts'
 
 /** For so long a person's order may cut power. */
@@ -25,18 +25,18 @@ function blockedBy(
   { state, host, purpose, now }: Situation,
   owner: 'operator' | 'maintenance' | 'update',
 ): string | undefined {
-  const claim = Object.values(state.claims).find(
+  const request = Object.values(state.claims).find(
     (each) =>
       each.purpose === owner &&
       each.goal === 'hands-off' &&
       (each.target === host.name || each.target === '*') &&
       each.blocks.includes(purpose),
   )
-  if (claim === undefined || blockerOf(state, host.name, purpose) === undefined) return undefined
-  const end = endOf(claim.until)
+  if (request === undefined || blockerOf(state, host.name, purpose) === undefined) return undefined
+  const end = endOf(request.until)
   const left = end === undefined ? 'until it is ended by hand' : `for ${spell(elapsedMs(now, end))} more`
   const what = { operator: 'Paused', maintenance: 'In maintenance', update: 'Being updated' }[owner]
-  return `${what} by ${claim.by} ${left}: ${claim.reason}.`
+  return `${what} by ${request.by} ${left}: ${request.reason}.`
 }
 
 /** From the first minute on battery until everything that was shut down is back. */
@@ -63,8 +63,8 @@ function drainsAgain({ state, host, now }: Situation): string | undefined {
 function upsUnknown({ state, now }: Situation): string | undefined {
   const names = unknownUnits(state, now)
   if (names.length === 0) return undefined
-  const tell = names.length === 1 ? 'it tells' : 'they tell'
-  return `What ${list(names)} runs on is not known: until ${tell}, or no battery can last any more, a silent host may be a power failure.`
+  const report = names.length === 1 ? 'it tells' : 'they tell'
+  return `What ${list(names)} runs on is not known: until ${report}, or no battery can last any more, a silent host may be a power failure.`
 }
 
 /** A person knows how things are when the order is given, not when a device answers at last or a process is back. */

@@ -1,13 +1,13 @@
 import { spell } from '../../phrase.ts'
-import { claimsOn } from '../../power/claims.ts'
 import type { OutletDoubt } from '../../power/outlet-doubts.ts'
 import { outletOf } from '../../power/outlets.ts'
-import { type Intent, outletKey } from '../../power/types.ts'
+import { requestsOn } from '../../power/requests.ts'
+import { outletKey, type PowerOperation } from '../../power/types.ts'
 import { feedsOf, metaOf, roundOf } from '../../state/initial.ts'
 import { sinceMs } from '../../state/since.ts'
 import type { HostRecord, State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
-import { liveOutage } from '../../ups/supply.ts'
+import { liveOutage } from '../../ups/battery/supply.ts'
 import { answeringLevels, doubtOfLevel } from '../level.ts'
 import { AUTOMATIC, EVERYONE, type Guard, RECOVERY, type Situation } from './guard.ts'
 
@@ -90,11 +90,11 @@ function storeUnavailable({ state }: Situation): string | undefined {
 /** One host at a time, and a pause between two. To start what the power plan has shut down cuts nobody: it waits less. */
 function cycleInFlight({ state, now, host, self, purpose }: Situation): string | undefined {
   const isStart = purpose === 'ups' && liveOutage(state)?.hosts[host.name]?.offAt !== undefined
-  for (const intent of Object.values(state.intents)) {
-    if (intent.id === self?.id) continue
-    if (isStart && letsOthersStart(intent, host.levels.flat())) continue
-    if (isSettled(intent) && !sharesDevice(intent, host.levels.flat())) continue
-    return `${intent.target} is being switched (${intent.kind}): one host at a time.`
+  for (const operation of Object.values(state.intents)) {
+    if (operation.id === self?.id) continue
+    if (isStart && letsOthersStart(operation, host.levels.flat())) continue
+    if (isSettled(operation) && !sharesDevice(operation, host.levels.flat())) continue
+    return `${operation.target} is being switched (${operation.kind}): one host at a time.`
   }
   if (isStart || purpose === 'operator' || (self !== undefined && self.barrier !== 'checking')) return undefined
   const ended = metaOf(state).lastCycleEndedAt
@@ -108,19 +108,22 @@ function cycleInFlight({ state, now, host, self, purpose }: Situation): string |
  * Whether a plan that only has to see its outlets on keeps nobody waiting who is off and is to be started by another
  * outlet: of another device, or of the same one once it has taken the ON.
  */
-export function letsOthersStart({ barrier, aborted, legs }: Intent, refs: readonly { device: string }[]): boolean {
+export function letsOthersStart(
+  { barrier, aborted, legs }: PowerOperation,
+  refs: readonly { device: string }[],
+): boolean {
   if (barrier !== 'all-on' || aborted !== undefined) return false
   const own = legs.filter(({ ref }) => refs.some(({ device }) => device === ref.device))
   return own.every(({ step }) => step === 'settling' || step === 'on')
 }
 
 /** Cutting nothing more, and not soon done: an ON that fails, or a timer that cannot be disarmed under an OFF. */
-function isSettled({ barrier, kind }: Intent): boolean {
+function isSettled({ barrier, kind }: PowerOperation): boolean {
   return barrier === 'stuck' || (kind === 'off' && barrier === 'holding')
 }
 
-function sharesDevice(intent: Intent, refs: readonly { readonly device: string }[]): boolean {
-  return intent.legs.some(({ ref }) => refs.some(({ device }) => device === ref.device))
+function sharesDevice(operation: PowerOperation, refs: readonly { readonly device: string }[]): boolean {
+  return operation.legs.some(({ ref }) => refs.some(({ device }) => device === ref.device))
 }
 
 function mappingSuspect({ record }: Situation): string | undefined {
@@ -136,7 +139,7 @@ function doubted({ state, host, purpose, self }: Situation, code: OutletDoubt['c
 }
 
 function switchedOff({ state, host }: Situation): string | undefined {
-  const order = claimsOn(state, host.name).find(({ goal, purpose }) => goal === 'off' && purpose !== 'recovery')
+  const order = requestsOn(state, host.name).find(({ goal, purpose }) => goal === 'off' && purpose !== 'recovery')
   if (order !== undefined) return `${host.name} is to stay off on order of ${order.by}: ${order.reason}.`
   for (const ref of host.levels[0] ?? []) {
     const outlet = state.outlets[outletKey(ref)]

@@ -5,7 +5,7 @@ import { isInHands } from '../../power/in-hands.ts'
 import { roundOf } from '../../state/initial.ts'
 import type { HostNow, State } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
-import { anyOnBattery, unknownUnits } from '../../ups/supply.ts'
+import { anyOnBattery, unknownUnits } from '../../ups/battery/supply.ts'
 import { knownOffIn } from '../known-off.ts'
 import { type Guard, RECOVERY, type Situation } from './guard.ts'
 
@@ -39,10 +39,10 @@ function seemsMistyped(now: HostNow | undefined): boolean {
 }
 
 /** The silent hosts of each cluster, counted once for all that ask: with every host dead, each asks about all. */
-export type SilentHosts = (cluster: string) => { readonly names: readonly string[]; readonly limit: number }
+export type UnresponsiveHosts = (cluster: string) => { readonly names: readonly string[]; readonly limit: number }
 
-export function silentHosts(state: State): SilentHosts {
-  const counted = new Map<string, ReturnType<SilentHosts>>()
+export function unresponsiveHosts(state: State): UnresponsiveHosts {
+  const counted = new Map<string, ReturnType<UnresponsiveHosts>>()
   return (cluster) => {
     const known = counted.get(cluster) ?? { names: notAlive(state, cluster), limit: stormLimit(state, cluster) }
     counted.set(cluster, known)
@@ -70,7 +70,7 @@ function isCanary(situation: Situation): boolean {
 }
 
 /** By those who counted the silent hosts for one decision: each of many dead hosts asks. */
-const found = new WeakMap<SilentHosts, Map<string, string | undefined>>()
+const found = new WeakMap<UnresponsiveHosts, Map<string, string | undefined>>()
 
 /** The host that a storm would let through now, if it is time: the first dead one that nothing else holds. */
 function canaryDue({ state, now, host: { cluster }, silent, isHeldAnyway }: Situation): string | undefined {

@@ -1,8 +1,8 @@
 import type { State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
-import { loadsOf, type UnitLoads } from '../loads.ts'
+import { loadsOf, type UnitLoads } from '../battery/load.ts'
+import type { UpsReading } from '../battery/reading.ts'
 import type { UpsPolicy } from '../policy.ts'
-import type { UpsReading } from '../reading.ts'
 
 /** A UPS that tells no thresholds of its own is taken to call its battery low here. */
 const LOW_PERCENT = 20

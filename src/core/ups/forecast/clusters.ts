@@ -1,5 +1,5 @@
 import type { State } from '../../state/types.ts'
-import { votesWithout } from '../costs-quorum.ts'
+import { votesWithout } from '../ha/quorum.ts'
 import type { UpsPolicy } from '../policy.ts'
 import type { PowerSite } from '../site.ts'
 import type { ForecastCluster } from './types.ts'

@@ -3,7 +3,7 @@ import type { Command, CommandResult, Reading } from '../../power/types.ts'
 import { apply, snapshotOf } from '../../state/apply.ts'
 import { decide } from '../../state/decide.ts'
 import { feedsOf, initialState, roundOf } from '../../state/initial.ts'
-import type { Effect, Event, State, Told } from '../../state/types.ts'
+import type { Effect, Event, Input, State } from '../../state/types.ts'
 import { type At, later } from '../../time.ts'
 import type { UpsPolicy } from '../policy.ts'
 import { BatteryModel } from './battery-model.ts'
@@ -14,15 +14,15 @@ const SECOND = 1_000
 const READ_EVERY_MS = 5 * SECOND
 const SITE_EVERY_MS = 15 * SECOND
 const SWITCHING_MS = 2 * SECOND
-const MOST_TURNS = 50
+const MAX_TURNS = 50
 
-type Later = { readonly atMs: number; readonly event: () => Event }
+type Later = { readonly atMs: number; readonly event: () => Input }
 
 /** One supposed power failure: the real core decides, and a model of the site does as it is told, in virtual time. */
 export class ForecastRun {
   readonly site: SiteModel
   readonly batteries: readonly BatteryModel[]
-  readonly told: (Told & { readonly afterMs: number })[] = []
+  readonly events: (Event & { readonly afterMs: number })[] = []
   state: State
   nowMs = 0
   readonly #start: At
@@ -90,14 +90,14 @@ export class ForecastRun {
     this.#followOwn()
     const due = this.#later.filter(({ atMs }) => atMs <= this.nowMs)
     this.#later = this.#later.filter(({ atMs }) => atMs > this.nowMs)
-    for (const { event } of due) this.#deliver(event())
+    for (const { event: input } of due) this.#deliver(input())
     for (const each of this.#every) {
       if (each.nextMs > this.nowMs) continue
       each.nextMs = this.nowMs + each.ms
       each.run()
     }
     for (let turns = 0; this.#wakeAtMs !== undefined && this.#wakeAtMs <= this.nowMs; turns += 1) {
-      if (turns > MOST_TURNS) throw new Error('the plan wakes itself for ever')
+      if (turns > MAX_TURNS) throw new Error('the plan wakes itself for ever')
       this.#wakeAtMs = undefined
       this.#deliver({ kind: 'wake' })
     }
@@ -140,12 +140,12 @@ export class ForecastRun {
     this.#deliver({ kind: 'fed', feeds })
   }
 
-  #deliver(event: Event): void {
+  #deliver(input: Input): void {
     if (this.#away) return
     const now = this.#now()
-    const decision = decide(this.state, event, now)
+    const decision = decide(this.state, input, now)
     this.state = apply(this.state, decision.changes)
-    for (const told of decision.told) this.told.push({ ...told, afterMs: this.nowMs })
+    for (const told of decision.events) this.events.push({ ...told, afterMs: this.nowMs })
     this.#wakeAtMs = decision.wakeAt === undefined ? undefined : this.nowMs + decision.wakeAt.monoMs - now.monoMs
     for (const effect of decision.effects) this.#act(effect)
     // Asked at once they answer at once: many that start are not decided on one by one.
@@ -154,18 +154,18 @@ export class ForecastRun {
   }
 
   #act(effect: Effect): void {
-    if (effect.kind === 'errand') {
-      const { errand } = effect
-      const { afterMs, end } = this.site.carryOut(errand, this.nowMs)
-      this.#soon(afterMs, () => ({ kind: 'errand-result', errand: errand.id, result: end() }))
+    if (effect.kind === 'action') {
+      const { action } = effect
+      const { afterMs, end } = this.site.carryOut(action, this.nowMs)
+      this.#soon(afterMs, () => ({ kind: 'action-result', action: action.id, result: end() }))
     } else if (effect.kind === 'command') {
       const { command } = effect
       this.#soon(SWITCHING_MS, () => ({ kind: 'command-result', command: command.id, result: this.#switch(command) }))
     }
   }
 
-  #soon(afterMs: number, event: () => Event): void {
-    this.#later.push({ atMs: this.nowMs + Math.max(SECOND, afterMs), event })
+  #soon(afterMs: number, input: () => Input): void {
+    this.#later.push({ atMs: this.nowMs + Math.max(SECOND, afterMs), event: input })
   }
 
   #read(): void {

@@ -2,11 +2,11 @@ import { spell } from '../../phrase.ts'
 import { metaOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
-import { isIdle, isSettled } from '../host-step.ts'
-import { learnedBoot, learnedGuest, learnedMs } from '../learned.ts'
-import { needOf, runningOn } from '../need.ts'
+import { liveOutage } from '../battery/supply.ts'
+import { isIdle, isSettled } from '../hosts/progress.ts'
 import type { UpsPolicy } from '../policy.ts'
-import { liveOutage } from '../supply.ts'
+import { needOf, runningOn } from '../timing/budget.ts'
+import { learnedBoot, learnedGuest, learnedMs } from '../timing/learned.ts'
 import type { PowerOutage } from '../types.ts'
 import { SUPPOSED_CHARGING_MS } from './battery-model.ts'
 import { clustersOf } from './clusters.ts'
@@ -123,7 +123,7 @@ function unitOf(state: State, battery: ForecastRun['batteries'][number], course:
 function hostOf(state: State, policy: UpsPolicy, run: ForecastRun, host: string): ForecastHost {
   const fed = policy.hosts.find((each) => each.host === host)
   const stage = policy.stages.find(({ hosts }) => hosts.includes(host))?.name
-  const when = (code: string) => run.told.find((told) => told.code === code && told.host === host)?.afterMs
+  const when = (code: string) => run.events.find((told) => told.code === code && told.host === host)?.afterMs
   const offAfterMs = when('power-node-off')
   const backAfterMs = when('power-node-back')
   return {
@@ -136,7 +136,7 @@ function hostOf(state: State, policy: UpsPolicy, run: ForecastRun, host: string)
 }
 
 function timelineOf(run: ForecastRun, { backAtMs, empty }: Course): readonly ForecastMoment[] {
-  const told = run.told
+  const told = run.events
     .filter(({ code }) => TOLD.test(code))
     .map(({ afterMs, code, sentence, host }): ForecastMoment => {
       return { afterMs, code, sentence, ...(host === undefined ? {} : { host }) }

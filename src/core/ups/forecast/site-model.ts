@@ -2,10 +2,10 @@ import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { feedsOf } from '../../state/initial.ts'
 import type { PeersView, State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
-import type { Errand, ErrandResult } from '../errands.ts'
-import { learnedBoot, learnedGuest, learnedMs, learnedNode } from '../learned.ts'
+import type { ActionResult, PlanAction } from '../actions.ts'
 import type { UpsPolicy } from '../policy.ts'
 import type { PowerSite, SiteGuest } from '../site.ts'
+import { learnedBoot, learnedGuest, learnedMs, learnedNode } from '../timing/learned.ts'
 
 /** What a host takes from power to an answer, until that was measured. */
 export const SUPPOSED_BOOT_MS = 3 * 60_000
@@ -20,10 +20,10 @@ const STILL_ANSWERS_MS = 5_000
 type Host = { state: 'up' | 'going-down' | 'off' | 'booting'; changesAtMs?: number; outlet: boolean }
 type Guest = SiteGuest & { running?: boolean; startsAtMs?: number }
 
-export type Answered = { readonly afterMs: number; readonly end: () => ErrandResult }
+export type Answered = { readonly afterMs: number; readonly end: () => ActionResult }
 
-const DONE: ErrandResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
-const LOCKED: ErrandResult = { outcome: 'failed', code: 'not-stopped', sentence: 'It is locked.' }
+const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
+const LOCKED: ActionResult = { outcome: 'failed', code: 'not-stopped', sentence: 'It is locked.' }
 
 /** Hosts, guests and HA in a forecast: everything does as it is told, in the time that it took before. */
 export class SiteModel {
@@ -116,34 +116,34 @@ export class SiteModel {
     return Math.min(Number.POSITIVE_INFINITY, ...hosts, ...guests)
   }
 
-  carryOut(errand: Errand, nowMs: number): Answered {
-    switch (errand.do) {
+  carryOut(action: PlanAction, nowMs: number): Answered {
+    switch (action.do) {
       case 'quiet-ha':
       case 'arm-ha':
-        return done(HA_MS, () => this.#setHa(errand, nowMs + HA_MS))
+        return done(HA_MS, () => this.#setHa(action, nowMs + HA_MS))
       case 'stop-guest': {
-        const locked = this.#guests.get(errand.cluster)?.find(({ guest }) => guest === errand.guest)?.locked
+        const locked = this.#guests.get(action.cluster)?.find(({ guest }) => guest === action.guest)?.locked
         if (locked === true) return { afterMs: ORDER_MS, end: () => LOCKED }
-        const tookMs = learnedMs(this.#state, learnedGuest(errand.cluster, errand.guest)) ?? errand.timeoutMs
-        return done(Math.min(tookMs, errand.timeoutMs), () => this.#setGuest(errand.cluster, errand.guest, false))
+        const tookMs = learnedMs(this.#state, learnedGuest(action.cluster, action.guest)) ?? action.timeoutMs
+        return done(Math.min(tookMs, action.timeoutMs), () => this.#setGuest(action.cluster, action.guest, false))
       }
       case 'start-guest':
-        return done(GUEST_START_MS, () => this.#setGuest(errand.cluster, errand.guest, true))
+        return done(GUEST_START_MS, () => this.#setGuest(action.cluster, action.guest, true))
       case 'shutdown-node':
-        return done(ORDER_MS, () => this.#shutDown(errand.host, nowMs))
+        return done(ORDER_MS, () => this.#shutDown(action.host, nowMs))
       case 'wake':
         return done(ORDER_MS, () => {
-          const isHeard = errand.mac !== undefined || this.#isWokenByNode(errand.host)
-          if (isHeard && this.#hosts.get(errand.host)?.state === 'off') this.boot(errand.host, nowMs)
+          const isHeard = action.mac !== undefined || this.#isWokenByNode(action.host)
+          if (isHeard && this.#hosts.get(action.host)?.state === 'off') this.boot(action.host, nowMs)
         })
       case 'replicate':
-        return done(ORDER_MS, () => this.#replicate(errand))
+        return done(ORDER_MS, () => this.#replicate(action))
       case 'ceph-flags':
         return done(ORDER_MS, () => {})
     }
   }
 
-  #replicate({ cluster, job }: Extract<Errand, { do: 'replicate' }>): void {
+  #replicate({ cluster, job }: Extract<PlanAction, { do: 'replicate' }>): void {
     const site = this.#sites.get(cluster)
     if (site === undefined) return
     const replication = site.replication.map((one) =>
@@ -250,7 +250,7 @@ export class SiteModel {
   }
 
   /** HA that is only told to ignore its services holds the watchdogs on for its ten minutes. */
-  #setHa({ do: what, cluster, way }: Extract<Errand, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
+  #setHa({ do: what, cluster, way }: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
     if (what === 'quiet-ha') {
       this.#quietFromMs.set(cluster, nowMs + (way === 'ignore' ? LRM_IDLE_MS : 0))
       return

@@ -1,5 +1,5 @@
-import type { HappeningCode } from '../../codes.ts'
-import type { HostNeed } from '../need.ts'
+import type { EventCode } from '../../codes.ts'
+import type { HostNeed } from '../timing/budget.ts'
 
 /** What is supposed besides what is known; each of these is said beside a forecast. */
 export type Suppositions = {
@@ -32,7 +32,7 @@ export type Forecast = {
 export type ForecastMoment = {
   readonly afterMs: number
   /** `supposed`: not said by the plan, but done to it. */
-  readonly code: HappeningCode | 'supposed'
+  readonly code: EventCode | 'supposed'
   readonly sentence: string
   readonly host?: string
 }

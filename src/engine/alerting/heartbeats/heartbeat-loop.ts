@@ -41,7 +41,7 @@ export class HeartbeatLoop {
   constructor(parts: HeartbeatsOutParts, out: HeartbeatOut, before: HeartbeatLoop | undefined) {
     this.#parts = parts
     this.#out = out
-    this.#pace = before === undefined ? new Pace(out.mostAMinute) : before.#pace
+    this.#pace = before === undefined ? new Pace(out.maxPerMinute) : before.#pace
     this.#last = before === undefined ? undefined : before.#last
     this.#failing = before === undefined ? undefined : before.#failing
     this.#greets = before === undefined

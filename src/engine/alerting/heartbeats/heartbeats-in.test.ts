@@ -5,7 +5,7 @@ import type { AlertUpdate } from '../../../core/alerts/types.ts'
 import { Watch } from './testing/watch.ts'
 
 const MINUTE = 60_000
-const WELL = { well: true, reasons: [] }
+const HEALTHY = { well: true, reasons: [] }
 
 function alertOf(labels: Record<string, string>, more: Partial<AlertUpdate> = {}): AlertUpdate {
   return {
@@ -177,7 +177,7 @@ describe('clocks', () => {
     await watch.beats('site', 10, MINUTE)
     const cameMs = watch.clock.now().wallMs
     await watch.clock.pass(30_000)
-    watch.switch.take('site', WELL, cameMs)
+    watch.switch.take('site', HEALTHY, cameMs)
     expect(watch.switch.status()).toMatchObject([{ lastMs: cameMs }])
     await watch.switch.close()
   })

@@ -7,23 +7,23 @@ import type { BeatOutcome } from '../../../ports/heartbeat.ts'
 import { ManualClock } from '../../testing/manual-clock.ts'
 import { CALL_LIMIT_MS, LOOK_EVERY_MS, RETRY_AFTER_MS, SETTLES_IN_MS } from './heartbeat-loop.ts'
 import { GATHER_MS, type HeartbeatFailure, HeartbeatsOut } from './heartbeats-out.ts'
-import { MOST_A_MINUTE } from './pace.ts'
+import { MAX_PER_MINUTE } from './pace.ts'
 import { FakeSender } from './testing/fake-sender.ts'
 
 const MINUTE = 60_000
-const WELL: HealthProof = { well: true, early: false, reasons: [] }
+const HEALTHY: HealthProof = { well: true, early: false, reasons: [] }
 const ILL: HealthProof = { well: false, early: false, reasons: ['The outbox is stuck.'] }
 const EARLY: HealthProof = { well: false, early: true, reasons: ['Too early.'] }
 const DOWN: BeatOutcome = { ok: false, code: 'unreachable', sentence: 'the connection failed (ECONNREFUSED)' }
 
-function setUp(proof: HealthProof, everyMs = MINUTE, mostAMinute = MOST_A_MINUTE) {
+function setUp(proof: HealthProof, everyMs = MINUTE, maxPerMinute = MAX_PER_MINUTE) {
   const clock = new ManualClock()
   const sender = new FakeSender('outside', clock)
   const failing: [string, HeartbeatFailure | undefined][] = []
   const health = { proof }
   const out = new HeartbeatsOut({
     clock,
-    senders: [{ sender, everyMs, mostAMinute }],
+    senders: [{ sender, everyMs, maxPerMinute }],
     prove: () => health.proof,
     name: 'pve-watch',
     onFailing: (name, failure) => failing.push([name, failure]),
@@ -42,7 +42,7 @@ function setUp(proof: HealthProof, everyMs = MINUTE, mostAMinute = MOST_A_MINUTE
 
 describe('while all is well', () => {
   test('the begin is said once, and then a heartbeat comes each minute', async () => {
-    const { clock, sender, out, beats } = setUp(WELL)
+    const { clock, sender, out, beats } = setUp(HEALTHY)
     await clock.pass(3 * MINUTE)
     expect(sender.said.map(({ kind }) => kind)).toEqual(['start', 'beat', 'beat', 'beat', 'beat'])
     expect(beats()).toEqual([
@@ -56,8 +56,8 @@ describe('while all is well', () => {
   })
 
   test('a push monitor of Uptime Kuma with the same period stays up, though a call is late, refused or lost', async () => {
-    const { callsAPeriod, mostAMinute } = uptimeKumaDriver
-    const { clock, sender, out } = setUp(WELL, MINUTE / callsAPeriod, mostAMinute)
+    const { callsAPeriod, maxPerMinute } = uptimeKumaDriver
+    const { clock, sender, out } = setUp(HEALTHY, MINUTE / callsAPeriod, maxPerMinute)
     const heardMs: number[] = []
     let calls = 0
     sender.answer = async () => {
@@ -75,7 +75,7 @@ describe('while all is well', () => {
   })
 
   test('as many come a minute as the service takes', async () => {
-    const { clock, out, beats } = setUp(WELL, 5_000, 30)
+    const { clock, out, beats } = setUp(HEALTHY, 5_000, 30)
     await clock.pass(MINUTE)
     expect(beats()).toHaveLength(13)
     await out.close()
@@ -87,7 +87,7 @@ describe('before anything is proved', () => {
     const { clock, out, become, beats } = setUp(EARLY)
     await clock.pass(40_000)
     expect(beats()).toEqual([])
-    become(WELL)
+    become(HEALTHY)
     await clock.pass(GATHER_MS)
     expect(beats()).toEqual([[true, 40.25]])
     await out.close()
@@ -105,13 +105,13 @@ describe('before anything is proved', () => {
 
 describe('when health changes', () => {
   test('it is told at once, goes on at its rhythm, and is told at once when it is over', async () => {
-    const { clock, sender, out, become, beats } = setUp(WELL)
+    const { clock, sender, out, become, beats } = setUp(HEALTHY)
     await clock.pass(20_000)
     become(ILL)
     await clock.pass(1_000)
     expect(sender.said.at(-1)).toMatchObject({ well: false, reasons: ['The outbox is stuck.'] })
     await clock.pass(79_000)
-    become(WELL)
+    become(HEALTHY)
     await clock.pass(MINUTE)
     expect(beats()).toEqual([
       [true, 0],
@@ -123,7 +123,7 @@ describe('when health changes', () => {
   })
 
   test('it is noticed within seconds though nobody said so', async () => {
-    const { clock, health, out, beats } = setUp(WELL)
+    const { clock, health, out, beats } = setUp(HEALTHY)
     await clock.pass(1_000)
     health.proof = ILL
     await clock.pass(LOOK_EVERY_MS)
@@ -132,12 +132,12 @@ describe('when health changes', () => {
   })
 
   test('news that come together are one, and what was over at once is none', async () => {
-    const { clock, out, become, beats } = setUp(WELL)
+    const { clock, out, become, beats } = setUp(HEALTHY)
     await clock.pass(20_000)
     for (let news = 0; news < 50; news += 1) become({ ...ILL, reasons: [`${news}`] })
     await clock.pass(GATHER_MS)
     expect(beats()).toHaveLength(2)
-    become(WELL)
+    become(HEALTHY)
     become(ILL)
     await clock.pass(GATHER_MS)
     expect(beats()).toHaveLength(2)
@@ -145,7 +145,7 @@ describe('when health changes', () => {
   })
 
   test('while a heartbeat is on its way, it is told after that', async () => {
-    const { clock, sender, out, become, beats } = setUp(WELL)
+    const { clock, sender, out, become, beats } = setUp(HEALTHY)
     sender.answer = async () => {
       await clock.sleep(5_000)
       return { ok: true }
@@ -165,7 +165,7 @@ describe('when health changes', () => {
 
 describe('a heartbeat that fails', () => {
   test('is tried again a few times, told once, and told again when it works', async () => {
-    const { clock, sender, failing, out, beats } = setUp(WELL)
+    const { clock, sender, failing, out, beats } = setUp(HEALTHY)
     await clock.pass(30_000)
     sender.answer = async () => DOWN
     await clock.pass(3 * MINUTE)
@@ -190,7 +190,7 @@ describe('a heartbeat that fails', () => {
   })
 
   test('once is no news', async () => {
-    const { clock, sender, failing, out } = setUp(WELL)
+    const { clock, sender, failing, out } = setUp(HEALTHY)
     let calls = 0
     sender.answer = async () => (++calls % 2 === 0 ? DOWN : { ok: true })
     await clock.pass(10 * MINUTE)
@@ -199,7 +199,7 @@ describe('a heartbeat that fails', () => {
   })
 
   test('is not tried again into the next one', async () => {
-    const { clock, sender, out, beats } = setUp(WELL, 15_000)
+    const { clock, sender, out, beats } = setUp(HEALTHY, 15_000)
     sender.answer = async () => {
       await clock.sleep(6_000)
       return DOWN
@@ -211,7 +211,7 @@ describe('a heartbeat that fails', () => {
   })
 
   test('waits as long as the service wants, but for no more than five minutes', async () => {
-    const { clock, sender, out, beats } = setUp(WELL)
+    const { clock, sender, out, beats } = setUp(HEALTHY)
     await clock.pass(30_000)
     sender.answer = async () => ({ ok: false, code: 'rate-limited', sentence: 'too often', retryAfterMs: 100_000 })
     await clock.pass(MINUTE)
@@ -229,7 +229,7 @@ describe('a heartbeat that fails', () => {
   })
 
   test('by hanging costs itself and no other', async () => {
-    const { clock, sender, failing, out, beats } = setUp(WELL, 2 * MINUTE)
+    const { clock, sender, failing, out, beats } = setUp(HEALTHY, 2 * MINUTE)
     const other = new FakeSender('other', clock)
     out.reconfigure([
       { sender, everyMs: 2 * MINUTE },
@@ -246,7 +246,7 @@ describe('a heartbeat that fails', () => {
   })
 
   test('by a mistake of ours neither ends the others nor shows what was thrown', async () => {
-    const { clock, sender, failing, out, beats } = setUp(WELL)
+    const { clock, sender, failing, out, beats } = setUp(HEALTHY)
     sender.answer = async () => {
       throw new TypeError('https://hc-ping.com/hunter2')
     }
@@ -260,7 +260,7 @@ describe('a heartbeat that fails', () => {
 })
 
 test('where silence tells it, nothing counts as sent', async () => {
-  const { clock, sender, out, become } = setUp(WELL)
+  const { clock, sender, out, become } = setUp(HEALTHY)
   await clock.pass(1_000)
   const before = out.status()
   sender.answer = async ({ well }) => (well ? { ok: true } : { ok: true, silent: true })
@@ -271,13 +271,13 @@ test('where silence tells it, nothing counts as sent', async () => {
 })
 
 test('after a standstill what looks bad is not told before it had time to be looked at again', async () => {
-  const { clock, out, health, become, beats } = setUp(WELL)
+  const { clock, out, health, become, beats } = setUp(HEALTHY)
   await clock.pass(30_000)
   health.proof = ILL
   await clock.standStill(60 * MINUTE)
   expect(beats()).toHaveLength(1)
   await clock.pass(30_000)
-  become(WELL)
+  become(HEALTHY)
   await clock.pass(GATHER_MS)
   expect(
     beats()
@@ -293,7 +293,7 @@ test('after a standstill what looks bad is not told before it had time to be loo
 
 describe('a reload', () => {
   test('takes up the new ones and lets go of the old, without a flood', async () => {
-    const { clock, sender, out } = setUp(WELL)
+    const { clock, sender, out } = setUp(HEALTHY)
     await clock.pass(1_000)
     const again = new FakeSender('outside', clock)
     for (let reload = 0; reload < 20; reload += 1) {
@@ -312,7 +312,7 @@ describe('a reload', () => {
 })
 
 test('its end gives up what is on its way, and says nothing more', async () => {
-  const { clock, sender, out, become, beats, failing } = setUp(WELL)
+  const { clock, sender, out, become, beats, failing } = setUp(HEALTHY)
   await clock.pass(1_000)
   let aborted = false
   sender.answer = (_, signal) =>
@@ -326,7 +326,7 @@ test('its end gives up what is on its way, and says nothing more', async () => {
   await clock.pass(1_000)
   await out.close()
   expect(aborted).toBe(true)
-  become(WELL)
+  become(HEALTHY)
   await clock.pass(10 * MINUTE)
   expect(beats()).toHaveLength(2)
   expect(failing).toEqual([])
@@ -344,14 +344,14 @@ test('whatever befalls, no more than five leave in a minute, one at a time, and 
       fc.array(step, { minLength: 1, maxLength: 40 }),
       fc.integer({ min: 12_000, max: 120_000 }),
       async (steps, everyMs) => {
-        const { clock, sender, out, become, startMs } = setUp(WELL, everyMs)
+        const { clock, sender, out, become, startMs } = setUp(HEALTHY, everyMs)
         for (const { afterMs, well, outcome, tookMs } of steps) {
           sender.answer = async (_, signal) => {
             await clock.sleep(tookMs, signal)
             if (outcome === 'ok') return { ok: true }
             return outcome === 'down' ? DOWN : { ok: false, code: 'rate-limited', sentence: 'x', retryAfterMs: 30_000 }
           }
-          become(well ? WELL : ILL)
+          become(well ? HEALTHY : ILL)
           await clock.pass(afterMs)
         }
         const { well: truth = true } = steps.at(-1) ?? {}
@@ -359,7 +359,7 @@ test('whatever befalls, no more than five leave in a minute, one at a time, and 
         await clock.pass(everyMs + 2 * MINUTE)
         const times = sender.said.map(({ atMs }) => atMs - startMs)
         for (const [index, ms] of times.entries()) {
-          const sixth = times[index + MOST_A_MINUTE]
+          const sixth = times[index + MAX_PER_MINUTE]
           if (sixth !== undefined) expect(sixth - ms).toBeGreaterThanOrEqual(MINUTE)
         }
         expect(sender.most).toBe(1)

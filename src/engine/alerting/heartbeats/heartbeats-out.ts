@@ -9,7 +9,7 @@ export type HeartbeatOut = {
   readonly sender: HeartbeatSender
   readonly everyMs: number
   /** What the service takes; by default as many as the strictest of them. */
-  readonly mostAMinute?: number
+  readonly maxPerMinute?: number
 }
 
 export type HeartbeatFailure = { readonly code: string; readonly sentence: string }

@@ -9,12 +9,12 @@ import { HealthchecksManners, type LabCheck } from '../../../lab/servers/heartbe
 import { HeartbeatsOut } from './heartbeats-out.ts'
 
 const UUID = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278'
-const WELL: HealthProof = { well: true, early: false, reasons: [] }
+const HEALTHY: HealthProof = { well: true, early: false, reasons: [] }
 
 let server: ChannelServer
 let check: LabCheck
 let out: HeartbeatsOut
-let proof = WELL
+let proof = HEALTHY
 const failing: (string | undefined)[] = []
 
 beforeEach(async () => {
@@ -62,7 +62,7 @@ test('a check outside goes down with the reasons as soon as health is bad, and u
   await become({ well: false, early: false, reasons: ['The state cannot be written.'] }, 3)
   expect(check.status).toBe('down')
   expect(check.pings[2]?.body).toBe('pve-watch: not well\n- The state cannot be written.')
-  await become(WELL, 4)
+  await become(HEALTHY, 4)
   expect(check.status).toBe('up')
   expect(failing).toEqual([])
 })

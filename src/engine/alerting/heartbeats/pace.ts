@@ -1,8 +1,8 @@
 /** Healthchecks drops more than five a minute. */
-export const MOST_A_MINUTE = 5
+export const MAX_PER_MINUTE = 5
 const MINUTE_MS = 60_000
 /** Nobody outside may silence us for longer than this. */
-const LONGEST_HOLD_MS = 300_000
+const MAX_HOLD_MS = 300_000
 
 /** When one sender may send again. Times are of the monotonic clock, in milliseconds. */
 export class Pace {
@@ -10,7 +10,7 @@ export class Pace {
   #sentMs: readonly number[] = []
   #heldUntilMs = 0
 
-  constructor(most = MOST_A_MINUTE) {
+  constructor(most = MAX_PER_MINUTE) {
     this.#most = most
   }
 
@@ -20,7 +20,7 @@ export class Pace {
 
   /** The service said when it wants to hear of us again. */
   holdUntil(atMs: number, nowMs: number): void {
-    this.#heldUntilMs = Math.min(atMs, nowMs + LONGEST_HOLD_MS)
+    this.#heldUntilMs = Math.min(atMs, nowMs + MAX_HOLD_MS)
   }
 
   freeAtMs(nowMs: number): number {

@@ -14,7 +14,7 @@ import { HeartbeatsOut } from './heartbeats-out.ts'
 import { KeptStore } from './testing/kept-store.ts'
 
 const MINUTE = 60_000
-const WELL: HealthProof = { well: true, early: false, reasons: [] }
+const HEALTHY: HealthProof = { well: true, early: false, reasons: [] }
 
 /** A watchdog as far as heartbeats go: it expects the other, and tells the other of itself. */
 class Instance {
@@ -22,7 +22,7 @@ class Instance {
   readonly disk = new KeptStore()
   readonly in: HeartbeatsIn
   readonly out: HeartbeatsOut
-  proof = WELL
+  proof = HEALTHY
   alive = true
 
   constructor(name: string, clock: ManualClock, expects: string, way: HeartbeatSender) {
@@ -104,7 +104,7 @@ describe('two that watch each other', () => {
     expect(b.told()).toEqual(['firing HeartbeatIll a'])
     expect(b.emitted[0]?.annotations.description).toBe('a reports: A critical alert has reached nobody for 11 min.')
     await clock.pass(60 * MINUTE)
-    a.proof = WELL
+    a.proof = HEALTHY
     a.out.healthMayHaveChanged()
     await clock.pass(1_000)
     expect(b.told()).toEqual(['firing HeartbeatIll a', 'resolved HeartbeatIll a'])

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import type { ToldIncident } from '../../../core/alerts/delivery/compose.ts'
+import type { NotifiedIncident } from '../../../core/alerts/delivery/compose.ts'
 import { asState, isRepeated, MOMENT_MS, RESEND_END_MS } from '../../../core/alerts/delivery/states.ts'
 import type { MessageAlert } from '../../../core/alerts/message.ts'
 import { receiversFor } from '../../../core/alerts/routing/routing.ts'
@@ -18,7 +18,7 @@ export type HeldParts = {
 type Held = { readonly incident: number; readonly shownUntilMs?: number; readonly overSinceMs?: number }
 
 const PAGE = 100
-const MOST_DELIVERIES = 100
+const MAX_DELIVERIES = 100
 const HAS: readonly Delivery['state'][] = ['delivered', 'merged', 'dropped']
 
 /**
@@ -62,7 +62,7 @@ export class HeldAlerts {
    * These of them as they are now, what fires first: where a server has lost them all, the end of one alert would else be
    * told before it is known that others of its group go on.
    */
-  read(keys: readonly string[], keepEndMs: number): readonly ToldIncident[] {
+  read(keys: readonly string[], keepEndMs: number): readonly NotifiedIncident[] {
     const told = keys.flatMap((key) => this.#read(key, keepEndMs))
     return told.sort((a, b) => Number(a.incident.status !== 'firing') - Number(b.incident.status !== 'firing'))
   }
@@ -122,7 +122,7 @@ export class HeldAlerts {
     else if (this.#isNewer(fingerprint, id)) this.#held.set(fingerprint, { incident: id })
   }
 
-  #read(key: string, keepEndMs: number): readonly ToldIncident[] {
+  #read(key: string, keepEndMs: number): readonly NotifiedIncident[] {
     const held = this.#held.get(key)
     if (held === undefined) return []
     const [incident] = this.#parts.store.listIncidents({ limit: 1, beforeId: held.incident + 1 })
@@ -156,7 +156,7 @@ export class HeldAlerts {
   }
 
   #deliveriesOf(incident: number): readonly Delivery[] {
-    return this.#parts.store.listDeliveries({ incident, channel: this.#channel, limit: MOST_DELIVERIES })
+    return this.#parts.store.listDeliveries({ incident, channel: this.#channel, limit: MAX_DELIVERIES })
   }
 
   #nowMs(): number {

@@ -1,4 +1,4 @@
-import { compose, type ToldIncident } from '../../../core/alerts/delivery/compose.ts'
+import { compose, type NotifiedIncident } from '../../../core/alerts/delivery/compose.ts'
 import { waitMs } from '../../../core/alerts/delivery/retry.ts'
 import { RESEND_END_MS, RESEND_MS } from '../../../core/alerts/delivery/states.ts'
 import type { MessageAlert } from '../../../core/alerts/message.ts'
@@ -163,22 +163,22 @@ export class Repeater {
     const { keys } = this.#held
     for (let at = 0; at < keys.length; at += BATCH) {
       const told = this.#held.read(keys.slice(at, at + BATCH), keepEndMs)
-      if (told.length > 0 && !(await this.#tell(server, told))) return false
+      if (told.length > 0 && !(await this.#report(server, told))) return false
     }
-    return server.trouble === undefined || this.#tell(server, [])
+    return server.trouble === undefined || this.#report(server, [])
   }
 
   /** Answers whether the server takes alerts. What it finds wrong with one of them must not cost the others their place. */
-  async #tell(server: StateServer, told: readonly ToldIncident[], plain = false): Promise<boolean> {
+  async #report(server: StateServer, told: readonly NotifiedIncident[], plain = false): Promise<boolean> {
     const { clock, setup } = this.#parts
     const delivery = { id: 0, createdMs: clock.now().wallMs, digest: false }
     const message = compose(delivery, told, { thread: 'states', late: undefined }, setup().speaker)
     const outcome = await server.send({ message, plain }, this.#stopping.signal)
     if (outcome.ok) return true
     if (outcome.advice !== 'plain') return plain && outcome.advice === 'never'
-    if (told.length <= 1) return this.#tell(server, told, true)
+    if (told.length <= 1) return this.#report(server, told, true)
     const half = Math.ceil(told.length / 2)
-    return (await this.#tell(server, told.slice(0, half))) && this.#tell(server, told.slice(half))
+    return (await this.#report(server, told.slice(0, half))) && this.#report(server, told.slice(half))
   }
 
   /** Nobody waits for what is done here, so that a mistake of ours would end the process. */

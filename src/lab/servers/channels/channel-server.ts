@@ -31,7 +31,7 @@ export interface ChannelManners {
   rateLimited(request: ChannelRequest): ChannelReply
 }
 
-const MOST_BODY_BYTES = 4 * 1024 * 1024
+const MAX_BODY_BYTES = 4 * 1024 * 1024
 
 /** One service that takes messages, on a loopback port, with the faults that such services have. */
 export class ChannelServer {
@@ -129,7 +129,7 @@ async function read(incoming: IncomingMessage): Promise<ChannelRequest | undefin
   try {
     for await (const chunk of incoming as AsyncIterable<Buffer>) {
       bytes += chunk.length
-      if (bytes > MOST_BODY_BYTES) {
+      if (bytes > MAX_BODY_BYTES) {
         incoming.destroy()
         return undefined
       }

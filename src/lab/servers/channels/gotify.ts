@@ -16,7 +16,7 @@ export type GotifyOptions = {
 }
 
 /** Of a TEXT column in MySQL. */
-const MOST_TEXT_BYTES = 65_535
+const MAX_TEXT_BYTES = 65_535
 const APPLICATION = 'Proxmox'
 
 /**
@@ -67,7 +67,7 @@ export class GotifyManners implements ChannelManners {
     if (!Number.isSafeInteger(priority)) return refusal(400, 'Bad Request', 'cannot unmarshal number into priority')
     if (extras !== undefined && !isObject(extras)) return refusal(400, 'Bad Request', 'cannot unmarshal extras')
     if (message === '') return refusal(400, 'Bad Request', "Field 'message' is required")
-    if (Buffer.byteLength(message) > MOST_TEXT_BYTES || Buffer.byteLength(title) > MOST_TEXT_BYTES) {
+    if (Buffer.byteLength(message) > MAX_TEXT_BYTES || Buffer.byteLength(title) > MAX_TEXT_BYTES) {
       return refusal(500, 'Internal Server Error', "Error 1406: Data too long for column 'message'")
     }
     const taken = {

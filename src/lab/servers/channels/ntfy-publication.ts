@@ -17,7 +17,7 @@ export type NtfyMessage = Publication & { readonly id: string; readonly time: nu
 type Found = { readonly publication: Publication } | { readonly code: number; readonly error: string }
 
 const NAME = /^[-_A-Za-z0-9]{1,64}$/
-const MOST_ACTIONS = 3
+const MAX_ACTIONS = 3
 const KINDS: Readonly<Record<string, (value: unknown) => boolean>> = {
   topic: isText,
   message: isText,
@@ -64,7 +64,7 @@ export function publicationIn(text: string, limits: { messageLimit: number; titl
 }
 
 function badAction(actions: readonly NtfyAction[]): string | undefined {
-  if (actions.length > MOST_ACTIONS) return `only ${MOST_ACTIONS} actions allowed`
+  if (actions.length > MAX_ACTIONS) return `only ${MAX_ACTIONS} actions allowed`
   for (const { action, label, url } of actions) {
     if (!['view', 'broadcast', 'http'].includes(action)) return `action '${action}' unknown`
     if (!isText(label) || label === '') return "parameter 'label' is required"

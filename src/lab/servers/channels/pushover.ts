@@ -17,7 +17,7 @@ const SOUNDS =
     ' ',
   )
 const CANCEL = /^\/1\/receipts\/(?:cancel_by_tag\/([^/]+)|([A-Za-z0-9]{30})\/cancel)\.json$/
-const MOST_CHARACTERS = { title: 250, message: 1024, url: 512, url_title: 100 }
+const MAX_CHARACTERS = { title: 250, message: 1024, url: 512, url_title: 100 }
 
 /**
  * Pushover's message API as pushover.net/api describes it. It refuses what the real one refuses, with every reason at
@@ -117,7 +117,7 @@ function formIn({ headers, text }: ChannelRequest): PushoverMessage {
 
 function* faultsOf(form: PushoverMessage): Generator<{ readonly name: string; readonly says: string }> {
   if ((form.message ?? '').trim() === '') yield { name: 'message', says: 'message cannot be blank' }
-  for (const [name, most] of Object.entries(MOST_CHARACTERS)) {
+  for (const [name, most] of Object.entries(MAX_CHARACTERS)) {
     if ([...(form[name] ?? '')].length > most) yield { name, says: `${name} is longer than ${most} characters` }
   }
   if (!/^(?:-[12]|[012])$/.test(form.priority ?? '0')) yield { name: 'priority', says: 'priority is invalid' }

@@ -9,7 +9,7 @@ const BLOCKS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Of all texts of a message. Not documented; a little above this the service answers `msg_blocks_too_long`. */
-const MOST_IN_ALL = 13_000
+const MAX_IN_ALL = 13_000
 
 /** The word with which Slack refuses a message, as its documentation of webhooks and Block Kit has it. */
 export function refusalOf(message: Anything): string | undefined {
@@ -20,7 +20,7 @@ export function refusalOf(message: Anything): string | undefined {
   const ids = blocks.flatMap((block) => (isMap(block) && block.block_id !== undefined ? [block.block_id] : []))
   if (new Set(ids).size < ids.length || !blocks.every(isBlock)) return 'invalid_blocks'
   const total = textsOf(blocks).reduce((sum, { length }) => sum + length, 0)
-  return total > MOST_IN_ALL ? 'msg_blocks_too_long' : undefined
+  return total > MAX_IN_ALL ? 'msg_blocks_too_long' : undefined
 }
 
 /** The texts of blocks that are in order. */

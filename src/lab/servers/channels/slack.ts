@@ -26,7 +26,7 @@ export type SlackOptions = {
 }
 
 const GONE_STATUS = { channel_not_found: 404, channel_is_archived: 410, action_prohibited: 403, no_team: 404 }
-const MOST_SHOWN = 40_000
+const MAX_SHOWN = 40_000
 
 /**
  * An incoming webhook of Slack, as strict as the documentation: https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks
@@ -87,7 +87,7 @@ function messageIn({ method, headers, text }: ChannelRequest): Record<string, un
 
 /** What stands between `<` and `>` is read as a link or a mention, also in a text that has no other markup. */
 function shownAs({ text = '', blocks, thread_ts: thread }: Message): SlackMessage {
-  const texts = blocks === undefined ? [text.slice(0, MOST_SHOWN)] : textsOf(blocks)
+  const texts = blocks === undefined ? [text.slice(0, MAX_SHOWN)] : textsOf(blocks)
   const sequences = [text, ...texts].flatMap((written) =>
     [...written.matchAll(/<([^<>]+)>/g)].map(([, inner]) => inner ?? ''),
   )

@@ -36,7 +36,7 @@ export type TelegramOptions = {
 
 type Parameters = Readonly<Record<string, unknown>>
 
-const MOST_TEXT = 4096
+const MAX_TEXT = 4096
 
 /**
  * The Bot API of Telegram, as far as a bot needs it that sends, changes and takes away its own messages:
@@ -183,7 +183,7 @@ function textOf({ text = '', parse_mode: mode }: Parameters): Parsed {
   const parsed: Parsed = wanted === 'html' ? parseHtml(text) : { ok: true, text: text.trim(), links: [], bold: [] }
   if (!parsed.ok) return parsed
   if (parsed.text === '') return bad('message text is empty')
-  return parsed.text.length > MOST_TEXT ? bad('message is too long') : parsed
+  return parsed.text.length > MAX_TEXT ? bad('message is too long') : parsed
 }
 
 function bad(words: string): Parsed {

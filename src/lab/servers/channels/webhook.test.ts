@@ -38,7 +38,7 @@ describe('a receiver', () => {
     [400, request({ text: JSON.stringify({ version: '1', alerts: [] }) }, { authorization: 'Bearer t' })],
     [400, request({}, { authorization: 'Bearer t', 'x-watchdog-delivery': 'y' })],
   ])('refuses with %i', (status, given) => {
-    const receiver = new WebhookManners({ token: 't', mostBodyBytes: 4000 })
+    const receiver = new WebhookManners({ token: 't', maxBodyBytes: 4000 })
     expect(receiver.reply(given).status).toBe(status)
     expect(receiver.deliveries.size).toBe(0)
   })

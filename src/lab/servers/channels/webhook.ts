@@ -15,7 +15,7 @@ export type WebhookOptions = {
   readonly token?: string
   readonly signingSecret?: string
   readonly toleranceSeconds?: number
-  readonly mostBodyBytes?: number
+  readonly maxBodyBytes?: number
   /** Milliseconds of the wall clock. */
   readonly now?: () => number
 }
@@ -36,7 +36,7 @@ export class WebhookManners implements ChannelManners {
   }
 
   reply(request: ChannelRequest): ChannelReply {
-    const { path = '/hook', token, mostBodyBytes = 1024 * 1024 } = this.#options
+    const { path = '/hook', token, maxBodyBytes = 1024 * 1024 } = this.#options
     const { method, headers, text } = request
     if (request.path !== path) return says(404, `Cannot ${method} ${request.path}`)
     if (method !== 'POST') return says(405, 'only POST')
@@ -44,7 +44,7 @@ export class WebhookManners implements ChannelManners {
     if (token !== undefined && headers.authorization !== `Bearer ${token}`) {
       return says(401, `wrong token: ${headers.authorization}`)
     }
-    if (Buffer.byteLength(text) > mostBodyBytes) return says(413, 'too large')
+    if (Buffer.byteLength(text) > maxBodyBytes) return says(413, 'too large')
     const unsigned = this.#faultOfSignature(headers['x-watchdog-signature'], text)
     if (unsigned !== undefined) return says(401, unsigned)
     const payload = payloadIn(text)

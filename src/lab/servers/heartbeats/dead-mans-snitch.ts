@@ -2,7 +2,7 @@ import type { ChannelManners, ChannelReply, ChannelRequest } from '../channels/c
 
 export type LabCheckIn = { readonly ok: boolean; readonly message: string }
 
-const LONGEST_MESSAGE = 256
+const MAX_MESSAGE = 256
 
 /** Snitches that check in at `/<token>?m=&s=`: an `s` that is missing, empty or 0 is a success. */
 export class DeadMansSnitchManners implements ChannelManners {
@@ -13,7 +13,7 @@ export class DeadMansSnitchManners implements ChannelManners {
     const checkIns = this.snitches.get(path.slice(1))
     if (checkIns === undefined) return plain(404, 'Not Found')
     const status = query.get('s') ?? ''
-    checkIns.push({ ok: status === '' || status === '0', message: (query.get('m') ?? '').slice(0, LONGEST_MESSAGE) })
+    checkIns.push({ ok: status === '' || status === '0', message: (query.get('m') ?? '').slice(0, MAX_MESSAGE) })
     return plain(202, 'Got it, thanks!')
   }
 

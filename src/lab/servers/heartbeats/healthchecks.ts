@@ -28,7 +28,7 @@ export type HealthchecksOptions = {
 }
 
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/
-const MOST_A_MINUTE = 5
+const MAX_PER_MINUTE = 5
 const MINUTE_MS = 60_000
 
 /**
@@ -63,7 +63,7 @@ export class HealthchecksManners implements ChannelManners {
     if (made) check = this.add(randomUUID(), place.slug ?? '')
     if (check === undefined) return this.#refuse(404, 'not found')
     const atMs = this.#options.nowMs()
-    if (check.pings.filter((ping) => ping.atMs > atMs - MINUTE_MS).length >= MOST_A_MINUTE) {
+    if (check.pings.filter((ping) => ping.atMs > atMs - MINUTE_MS).length >= MAX_PER_MINUTE) {
       return this.rateLimited()
     }
     const body = Buffer.from(request.text).subarray(0, this.#options.bodyLimit).toString('utf8')

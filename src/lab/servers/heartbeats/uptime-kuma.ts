@@ -2,7 +2,7 @@ import type { ChannelManners, ChannelReply, ChannelRequest } from '../channels/c
 
 export type LabPush = { readonly up: boolean; readonly msg: string; readonly ping: number | undefined }
 
-const LONGEST_PING_MS = 86_400_000
+const MAX_PING_MS = 86_400_000
 
 const BUFFER_MS = 1_000
 
@@ -29,7 +29,7 @@ export class UptimeKumaManners implements ChannelManners {
     if (!monitor?.active) return json(this.unknownStatus, { ok: false, msg: 'Monitor not found or not active.' })
     const ping = query.get('ping') || undefined
     const pingMs = ping === undefined ? undefined : Number(ping)
-    if (pingMs !== undefined && !(pingMs >= 0 && pingMs <= LONGEST_PING_MS)) {
+    if (pingMs !== undefined && !(pingMs >= 0 && pingMs <= MAX_PING_MS)) {
       return json(400, { ok: false, msg: `Invalid ping value: ${ping}` })
     }
     monitor.pushes.push({ up: (query.get('status') || 'up') === 'up', msg: query.get('msg') || 'OK', ping: pingMs })

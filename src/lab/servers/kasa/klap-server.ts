@@ -5,7 +5,7 @@ import { deliver, send } from './http-answer.ts'
 import { sequenceOf, sessionCookie, unusualHttp } from './http-manners.ts'
 import type { KlapSessions, SessionRules } from './klap-sessions.ts'
 
-const MOST_BODY_BYTES = 16_384
+const MAX_BODY_BYTES = 16_384
 
 export type KlapContext = {
   readonly device: Device
@@ -126,7 +126,7 @@ async function readBody(request: IncomingMessage): Promise<Buffer | undefined> {
     for await (const part of request) {
       parts.push(part as Buffer)
       bytes += (part as Buffer).length
-      if (bytes > MOST_BODY_BYTES) return undefined
+      if (bytes > MAX_BODY_BYTES) return undefined
     }
   } catch {
     return undefined

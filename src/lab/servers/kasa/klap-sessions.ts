@@ -13,7 +13,7 @@ import {
 import type { ViolationCode } from './violations.ts'
 
 const SEED_BYTES = 16
-const MOST_SESSIONS = 4
+const MAX_SESSIONS = 4
 
 type Session = {
   readonly id: string
@@ -65,7 +65,7 @@ export class KlapSessions {
     const auth = throttled ? this.#randomBytes(32) : authHash(rules.version, rules.credentials)
     const keys = sessionKeys(local, remote, auth)
     const id = this.#randomBytes(16).toString('hex').toUpperCase()
-    if (this.#sessions.length >= MOST_SESSIONS) this.#sessions.shift()
+    if (this.#sessions.length >= MAX_SESSIONS) this.#sessions.shift()
     const proof = clientProof(rules.version, local, remote, auth)
     this.#sessions.push({ id, bornMs: now, proof, keys, sequence: keys.firstSequence, open: false })
     return { id, body: Buffer.concat([remote, deviceProof(rules.version, local, remote, auth)]) }

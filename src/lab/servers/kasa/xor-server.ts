@@ -3,7 +3,7 @@ import type { Answer, Device } from './device.ts'
 import { wireGarbage } from './wire-garbage.ts'
 import { xorFrame, xorUnseal } from './xor-cipher.ts'
 
-const MOST_FRAME_BYTES = 16_384
+const MAX_FRAME_BYTES = 16_384
 const PIECE_BYTES = 5
 
 /** Serves one connection of the legacy protocol: framed requests, however they are cut into pieces. */
@@ -20,7 +20,7 @@ export function serveXor(device: Device, socket: Socket, answers: () => boolean)
     }
     if (pending.length < 4) return
     const length = pending.readUInt32BE()
-    if (length > MOST_FRAME_BYTES) {
+    if (length > MAX_FRAME_BYTES) {
       device.violate('malformed-request', `a frame of ${length} bytes`)
       socket.resetAndDestroy()
       return

@@ -9,7 +9,7 @@ import { noQuorum, Refusal } from './refusal.ts'
 const OLD_S = 30
 /** From the future by more than this, it is called a time drift. */
 const DRIFT_S = 2
-const MOST = { max_restart: 1, max_relocate: 1 }
+const MAX = { max_restart: 1, max_relocate: 1 }
 
 export const haCurrent: Answer = (call) => {
   const { world, cluster, node, wall } = call
@@ -59,7 +59,7 @@ function serviceItem(call: Call, { sid, node, state, requested }: ServiceView) {
     ...(kept === 'ignored' ? {} : { crm_state: kept }),
     request_state: requested,
     status: `${sid} (${node}, ${verbose})`,
-    ...MOST,
+    ...MAX,
     ...(isNine(call) ? { failback: 1 } : {}),
   }
 }

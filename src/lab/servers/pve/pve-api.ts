@@ -14,7 +14,7 @@ import type { Wall } from './wall.ts'
 import { garble, type Reply, readParameters, refusalOf, replyOf, send } from './wire.ts'
 
 const ROOT = '/api2/json'
-const MOST_RECORDED = 2_000
+const MAX_RECORDED = 2_000
 
 /** What the API is part of. */
 export type PveSite = {
@@ -171,7 +171,7 @@ export class PveApi {
 
   #remember(call: RecordedCall): void {
     this.#record.push(call)
-    if (this.#record.length > MOST_RECORDED) this.#record.shift()
+    if (this.#record.length > MAX_RECORDED) this.#record.shift()
   }
 }
 

@@ -5,7 +5,7 @@ import type { PveFaults } from './faults.ts'
 import type { Parameters } from './parameters.ts'
 import { Refusal } from './refusal.ts'
 
-const MOST_BODY_BYTES = 512 * 1024
+const MAX_BODY_BYTES = 512 * 1024
 /** What is longer is packed for those who take it. */
 const PACK_BYTES = 1024
 
@@ -17,7 +17,7 @@ export async function readParameters(request: IncomingMessage, url: URL): Promis
   let bytes = 0
   for await (const chunk of request as AsyncIterable<Buffer>) {
     bytes += chunk.length
-    if (bytes > MOST_BODY_BYTES) throw new Refusal(501, 'for data too large')
+    if (bytes > MAX_BODY_BYTES) throw new Refusal(501, 'for data too large')
     chunks.push(chunk)
   }
   const body = Buffer.concat(chunks).toString('utf8')

@@ -3,7 +3,7 @@ import { Listener } from '../listener.ts'
 import { UpsdSession, type UpsdSite } from './session.ts'
 
 /** upsd takes no longer line. */
-const LONGEST_LINE = 1_024
+const MAX_LINE = 1_024
 
 export type UpsdServerParts = Omit<UpsdSite, 'logins'>
 
@@ -60,6 +60,6 @@ function serve(socket: Socket, site: UpsdSite, answers: () => boolean): void {
       socket.write(`${lines.join('\n')}\n`)
       if (close === true) return socket.end()
     }
-    if (pending.length > LONGEST_LINE) socket.destroy()
+    if (pending.length > MAX_LINE) socket.destroy()
   })
 }

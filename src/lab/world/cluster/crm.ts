@@ -35,7 +35,7 @@ function followMaster(world: World, cluster: Cluster): Node | undefined {
     stepAt(world, cluster, freeMs)
     return undefined
   }
-  const next = cluster.nodes.find((node) => node.running && node.quorate && isWell(node))
+  const next = cluster.nodes.find((node) => node.running && node.quorate && isHealthy(node))
   if (next === undefined) return undefined
   say(world, cluster, next, 'pve-ha-crm', `successfully acquired lock 'ha_manager_lock'`)
   say(world, cluster, next, 'pve-ha-crm', 'watchdog active')
@@ -155,13 +155,13 @@ function nodeToRecover(cluster: Cluster): Node | undefined {
   let best: Node | undefined
   const count = (node: Node) => cluster.ha.services.filter((service) => service.node === node.name).length
   for (const node of cluster.nodes) {
-    const may = node.running && node.quorate && cluster.ha.nodeStates[node.name] === 'online' && isWell(node)
+    const may = node.running && node.quorate && cluster.ha.nodeStates[node.name] === 'online' && isHealthy(node)
     if (may && (best === undefined || count(node) < count(best))) best = node
   }
   return best
 }
 
-function isWell({ muxStopped, stopping }: Node): boolean {
+function isHealthy({ muxStopped, stopping }: Node): boolean {
   return !muxStopped && stopping === undefined
 }
 

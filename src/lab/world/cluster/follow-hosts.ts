@@ -6,7 +6,7 @@ import { stepAt } from './touch.ts'
 import type { BootEnd, Cluster, Node } from './types.ts'
 
 /** How long after its kernel the daemons of a node run: what is left of the boot of its host. */
-const LEAST_BOOT_MS = 10_000
+const MIN_BOOT_MS = 10_000
 /** Of a stop in good order: from its begin until it leaves the cluster, at most three quarters of it. */
 const GUESTS_STOP_MS = 15_000
 
@@ -53,7 +53,7 @@ function follow(world: World, cluster: Cluster, node: Node, before: HostState, n
 
 function start(world: World, cluster: Cluster, node: Node): void {
   const { host } = node
-  const startMs = world.nowMs - Math.max(LEAST_BOOT_MS, host.bootMs - host.kernelMs)
+  const startMs = world.nowMs - Math.max(MIN_BOOT_MS, host.bootMs - host.kernelMs)
   beginBoot(cluster, node, startMs)
   tellBoot(world, cluster, node, startMs)
   node.bootedMs = startMs

@@ -1,8 +1,8 @@
 import type { World } from '../types.ts'
 import type { Boot, Cluster, Node } from './types.ts'
 
-const MOST_LINES = 600
-const MOST_BOOTS = 6
+const MAX_LINES = 600
+const MAX_BOOTS = 6
 /** journald writes to the disk at least so often; what is younger is lost with the power. Seen: the last half minute. */
 const UNSYNCED_MS = 30_000
 
@@ -32,7 +32,7 @@ export function say(world: World, cluster: Cluster, node: Node, who: string, tex
   node.lineCount += 1
   const from = pid === undefined ? who : `${who}[${pid}]`
   boot.lines.push({ serial: node.lineCount, atMs: Math.max(last, atMs), who: from, text })
-  if (boot.lines.length > MOST_LINES) boot.lines.splice(0, boot.lines.length - MOST_LINES)
+  if (boot.lines.length > MAX_LINES) boot.lines.splice(0, boot.lines.length - MAX_LINES)
 }
 
 /** Everything up to now is on the disk: a clean stop, or a line that asks for it. */
@@ -45,7 +45,7 @@ export function beginBoot(cluster: Cluster, node: Node, startMs: number): void {
   node.bootCount += 1
   const id = bootId(`${cluster.name}/${node.name}`, node.bootCount)
   node.boots.push({ id, number: node.bootCount, startMs, endMs: undefined, lines: [], syncedMs: startMs })
-  if (node.boots.length > MOST_BOOTS) node.boots.shift()
+  if (node.boots.length > MAX_BOOTS) node.boots.shift()
 }
 
 /** `abrupt`: what was not yet on the disk is lost. */

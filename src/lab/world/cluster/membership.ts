@@ -72,26 +72,26 @@ function tellMembership(
   joined: readonly Node[],
   left: readonly Node[],
 ): void {
-  const tell = (text: string, atMs?: number) => say(world, cluster, node, 'corosync', text, atMs)
+  const report = (text: string, atMs?: number) => say(world, cluster, node, 'corosync', text, atMs)
   const ids = (nodes: readonly Node[]) => nodes.map(({ id }) => id).join(' ')
   cluster.ring += 4
-  for (const { id } of left) tell(`  [KNET  ] link: host: ${id} link: 0 is down`, world.nowMs - 5_000)
-  for (const { id } of left) tell(`  [KNET  ] host: host: ${id} has no active links`, world.nowMs - 5_000)
-  for (const { id } of joined) tell(`  [KNET  ] rx: host: ${id} link: 0 is up`, world.nowMs - 1_000)
+  for (const { id } of left) report(`  [KNET  ] link: host: ${id} link: 0 is down`, world.nowMs - 5_000)
+  for (const { id } of left) report(`  [KNET  ] host: host: ${id} has no active links`, world.nowMs - 5_000)
+  for (const { id } of joined) report(`  [KNET  ] rx: host: ${id} link: 0 is up`, world.nowMs - 1_000)
   if (left.length > 0) {
     const timedOut = 'token timed out (3650ms), waiting 4380ms for consensus.'
-    tell('  [TOTEM ] Token has not been received in 2737 ms', world.nowMs - 4_400)
-    tell(`  [TOTEM ] A processor failed, forming new configuration: ${timedOut}`, world.nowMs - 4_380)
+    report('  [TOTEM ] Token has not been received in 2737 ms', world.nowMs - 4_400)
+    report(`  [TOTEM ] A processor failed, forming new configuration: ${timedOut}`, world.nowMs - 4_380)
   }
   const members = membersOf(cluster, node)
-  tell(`  [QUORUM] Sync members[${members.length}]: ${ids(members)}`)
-  if (joined.length > 0) tell(`  [QUORUM] Sync joined[${joined.length}]: ${ids(joined)}`)
-  if (left.length > 0) tell(`  [QUORUM] Sync left[${left.length}]: ${ids(left)}`)
+  report(`  [QUORUM] Sync members[${members.length}]: ${ids(members)}`)
+  if (joined.length > 0) report(`  [QUORUM] Sync joined[${joined.length}]: ${ids(joined)}`)
+  if (left.length > 0) report(`  [QUORUM] Sync left[${left.length}]: ${ids(left)}`)
   const moves = [
     ...(joined.length === 0 ? [] : [`joined: ${ids(joined)}`]),
     ...(left.length === 0 ? [] : [`left: ${ids(left)}`]),
   ]
-  tell(`  [TOTEM ] A new membership (${node.id}.${cluster.ring.toString(16)}) was formed. Members ${moves.join(' ')}`)
+  report(`  [TOTEM ] A new membership (${node.id}.${cluster.ring.toString(16)}) was formed. Members ${moves.join(' ')}`)
   const silent = left.filter(({ leftCleanly }) => !leftCleanly)
-  if (silent.length > 0) tell(`  [TOTEM ] Failed to receive the leave message. failed: ${ids(silent)}`)
+  if (silent.length > 0) report(`  [TOTEM ] Failed to receive the leave message. failed: ${ids(silent)}`)
 }

@@ -5,7 +5,7 @@ import type { Cluster, Replication } from './types.ts'
 export function followReplications(world: World, cluster: Cluster): void {
   for (const job of cluster.replications) {
     if (job.disabled === true) continue
-    const well = isWell(cluster, job)
+    const well = isHealthy(cluster, job)
     if (well === (job.brokenSinceMs === undefined)) continue
     if (well) {
       job.brokenSinceMs = undefined
@@ -17,7 +17,7 @@ export function followReplications(world: World, cluster: Cluster): void {
   }
 }
 
-function isWell(cluster: Cluster, job: Replication): boolean {
+function isHealthy(cluster: Cluster, job: Replication): boolean {
   const guest = cluster.guests.find(({ id }) => id === job.guest)
   const source = cluster.nodes.find(({ name }) => name === guest?.node)
   return !job.failing && source?.running === true && source.quorate && source.peers[job.target]?.member === true

@@ -10,7 +10,7 @@ import { followTasks } from './tasks.ts'
 import type { Cluster } from './types.ts'
 
 /** One thing leads to another; far more rounds than any chain of them takes. */
-const MOST_ROUNDS = 40
+const MAX_ROUNDS = 40
 
 /**
  * Lets everything in the cluster happen that is due now, and queues its next step. Between two steps nothing in it
@@ -18,7 +18,7 @@ const MOST_ROUNDS = 40
  */
 export function stepCluster(world: World, cluster: Cluster): void {
   cluster.nextMs = undefined
-  for (let round = 0; round < MOST_ROUNDS; round += 1) {
+  for (let round = 0; round < MAX_ROUNDS; round += 1) {
     cluster.changed = false
     followHosts(world, cluster)
     followMembership(world, cluster)

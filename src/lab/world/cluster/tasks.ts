@@ -2,9 +2,9 @@ import type { World } from '../types.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, Guest, Task } from './types.ts'
 
-const MOST_TASKS = 200
+const MAX_TASKS = 200
 
-export type TaskWish = {
+export type TaskRequest = {
   readonly node: string
   readonly type: string
   readonly id: string
@@ -15,7 +15,7 @@ export type TaskWish = {
   readonly lines?: readonly string[]
 }
 
-export function addTask(world: World, cluster: Cluster, wish: TaskWish): Task {
+export function addTask(world: World, cluster: Cluster, wish: TaskRequest): Task {
   cluster.taskCount += 1
   const ended = wish.forMs === 0
   const endsAs = wish.endsAs ?? 'OK'
@@ -33,7 +33,7 @@ export function addTask(world: World, cluster: Cluster, wish: TaskWish): Task {
     lines: [...(wish.lines ?? [])],
   }
   cluster.tasks.push(task)
-  if (cluster.tasks.length > MOST_TASKS) cluster.tasks.shift()
+  if (cluster.tasks.length > MAX_TASKS) cluster.tasks.shift()
   if (!ended) stepAt(world, cluster, task.endsAtMs)
   return task
 }

@@ -7,7 +7,7 @@ import { ManualClock } from '../../../testing/manual-clock.ts'
 import { HeartbeatsIn } from '../heartbeats-in.ts'
 import { KeptStore } from './kept-store.ts'
 
-const WELL = { well: true, reasons: [] }
+const HEALTHY = { well: true, reasons: [] }
 
 /** A clock whose wall clock can be set, and whose machine can boot anew. */
 export class SettableClock extends ManualClock {
@@ -50,7 +50,7 @@ export class Watch {
     }
   }
 
-  beat(name: string, beat: { well: boolean; reasons: readonly string[] } = WELL) {
+  beat(name: string, beat: { well: boolean; reasons: readonly string[] } = HEALTHY) {
     return this.switch.take(name, beat, this.clock.now().wallMs)
   }
 

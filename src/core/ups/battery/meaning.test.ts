@@ -1,0 +1,241 @@
+import { describe, expect, test } from 'vitest'
+import { POLICY } from '../../../../test/faces/situation.ts'
+import { UPS } from '../../../../test/faces/ups-situation.ts'
+import { apply } from '../../state/apply.ts'
+import { decide } from '../../state/decide.ts'
+import { EMPTY_SNAPSHOT, initialState } from '../../state/initial.ts'
+import type { Event, State } from '../../state/types.ts'
+import type { At } from '../../time.ts'
+import type { FedHost } from '../policy.ts'
+import type { UpsReading } from './reading.ts'
+import { supplyOf, unknownUnits } from './supply.ts'
+
+/** What a UPS says from now on; `undefined`: nothing. */
+type Words = (Partial<UpsReading> & { readonly is: string }) | undefined
+
+const SECOND = 1_000
+const MINUTE = 60
+const FULL = { is: 'OL', chargePercent: 100 }
+
+/** pve1 on two UPSes, and each second what they say: the whole core decides. */
+class Site {
+  readonly told: Event[] = []
+  readonly units: Record<string, Words> = { left: FULL, right: FULL }
+  state: State
+  #nowS = 0
+
+  constructor(onBatteryWhen: FedHost['onBatteryWhen'] = 'all') {
+    const fed = { ...UPS.hosts[0], host: 'pve1', units: ['left', 'right'], onBatteryWhen } as FedHost
+    const units = ['left', 'right'].map((name) => ({ name, deadMs: 15 * SECOND }))
+    const stages = [{ name: 'all', afterMs: 3_600 * SECOND, shedTags: [], hosts: ['pve1'] }]
+    const ups = { ...UPS, units, hosts: [fed], stages }
+    this.state = initialState(EMPTY_SNAPSHOT, { ...POLICY, mode: 'dry-run', ups }, this.now)
+  }
+
+  get now(): At {
+    return { wallMs: 1_700_000_000_000 + this.#nowS * SECOND, bootId: 'boot', monoMs: this.#nowS * SECOND }
+  }
+
+  /** Lets it be said for so many seconds. */
+  says(words: Record<string, Words>, seconds: number): this {
+    Object.assign(this.units, words)
+    for (let passed = 0; passed < seconds; passed += 1) {
+      this.#nowS += 1
+      for (const [ups, said] of Object.entries(this.units)) {
+        const { is = '', ...numbers } = said ?? {}
+        const base = { ups, at: this.now, connection: 1, ...numbers }
+        const reading: UpsReading =
+          said === undefined
+            ? { ...base, hearing: 'unreachable', status: [] }
+            : { ...base, hearing: 'heard', status: is.split(' ') }
+        const decision = decide(this.state, { kind: 'ups-read', readings: [reading] }, this.now)
+        this.state = apply(this.state, decision.changes)
+        this.told.push(...decision.events)
+      }
+    }
+    return this
+  }
+
+  get codes(): readonly string[] {
+    return this.told.map(({ code }) => code)
+  }
+
+  supply(name: string): string {
+    return supplyOf(this.state, { name, deadMs: 15 * SECOND }, this.now)
+  }
+}
+
+const both = (words: Words) => ({ left: words, right: words })
+const OUT = { is: 'OB DISCHRG', chargePercent: 60 }
+const LOW = { is: 'OB DISCHRG LB', chargePercent: 8 }
+
+describe('a host that lives on either of two UPSes', () => {
+  test.each<[string, Words]>([
+    ['is off', { is: 'OFF' }],
+    ['is low as well', LOW],
+    ['is silent', undefined],
+    ['says nothing of use', { is: 'CHRG' }],
+  ])('goes down when one %s and the other is low', (_how, left) => {
+    const site = new Site().says({}, 10).says(both(OUT), 40).says({ left }, 20)
+    expect(site.codes).not.toContain('power-stage-would-begin')
+    expect(site.codes).not.toContain('power-mains-back')
+    expect(site.says({ right: LOW }, 5).codes).toContain('power-stage-would-begin')
+  })
+
+  test.each<[string, Words]>([
+    ['was never heard', undefined],
+    ['was on mains and fell silent', FULL],
+    ['says OFF beside its OL', { is: 'OL OFF' }],
+  ])('is not carried by one that %s', (_how, left) => {
+    const site = new Site().says({ left }, 10)
+    if (left === FULL) site.says({ left: undefined }, 20)
+    expect(site.says({ right: LOW }, 30).codes).toContain('power-stage-would-begin')
+  })
+
+  test.each(['OL', 'OL CHRG', 'ALARM OL RB', 'BYPASS', 'OL BYPASS'])('stays up while one says %s', (is) => {
+    const site = new Site().says({ left: { is } }, 10).says({ right: LOW }, 60)
+    expect(site.codes).not.toContain('power-outage-begun')
+  })
+
+  test('is not taken down by the first word that a fresh watchdog hears', () => {
+    const site = new Site().says({ left: undefined, right: LOW }, 10).says({ left: FULL }, 60)
+    expect(site.codes).not.toContain('power-outage-begun')
+  })
+
+  test('obeys the forced shutdown of one once the other is gone', () => {
+    const site = new Site().says({}, 10).says({ left: undefined }, 20)
+    expect(site.says({ right: { is: 'OL FSD' } }, 5).codes).toContain('power-stage-would-begin')
+    const other = new Site().says({}, 10).says({ right: { is: 'OL FSD' } }, 5)
+    expect(other.codes).not.toContain('power-stage-would-begin')
+  })
+})
+
+describe('mains is back', () => {
+  const failed = () => new Site('any').says({}, 10).says(both(OUT), MINUTE)
+
+  test.each(['BYPASS', 'OFF', 'CAL', 'CHRG', 'TRIM'])('is not what %s says', (is) => {
+    const site = failed().says(both({ is }), 5 * MINUTE)
+    expect(site.codes).toContain('power-outage-begun')
+    expect(site.codes).not.toContain('power-mains-back')
+    expect(site.codes).not.toContain('ups-on-mains')
+    expect(site.says(both(FULL), 1).codes).toContain('power-mains-back')
+  })
+
+  test('is not said of a UPS that stays on bypass: after a while the return is tried without that word', () => {
+    const site = failed().says(both({ is: 'BYPASS' }), 20 * MINUTE)
+    expect(site.codes).not.toContain('power-mains-back')
+    expect(site.codes).toContain('power-mains-unsaid')
+    expect(site.codes).toContain('power-returning')
+  })
+})
+
+describe('a number that cannot be', () => {
+  test.each<[string, Partial<UpsReading>]>([
+    ['a runtime of 0 with a full battery', { chargePercent: 100, runtimeMs: 0 }],
+    ['a runtime of 0 and no charge', { runtimeMs: 0 }],
+    ['half a minute with a full battery', { chargePercent: 100, runtimeMs: 30 * SECOND }],
+    ['a charge of 0 without LB', { chargePercent: 0 }],
+    ['nothing in both', { chargePercent: 0, runtimeMs: 0 }],
+  ])('begins no stage: %s', (_what, numbers) => {
+    const site = new Site('any').says(both({ is: 'OL', ...numbers }), 10)
+    expect(site.says(both({ is: 'OB', ...numbers }), 2 * MINUTE).codes).not.toContain('power-stage-would-begin')
+    expect(site.codes).toContain('power-outage-begun')
+  })
+
+  test('is believed together with LB', () => {
+    const site = new Site('any').says({}, 10).says(both({ is: 'OB LB', chargePercent: 0, runtimeMs: 0 }), 1)
+    expect(site.codes).toContain('power-stage-would-begin')
+    expect(site.state.upsNow.left?.heard).toMatchObject({ chargePercent: 0, runtimeMs: 0 })
+  })
+
+  test('keeps no host from coming back where the UPS has no such sensor, and does where it has one', () => {
+    const none = new Site().says(both({ is: 'OL', chargePercent: 0 }), 5)
+    expect(none.state.upsNow.left?.heard?.chargePercent).toBeUndefined()
+    const real = new Site().says({}, 5).says(both({ is: 'OL CHRG', chargePercent: 0 }), 5)
+    expect(real.state.upsNow.left?.heard?.chargePercent).toBe(0)
+  })
+})
+
+describe('OL DISCHRG', () => {
+  const said = { is: 'OL DISCHRG', chargePercent: 100 }
+
+  test('is mains where its input has voltage, or its charge stays', () => {
+    expect(new Site().says({ left: { ...said, inputVolts: 232 } }, 40 * MINUTE).supply('left')).toBe('mains')
+    expect(
+      new Site()
+        .says({ left: said }, 10)
+        .says({ left: { ...said, chargePercent: 98 } }, 60)
+        .supply('left'),
+    ).toBe('mains')
+  })
+
+  test('is battery where its input has lost its voltage', () => {
+    const site = new Site().says({ left: { ...FULL, inputVolts: 230 } }, 5)
+    expect(site.says({ left: { ...said, inputVolts: 0 } }, 1).supply('left')).toBe('battery')
+    // One that has never told a voltage has no such sensor.
+    expect(new Site().says({ left: { ...said, inputVolts: 0 } }, 60).supply('left')).toBe('mains')
+  })
+
+  test('is battery where its charge falls, until it rises', () => {
+    const site = new Site().says({ left: said }, 10)
+    expect(site.says({ left: { ...said, chargePercent: 94 } }, 45 * MINUTE).supply('left')).toBe('battery')
+    expect(site.says({ left: { ...said, chargePercent: 95 } }, 1).supply('left')).toBe('mains')
+  })
+})
+
+describe('what holds recovery', () => {
+  const held = (is: string, seconds = 10) => {
+    const site = new Site().says({ left: { is } }, seconds)
+    return unknownUnits(site.state, site.now)
+  }
+
+  test.each(['OL', 'BYPASS', 'OL BYPASS', 'OFF', 'ALARM OFF', 'OL OFF', 'CAL', 'OB CAL LB', 'OL ECO', 'OL TEST LB'])(
+    'is no UPS that says %s',
+    (is) => {
+      expect(held(is)).toEqual([])
+    },
+  )
+
+  test.each(['CHRG', 'LB', 'SOMETHING-NEW'])('is one that says only %s, and that is told', (is) => {
+    expect(held(is)).toEqual(['left'])
+    const { told } = new Site().says({ left: { is } }, 30)
+    expect(told.find(({ code }) => code === 'ups-silent')?.sentence).toContain(`Its status is ${is}`)
+  })
+
+  test('is one that went from battery to OFF: its hosts are the plan’s', () => {
+    const site = new Site().says({ left: OUT }, 10).says({ left: { is: 'OFF' } }, 60)
+    expect(site.supply('left')).toBe('battery')
+  })
+
+  describe('a UPS that fell silent on battery, for its upsd runs on the dead host,', () => {
+    const RUNTIME_MS = 15 * MINUTE * SECOND
+    const silent = (right: Words, seconds: number) =>
+      new Site().says({ left: { ...OUT, runtimeMs: RUNTIME_MS }, right }, 10).says({ left: undefined, right }, seconds)
+    const waitedFor = ({ state, now }: Site) => unknownUnits(state, now)
+
+    test('holds it no longer than its battery lasts where another UPS is on mains, and that is told', () => {
+      const site = silent(FULL, 39 * MINUTE)
+      expect(site.supply('left')).toBe('battery')
+      site.says({}, 2 * MINUTE)
+      expect(site.supply('left')).toBe('unknown')
+      expect(waitedFor(site)).toEqual([])
+      const told = site.told.filter(({ code }) => code === 'ups-not-awaited')
+      expect(told.map(({ sentence }) => sentence)).toEqual([
+        'Recovery no longer waits for the word of UPS left: its battery must be empty by now, and UPS right is on mains.',
+      ])
+    })
+
+    test('holds it for half an hour more where no other one tells', () => {
+      const site = silent({ is: 'OFF' }, 65 * MINUTE)
+      expect(waitedFor(site)).toEqual(['left'])
+      expect(waitedFor(site.says({}, 10 * MINUTE))).toEqual([])
+    })
+
+    test('is waited for anew by a process that has just started, whatever the clock says', () => {
+      const site = silent(FULL, 42 * MINUTE)
+      site.state = { ...site.state, upsNow: {} }
+      expect(waitedFor(site.says({}, 9 * MINUTE))).toEqual(['left'])
+      expect(waitedFor(site.says({}, 2 * MINUTE))).toEqual([])
+    })
+  })
+})

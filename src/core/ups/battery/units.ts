@@ -1,0 +1,234 @@
+import type { EventCode } from '../../codes.ts'
+import { spell } from '../../phrase.ts'
+import type { Draft } from '../../state/draft.ts'
+import { type At, elapsedMs } from '../../time.ts'
+import type { UnitPolicy, UpsPolicy } from '../policy.ts'
+import type { Supply, UnitNow, UnitRow } from '../types.ts'
+import { type Meaning, meaningOf } from './meaning.ts'
+import type { UpsReading } from './reading.ts'
+import { restsAfterSilence, saysOff, unitOf, wordsOf } from './supply.ts'
+
+/** How old what is on disk of a UPS may be: on battery it is what a restart goes on from. */
+const KEPT_ON_BATTERY_MS = 15_000
+const KEPT_ON_MAINS_MS = 10 * 60_000
+
+/** Takes in what was read of the UPSes. Readings of others than the configured ones are dropped. */
+export function takeReadings(draft: Draft, readings: readonly UpsReading[]): void {
+  const { ups } = draft.state.policy
+  if (ups === undefined) return
+  for (const reading of readings) {
+    if (unitOf(ups, reading.ups) === undefined) continue
+    const before = draft.state.upsNow[reading.ups]
+    const row = draft.state.upsUnits[reading.ups]
+    const meaning = reading.hearing === 'heard' ? meaningOf(reading, row, before) : undefined
+    if (meaning !== undefined) takeWords(draft, meaning, row)
+    draft.put('upsNow', reading.ups, unitNow(reading, meaning, before))
+  }
+}
+
+function unitNow(told: UpsReading, meaning: Meaning | undefined, before: UnitNow | undefined): UnitNow {
+  const isHeard = meaning?.supply !== undefined
+  const reading = meaning === undefined || isHeard ? (meaning?.reading ?? told) : unclear(meaning.reading)
+  const heard = isHeard ? reading : before?.heard
+  return {
+    unit: told.ups,
+    reading,
+    ...(heard === undefined ? {} : { heard }),
+    ...(isHeard ? {} : { silentSince: before?.silentSince ?? told.at }),
+    ...(meaning?.discharging === undefined ? {} : { discharging: meaning.discharging }),
+    told: before?.told ?? [],
+  }
+}
+
+function unclear(reading: UpsReading): UpsReading {
+  const sentence = `Its status is ${reading.status.join(' ')}, which does not tell whether mains is there.`
+  return { ...reading, hearing: 'unclear', sentence }
+}
+
+/** Words that do not tell what it runs on leave that as it was last known. */
+function takeWords(draft: Draft, { reading, supply, tells }: Meaning, before: UnitRow | undefined): void {
+  const isLow = reading.status.includes('LB')
+  const fsd = fsdBy(draft, reading, before, supply)
+  if (supply === undefined && before === undefined && fsd === 'none') return
+  const isSame = before !== undefined && (supply === undefined || before.supply === supply)
+  const row: UnitRow = {
+    unit: reading.ups,
+    supply: supply ?? before?.supply ?? 'unknown',
+    since: isSame ? before.since : reading.at,
+    heardAt: supply === undefined ? (before?.heardAt ?? reading.at) : reading.at,
+    low: supply === undefined ? before?.supply === 'battery' && (before.low || isLow) : supply === 'battery' && isLow,
+    fsd,
+    ...numbersOf(supply === undefined ? before : reading),
+    ...(tells.length === 0 ? {} : { tells }),
+  }
+  report(draft, row, before, reading)
+  if (before === undefined || isWorthKeeping(row, before)) draft.put('upsUnits', row.unit, row)
+}
+
+function numbersOf(from: Pick<UnitRow, 'chargePercent' | 'runtimeMs'> | undefined) {
+  const { chargePercent, runtimeMs } = from ?? {}
+  return {
+    ...(chargePercent === undefined ? {} : { chargePercent }),
+    ...(runtimeMs === undefined ? {} : { runtimeMs }),
+  }
+}
+
+function isWorthKeeping(row: UnitRow, before: UnitRow): boolean {
+  if (row.supply !== before.supply || row.low !== before.low || row.fsd !== before.fsd) return true
+  if (row.tells?.length !== before.tells?.length) return true
+  const keptMs = row.supply === 'battery' ? KEPT_ON_BATTERY_MS : KEPT_ON_MAINS_MS
+  return elapsedMs(before.heardAt, row.heardAt) >= keptMs
+}
+
+/**
+ * FSD is a latch that survives the return of power: a node that obeyed it at its start would shut down again and again.
+ * So it is an order only where it was seen to come: on one connection, or while the UPS was on battery all along.
+ */
+function fsdBy(
+  draft: Draft,
+  reading: UpsReading,
+  before: UnitRow | undefined,
+  supply: Supply | undefined,
+): UnitRow['fsd'] {
+  if (!reading.status.includes('FSD')) return 'none'
+  if (before !== undefined && before.fsd !== 'none') return before.fsd
+  const last = draft.state.upsNow[reading.ups]?.heard
+  const seenToCome = last !== undefined && last.connection === reading.connection && !last.status.includes('FSD')
+  const onBatteryAllAlong = supply === 'battery' && before?.supply === 'battery'
+  return seenToCome || onBatteryAllAlong ? 'ordered' : 'latched'
+}
+
+function report(draft: Draft, row: UnitRow, before: UnitRow | undefined, { status }: UpsReading): void {
+  const { unit } = row
+  if (row.supply === 'battery' && before?.supply !== 'battery') {
+    draft.report('ups-on-battery', `UPS ${unit} is on battery${leftOf(row)}.`)
+  }
+  if (row.supply === 'mains' && status.includes('OL') && before !== undefined && before.supply !== 'mains') {
+    const lasted = before.supply === 'battery' ? ` after ${spell(lastedMs(before, row.heardAt))} on battery` : ''
+    draft.report('ups-on-mains', `UPS ${unit} is on mains again${lasted}.`)
+  }
+  if (row.low && before?.low !== true) {
+    draft.report('ups-low-battery', `The battery of UPS ${unit} is low${leftOf(row)}.`)
+  }
+  if (row.fsd === before?.fsd || row.fsd === 'none') return
+  if (row.fsd === 'ordered') {
+    draft.report('ups-forced-shutdown', `UPS ${unit} orders a forced shutdown (FSD): its power will be cut.`)
+  } else {
+    draft.report(
+      'ups-fsd-latched',
+      `UPS ${unit} carries FSD since before we looked. It stays until upsd is restarted, so it is no order: restart upsd.`,
+    )
+  }
+}
+
+function lastedMs(before: UnitRow, now: At): number {
+  return elapsedMs(before.since, now)
+}
+
+function leftOf({ chargePercent, runtimeMs }: UnitRow): string {
+  const parts = [
+    ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
+    ...(runtimeMs === undefined ? [] : [`${spell(runtimeMs)} by its own reckoning`]),
+  ]
+  return parts.length === 0 ? '' : `: ${parts.join(', ')}`
+}
+
+type Trouble = UnitNow['told'][number]
+
+/** Tells once what is wrong with a UPS, and once that it is over. */
+export function watchUnits(draft: Draft, policy: UpsPolicy): void {
+  for (const unit of policy.units) {
+    const now = draft.state.upsNow[unit.name]
+    if (now === undefined) continue
+    const told = [...silence(draft, unit, now), ...troubles(draft, now)]
+    if (told.length !== now.told.length || told.some((one) => !now.told.includes(one))) {
+      draft.put('upsNow', unit.name, { ...now, told })
+    }
+  }
+}
+
+function silence(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
+  const { silentSince, told, reading } = now
+  // One that is off has a word of its own.
+  if (silentSince === undefined || saysOff(now)) {
+    if (told.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is heard again.`)
+    return []
+  }
+  const leftMs = unit.deadMs - elapsedMs(silentSince, draft.now)
+  if (leftMs > 0 && !told.includes('silent')) {
+    draft.wakeIn(leftMs)
+    return []
+  }
+  if (!told.includes('silent')) {
+    const row = draft.state.upsUnits[unit.name]
+    const counts = row?.supply === 'battery' ? ' It was on battery when it was last heard, and counts as that.' : ''
+    const why = reading.sentence ?? `It is ${reading.hearing}.`
+    draft.report('ups-silent', `UPS ${unit.name} has not been heard for ${spell(unit.deadMs)}. ${why}${counts}`)
+  }
+  const rests = restsAfterSilence(draft.state, unit, draft.now)
+  if (rests === undefined) return ['silent']
+  if (!told.includes('not-awaited')) {
+    const why = `its battery must be empty by now, and ${rests}`
+    draft.report('ups-not-awaited', `Recovery no longer waits for the word of UPS ${unit.name}: ${why}.`)
+  }
+  return ['silent', 'not-awaited']
+}
+
+export type UnitTrouble = Exclude<Trouble, 'silent' | 'not-awaited'>
+
+type Sign = {
+  readonly code: EventCode
+  readonly holds: (words: UpsReading) => boolean
+  readonly say: (words: UpsReading) => string
+}
+
+/** What a UPS says to be wrong with itself. Each has an alert of its own. */
+export const UNIT_TROUBLES: Readonly<Record<UnitTrouble, Sign>> = {
+  'replace-battery': {
+    code: 'ups-replace-battery',
+    holds: ({ status }) => status.includes('RB'),
+    say: () => 'asks for a new battery',
+  },
+  overload: {
+    code: 'ups-overload',
+    holds: ({ status }) => status.includes('OVER'),
+    say: () => 'carries more than it can',
+  },
+  bypass: {
+    code: 'ups-bypass',
+    holds: ({ status }) => status.includes('BYPASS') && !status.includes('OB'),
+    say: () => 'is on bypass: a power failure would cut what hangs on it at once',
+  },
+  off: {
+    code: 'ups-off',
+    // Some say it on battery while they carry everything, and some while they calibrate.
+    holds: ({ status }) => status.includes('OFF') && !status.includes('OB') && !status.includes('CAL'),
+    say: () => 'says that it is off and gives no power',
+  },
+  alarm: {
+    code: 'ups-alarm',
+    holds: ({ status, alarm }) => status.includes('ALARM') || alarm !== undefined,
+    say: ({ alarm }) => (alarm === undefined ? 'has an alarm of its own' : `has an alarm: ${said(alarm)}`),
+  },
+  'test-failed': {
+    code: 'ups-test-failed',
+    holds: ({ testFailed }) => testFailed !== undefined,
+    say: ({ testFailed = '' }) => `did not pass its last self-test: ${said(testFailed)}`,
+  },
+}
+
+/** Words of a driver within a sentence of ours: they may end as one themselves. */
+function said(words: string): string {
+  return words.replace(/[.!\s]+$/, '')
+}
+
+function troubles(draft: Draft, now: UnitNow): Trouble[] {
+  const words = wordsOf(now) ?? now.heard
+  if (words === undefined) return []
+  const holding = (Object.keys(UNIT_TROUBLES) as UnitTrouble[]).filter((trouble) => UNIT_TROUBLES[trouble].holds(words))
+  for (const trouble of holding) {
+    const { code, say } = UNIT_TROUBLES[trouble]
+    if (!now.told.includes(trouble)) draft.report(code, `UPS ${now.unit} ${say(words)}.`)
+  }
+  return holding
+}

@@ -1,0 +1,144 @@
+import { clause, spell } from '../../phrase.ts'
+import { derived } from '../../state/derived.ts'
+import { elapsedMs, later } from '../../time.ts'
+import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
+import type { SiteGuest } from '../site.ts'
+import { guestKey } from '../timing/learned.ts'
+import type { GuestProgress } from '../types.ts'
+import { guestOrders, lockSentence, noteHeldUp } from './order.ts'
+
+const START_LIMIT_MS = 2 * 60_000
+/** What Proxmox starts by itself at boot, or HA once it is armed, is given this long to do so. */
+const BY_ITSELF_MS = 3 * 60_000
+const PATIENCE_MS = 30 * 60_000
+
+/** Whether every guest that ran before runs again, or was given up and told. Missed ones are started, in their order. */
+export function startGuests(edit: OutageEdit): boolean {
+  const groups = [...guestOrders(Object.values(edit.outage.guests))].reverse()
+  let isClear = true
+  let areAllDone = true
+  for (const group of groups) {
+    for (const { cluster, guest } of group) {
+      const key = guestKey({ cluster, guest })
+      stepGuest(edit, key, isClear)
+      const step = edit.outage.guests[key]?.step
+      const isDone = step === 'running' || step === 'given-up'
+      if (!isDone) areAllDone = false
+      if (!isDone && edit.outage.guests[key]?.heldUp !== 'start') isClear = false
+    }
+    if (isClear && !hasSettled(edit, group)) isClear = false
+  }
+  return areAllDone
+}
+
+/** Whether the `up=` of everything in the group has passed since it runs. */
+function hasSettled(edit: OutageEdit, group: readonly GuestProgress[]): boolean {
+  return group.every((guest) => {
+    const { startedAt, upMs } = edit.outage.guests[guestKey(guest)] ?? guest
+    return upMs === 0 || startedAt === undefined || edit.isReached(later(startedAt, upMs))
+  })
+}
+
+function stepGuest(edit: OutageEdit, key: string, isItsTurn: boolean): void {
+  const guest = edit.outage.guests[key]
+  if (guest === undefined || guest.step === 'running' || guest.step === 'given-up') return
+  // An order to stop that is still out may land yet.
+  if (guest.step === 'stopping' && guest.ask.errand !== undefined && !edit.mayAsk(guest.ask)) return
+  const site = edit.site(guest.cluster)
+  const seen = site && guestsIn(site.guests).get(guest.guest)
+  const since = upSince(edit, guest)
+  // What was read before its node came up tells nothing of now.
+  const isFresh = site?.trusted === true && since !== undefined && elapsedMs(since, site.at) > 0
+  if (isFresh && seen?.running === true) return edit.setGuest(key, { ...guest, step: 'running', startedAt: edit.now })
+  if (since === undefined) return
+  const waitedMs = elapsedMs(since, edit.now)
+  if (waitedMs >= PATIENCE_MS) return giveUp(edit, key, guest)
+  edit.draft.wakeIn(PATIENCE_MS - waitedMs)
+  if (!isFresh || seen === undefined || !isItsTurn) return
+  const locked = startLock(guest, seen)
+  if (locked !== undefined) return noteHeldUp(edit, key, locked)
+  if (startsByItself(edit, guest) && waitedMs < BY_ITSELF_MS) return edit.draft.wakeIn(BY_ITSELF_MS - waitedMs)
+  ask(edit, key, guest, seen)
+}
+
+/**
+ * One that was hibernated starts all the same, and HA starts without looking at locks. A lock that was left by a backup
+ * which ended with its node stays for ever, and only root may take it off.
+ */
+function startLock({ ha, guest }: GuestProgress, seen: SiteGuest): string | undefined {
+  if (ha || seen.lock === 'suspended') return undefined
+  const [type, id] = guest.split('/')
+  const locked = lockSentence(seen)
+  return locked && `${locked}; if nothing works on it any more, run ${type === 'lxc' ? 'pct' : 'qm'} unlock ${id}`
+}
+
+const guestsIn = derived((guests: readonly SiteGuest[]) => new Map(guests.map((guest) => [guest.guest, guest])))
+
+/** Since when it could run again: its node is alive, and HA is as it was. */
+function upSince(edit: OutageEdit, { host }: GuestProgress): GuestProgress['startedAt'] {
+  const part = host === undefined ? undefined : edit.outage.hosts[host]
+  if (part?.step === 'on') return part.onAt ?? part.since
+  return part?.step === 'running' ? edit.outage.returningAt : undefined
+}
+
+function startsByItself(edit: OutageEdit, guest: GuestProgress): boolean {
+  const isDown = guest.host !== undefined && edit.outage.hosts[guest.host]?.step === 'on'
+  return guest.ha || (guest.onboot && isDown)
+}
+
+function ask(edit: OutageEdit, key: string, guest: GuestProgress, seen: SiteGuest): void {
+  if (!edit.mayAsk(guest.ask)) return
+  // A start that was taken and is not seen yet needs no second one for a while.
+  const before = guest.step === 'starting' ? guest.ask : NOT_ASKED
+  const work = { do: 'start-guest', cluster: guest.cluster, node: seen.node, guest: guest.guest } as const
+  edit.setGuest(key, { ...guest, step: 'starting', ask: edit.ask(before, work, START_LIMIT_MS) })
+}
+
+function giveUp(edit: OutageEdit, key: string, guest: GuestProgress): void {
+  edit.setGuest(key, { ...guest, step: 'given-up' })
+  const seen = guestsIn(edit.site(guest.cluster)?.guests ?? []).get(guest.guest)
+  const error = (seen && startLock(guest, seen)) ?? guest.ask.lastError
+  const why = error === undefined ? '' : `: ${clause(error)}`
+  edit.report(
+    'power-guest-not-back',
+    `${guest.name} (${guest.guest}) ran before the power failure and does not run ${spell(PATIENCE_MS)} after its node is back${why}.`,
+  )
+}
+
+const LIMIT_MS = 20_000
+
+/** Whether every replication job has run since the failure; those that have not are run now, one after the other. */
+export function catchUp(edit: OutageEdit): boolean {
+  const { outage, now } = edit
+  const since = outage.returningAt ?? now
+  if (elapsedMs(since, now) >= PATIENCE_MS) return true
+  let isDone = true
+  for (const cluster of clustersOf(edit)) {
+    const site = edit.site(cluster)
+    const late = site?.replication.filter(({ lastSyncMs }) => lastSyncMs < outage.startedAt.wallMs) ?? []
+    if (late.length === 0) continue
+    isDone = false
+    const { replicated, replicateAsk } = edit.cluster(cluster)
+    const next = late.find(({ job }) => !replicated.includes(job))
+    if (
+      next === undefined ||
+      site?.trusted !== true ||
+      (replicateAsk.errand !== undefined && !edit.mayAsk(replicateAsk))
+    ) {
+      continue
+    }
+    const work = { do: 'replicate', cluster, node: next.node, job: next.job } as const
+    edit.setCluster(cluster, {
+      replicated: [...replicated, next.job],
+      replicateAsk: edit.ask(NOT_ASKED, work, LIMIT_MS),
+    })
+  }
+  if (!isDone) edit.draft.wakeIn(Math.max(0, PATIENCE_MS - elapsedMs(since, now)))
+  return isDone
+}
+
+/** Only where something was shut down is there anything to catch up. */
+function clustersOf(edit: OutageEdit): readonly string[] {
+  const down = edit.hosts().filter(({ shutdownAt }) => shutdownAt !== undefined)
+  return [...new Set(down.map(({ cluster }) => cluster))]
+}

@@ -1,0 +1,70 @@
+import { type CephFlag, OLD_CEPH_FLAGS } from '../actions.ts'
+import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
+import type { ClusterProgress } from '../types.ts'
+
+const LIMIT_MS = 30_000
+const TRIES = 3
+
+/**
+ * `noout` alone, once the guests of a node are down: its OSDs are not to be filled up elsewhere while it is away
+ * (pve-docs, pveceph.adoc, "Shutdown Proxmox VE + Ceph HCI Cluster"). Other flags stop more than that: `pause` all reads
+ * and writes of the cluster, also of guests that still run. One that somebody else has set is his.
+ */
+const FLAG: CephFlag = 'noout'
+
+/** Ceph is told to sit still before the first of its nodes goes. It never keeps a node from going down. */
+export function setCephFlag(edit: OutageEdit, name: string): 'wait' | 'go' {
+  const cluster = edit.cluster(name)
+  const { ceph, cephAsk } = cluster
+  const site = edit.site(name)
+  if (site?.ceph !== true || ceph === 'set') return 'go'
+  if (ceph === 'clear' && site.cephFlags?.includes(FLAG) === true) return 'go'
+  if (ceph === 'setting' && cephAsk.attempts >= TRIES && cephAsk.errand === undefined) return 'go'
+  if (oldFlagsOf(cluster).length > 0 || !edit.mayAsk(cephAsk)) return 'wait'
+  const work = { do: 'ceph-flags', cluster: name, set: true, flags: [FLAG] } as const
+  const ask = edit.ask(ceph === 'setting' ? cephAsk : NOT_ASKED, work, LIMIT_MS)
+  edit.setCluster(name, { ceph: 'setting', cephFlags: [FLAG], cephAsk: ask })
+  return 'wait'
+}
+
+/** What is ours to take off. An earlier version set six of them, and did not write down which. */
+export function flagsOf({ ceph, cephFlags }: ClusterProgress): readonly CephFlag[] {
+  return cephFlags ?? (ceph === 'clear' ? [] : OLD_CEPH_FLAGS)
+}
+
+function oldFlagsOf(cluster: ClusterProgress): readonly CephFlag[] {
+  return flagsOf(cluster).filter((flag) => flag !== FLAG)
+}
+
+/** A newer version that takes over in the middle of a power failure gives guests that still run their storage back. */
+export function releaseOldFlags(edit: OutageEdit): void {
+  for (const cluster of Object.values(edit.outage.clusters)) {
+    const { cluster: name, ceph, cephAsk } = cluster
+    const flags = oldFlagsOf(cluster)
+    if (flags.length === 0 || ceph === 'clearing' || !edit.mayAsk(cephAsk)) continue
+    const work = { do: 'ceph-flags', cluster: name, set: false, flags } as const
+    edit.setCluster(name, { cephAsk: edit.ask(cephAsk, work, LIMIT_MS) })
+  }
+}
+
+/** What was asked of Ceph last is done. */
+export function noteCephFlags(edit: OutageEdit, name: string): void {
+  const cluster = edit.cluster(name)
+  const done = { cephAsk: NOT_ASKED }
+  if (cluster.ceph === 'clearing') edit.setCluster(name, { ...done, ceph: 'clear', cephFlags: undefined })
+  else if (oldFlagsOf(cluster).length > 0) edit.setCluster(name, { ...done, cephFlags: [FLAG] })
+  else edit.setCluster(name, { ...done, ceph: 'set' })
+}
+
+/** Whether no flag of ours is left. */
+export function clearCephFlags(edit: OutageEdit, name: string): boolean {
+  const cluster = edit.cluster(name)
+  const { ceph, cephAsk } = cluster
+  if (ceph === 'clear') return true
+  if (edit.mayAsk(cephAsk)) {
+    const work = { do: 'ceph-flags', cluster: name, set: false, flags: flagsOf(cluster) } as const
+    const ask = edit.ask(ceph === 'clearing' ? cephAsk : NOT_ASKED, work, LIMIT_MS)
+    edit.setCluster(name, { ceph: 'clearing', cephFlags: flagsOf(cluster), cephAsk: ask })
+  }
+  return false
+}

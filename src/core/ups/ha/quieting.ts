@@ -1,0 +1,172 @@
+import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
+import { clause, list, spell } from '../../phrase.ts'
+import { feedsOf } from '../../state/initial.ts'
+import { type At, elapsedMs } from '../../time.ts'
+import { hurryOf } from '../battery/runtime.ts'
+import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
+import type { PowerSite } from '../site.ts'
+import { HA_NEED_MS } from '../timing/budget.ts'
+import type { Ask, ClusterProgress } from '../types.ts'
+
+const HA_LIMIT_MS = 60_000
+
+/**
+ * How HA stands to the plan. `quiet`: no node fences itself. `holding`: HA has let go of its services, but LRMs hold
+ * their watchdogs for ten minutes more; and `refused`: it stays as it is. In both a loss of quorum resets what is left.
+ */
+export type HaStand = 'wait' | 'quiet' | 'holding' | 'refused'
+
+/**
+ * Before the first node of a cluster goes, HA lets go: the loss of quorum would otherwise make the rest fence itself, and
+ * HA would carry guests to nodes that are about to go.
+ */
+export function quietHa(edit: OutageEdit, name: string): HaStand {
+  const site = edit.site(name)
+  if (isHeldAfterAll(edit.cluster(name), site)) {
+    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAsk: NOT_ASKED, haFollowedAt: undefined })
+  }
+  const cluster = edit.cluster(name)
+  if (cluster.ha === 'free' || cluster.ha === 'quiet') return 'quiet'
+  if (cluster.ha === 'refused') return 'refused'
+  if (cluster.haSince === undefined || cluster.ha === 'rearmed' || cluster.ha === 'arming') {
+    // An order to arm that is still out would land after ours.
+    if (cluster.haAsk.errand !== undefined && !edit.mayAsk(cluster.haAsk)) return 'wait'
+    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAsk: NOT_ASKED, haFollowedAt: undefined })
+    return quietHa(edit, name)
+  }
+  if (site === undefined) {
+    const isAsked = feedsOf(edit.state).peersConfigured.includes(name)
+    if (!isAsked && cluster.haWay === undefined) return free(edit, name)
+    return isLate(edit, cluster.haSince) ? refuse(edit, name, 'what HA manages was never read') : waitFor(edit, cluster)
+  }
+  // What we have armed again ourselves may not be seen yet: it is made quiet once more.
+  if (cluster.ha === 'armed' && site.ha.quiet && cluster.haWay === undefined) return free(edit, name)
+  if (cluster.ha === 'quieting' && site.ha.quiet && isSince(cluster.haAsk, site)) return noteQuiet(edit, name)
+  if (cluster.haFollowedAt !== undefined) return awaitLrms(edit, cluster, cluster.haFollowedAt)
+  if (isLate(edit, cluster.haSince)) {
+    return refuse(edit, name, cluster.haAsk.lastError ?? site.ha.busy ?? 'it did not let go in time')
+  }
+  return askQuiet(edit, cluster, site)
+}
+
+/** It was believed too early, as by an earlier version, or somebody has armed it since. */
+function isHeldAfterAll({ ha, haSince }: ClusterProgress, site: PowerSite | undefined): boolean {
+  if (ha !== 'free' && ha !== 'quiet') return false
+  return site?.trusted === true && !site.ha.quiet && haSince !== undefined && elapsedMs(haSince, site.at) > 0
+}
+
+/** In a hurry the battery is not spent on waiting: what goes together needs nothing of HA. */
+function isLate(edit: OutageEdit, since: At): boolean {
+  const { state, policy, outage, now } = edit
+  const isInHurry = edit.hosts().some(({ fed }) => hurryOf(state, policy, outage, fed, now) !== undefined)
+  const limitMs = isInHurry ? Math.min(policy.haDeadlineMs, HA_NEED_MS) : policy.haDeadlineMs
+  return elapsedMs(since, now) >= limitMs
+}
+
+/** What was read after it was asked: an answer that was lost on its way is seen so all the same. */
+function isSince({ askedAt }: Ask, { at, trusted }: PowerSite): boolean {
+  return trusted && (askedAt === undefined || elapsedMs(askedAt, at) > 0)
+}
+
+/** Nothing hastens an LRM; one that does not go idle has something left that nobody knows of. */
+function awaitLrms(edit: OutageEdit, { cluster }: ClusterProgress, followedAt: At): HaStand {
+  const leftMs = LRM_IDLE_MS + edit.policy.haDeadlineMs - elapsedMs(followedAt, edit.now)
+  if (leftMs <= 0) return refuse(edit, cluster, `${holdersOf(edit, cluster)} still`)
+  edit.draft.wakeIn(leftMs)
+  return 'holding'
+}
+
+function holdersOf(edit: OutageEdit, cluster: string): string {
+  const holding = edit.site(cluster)?.ha.holding ?? []
+  if (holding.length === 0) return 'LRMs hold their watchdogs'
+  return `${list(holding)} ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}`
+}
+
+/** Its services are out of HA's hands, which is all that an HA before pve-ha-manager 5.1.3 can be asked for. */
+export function noteFollowed(edit: OutageEdit, name: string): void {
+  edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAsk: { ...NOT_ASKED, askedAt: edit.now } })
+  edit.report(
+    'power-ha-letting-go',
+    `HA of ${name} manages nothing for now, but ${holdersOf(edit, name)} for up to ${spell(LRM_IDLE_MS)} more. Until then nodes go only where the rest keeps quorum, or all together.`,
+  )
+}
+
+export function noteQuiet(edit: OutageEdit, name: string): 'quiet' {
+  edit.setCluster(name, { ha: 'quiet', haSince: edit.now, haAsk: NOT_ASKED })
+  edit.report('power-ha-quiet', `HA of ${name} has let go of the watchdogs: no node fences itself now.`)
+  return 'quiet'
+}
+
+export function noteArmed(edit: OutageEdit, name: string): true {
+  edit.setCluster(name, { ha: 'rearmed', haAsk: NOT_ASKED, haFollowedAt: undefined })
+  edit.report('power-ha-armed', `HA of ${name} is armed again.`)
+  return true
+}
+
+function askQuiet(edit: OutageEdit, cluster: ClusterProgress, site: PowerSite): HaStand {
+  const { ha } = site
+  const name = cluster.cluster
+  if (ha.way === 'none') return refuse(edit, name, ha.why ?? 'there is no way to do it')
+  const isBusy = ha.busy !== undefined && cluster.ha === 'armed'
+  if (isBusy || !edit.mayAsk(cluster.haAsk)) return waitFor(edit, cluster)
+  // What HA manages is kept before it is changed: it is what has to be there again in the end.
+  const services = cluster.haWay === undefined ? ha.services : cluster.haServices
+  const { way } = ha
+  if (way === 'ignore' && services.length === 0) {
+    noteFollowed(edit, name)
+    return quietHa(edit, name)
+  }
+  const haAsk = edit.ask(cluster.haAsk, { do: 'quiet-ha', cluster: name, way, services }, HA_LIMIT_MS)
+  edit.setCluster(name, { ha: 'quieting', haWay: way, haServices: services, haAsk })
+  return waitFor(edit, cluster)
+}
+
+function waitFor(edit: OutageEdit, { haSince }: ClusterProgress): 'wait' {
+  const leftMs = edit.policy.haDeadlineMs - (haSince === undefined ? 0 : elapsedMs(haSince, edit.now))
+  edit.draft.wakeIn(Math.max(0, leftMs))
+  return 'wait'
+}
+
+function free(edit: OutageEdit, name: string): 'quiet' {
+  edit.setCluster(name, { ha: 'free', haSince: edit.now })
+  return 'quiet'
+}
+
+function refuse(edit: OutageEdit, name: string, why: string): 'refused' {
+  const { haServices, haSince } = edit.cluster(name)
+  edit.setCluster(name, { ha: 'refused' })
+  const what = haServices.length === 0 ? '' : ` (${list(haServices.map(({ sid }) => sid))})`
+  const within = haSince === undefined ? '' : ` within ${spell(elapsedMs(haSince, edit.now))}`
+  edit.report(
+    'power-ha-refused',
+    `HA of ${name}${what} could not be made to let go of the watchdogs${within}: ${clause(why)}. Nodes go only where the rest keeps quorum, or all together.`,
+  )
+  return 'refused'
+}
+
+/** HA was told to let go by us, and not to be as it was before, or that is not seen yet. */
+export function isOursToArm({ ha, haWay }: ClusterProgress): boolean {
+  return haWay !== undefined && ha !== 'rearmed' && ha !== 'free'
+}
+
+/** Whether HA is as it was before: asked for until it is. Needs a view with quorum. */
+export function armHa(edit: OutageEdit, name: string): boolean {
+  const cluster = edit.cluster(name)
+  // What was asked for once may have been done after all, whatever came of it.
+  if (!isOursToArm(cluster) || cluster.haWay === undefined) return true
+  const site = edit.site(name)
+  if (site?.trusted !== true) return false
+  if (cluster.ha === 'arming' && isAsBefore(cluster, site) && isSince(cluster.haAsk, site)) return noteArmed(edit, name)
+  if (!edit.mayAsk(cluster.haAsk)) return false
+  const before = cluster.ha === 'arming' ? cluster.haAsk : NOT_ASKED
+  const { haWay: way, haServices: services } = cluster
+  const haAsk = edit.ask(before, { do: 'arm-ha', cluster: name, way, services }, HA_LIMIT_MS)
+  edit.setCluster(name, { ha: 'arming', haAsk })
+  return false
+}
+
+/** By what was asked of it, not by its watchdogs: an LRM that has not let go yet holds one whatever HA manages. */
+function isAsBefore({ haWay, haServices }: ClusterProgress, { ha }: PowerSite): boolean {
+  if (haWay === 'disarm') return ha.disarmed !== true
+  return haServices.every(({ sid }) => ha.services.some((each) => each.sid === sid))
+}

@@ -1,0 +1,272 @@
+import { clause, spell } from '../../phrase.ts'
+import type { HostPolicy } from '../../policy.ts'
+import { endRequest, makeRequest } from '../../power/requests.ts'
+import type { PowerRequest } from '../../power/types.ts'
+import type { State } from '../../state/types.ts'
+import { type At, elapsedMs, later } from '../../time.ts'
+import { isHeard, supplyOf, unitOf } from '../battery/supply.ts'
+import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
+import type { FedHost } from '../policy.ts'
+import { learn, learnedBoot, learnedMs } from '../timing/learned.ts'
+import type { HostProgress } from '../types.ts'
+import { isSettled } from './progress.ts'
+import { look } from './shut-down.ts'
+import { drawsNothing, isVerifiedOff, livedSince } from './signs-of-life.ts'
+import { cycleOf, keptPower, powerSentAt, untilCarriedMs, untilTurnMs } from './switching-on.ts'
+
+const WAKE_LIMIT_MS = 20_000
+/** A magic packet that was not heard is sent again. */
+const WAKE_AGAIN_MS = 60_000
+const WAKE_TRIES = 5
+const LOOK_AGAIN_MS = 5_000
+const NOTED_EVERY_MS = 15_000
+const CYCLE_AGAIN_MS = 30_000
+const MAX_PAUSE_MS = 30 * 60_000
+/** Life this long after the return began is no last packet of a host on its way down. */
+const ALIVE_MS = 5_000
+
+/**
+ * Hosts come back by rank, the last that went down first. The next rank waits for the one before, with patience; those of
+ * one rank boot side by side, as many as their UPS carries.
+ */
+export function bringBack(edit: OutageEdit): void {
+  const ranks = [...new Set(edit.hosts().map(({ stage }) => stage))].sort((a, b) => b - a)
+  for (const rank of ranks) {
+    const own = edit.hosts().filter(({ stage }) => stage === rank)
+    // What was tried before may only boot slowly: it takes the turn of nobody who has had none.
+    own.sort((a, b) => a.ask.attempts - b.ask.attempts)
+    for (const { host } of own) stepHost(edit, host)
+    const waited = edit.hosts().filter((host) => host.stage === rank && (host.step === 'starting' || isSettled(host)))
+    if (waited.some((host) => !isOutOfPatience(edit, host))) return
+  }
+}
+
+/** Nobody waits for it any more: every way to start it has had its time, or it has kept the others for too long. */
+export function isOutOfPatience(edit: OutageEdit, { startBegunAt, host, fed, way, rounds }: HostProgress): boolean {
+  if (startBegunAt !== undefined && ((rounds ?? 0) > 0 || fed.startBy[way ?? 0] === undefined)) return true
+  const from = startBegunAt ?? edit.outage.returningAt ?? edit.now
+  const leftMs = edit.policy.firmwareWaitMs + 2 * patienceMs(edit, host) - elapsedMs(from, edit.now)
+  if (leftMs > 0) edit.draft.wakeIn(leftMs)
+  return leftMs <= 0
+}
+
+/** How long a host may take to boot before another way is tried. */
+function patienceMs(edit: OutageEdit, host: string): number {
+  return Math.max(edit.policy.bootPatienceMs, 2 * (learnedMs(edit.state, learnedBoot(host)) ?? 0))
+}
+
+function stepHost(edit: OutageEdit, name: string): void {
+  const host = edit.outage.hosts[name]
+  if (host === undefined) return
+  if (isSettled(host)) return begin(edit, host)
+  if (host.step === 'starting') return start(edit, host)
+  if (host.step === 'on' && edit.state.hostsNow[name]?.verdict === 'down') begin(edit, host)
+}
+
+function begin(edit: OutageEdit, host: HostProgress): void {
+  // Its firmware, or somebody, was faster: nothing is waited for.
+  if (host.step !== 'on' && isAlive(edit, host)) return noteOn(edit, host)
+  if (!mayStart(edit, host.fed)) return
+  edit.setHost(host.host, {
+    step: 'starting',
+    since: edit.now,
+    startBegunAt: host.startBegunAt ?? edit.now,
+    way: 0,
+    wayAt: edit.now,
+    rounds: 0,
+    ask: NOT_ASKED,
+  })
+  edit.report('power-node-starting', `${host.host} is to come back.`, { host: host.host, severity: 'info' })
+  const begun = edit.outage.hosts[host.host]
+  if (begun !== undefined) start(edit, begun)
+}
+
+/** Nothing is switched on that a second failure would take down at once. */
+export function mayStart({ state, policy, now }: OutageEdit, { units, onBatteryWhen }: FedHost): boolean {
+  const isGood = (name: string): boolean => {
+    const unit = unitOf(policy, name)
+    if (unit === undefined) return true
+    // Of a UPS that is not heard nobody knows the charge; its upsd may run on what is to be started.
+    const charge = isHeard(state, unit, now) ? state.upsNow[name]?.heard?.chargePercent : undefined
+    return supplyOf(state, unit, now) !== 'battery' && (charge === undefined || charge >= policy.returnChargePercent)
+  }
+  return units.length === 0 || (onBatteryWhen === 'all' ? units.some(isGood) : units.every(isGood))
+}
+
+function start(edit: OutageEdit, host: HostProgress): void {
+  if (isAlive(edit, host)) return noteOn(edit, host)
+  look(edit, host.host)
+  const current = edit.outage.hosts[host.host] ?? host
+  const ways = current.fed.startBy
+  const way = ways[current.way ?? 0]
+  if (way === undefined) return pause(edit, current)
+  const wayAt = current.wayAt ?? edit.now
+  const limitMs = limitOf(edit, current, way)
+  const leftMs = limitMs - elapsedMs(wayAt, edit.now)
+  if (leftMs <= 0) {
+    // What becomes of a packet that is being sent is waited for.
+    if (current.ask.errand === undefined || edit.mayAsk(current.ask)) nextWay(edit, current)
+    return
+  }
+  edit.draft.wakeIn(leftMs)
+  if (way === 'wake') wake(edit, current)
+  else if (way === 'outlet') cycle(edit, current, wayAt)
+}
+
+/** What still only stands by after a packet or two has not heard them. */
+const UNHEARD_MS = 2 * 60_000
+
+function limitOf(edit: OutageEdit, current: HostProgress, way: FedHost['startBy'][number]): number {
+  const { host } = current
+  if (way === 'firmware') return firmwareMs(edit, current)
+  if (way === 'wake' && drawsNothing(edit.state, host, edit.now)) return UNHEARD_MS
+  return patienceMs(edit, host)
+}
+
+/** How long the firmware is waited for: not at all where it has no reason to start, and for a boot before a blind cut. */
+function firmwareMs(edit: OutageEdit, host: HostProgress): number {
+  if (keptPower(edit, host)) return 0
+  const { firmwareWaitMs, bootPatienceMs } = edit.policy
+  const next = host.fed.startBy[(host.way ?? 0) + 1]
+  const isSeenOff = next !== 'outlet' || host.offAt === undefined || drawsNothing(edit.state, host.host, edit.now)
+  if (next !== undefined && isSeenOff) return firmwareWaitMs
+  const learned = learnedMs(edit.state, learnedBoot(host.host))
+  return Math.max(firmwareWaitMs, learned === undefined ? bootPatienceMs : 2 * learned)
+}
+
+/**
+ * What was verified off and answers is up again. One that was not off may only be slow to go down: it is on if it
+ * answers long after its time to go was over.
+ */
+function isAlive(edit: OutageEdit, host: HostProgress): boolean {
+  const verdict = edit.state.hostsNow[host.host]?.verdict
+  const from =
+    host.offAt ?? (host.shutdownAt === undefined ? undefined : later(host.shutdownAt, edit.policy.nodeDeadlineMs))
+  if (from === undefined) return verdict === 'up'
+  return verdict === 'up' && livedSince(edit.state, host.host, later(from, ALIVE_MS))
+}
+
+function noteOn(edit: OutageEdit, host: HostProgress): void {
+  endOwnRequests(edit, host.host)
+  const way = host.fed.startBy[host.way ?? 0]
+  if (host.wayAt !== undefined && (way === 'wake' || way === 'outlet')) {
+    learn(edit.draft, learnedBoot(host.host), elapsedMs(host.wayAt, edit.now))
+  }
+  edit.setHost(host.host, { step: 'on', since: edit.now, onAt: edit.now, ask: NOT_ASKED })
+  edit.report('power-node-back', `${host.host} is alive again.`, { host: host.host })
+}
+
+function nextWay(edit: OutageEdit, host: HostProgress): void {
+  endOwnRequests(edit, host.host)
+  edit.setHost(host.host, { way: (host.way ?? 0) + 1, wayAt: edit.now, ask: NOT_ASKED })
+  edit.draft.wakeIn(0)
+}
+
+/** All ways were tried: told, and after a pause they are tried anew, for ever. */
+function pause(edit: OutageEdit, host: HostProgress): void {
+  const rounds = host.rounds ?? 0
+  if (host.toldLate !== true) {
+    edit.setHost(host.host, { toldLate: true })
+    const took = host.startBegunAt === undefined ? '' : ` for ${spell(elapsedMs(host.startBegunAt, edit.now))}`
+    const ways =
+      host.fed.startBy.length === 0 ? 'there is no way configured to start it' : 'every way to start it was tried'
+    const why = host.ask.lastError === undefined ? '' : ` (${clause(host.ask.lastError)})`
+    edit.report('power-node-not-back', `${host.host} does not come back${took}: ${ways}${why}. Go there.`, {
+      host: host.host,
+    })
+  }
+  const waitMs = Math.min(MAX_PAUSE_MS, 60_000 * 2 ** Math.min(rounds, 5))
+  const leftMs = waitMs - elapsedMs(host.wayAt ?? edit.now, edit.now)
+  if (leftMs > 0 || host.fed.startBy.length === 0) return edit.draft.wakeIn(Math.max(60_000, leftMs))
+  edit.setHost(host.host, { way: 0, wayAt: edit.now, rounds: rounds + 1, ask: NOT_ASKED })
+  edit.draft.wakeIn(0)
+}
+
+function wake(edit: OutageEdit, host: HostProgress): void {
+  if (host.ask.attempts >= WAKE_TRIES || !edit.mayAsk(host.ask)) return
+  const waitMs = untilSwitchedOnMs(edit, host)
+  if (waitMs > 0) return mayBoot(edit, host) ? edit.draft.wakeIn(waitMs) : waitForTurn(edit, host, waitMs)
+  const { cluster, node, fed } = host
+  const work = {
+    do: 'wake',
+    cluster,
+    node,
+    host: host.host,
+    ...(fed.mac === undefined ? {} : { mac: fed.mac }),
+  } as const
+  const ask = edit.ask(host.ask, work, WAKE_LIMIT_MS)
+  edit.draft.wakeIn(WAKE_AGAIN_MS)
+  edit.setHost(host.host, { ask, ...(mayBoot(edit, host) ? {} : { wayAt: edit.now }) })
+}
+
+/** A packet may have started it. Where no other way is left one that stands by has a second one before it is given up. */
+function mayBoot({ state, now }: OutageEdit, { host, ask, fed, way }: HostProgress): boolean {
+  if (ask.attempts === 0) return false
+  return ask.attempts > 1 || fed.startBy[(way ?? 0) + 1] !== undefined || !drawsNothing(state, host, now)
+}
+
+/**
+ * Off and on again, once it is certain that nothing runs there: what merely boots slowly is not cut. Once a turn of this
+ * way, and one host at a time; a cycle that was given up before it cut anything is wished for again.
+ */
+function cycle(edit: OutageEdit, host: HostProgress, wayAt: At): void {
+  const { state, now, policy } = edit
+  notePower(edit, host)
+  const own = hostPolicy(state, host.host)
+  const cycled = state.hosts[host.host]?.bootGraceUntil
+  const wasCycled = cycled !== undefined && elapsedMs(wayAt, cycled) > (own?.bootGraceMs ?? 0)
+  if (wasCycled || ownRequests(edit, host.host).length > 0 || !edit.mayAsk(host.ask)) return
+  const waitMs = Math.max(untilTurnMs(edit, host, own), untilSwitchedOnMs(edit, host))
+  if (waitMs > 0) return waitForTurn(edit, host, waitMs)
+  // One that never was off hangs: it may draw what it likes.
+  const isDead = host.offAt === undefined && state.hostsNow[host.host]?.verdict === 'down'
+  if (!isDead && !isVerifiedOff(state, host.host, now)) return
+  makeRequest(edit.draft, {
+    target: host.host,
+    purpose: 'ups',
+    by: 'ups',
+    reason: 'it was shut down for a power failure and is to start again',
+    goal: 'cycle',
+    blocks: [],
+    until: { at: later(now, patienceMs(edit, host.host)) },
+    holdMs: policy.outletHoldMs,
+  })
+  edit.setHost(host.host, {
+    ask: { attempts: host.ask.attempts + 1, nextAt: later(now, CYCLE_AGAIN_MS) },
+    wayAt: now,
+    switchedOnAt: now,
+  })
+}
+
+/** Kept beyond the end of the cycle: the others are to be apart from it. */
+function notePower(edit: OutageEdit, { host, switchedOnAt }: HostProgress): void {
+  const cycle = cycleOf(edit.state, host)
+  const at = cycle === undefined ? undefined : powerSentAt(cycle)
+  if (at !== undefined && at !== switchedOnAt) edit.setHost(host, { switchedOnAt: at })
+}
+
+/** Mains may have failed again since it was its turn to start. */
+function untilSwitchedOnMs(edit: OutageEdit, host: HostProgress): number {
+  return mayStart(edit, host.fed) ? untilCarriedMs(edit, host) : LOOK_AGAIN_MS
+}
+
+/** Its time to boot has not begun. Of many that wait not each is written down at every moment. */
+function waitForTurn(edit: OutageEdit, { host, wayAt }: HostProgress, waitMs: number): void {
+  const isNoted = wayAt !== undefined && elapsedMs(wayAt, edit.now) < NOTED_EVERY_MS
+  if (!isNoted) edit.setHost(host, { wayAt: edit.now })
+  edit.draft.wakeIn(waitMs)
+}
+
+function hostPolicy(state: State, host: string): HostPolicy | undefined {
+  return state.policy.hosts.find(({ name }) => name === host)
+}
+
+function ownRequests({ state }: OutageEdit, host: string): readonly PowerRequest[] {
+  return Object.values(state.claims).filter(
+    ({ target, purpose, goal }) => target === host && purpose === 'ups' && goal === 'cycle',
+  )
+}
+
+export function endOwnRequests(edit: OutageEdit, host: string): void {
+  for (const { id } of ownRequests(edit, host)) endRequest(edit.draft, id)
+}

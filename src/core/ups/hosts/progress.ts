@@ -1,0 +1,38 @@
+import type { State } from '../../state/types.ts'
+import { liveOutage } from '../battery/supply.ts'
+import type { HostProgress } from '../types.ts'
+
+/** Nothing more is waited for: it is off, or has had its time. */
+export function isSettled({ step }: HostProgress): boolean {
+  return step === 'off' || step === 'not-off'
+}
+
+/** Up, and nothing is wanted of it. */
+export function isIdle({ step }: HostProgress): boolean {
+  return step === 'running' || step === 'on'
+}
+
+/** It carries us: it goes last, whatever its stage. */
+export function carriesUs(state: State, { host }: Pick<HostProgress, 'host'>): boolean {
+  return state.policy.hosts.find(({ name }) => name === host)?.runsHere === true
+}
+
+/** Whether the plan for power failures has shut something of a cluster down and not brought it back yet, in a sentence. */
+export function powerPlanAtWork(state: State, cluster: string): string | undefined {
+  const outage = liveOutage(state)
+  if (outage === undefined || outage.dryRun) return undefined
+  const hosts = Object.values(outage.hosts).filter((host) => host.cluster === cluster)
+  const guests = Object.values(outage.guests).filter((guest) => guest.cluster === cluster)
+  const isAtWork = hosts.some((host) => !isIdle(host)) || guests.some(({ step }) => step !== 'running')
+  return isAtWork ? 'A power failure is being dealt with.' : undefined
+}
+
+const DOWN: ReadonlySet<string> = new Set(['shutting-down', 'off', 'not-off', 'starting'])
+
+/** Hosts that are off, or on their way there or back, because of a power failure; undefined where there are none. */
+export function downByPlan(state: State): ReadonlySet<string> | undefined {
+  const outage = liveOutage(state)
+  if (outage === undefined) return undefined
+  const down = Object.values(outage.hosts).filter(({ step }) => DOWN.has(step))
+  return down.length === 0 ? undefined : new Set(down.map(({ host }) => host))
+}

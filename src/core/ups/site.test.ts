@@ -1,0 +1,48 @@
+import { expect, it } from 'vitest'
+import { judgeCluster } from '../cluster/model.ts'
+import { job, type LabSpec, lab, lrm, NOW, NOW_S } from '../cluster/testing/lab.ts'
+import { siteOf } from './site.ts'
+
+const late = { lastSyncS: NOW_S - 90_000 }
+
+it('the report of an outage waits for no replication that is not to run', () => {
+  const replication = [
+    job('100-0', 'pve1', late),
+    job('101-0', 'pve1', { ...late, idle: 'disabled' }),
+    job('102-0', 'pve1', { ...late, idle: 'being removed' }),
+    job('103-0', 'pve1', { ...late, target: 'pve3' }),
+  ]
+  const model = judgeCluster(lab({ replication, ha: { nodeStates: { pve3: 'maintenance' } } }), NOW)
+  expect(siteOf(model, (node) => node).replication).toEqual([
+    { job: '100-0', node: 'pve1', lastSyncMs: (NOW_S - 90_000) * 1_000, failing: false },
+  ])
+})
+
+const haOf = (ha: NonNullable<LabSpec['ha']>) => siteOf(judgeCluster(lab({ ha }), NOW), (node) => node).ha
+const holds = (node: string) => ({ ...lrm(node, 'active'), watchdog: 'active' as const })
+
+it('HA is quiet once no LRM holds a watchdog, whatever it manages', () => {
+  const lrms = [holds('pve1'), lrm('pve2'), lrm('pve3')]
+  const services = [{ sid: 'vm:100', node: 'pve1', state: 'ignored', requestState: 'ignored' }]
+  expect(haOf({ lrms, services })).toMatchObject({ quiet: false, holding: ['pve1'], services: [], way: 'ignore' })
+  expect(haOf({ lrms, armed: 'disarmed' })).toMatchObject({ quiet: false, disarmed: true })
+  expect(haOf({ services })).toMatchObject({ quiet: true, holding: [] })
+  expect(haOf({ armed: 'disarmed' })).toMatchObject({ quiet: true, way: 'disarm' })
+  expect(haOf({ services: [{ sid: 'vm:100', node: 'pve1', state: 'started' }] })).toMatchObject({ quiet: false })
+})
+
+it('an LRM that wrote nothing for long on a node that lives holds nothing, and one on a node that is away neither', () => {
+  const silent = { ...holds('pve1'), dead: true, watchdog: 'unknown' as const }
+  expect(haOf({ lrms: [{ ...silent, timestampS: NOW_S - 60 }] }).holding).toEqual(['pve1'])
+  expect(haOf({ lrms: [{ ...silent, timestampS: NOW_S - 900 }] }).holding).toEqual([])
+  expect(haOf({ lrms: [holds('pve9')] }).holding).toEqual([])
+})
+
+it('flags of Ceph are read from its health, whoever has set them', () => {
+  const ceph = (...checks: string[]) => {
+    const view = { ceph: { at: NOW, value: { health: 'HEALTH_WARN' as const, checks } } }
+    return siteOf(judgeCluster(lab({ view }), NOW), (node) => node)
+  }
+  expect(ceph('OSDMAP_FLAGS: noout,pauserd,pausewr flag(s) set').cephFlags).toEqual(['noout', 'pauserd', 'pausewr'])
+  expect(ceph('OSD_DOWN: 1 osds down').cephFlags).toEqual([])
+})

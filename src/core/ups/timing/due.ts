@@ -1,0 +1,97 @@
+import { spell } from '../../phrase.ts'
+import type { State } from '../../state/types.ts'
+import { type At, elapsedMs } from '../../time.ts'
+import { type Battery, batteryOf, hurryOf } from '../battery/runtime.ts'
+import type { StagePolicy, UpsPolicy } from '../policy.ts'
+import type { HostProgress, PowerOutage } from '../types.ts'
+import { HA_NEED_MS, lrmWaitMs, needOf, stageNeedMs } from './budget.ts'
+
+/** The runtime that a UPS reckons with jumps: so wide is the mark that it has to meet, at least. */
+const MIN_BAND_MS = 2 * 60_000
+
+export type Due = {
+  readonly because: 'time' | 'charge' | 'runtime' | 'budget' | 'low-battery' | 'forced-shutdown'
+  readonly sentence: string
+}
+
+/** Everything that `due` is judged by, for one host on battery. */
+export type DueQuestion = {
+  readonly state: State
+  readonly policy: UpsPolicy
+  readonly outage: PowerOutage
+  readonly host: HostProgress
+  readonly now: At
+}
+
+/** Whether it is time for this stage by the battery of this host, and why; undefined where it is not on battery. */
+export function dueFor(question: DueQuestion, index: number): Due | undefined {
+  const { outage, host, policy, state, now } = question
+  const stage = outage.stages[index]
+  const battery = batteryOf(state, policy, outage, host.fed, now)
+  const hurry = hurryOf(state, policy, outage, host.fed, now)
+  if (hurry !== undefined) return hurry
+  if (stage === undefined || battery === undefined) return undefined
+  return dueByItself(stage.plan, battery) ?? dueByBudget(question, index, battery)
+}
+
+function dueByItself(plan: StagePolicy, battery: Battery): Due | undefined {
+  const { onBatteryMs, chargePercent, runtimeMs } = battery
+  if (plan.afterMs !== undefined && onBatteryMs >= plan.afterMs) {
+    return { because: 'time', sentence: `on battery for ${spell(onBatteryMs)}` }
+  }
+  if (plan.chargeBelowPercent !== undefined && chargePercent !== undefined && chargePercent < plan.chargeBelowPercent) {
+    return { because: 'charge', sentence: `${Math.round(chargePercent)} % charge are left` }
+  }
+  if (plan.runtimeBelowMs !== undefined && runtimeMs !== undefined && runtimeMs < plan.runtimeBelowMs) {
+    return { because: 'runtime', sentence: `${spell(runtimeMs)} of battery are left` }
+  }
+  return undefined
+}
+
+/** What is still to be done from this stage on has to fit into what the battery has left. */
+function dueByBudget(question: DueQuestion, index: number, { runtimeMs }: Battery): Due | undefined {
+  if (runtimeMs === undefined) return undefined
+  const { marginMs } = question.policy
+  const needMs = needFrom(question, index)
+  const waitMs = waitFrom(question, index)
+  // Begun for the sake of the wait only while that fits: later nodes go together, and wait for nothing.
+  const isTimeToWait = runtimeMs >= needMs + waitMs && runtimeMs <= needMs + waitMs + Math.max(marginMs, MIN_BAND_MS)
+  if (runtimeMs > needMs + marginMs && (waitMs === 0 || !isTimeToWait)) return undefined
+  const ha = waitMs === 0 || !isTimeToWait ? '' : `, HA takes ${spell(waitMs)} to let go of the watchdogs`
+  return {
+    because: 'budget',
+    sentence: `${spell(runtimeMs)} of battery are left${ha}, and bringing everything down takes ${spell(needMs)} with ${spell(marginMs)} in hand`,
+  }
+}
+
+/** Whether what is still to be done from this stage on only just fits into what the battery has left. */
+export function isOutOfBudget(question: DueQuestion, index: number): boolean {
+  const { state, policy, outage, host, now } = question
+  if (hurryOf(state, policy, outage, host.fed, now) !== undefined) return true
+  const runtimeMs = batteryOf(state, policy, outage, host.fed, now)?.runtimeMs
+  return runtimeMs !== undefined && runtimeMs <= needFrom(question, index) + policy.marginMs
+}
+
+function waitFrom({ state, outage, host, now }: DueQuestion, index: number): number {
+  const plans = outage.stages.map(({ plan }) => plan)
+  const { ha, haFollowedAt } = outage.clusters[host.cluster] ?? {}
+  if (ha === 'refused') return 0
+  const waitMs = lrmWaitMs(state.powerSites[host.cluster], plans, index)
+  return Math.max(0, waitMs - (haFollowedAt === undefined ? 0 : elapsedMs(haFollowedAt, now)))
+}
+
+/** Time to bring down what this stage and those after it still have running, of hosts that share a UPS with this one. */
+function needFrom({ state, policy, outage, host }: DueQuestion, index: number): number {
+  let needMs = HA_NEED_MS
+  for (let at = index; at < outage.stages.length; at += 1) {
+    const needs = Object.values(outage.hosts)
+      .filter((each) => each.stage === at && each.step !== 'off' && shares(each, host))
+      .map(({ fed }) => needOf(state, policy, fed))
+    needMs += stageNeedMs(needs)
+  }
+  return needMs
+}
+
+function shares(a: HostProgress, b: HostProgress): boolean {
+  return a.fed.units.some((unit) => b.fed.units.includes(unit))
+}
