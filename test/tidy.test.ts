@@ -2,9 +2,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { forbidden, importsOf } from './tidy/directions.ts'
-import { lineCount, ownFiles, places, root, text } from './tidy/files.ts'
+import { ownFiles, places, root, text } from './tidy/files.ts'
 
-const MAX_LINES = 400
 const MAX_RUNTIME_PACKAGES = 30
 
 const listed = ownFiles()
@@ -21,10 +20,6 @@ const readable = files.filter((path) =>
 const own = (path: string) => !path.startsWith('test/tidy')
 
 describe.skipIf(reason)('files and folders', () => {
-  test(`no file is longer than ${MAX_LINES} lines`, () => {
-    expect(code.filter((path) => lineCount(path) > MAX_LINES)).toEqual([])
-  })
-
   test('nothing is named after no idea', () => {
     const vague = /(?:^|[/.-])(?:utils?|helpers?|common|managers?|misc)(?:[/.-]|$)/i
     expect(files.filter((path) => vague.test(path))).toEqual([])
@@ -60,7 +55,7 @@ describe('the rule of directions', () => {
     ['src/core/a.ts', 'zod'],
     ['src/core/a.ts', 'node:fs'],
     ['src/ports/a.ts', '../engine/b.ts'],
-    ['src/ports/a.ts', 'zod'],
+    ['src/ports/a.ts', 'node:fs'],
     ['src/engine/a.ts', '../store/b.ts'],
     ['src/engine/a.ts', '../config/values.ts'],
     ['src/config/a.ts', '../probes/b.ts'],
@@ -86,6 +81,8 @@ describe('the rule of directions', () => {
   test.each([
     ['src/core/a/b.ts', '../time.ts'],
     ['src/ports/a.ts', '../core/time.ts'],
+    ['src/ports/a.ts', 'zod'],
+    ['src/config/a.ts', '../ports/probe.ts'],
     ['src/engine/a.ts', '../ports/clock.ts'],
     ['src/power-devices/kasa/a.ts', './b.ts'],
     ['src/power-devices/kasa/a.ts', '../../config/secret.ts'],

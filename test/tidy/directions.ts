@@ -74,7 +74,7 @@ export function forbidden(path: string, specifier: string): string | undefined {
 function forbiddenPackage(from: string, specifier: string): string | undefined {
   const node = specifier.startsWith('node:')
   if (from === 'core') return 'core imports nothing outside itself'
-  if (from === 'ports') return 'ports are types: they import no package'
+  if (from === 'ports' && specifier !== 'zod') return 'ports import no package but zod, for the schemas of drivers'
   if (from === 'api' && node) return 'api runs in a browser too: no node:'
   return undefined
 }

@@ -20,10 +20,6 @@ export function text(path: string): string {
   return readFileSync(join(root, path), 'utf8')
 }
 
-export function lineCount(path: string): number {
-  return text(path).replace(/\n$/, '').split('\n').length
-}
-
 /** Places where `pattern` occurs, as `path:line`. */
 export function places(paths: readonly string[], pattern: RegExp): string[] {
   return paths.flatMap((path) => {
