@@ -1,3 +1,4 @@
+import type { Result } from '../core/result.ts'
 import { goRegExp } from './go/regexp.ts'
 import { readUtf8Matchers } from './matcher-utf8.ts'
 
@@ -13,12 +14,8 @@ export type Matcher = {
 }
 
 /** `since`: the Alertmanager that first took what is written there, where 0.25 does not. */
-export type ParsedMatcher =
-  | { readonly ok: true; readonly matcher: Matcher; readonly since?: string }
-  | { readonly ok: false; readonly sentence: string }
-export type ParsedMatchers =
-  | { readonly ok: true; readonly matchers: readonly Matcher[]; readonly since?: string }
-  | { readonly ok: false; readonly sentence: string }
+export type ParsedMatcher = Result<{ matcher: Matcher; since?: string }>
+export type ParsedMatchers = Result<{ matchers: readonly Matcher[]; since?: string }>
 
 export type RawMatcher = Pick<Matcher, 'name' | 'operator' | 'value'>
 
@@ -40,7 +37,7 @@ export function matcher(name: string, operator: Operator, value: string): Parsed
       value,
       ...(test === undefined ? {} : { test: (found) => test(found) === (operator === '=~') }),
     },
-    ...(since === undefined ? {} : { since }),
+    since,
   }
 }
 
@@ -74,7 +71,7 @@ function compiled(raw: readonly RawMatcher[]): ParsedMatchers {
   return { ok: true, matchers, ...(since === undefined ? {} : { since }) }
 }
 
-type Raw = { readonly ok: true; readonly matchers: readonly RawMatcher[] } | { readonly ok: false; sentence: string }
+type Raw = Result<{ matchers: readonly RawMatcher[] }>
 
 function readClassic(text: string): Raw {
   const matchers: RawMatcher[] = []

@@ -52,7 +52,7 @@ export function webhooksOf(receivers: readonly Receiver[], root: Entry): readonl
       .map(({ entry }) => {
         const url = entry.get('url').text()
         const own = entry.get('http_config')
-        return { receiver, entry, httpConfig: own.isMap ? own : everywhere, ...(url === undefined ? {} : { url }) }
+        return { receiver, entry, httpConfig: own.isMap ? own : everywhere, url }
       }),
   )
 }

@@ -2,6 +2,7 @@ import type { Finding } from '../core/audit/types.ts'
 import type { EventCode } from '../core/codes.ts'
 import { situationOf } from '../core/plan/situation.ts'
 import { explainHost } from '../core/recovery/explain.ts'
+import type { Result } from '../core/result.ts'
 import { initialState } from '../core/state/initial.ts'
 import type { Event, Order, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
@@ -50,9 +51,7 @@ export type DaemonParts = {
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
 
-export type Reassembled =
-  | { readonly ok: true; readonly assembly: Assembly; readonly note: string }
-  | { readonly ok: false; readonly sentence: string }
+export type Reassembled = Result<{ assembly: Assembly; note: string }>
 
 /** How long all that is not needed for an ON waits at a start for the first commands to power devices. */
 const COMMANDS_FIRST_MS = 1_000

@@ -1,11 +1,10 @@
 import { InvalidArgumentError } from 'commander'
+import type { Failure, Result } from '../core/result.ts'
 import type { Exit } from './exit-codes.ts'
 
 const MAX_MS = 366 * 86_400_000
 
-type Parsed =
-  | { readonly ok: true; readonly ms: number }
-  | { readonly ok: false; readonly exit: Exit; readonly sentence: string }
+type Parsed = Result<{ ms: number }, Failure<{ exit: Exit }>>
 
 /** `2h` of an option as milliseconds. Asked for within the action: reading durations brings zod, which takes its time. */
 export async function durationOf(option: string, text: string): Promise<Parsed> {

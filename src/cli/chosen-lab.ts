@@ -1,6 +1,6 @@
 import { type LabPaths, labDirectory, labPaths, runningLabs } from '../app/lab/lab-directory.ts'
 import type { Cli } from './cli.ts'
-import type { Failure } from './client.ts'
+import type { CliFailure } from './client.ts'
 
 /**
  * The lab of this user that is meant: the one that runs, or that of `--lab`. What another user put in the place of one is
@@ -9,7 +9,7 @@ import type { Failure } from './client.ts'
 export async function chosenLab(
   cli: Cli,
   socketOf: (paths: LabPaths) => string,
-): Promise<{ readonly ok: true; readonly paths: LabPaths } | Failure> {
+): Promise<{ readonly ok: true; readonly paths: LabPaths } | CliFailure> {
   const { lab } = cli.globals()
   const { running, foreign } = await runningLabs(cli.env, socketOf)
   const [first, ...others] = running

@@ -1,13 +1,14 @@
 import { Agent, type IncomingMessage, request } from 'node:http'
 import type { z } from 'zod'
 import { apiError, ROUTES, type RouteName } from '../api/api.ts'
+import type { Failure } from '../core/result.ts'
 import type { Cli } from './cli.ts'
 import type { Exit } from './exit-codes.ts'
 import { notReached } from './not-reached.ts'
 import { socketPath } from './socket-path.ts'
 
-export type Failure = { readonly ok: false; readonly exit: Exit; readonly sentence: string }
-export type Reply<T> = { readonly ok: true; readonly value: T } | Failure
+export type CliFailure = Failure<{ exit: Exit }>
+export type Reply<T> = { readonly ok: true; readonly value: T } | CliFailure
 
 type AnswerOf<Name extends RouteName> = z.output<(typeof ROUTES)[Name]['answer']>
 
@@ -54,14 +55,14 @@ export class Client {
     return this.#stranger(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'its answer is another one'}`)
   }
 
-  #refused(status: number, body: unknown): Failure {
+  #refused(status: number, body: unknown): CliFailure {
     const error = apiError.safeParse(body)
     if (!error.success) return this.#stranger(`it answers ${status}`)
     const exit = status === 503 ? 'unavailable' : status >= 500 ? 'software' : 'no'
     return { ok: false, exit, sentence: error.data.error.sentence }
   }
 
-  #stranger(what: string): Failure {
+  #stranger(what: string): CliFailure {
     const sentence = `What answers on ${this.path} does not speak as this version does (${what}): restart the watchdog after an update.`
     return { ok: false, exit: 'protocol', sentence }
   }
@@ -115,7 +116,7 @@ async function textOf(incoming: IncomingMessage): Promise<string | undefined> {
 export async function clientOf(
   cli: Cli,
   withLab = true,
-): Promise<{ readonly ok: true; readonly client: Client } | Failure> {
+): Promise<{ readonly ok: true; readonly client: Client } | CliFailure> {
   const found = await socketPath(cli, withLab)
   return found.ok ? { ok: true, client: new Client(found.path ?? '') } : found
 }

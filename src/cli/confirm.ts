@@ -1,12 +1,9 @@
+import type { Failure, Result } from '../core/result.ts'
 import type { Cli } from './cli.ts'
 import type { Exit } from './exit-codes.ts'
 
 /** Says what will happen and asks; where nobody can be asked, `--yes` must have been given. */
-export async function confirm(
-  cli: Cli,
-  what: string,
-  yes: boolean,
-): Promise<{ readonly ok: true } | { readonly ok: false; readonly exit: Exit; readonly sentence: string }> {
+export async function confirm(cli: Cli, what: string, yes: boolean): Promise<Result<unknown, Failure<{ exit: Exit }>>> {
   cli.terminal.err(what)
   if (yes) return { ok: true }
   if (!cli.terminal.canAsk) {

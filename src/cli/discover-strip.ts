@@ -2,13 +2,13 @@ import { Secret } from '../config/secret.ts'
 import type { DeviceIdentity } from '../ports/power-device.ts'
 import { discoverKasa } from '../power-devices/kasa/discover.ts'
 import type { Cli } from './cli.ts'
-import type { Failure } from './client.ts'
+import type { CliFailure } from './client.ts'
 
 export type StripOptions = { readonly username?: string; readonly port: number; readonly legacyPort: number }
 
 export type StripFound =
   | { readonly ok: true; readonly identity: DeviceIdentity; readonly username: string | undefined }
-  | Failure
+  | CliFailure
 
 const PASSWORD = 'KASA_PASSWORD'
 
@@ -35,7 +35,7 @@ export async function discoverStrip(cli: Cli, address: string, options: StripOpt
 }
 
 /** Kept in the environment of this process alone, which is where a secret by reference finds it. */
-async function askForPassword(cli: Cli, username: string): Promise<Failure | undefined> {
+async function askForPassword(cli: Cli, username: string): Promise<CliFailure | undefined> {
   if (!cli.terminal.canAsk) {
     return { ok: false, exit: 'usage', sentence: `Nobody can be asked for the password here: set ${PASSWORD}.` }
   }

@@ -1,13 +1,13 @@
 import { type ClientRequest, request } from 'node:http'
 import { type Event, event } from '../api/events.ts'
 import { ROUTES } from '../api/routes.ts'
-import { addressOf, type CallOptions, type Failure } from './client.ts'
+import { addressOf, type CallOptions, type CliFailure } from './client.ts'
 import { notReached } from './not-reached.ts'
 
 /** A server that says nothing, not even its sign of life, for this long is gone. */
 const SILENT_MS = 45_000
 
-export type StreamEnd = Failure | { readonly ok: true }
+export type StreamEnd = CliFailure | { readonly ok: true }
 
 /**
  * Reads the event stream until it ends or `signal` aborts. `opened` is called when the server has accepted: from then on

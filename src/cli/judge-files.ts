@@ -2,6 +2,7 @@ import { NewestBoots } from '../core/reboots/boots.ts'
 import { classifyReboot } from '../core/reboots/classify.ts'
 import { betweenMs, type JournalLine, parseLine, plainLine } from '../core/reboots/journal-line.ts'
 import type { BootRecord, RebootVerdict } from '../core/reboots/types.ts'
+import type { Failure } from '../core/result.ts'
 import { Entries } from './journal/entries.ts'
 import { decoded, NoText, rawLines } from './journal/raw-lines.ts'
 import { count } from './text/amount.ts'
@@ -16,7 +17,7 @@ export type RebootFiles = {
   readonly boot?: number
 }
 
-type Refused = { readonly ok: false; readonly sentence: string }
+type Refused = Failure
 type Judged = { readonly ok: true; readonly node: string; readonly verdict: RebootVerdict } | Refused
 
 const REMEDY = 'Write it with LC_ALL=C journalctl -b -1 -o short-iso-precise.'

@@ -5,11 +5,11 @@ import type { Snapshot } from '../core/state/types.ts'
 import { breadcrumbsIn } from '../store/breadcrumbs.ts'
 import { openOffline } from '../store/offline.ts'
 import { stateFile } from '../store/state-directory.ts'
-import type { Failure } from './client.ts'
+import type { CliFailure } from './client.ts'
 import { outletName } from './render/outlets.ts'
 import { until } from './text/span.ts'
 
-export type Left = { readonly ok: true; readonly things: readonly string[] } | Failure
+export type Left = { readonly ok: true; readonly things: readonly string[] } | CliFailure
 
 /** What the running watchdog has off or armed, one sentence each. */
 export function leftByDaemon(status: Status): Left {

@@ -1,6 +1,6 @@
 import type { Cluster } from '../api/cluster.ts'
 import { findName } from '../core/find-name.ts'
-import type { Failure } from './client.ts'
+import type { CliFailure } from './client.ts'
 
 /** By our name for it or its own, in whatever case it was typed; all of them without a name. */
 export function clustersCalled(all: readonly Cluster[], given: string | undefined): Cluster[] {
@@ -13,7 +13,7 @@ export function clustersCalled(all: readonly Cluster[], given: string | undefine
 }
 
 /** `all` are those that there are. */
-export function noSuchCluster(all: readonly Cluster[], name: string | undefined): Failure {
+export function noSuchCluster(all: readonly Cluster[], name: string | undefined): CliFailure {
   const there = all.map((each) => each.name).join(', ')
   if (all.length === 0) {
     const sentence = 'No Proxmox cluster is configured: the section `proxmox` of the configuration says how to ask one.'

@@ -1,10 +1,8 @@
+import type { Failure } from '../core/result.ts'
 import type { Exit } from './exit-codes.ts'
 
 /** Why nobody was reached on the control socket, in words for whoever typed the command. */
-export function notReached(
-  path: string,
-  error: NodeJS.ErrnoException,
-): { readonly ok: false; readonly exit: Exit; readonly sentence: string } {
+export function notReached(path: string, error: NodeJS.ErrnoException): Failure<{ exit: Exit }> {
   switch (error.code) {
     case 'ENOENT':
     case 'ECONNREFUSED':

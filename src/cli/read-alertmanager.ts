@@ -6,8 +6,9 @@ import { formatProblems, type Problem } from '../config/problem.ts'
 import { asSeen } from '../config/slips/as-seen.ts'
 import { explainSlips, unseenProblem } from '../config/slips/explain.ts'
 import type { ReadScalar } from '../config/yaml-plain.ts'
+import type { Result } from '../core/result.ts'
 
-type Read = { readonly ok: true; readonly source: SourceDocument } | { readonly ok: false; readonly sentence: string }
+type Read = Result<{ source: SourceDocument }>
 
 /** What gopkg.in/yaml.v2 reads (readerc.go): UTF-8, and UTF-16 with its mark; undefined where it is neither. */
 export function textOfBytes(bytes: Uint8Array): string | undefined {

@@ -1,11 +1,10 @@
 import { dirname, join, resolve } from 'node:path'
 import { SOCKET_NAME } from '../api/socket-name.ts'
+import type { Failure, Result } from '../core/result.ts'
 import type { Cli } from './cli.ts'
 import type { Exit } from './exit-codes.ts'
 
-export type StateDirectory =
-  | { readonly ok: true; readonly directory: string }
-  | { readonly ok: false; readonly exit: Exit; readonly sentence: string }
+export type StateDirectory = Result<{ directory: string }, Failure<{ exit: Exit }>>
 
 /**
  * Where the watchdog keeps its state: `--state-directory`, else what the configuration says (`--config`, or the usual

@@ -1,12 +1,9 @@
 import { writeFileSync } from 'node:fs'
+import type { Failure, Result } from '../core/result.ts'
 import type { Exit } from './exit-codes.ts'
 
 /** Writes a file that must not exist yet: nothing of a person's is ever overwritten. */
-export function writeNew(
-  file: string,
-  text: string,
-  mode = 0o640,
-): { readonly ok: true } | { readonly ok: false; readonly exit: Exit; readonly sentence: string } {
+export function writeNew(file: string, text: string, mode = 0o640): Result<unknown, Failure<{ exit: Exit }>> {
   try {
     writeFileSync(file, text, { flag: 'wx', mode })
     return { ok: true }

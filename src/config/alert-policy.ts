@@ -36,9 +36,9 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
     groupBy: alerts.groupBy,
     remindEveryMs: alerts.remindEveryMs,
     expireAfterMs: alerts.expireAfterMs,
-    ...(alerts.quietHours === undefined ? {} : { quietHours: alerts.quietHours }),
-    ...(relay === undefined ? {} : { relayWaitMs: relay.waitMs }),
+    quietHours: alerts.quietHours,
+    relayWaitMs: relay?.waitMs,
     disabled: alerts.disable,
-    ...(alerts.runbookUrl === undefined ? {} : { runbookUrl: alerts.runbookUrl }),
+    runbookUrl: alerts.runbookUrl,
   }
 }

@@ -118,12 +118,7 @@ function unknownKey(key: string, path: Path, context: Context): Problem {
       : suggestion === undefined && candidates.length > 0
         ? ` (known: ${candidates.join(', ')})`
         : ''
-  return problemAt(
-    context.places,
-    [...path, key],
-    { message: message + more, ...(suggestion === undefined ? {} : { suggestion }) },
-    'key',
-  )
+  return problemAt(context.places, [...path, key], { message: message + more, suggestion }, 'key')
 }
 
 function unknownVariant(issue: Issue, path: Path, context: Context): Problem {
@@ -177,7 +172,7 @@ function problemOf(message: string, path: Path, context: Context, details: Detai
   const prefix = missing ? `\`${path.at(-1)}\` is required: ` : value === null ? 'no value is given: ' : ''
   return problemAt(context.places, path, {
     message: prefix + message,
-    ...(shown === undefined ? {} : { value: shown }),
+    value: shown,
     ...(suggestion === undefined || secret ? {} : { suggestion }),
     ...(instead === undefined || secret ? {} : { instead }),
     ...(reference === undefined ? {} : { instead: [asLine(path, reference)] }),

@@ -10,7 +10,7 @@ import type {
 } from './configuration.ts'
 import { given } from './given.ts'
 import { isMap, type Path, valueAt } from './path.ts'
-import type { DriverDeclaration, ProbeDeclaration, Registries } from './registry.ts'
+import type { Registries } from './registry.ts'
 import { resolveAlerting } from './resolve-alerting.ts'
 import { resolveProxmox } from './resolve-proxmox.ts'
 import { resolveUps, strangeUps } from './resolve-ups.ts'
@@ -127,7 +127,7 @@ const refOf = (ref: { device: string; outlet?: string | undefined }): DeviceRef 
 
 function channelOf(entry: ProbeEntry, { probes }: Registries): ProbeConfiguration {
   const kind = typeof entry === 'string' ? entry : (Object.keys(entry)[0] as string)
-  const declaration = probes[kind] as ProbeDeclaration
+  const declaration = probes[kind] as Registries['probes'][string]
   const settings = typeof entry === 'string' ? declaration.schema.parse({}) : entry[kind]
   const port = isMap(settings) && typeof settings.port === 'number' ? `:${settings.port}` : ''
   return { name: `${kind}${port}`, kind, settings, proves: declaration.provesWith(settings) }
@@ -148,7 +148,7 @@ function slowestProbe(watched: readonly Watched[], { probes }: Registries): Slow
   let slowest: Slowest | undefined
   for (const { channels, path } of watched) {
     for (const [index, { kind, settings, name }] of channels.entries()) {
-      const ms = (probes[kind] as ProbeDeclaration).maxMs(settings)
+      const ms = (probes[kind] as Registries['probes'][string]).maxMs(settings)
       if (slowest === undefined || ms > slowest.ms) slowest = { ms, name, path: [...path, index] }
     }
   }
@@ -172,7 +172,7 @@ function deviceOf(parsed: unknown, { drivers }: Registries): PowerDeviceConfigur
     driver: string
     outlets: readonly { outlet: string; label?: string; protected: boolean; maxWatts: number }[]
   }
-  const declaration = drivers[driver] as DriverDeclaration
+  const declaration = drivers[driver] as Registries['drivers'][string]
   return {
     name,
     driver,

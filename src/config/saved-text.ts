@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer'
+import type { Result } from '../core/result.ts'
 
-export type SavedText = { readonly ok: true; readonly text: string } | { readonly ok: false; readonly sentence: string }
+export type SavedText = Result<{ text: string }>
 
 /** The text of a file as editors save it: UTF-8, or UTF-16 as Notepad and PowerShell write it; without its mark. */
 export function decodeText(bytes: Uint8Array): string {

@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Command, CommandResult, Reading } from '../core/power/types.ts'
+import type { CodedFailure, Result } from '../core/result.ts'
 import type { At } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
 import {
@@ -11,15 +12,15 @@ import {
 } from '../ports/power-device.ts'
 
 /** What a look at a whole device found. */
-export type Look =
-  | {
-      readonly ok: true
-      readonly identity: { readonly deviceId: string; readonly model: string }
-      readonly readings: Readonly<Record<string, Reading>>
-      /** The device has no other outlets than these. */
-      readonly areAll: boolean
-    }
-  | { readonly ok: false; readonly code: string; readonly sentence: string }
+export type Look = Result<
+  {
+    identity: { readonly deviceId: string; readonly model: string }
+    readings: Readonly<Record<string, Reading>>
+    /** The device has no other outlets than these. */
+    areAll: boolean
+  },
+  CodedFailure
+>
 
 /** Drivers end by themselves, long before this: one that does not must not keep an ON waiting for ever. */
 export const CALL_LIMIT_MS = 900_000
@@ -217,7 +218,7 @@ function driverFailed(device: string, error: unknown): string {
 }
 
 function readingOf({ state, watts, alias }: OutletReading, at: At): Reading {
-  return { state, at, ...(watts === undefined ? {} : { watts }), ...(alias === undefined ? {} : { alias }) }
+  return { state, at, watts, alias }
 }
 
 function resultOf({ code, sentence, mayHaveLanded }: DeviceError): CommandResult {

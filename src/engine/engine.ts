@@ -73,7 +73,7 @@ export class Engine {
 
   start(breadcrumbs: readonly FoundBreadcrumb[], storeLost?: string, unreadMarks?: { readonly lastId: number }): void {
     const lost = storeLost === undefined ? {} : { storeLost }
-    this.feed({ kind: 'started', breadcrumbs, ...lost, ...(unreadMarks === undefined ? {} : { unreadMarks }) })
+    this.feed({ kind: 'started', breadcrumbs, ...lost, unreadMarks })
   }
 
   /** Takes an event in; if it comes while another is being decided on, right after that one. */
@@ -161,7 +161,7 @@ export class Engine {
         return
       case 'answer': {
         const { ok, code, sentence, intent: operation } = effect
-        this.#answers.shift()?.({ ok, code, sentence, ...(operation === undefined ? {} : { intent: operation }) })
+        this.#answers.shift()?.({ ok, code, sentence, intent: operation })
       }
     }
   }

@@ -25,7 +25,7 @@ type Missed = Extract<BeatOutcome, { ok: false }>
 export const TAKEN: BeatOutcome = { ok: true }
 
 export function missed(code: HeartbeatFailureCode, sentence: string, retryAfterMs?: number): Missed {
-  return { ok: false, code, sentence, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
+  return { ok: false, code, sentence, retryAfterMs }
 }
 
 /** No answer at all. */

@@ -1,6 +1,7 @@
 import { type ClientRequest, request as plainRequest, type RequestOptions } from 'node:http'
 import { request as tlsRequest } from 'node:https'
 import type { TLSSocket } from 'node:tls'
+import type { Failure } from '../core/result.ts'
 import { loadPin, type Pin, type Pinning } from '../tls/pinning.ts'
 import { retryAfterMs } from './retry-after.ts'
 
@@ -22,12 +23,10 @@ export type HttpCall = {
  * Why there is no answer. `mayHaveArrived`: the request had left when it failed. The sentence never holds the address,
  * a header or the body, since each may be or hold a secret.
  */
-export type HttpFailure = {
-  readonly ok: false
-  readonly code: 'unreachable' | 'timeout' | 'tls' | 'malformed-answer' | 'aborted'
-  readonly sentence: string
-  readonly mayHaveArrived: boolean
-}
+export type HttpFailure = Failure<{
+  code: 'unreachable' | 'timeout' | 'tls' | 'malformed-answer' | 'aborted'
+  mayHaveArrived: boolean
+}>
 
 /** Any status is an answer, a redirect too: it is never followed, since a followed POST becomes an empty GET. */
 export type HttpAnswer = {
@@ -102,7 +101,7 @@ function run(call: HttpCall, url: URL, pin: Pin | undefined, resolve: (end: Http
         headers: incoming.headers,
         text: Buffer.concat(chunks).toString('utf8'),
         ...(call.body === undefined ? {} : { sentBytes: Buffer.byteLength(call.body) }),
-        ...(wait === undefined ? {} : { retryAfterMs: wait }),
+        retryAfterMs: wait,
       })
     })
   })

@@ -1,13 +1,14 @@
 import type { Context } from 'hono'
 import type { z } from 'zod'
 import { API_ERRORS, type ApiError, type ApiErrorCode } from '../api/errors.ts'
+import type { Result } from '../core/result.ts'
 
 export function errorAnswer(context: Context, code: ApiErrorCode, sentence: string): Response {
   const body: ApiError = { error: { code, sentence } }
   return context.json(body, API_ERRORS[code][0])
 }
 
-export type Parsed<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly sentence: string }
+export type Parsed<T> = Result<{ value: T }>
 
 /** What came from outside, or a sentence that names the field that is wrong. */
 export function parse<T>(schema: z.ZodType<T>, input: unknown): Parsed<T> {

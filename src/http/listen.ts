@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http'
 import { createAdaptorServer } from '@hono/node-server'
 import type { Hono } from 'hono'
+import type { CodedFailure, Result } from '../core/result.ts'
 import { answerClientErrors } from './client-errors.ts'
 import { type ConnectionRules, Connections } from './connections.ts'
 
@@ -14,9 +15,7 @@ export type ListenFailureCode =
   | 'socket-failed'
   | 'listen-failed'
 
-export type Listening =
-  | { readonly ok: true; readonly server: Server }
-  | { readonly ok: false; readonly code: ListenFailureCode; readonly sentence: string }
+export type Listening = Result<{ server: Server }, CodedFailure<ListenFailureCode>>
 
 const HEADERS_TIMEOUT_MS = 10_000
 const REQUEST_TIMEOUT_MS = 30_000

@@ -33,9 +33,9 @@ export function addNodeWatchdogs(app: Hono, daemon: Daemon): void {
     const answer = await watchdogs.disarm({
       node: context.req.param('node'),
       ...rest,
-      ...(cluster === undefined ? {} : { cluster }),
+      cluster,
       ...(reason === undefined ? {} : { reason }),
-      ...(forMs === undefined ? {} : { forMs }),
+      forMs,
     })
     return context.json(answer, answer.ok ? 200 : ROUTES.disarmNodeWatchdog.noWith)
   })
@@ -46,7 +46,7 @@ export function addNodeWatchdogs(app: Hono, daemon: Daemon): void {
     if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
     const { by, cluster } = body.value
     const node = context.req.param('node')
-    const answer = await watchdogs.arm({ node, by, ...(cluster === undefined ? {} : { cluster }) })
+    const answer = await watchdogs.arm({ node, by, cluster })
     return context.json(answer, answer.ok ? 200 : ROUTES.armNodeWatchdog.noWith)
   })
 }
@@ -62,7 +62,7 @@ async function named(
   if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
   const { cluster } = query.value
   const node = context.req.param('node') ?? ''
-  return answer(watchdogs, { node, ...(cluster === undefined ? {} : { cluster }) })
+  return answer(watchdogs, { node, cluster })
 }
 
 function noCluster(context: Context): Response {

@@ -1,5 +1,6 @@
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import type { CodedFailure } from '../core/result.ts'
 import type { HookGate } from '../ports/alerting.ts'
 import type { Daemon } from '../ports/daemon.ts'
 import type { ConnectionRules } from './connections.ts'
@@ -29,9 +30,7 @@ export type HttpOptions = {
   readonly onNotice?: (sentence: string) => void
 }
 
-export type Side<Value> =
-  | ({ readonly ok: true } & Value)
-  | { readonly ok: false; readonly code: ListenFailureCode; readonly sentence: string }
+export type Side<Value> = ({ readonly ok: true } & Value) | CodedFailure<ListenFailureCode>
 
 export type Http = {
   /** Each side stands on its own: a port in use must not keep the watchdog from watching, nor from being ordered. */

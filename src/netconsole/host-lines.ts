@@ -16,7 +16,7 @@ export class HostLines {
 
   get stats(): { readonly lines: number; readonly dropped: number; readonly lastAtMs?: number } {
     const lastAtMs = this.#lines.at(-1)?.atMs
-    return { lines: this.#taken, dropped: this.#dropped, ...(lastAtMs === undefined ? {} : { lastAtMs }) }
+    return { lines: this.#taken, dropped: this.#dropped, lastAtMs }
   }
 
   /** Whether it was taken. */

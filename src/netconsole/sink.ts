@@ -1,5 +1,6 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
+import type { CodedFailure, Result } from '../core/result.ts'
 import { readDatagram } from './datagram.ts'
 import { Fragments } from './fragments.ts'
 import { HostLines } from './host-lines.ts'
@@ -16,9 +17,7 @@ export type NetconsoleParts = {
   readonly lookup?: Lookup
 }
 
-export type NetconsoleOpening =
-  | { readonly ok: true; readonly sink: NetconsoleSink }
-  | { readonly ok: false; readonly code: string; readonly sentence: string }
+export type NetconsoleOpening = Result<{ sink: NetconsoleSink }, CodedFailure>
 
 const RESOLVE_EVERY_MS = 300_000
 /** How often messages are looked for of which a part was lost. */

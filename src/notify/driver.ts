@@ -1,11 +1,10 @@
 import type { z } from 'zod'
 import type { Rate } from '../core/alerts/policy.ts'
+import type { Result } from '../core/result.ts'
 import type { Notifier } from '../ports/notifier.ts'
 
 /** Settings out of a short URL such as `ntfy://host/topic`, or a sentence that says what is wrong, without the URL. */
-export type FromUrl<Settings> =
-  | { readonly ok: true; readonly settings: Settings }
-  | { readonly ok: false; readonly sentence: string }
+export type FromUrl<Settings> = Result<{ settings: Settings }>
 
 /** One integration: what the registry of channels is made of. */
 export interface ChannelDriver<Settings> {

@@ -1,3 +1,5 @@
+import type { CodedFailure, Result } from '../core/result.ts'
+
 /** Why upsd did not do what was asked. `unreachable`, `timeout`, `tls` and `broken` end the connection. */
 export type NutFailure =
   | 'unreachable'
@@ -11,11 +13,9 @@ export type NutFailure =
   | 'not-supported'
   | 'refused'
 
-export type NutOutcome<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly code: NutFailure; readonly sentence: string }
+export type NutOutcome<T> = Result<{ value: T }, CodedFailure<NutFailure>>
 
-export function failed(code: NutFailure, sentence: string): { ok: false; code: NutFailure; sentence: string } {
+export function failed(code: NutFailure, sentence: string): CodedFailure<NutFailure> {
   return { ok: false, code, sentence }
 }
 

@@ -8,6 +8,7 @@ import type {
   Silence,
   TimelineEntry,
 } from '../core/alerts/types.ts'
+import type { CodedFailure, Result } from '../core/result.ts'
 import type { CommitOutcome } from './journal.ts'
 
 /** What came in together: acknowledged together, dispatched in the order of the ids. */
@@ -155,9 +156,7 @@ export type ChannelQueue = {
   readonly oldestMs?: number
 }
 
-export type Transacted<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly code: string; readonly sentence: string }
+export type Transacted<T> = Result<{ value: T }, CodedFailure>
 
 /** The durable part of the alert path. It shares the file and the one writer of the state. */
 export interface AlertStore {

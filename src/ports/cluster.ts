@@ -1,10 +1,9 @@
 import type { GuestLook } from '../core/cluster/missed-starts.ts'
 import type { ApiFailure, ClusterViews, Section } from '../core/cluster/types.ts'
+import type { CodedFailure, Result } from '../core/result.ts'
 
 /** What came of a call. The sentence is for people and holds no secret. */
-export type ApiOutcome<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly code: ApiFailure; readonly sentence: string }
+export type ApiOutcome<T> = Result<{ value: T }, CodedFailure<ApiFailure>>
 
 /** Journal lines as the API gives them (`Nov 20 18:47:14 pve1 pvestatd[128]: ...`), with the cursors around them. */
 export type JournalPart = {

@@ -1,5 +1,6 @@
 import type { Finding } from '../core/audit/types.ts'
 import type { Says, Verdict } from '../core/evidence/types.ts'
+import type { CodedFailure, Result } from '../core/result.ts'
 import type { Event, Order, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { Alerting, Proof } from './alerting.ts'
@@ -128,6 +129,4 @@ export type ProbeStat = {
 
 export type ReloadAnswer = { readonly ok: boolean; readonly sentence: string }
 
-export type BackupOutcome =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly code: string; readonly sentence: string }
+export type BackupOutcome = Result<unknown, CodedFailure>

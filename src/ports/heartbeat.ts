@@ -1,3 +1,5 @@
+import type { Failure, Result } from '../core/result.ts'
+
 /** What a heartbeat says of us. `reasons` are sentences for people, without secrets; empty where all is well. */
 export type HeartbeatReport = {
   readonly well: boolean
@@ -7,9 +9,7 @@ export type HeartbeatReport = {
 }
 
 /** `silent`: nothing was sent, since silence is how this one is told that all is not well. */
-export type BeatOutcome =
-  | { readonly ok: true; readonly silent?: true }
-  | { readonly ok: false; readonly code: string; readonly sentence: string; readonly retryAfterMs?: number }
+export type BeatOutcome = Result<{ silent?: true }, Failure<{ code: string; retryAfterMs?: number }>>
 
 /** Somebody outside who notices when we fall silent. Each call ends within its own timeout. Never throws. */
 export interface HeartbeatSender {

@@ -1,10 +1,9 @@
 import type { Incoming } from '../core/alerts/types.ts'
+import type { CodedFailure, Result } from '../core/result.ts'
 import type { Change, Event, Snapshot } from '../core/state/types.ts'
 
 /** Why the state could not be written: `full`, `io`, `corrupt`, `closed`. */
-export type CommitOutcome =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly code: string; readonly sentence: string }
+export type CommitOutcome = Result<unknown, CodedFailure>
 
 /** The durable memory. One writer; a commit is all or nothing and on disk before it answers. */
 export interface Journal {

@@ -1,4 +1,5 @@
 import type { InsideFacts } from '../core/node-watchdog/inside.ts'
+import type { Failure } from '../core/result.ts'
 
 /**
  * `host-key`: another machine answers than the one that was known. `not-configured`: the node has no address to be
@@ -17,12 +18,10 @@ export type ShellFailureCode =
   | 'malformed-answer'
 
 /** `mayHaveHappened`: it is not known whether it was done; look. */
-export type ShellFailure = {
-  readonly ok: false
-  readonly code: ShellFailureCode
-  readonly sentence: string
-  readonly mayHaveHappened: boolean
-}
+export type ShellFailure = Failure<{
+  code: ShellFailureCode
+  mayHaveHappened: boolean
+}>
 
 /** The few things that are ever done on a node from inside. Each looks again itself before it does anything. */
 export const NODE_ACTS = ['mask-mux', 'stop-mux', 'unload-softdog', 'unmask-mux', 'start-mux', 'shut-down'] as const

@@ -1,4 +1,5 @@
 import type { Message, MessageAlert } from '../core/alerts/message.ts'
+import type { Failure, Result } from '../core/result.ts'
 
 export type { Message, MessageAlert }
 
@@ -40,22 +41,19 @@ export type NotifyFailure = (typeof NOTIFY_FAILURES)[number]
  * `anew`, the message to edit is gone, send a new one; `never`, this message will never pass.
  * The sentence is for people and holds no secret, no token and no address with one in it.
  */
-export type SendOutcome =
-  | { readonly ok: true; readonly ref?: string; readonly note?: string; readonly rest?: string }
-  | {
-      readonly ok: false
-      readonly code: NotifyFailure
-      readonly sentence: string
-      readonly advice: 'later' | 'plain' | 'anew' | 'never'
-      readonly retryAfterMs?: number
-      /** It may have arrived all the same. */
-      readonly mayHaveArrived: boolean
-      readonly progress?: string
-    }
+export type SendOutcome = Result<
+  { ref?: string; note?: string; rest?: string },
+  Failure<{
+    code: NotifyFailure
+    advice: 'later' | 'plain' | 'anew' | 'never'
+    retryAfterMs?: number
+    /** It may have arrived all the same. */
+    mayHaveArrived: boolean
+    progress?: string
+  }>
+>
 
-export type ReadBack =
-  | { readonly ok: true; readonly found: boolean }
-  | { readonly ok: false; readonly sentence: string }
+export type ReadBack = Result<{ found: boolean }>
 
 /**
  * One of the servers of a channel that keeps alerts as states, and forgets what it is not told again. Calls are carried out in

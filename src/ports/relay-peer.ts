@@ -1,8 +1,8 @@
+import type { CodedFailure, Result } from '../core/result.ts'
+
 export type KeyState = 'delivered' | 'held' | 'unknown'
 
-export type RelayAnswer =
-  | { readonly ok: true; readonly states: Readonly<Record<string, KeyState>> }
-  | { readonly ok: false; readonly code: string; readonly sentence: string }
+export type RelayAnswer = Result<{ states: Readonly<Record<string, KeyState>> }, CodedFailure>
 
 /** The other relay: an authenticated question which of these events it has delivered. Never throws. */
 export interface RelayPeer {

@@ -15,7 +15,7 @@ export function standingOf(pollers: readonly EndpointPoller[]): Standing {
     const status = poller.reads.status?.value
     if (status === undefined) return []
     const { configuredNode } = poller
-    return [{ endpoint: poller.endpoint.name, status, ...(configuredNode === undefined ? {} : { configuredNode }) }]
+    return [{ endpoint: poller.endpoint.name, status, configuredNode }]
   })
   const sentences = strangers(told)
   const odd = new Map<EndpointPoller, ReadError>()

@@ -15,7 +15,7 @@ export function viewsOf(cluster: string, pollers: readonly EndpointPoller[], sta
     const why = standing.odd.get(poller) ?? (poller.reads.status === undefined ? poller.errors.status : undefined)
     if (why !== undefined) unreached[poller.endpoint.name] = why
   }
-  return { cluster, views, unreached, ...(ownName === undefined ? {} : { ownName }) }
+  return { cluster, views, unreached, ownName }
 }
 
 function viewOf(node: string, poller: EndpointPoller): NodeView {

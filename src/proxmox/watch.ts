@@ -61,7 +61,7 @@ class Watch implements ClusterWatch {
     const overall = new Slots(CALLS_PER_ENDPOINT * settings.endpoints.length)
     const logs = new TaskLogs()
     this.#pollers = settings.endpoints.map((endpoint) => {
-      const api = new Endpoint(endpoint, { clock, auth, timeoutMs, overall, ...(tls === undefined ? {} : { tls }) })
+      const api = new Endpoint(endpoint, { clock, auth, timeoutMs, overall, tls })
       return new EndpointPoller(api, {
         clock,
         random,
@@ -69,7 +69,7 @@ class Watch implements ClusterWatch {
         logs,
         wanted: (poller) => this.#wanted(poller),
         changed: () => this.#changed(),
-        ...(endpoint.node === undefined ? {} : { configuredNode: endpoint.node }),
+        configuredNode: endpoint.node,
       })
     })
     this.#asking = { clock, ask: (kind, node, call) => this.#ask(kind, node, call), views: () => this.views() }

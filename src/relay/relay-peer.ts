@@ -47,7 +47,7 @@ async function ask(settings: RelaySettings, keys: readonly string[], signal: Abo
     body: JSON.stringify({ keys }),
     timeoutMs,
     signal,
-    ...(tls === undefined ? {} : { tls }),
+    tls,
   })
   return answer.ok ? readAnswer(answer, keys) : no(answer.code, answer.sentence)
 }

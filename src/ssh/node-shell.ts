@@ -81,7 +81,7 @@ class Shell implements NodeShell {
       stdin: script,
       timeoutMs,
       maxOutputBytes: MAX_OUTPUT_BYTES,
-      ...(signal === undefined ? {} : { signal }),
+      signal,
     })
     return outcome.end.kind === 'exited' && outcome.end.exitCode === 0 && !outcome.timedOut && !outcome.aborted
       ? { ok: true, stdout: outcome.stdout }

@@ -1,3 +1,5 @@
+import type { CodedFailure } from '../core/result.ts'
+
 /**
  * Why the state could not be opened, read or written.
  * `full`: no room. `io`: the disk or the file system failed. `corrupt`: the file holds nonsense. `closed`: after `close`.
@@ -26,7 +28,7 @@ export type StoreFailureCode =
   | 'missing'
   | 'busy'
 
-export type StoreFailure = { readonly ok: false; readonly code: StoreFailureCode; readonly sentence: string }
+export type StoreFailure = CodedFailure<StoreFailureCode>
 
 export function failure(code: StoreFailureCode, sentence: string): StoreFailure {
   return { ok: false, code, sentence }

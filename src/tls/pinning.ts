@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import { z } from 'zod'
+import type { Result } from '../core/result.ts'
 
 const FINGERPRINT = /^[0-9a-f]{2}(?::?[0-9a-f]{2}){31}$/i
 
@@ -34,7 +35,7 @@ export type Pin = {
   refusal(socket: TLSSocket): string | undefined
 }
 
-export type PinOutcome = { readonly ok: true; readonly pin: Pin } | { readonly ok: false; readonly sentence: string }
+export type PinOutcome = Result<{ pin: Pin }>
 
 /**
  * Classic curves in place of the post-quantum hybrid that Node would offer first: a tenth less CPU a connection, and

@@ -1,9 +1,10 @@
 import { createSocket } from 'node:dgram'
+import type { Result } from '../core/result.ts'
 
 const PORT = 9
 const COPIES = 16
 
-export type SendOutcome = { readonly ok: true } | { readonly ok: false; readonly sentence: string }
+export type SendOutcome = Result
 
 /** Six bytes of ones and the address sixteen times, as AMD's Magic Packet Technology white paper has it. */
 export function magicPacket(mac: string): Buffer | undefined {

@@ -1,12 +1,11 @@
+import type { Result } from '../../core/result.ts'
 import { characterClass, classOfEscape, escaped, isClassEscape, NoRegExp } from './regexp-class.ts'
 
 /**
  * `test` is missing where Go takes the expression and we cannot say what it matches. `since` names the Alertmanager whose
  * Go first took it.
  */
-export type GoRegExp =
-  | { readonly ok: true; readonly test?: (text: string) => boolean; readonly since?: string }
-  | { readonly ok: false; readonly sentence: string }
+export type GoRegExp = Result<{ test?: (text: string) => boolean; since?: string }>
 
 const MAX_REPEAT = 1_000
 const MAX_DEPTH = 1_000

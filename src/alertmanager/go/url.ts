@@ -1,10 +1,10 @@
+import type { Result } from '../../core/result.ts'
+
 /**
  * What `url.Parse` of Go makes of an address (net/url/url.go of Go 1.22): its scheme and host, or why it is none. It takes
  * what ours refuses and the other way round: `http://host:99999/` and a blank in the path are fine to it.
  */
-export type GoUrl =
-  | { readonly ok: true; readonly scheme: string; readonly host: string }
-  | { readonly ok: false; readonly sentence: string }
+export type GoUrl = Result<{ scheme: string; host: string }>
 
 const no = (sentence: string): GoUrl => ({ ok: false, sentence })
 

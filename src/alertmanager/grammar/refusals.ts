@@ -107,7 +107,7 @@ function typesOf(structure: Structure): ReadonlyMap<string, KnownKey> {
     Object.entries(structure.keys).flatMap(([type, keys]) =>
       keys.split(' ').map((word): [string, KnownKey] => {
         const [key = '', since] = word.split('@')
-        return [key, { type, ...(since === undefined ? {} : { since }) }]
+        return [key, { type, since }]
       }),
     ),
   )

@@ -186,8 +186,8 @@ function sendersOf({ heartbeats }: AlertingConfiguration): HeartbeatOut[] {
 function expectationsOf({ expectations }: AlertingConfiguration) {
   return expectations.map(({ name, everyMs, graceMs, alert }) => ({
     name,
-    ...(everyMs === undefined ? {} : { everyMs }),
-    ...(graceMs === undefined ? {} : { graceMs }),
-    ...(alert === undefined ? {} : { alertMatchers: alert }),
+    everyMs,
+    graceMs,
+    alertMatchers: alert,
   }))
 }

@@ -15,7 +15,7 @@ export function hookGate({ hooks, relay, expectations }: AlertingConfiguration):
   const some = general !== undefined || own.size > 0
   return {
     maxBodyBytes: hooks?.maxBodyBytes ?? DEFAULT_MAX_BODY_BYTES,
-    ...(general === undefined ? {} : { check: general }),
+    check: general,
     ...(relay === undefined ? {} : { relayCheck: (header) => isBearer(header, relay.token) }),
     ...(some
       ? {

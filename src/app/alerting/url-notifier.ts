@@ -1,11 +1,10 @@
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
+import type { CodedFailure, Result } from '../../core/result.ts'
 import { refused } from '../../notify/outcome.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { CHANNELS, type RegisteredChannel } from '../registry/channels.ts'
 
-type Driver =
-  | { readonly ok: true; readonly driver: RegisteredChannel; readonly url: URL }
-  | { readonly ok: false; readonly code: 'secret-missing' | 'rejected'; readonly sentence: string }
+type Driver = Result<{ driver: RegisteredChannel; url: URL }, CodedFailure<'secret-missing' | 'rejected'>>
 
 /** The integration that a short URL means. The sentence says what is wrong with it and holds nothing of it. */
 export function driverOfUrl(secret: Revealable): Driver {
@@ -102,6 +101,6 @@ function make(name: string, secret: Revealable): Made {
   return { notifier: found.driver.create(name, settings.settings) }
 }
 
-function wrong(sentence: string): { readonly ok: false; readonly code: 'rejected'; readonly sentence: string } {
+function wrong(sentence: string): CodedFailure<'rejected'> {
   return { ok: false, code: 'rejected', sentence }
 }

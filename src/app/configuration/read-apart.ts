@@ -5,16 +5,15 @@ import type { Loaded } from '../../config/load.ts'
 import type { Path } from '../../config/path.ts'
 import { formatProblem, type Problem } from '../../config/problem.ts'
 import { Secret } from '../../config/secret.ts'
+import type { Result } from '../../core/result.ts'
 
 /** A configuration that was read while others went on with their work. */
-export type ReadAgain =
-  | { readonly ok: true; readonly configuration: Configuration }
-  | { readonly ok: false; readonly sentence: string }
+export type ReadAgain = Result<{ configuration: Configuration }>
 
-type Answer = { readonly addedEnv: Readonly<Record<string, string>> } & (
-  | { readonly ok: true; readonly configuration: Configuration; readonly secrets: readonly Path[] }
-  | { readonly ok: false; readonly sentence: string }
-)
+type Answer = { readonly addedEnv: Readonly<Record<string, string>> } & Result<{
+  configuration: Configuration
+  secrets: readonly Path[]
+}>
 
 /** 20,000 hosts take half a minute on a small machine. */
 const MAX_READ_MS = 300_000

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { formatProblems } from '../../config/problem.ts'
 import { spell } from '../../core/phrase.ts'
+import type { CodedFailure, Result } from '../../core/result.ts'
 import type { Event } from '../../core/state/types.ts'
 import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, LabFault, startLab } from '../../lab/servers/index.ts'
 import { homeLabWithUps } from '../../lab/world/index.ts'
@@ -37,9 +38,7 @@ export type LabRunOptions = {
   readonly columns: number
 }
 
-export type LabRunEnd =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly code: 'cannot-start' | 'tour-failed'; readonly sentence: string }
+export type LabRunEnd = Result<unknown, CodedFailure<'cannot-start' | 'tour-failed'>>
 
 /** Starts the lab on loopback and the real watchdog on it, plays the tour, and takes everything down again. */
 export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {

@@ -103,7 +103,7 @@ function ofStatus(status: ClusterStatus): Partial<EndpointCheck> {
   return {
     quorate: status.quorate,
     ...(node === undefined ? {} : { node }),
-    ...(status.name === undefined ? {} : { clusterName: status.name }),
+    clusterName: status.name,
   }
 }
 

@@ -32,15 +32,13 @@ export async function checkCluster(configured: ConfiguredCluster, clock: Clock):
   const asked = await Promise.all(
     settings.endpoints.map(async (endpoint) => {
       const { auth, tls, timeoutMs } = settings
-      const api = new Endpoint(endpoint, { clock, auth, timeoutMs, overall, ...(tls === undefined ? {} : { tls }) })
+      const api = new Endpoint(endpoint, { clock, auth, timeoutMs, overall, tls })
       const seen = await checkEndpoint(api, endpoint, tls).finally(() => api.close())
       return { ...seen, configuredNode: endpoint.node }
     }),
   )
   const told = asked.flatMap(({ check, status, configuredNode }) =>
-    status === undefined
-      ? []
-      : [{ endpoint: check.endpoint, status, ...(configuredNode === undefined ? {} : { configuredNode }) }],
+    status === undefined ? [] : [{ endpoint: check.endpoint, status, configuredNode }],
   )
   const odd = strangers(told)
   const endpoints = asked.map(({ check }): EndpointCheck => {

@@ -27,7 +27,7 @@ export function configuredClusters(configuration: Configuration): readonly Confi
 }
 
 function settingsOf({ cluster, endpoints, auth, tls, pollMs, timeoutMs }: ProxmoxConfiguration): ProxmoxSettings {
-  return { cluster, endpoints, auth, ...(tls === undefined ? {} : { tls }), pollMs, timeoutMs }
+  return { cluster, endpoints, auth, tls, pollMs, timeoutMs }
 }
 
 /** Some host of it is shut down through the API when its battery ends. */

@@ -37,7 +37,7 @@ export async function ownPath(
     channels: channels.map(({ name }) => name),
     heartbeats: heartbeats.map(({ name }) => name),
     relay: relay !== undefined,
-    ...(drill === undefined ? {} : { drill }),
+    drill,
     fping: inPath('fping', process.env.PATH ?? ''),
     stateDirectory: configuration.stateDirectory,
     stateOnTmpfs: inMemory(configuration.stateDirectory),

@@ -1,11 +1,11 @@
 import { Command } from 'commander'
 import type { AuditFinding } from '../../api/audit.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Failure } from '../client.ts'
+import type { CliFailure } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
 
 type Options = { readonly json?: boolean; readonly offline?: boolean }
-type Audited = { readonly ok: true; readonly findings: readonly AuditFinding[] } | Failure
+type Audited = { readonly ok: true; readonly findings: readonly AuditFinding[] } | CliFailure
 
 /** Each node is looked at from inside, and its journal read. */
 const TIMEOUT_MS = 120_000

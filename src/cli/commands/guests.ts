@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import type { Guest, Guests, GuestsBrief } from '../../api/guests.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Client, Failure, Reply } from '../client.ts'
+import type { Client, CliFailure, Reply } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
 
 type Options = {
@@ -53,7 +53,7 @@ async function everywhere(client: Client, only: string | undefined): Promise<Rep
   const wanted = clustersCalled(all, only)
   if (wanted.length === 0) return noSuchCluster(all, only)
   const replies = await Promise.all(wanted.map(({ name }) => client.call('guests', { cluster: name })))
-  const failed = replies.find((reply): reply is Failure => !reply.ok)
+  const failed = replies.find((reply): reply is CliFailure => !reply.ok)
   return (
     failed ?? {
       ok: true,

@@ -90,6 +90,6 @@ async function history(cli: Cli, metric: string, target: string | undefined, opt
   const { renderHistory } = await import('../render/history.ts')
   const { canvasOf } = await import('../text/canvas.ts')
   const plain = options.ascii === true || !(await import('../text/encoding.ts')).drawsBlocks(cli.env)
-  terminal.out(renderHistory(reply.value, { ...canvasOf(terminal), plain, ...(atMs === undefined ? {} : { atMs }) }))
+  terminal.out(renderHistory(reply.value, { ...canvasOf(terminal), plain, atMs }))
   return 'ok'
 }

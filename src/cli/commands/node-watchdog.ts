@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import type { Failure, Result } from '../../core/result.ts'
 import { durationOf } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client } from '../client.ts'
@@ -111,13 +112,7 @@ type Named = { readonly node: string; readonly cluster: string | undefined }
 const clusterOf = ({ cluster }: Named) => (cluster === undefined ? {} : { cluster })
 
 type Answer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
-type Give = (
-  client: Client,
-  by: string,
-  named: Named,
-) => Promise<
-  { readonly ok: true; readonly value: Answer } | { readonly ok: false; readonly exit: Exit; readonly sentence: string }
->
+type Give = (client: Client, by: string, named: Named) => Promise<Result<{ value: Answer }, Failure<{ exit: Exit }>>>
 
 async function order(cli: Cli, given: Named, goal: 'armed' | 'disarmed', give: Give): Promise<Exit> {
   const { clientOf } = await import('../client.ts')

@@ -1,7 +1,7 @@
 import type { Situation } from '../../core/plan/situation.ts'
 import type { PlanRisk } from '../../core/ups/forecast/risks.ts'
 import type { Forecast } from '../../core/ups/forecast/types.ts'
-import type { Failure } from '../client.ts'
+import type { CliFailure } from '../client.ts'
 import { NO_UPS } from '../render/ups.ts'
 import { type SupposeOptions, suppositionsOf } from './situation-of.ts'
 
@@ -14,7 +14,7 @@ export type Foretold = {
 }
 
 /** What the plan would do in this situation, reckoned here and not by the watchdog, which has better things to do. */
-export async function foretold({ state, at }: Situation, options: SupposeOptions): Promise<Foretold | Failure> {
+export async function foretold({ state, at }: Situation, options: SupposeOptions): Promise<Foretold | CliFailure> {
   const { ups } = state.policy
   if (ups === undefined) return { ok: false, exit: 'no', sentence: NO_UPS }
   const given = await suppositionsOf(

@@ -2,7 +2,7 @@ import type { Situation } from '../../core/plan/situation.ts'
 import type { Suppositions } from '../../core/ups/forecast/types.ts'
 import { durationOf } from '../arguments.ts'
 import type { Cli } from '../cli.ts'
-import type { Client, Failure } from '../client.ts'
+import type { Client, CliFailure } from '../client.ts'
 
 export type SupposeOptions = {
   readonly ups?: readonly string[]
@@ -11,13 +11,13 @@ export type SupposeOptions = {
 }
 
 /** The situation that the running watchdog is in. */
-export async function situationNow(client: Client): Promise<{ ok: true; situation: Situation } | Failure> {
+export async function situationNow(client: Client): Promise<{ ok: true; situation: Situation } | CliFailure> {
   const reply = await client.call('export')
   return reply.ok ? situationIn(reply.value, 'What the watchdog exports') : reply
 }
 
 /** The situation in a file, as `state export` writes it. */
-export async function situationInFile(file: string): Promise<{ ok: true; situation: Situation } | Failure> {
+export async function situationInFile(file: string): Promise<{ ok: true; situation: Situation } | CliFailure> {
   const { readFileSync } = await import('node:fs')
   const { decodeText } = await import('../../config/saved-text.ts')
   try {
@@ -28,7 +28,7 @@ export async function situationInFile(file: string): Promise<{ ok: true; situati
   }
 }
 
-async function situationIn(value: unknown, what: string): Promise<{ ok: true; situation: Situation } | Failure> {
+async function situationIn(value: unknown, what: string): Promise<{ ok: true; situation: Situation } | CliFailure> {
   const { parseSituation } = await import('../../api/situation.ts')
   const parsed = parseSituation(value)
   if (parsed.ok) return parsed
@@ -40,7 +40,7 @@ async function situationIn(value: unknown, what: string): Promise<{ ok: true; si
 export async function suppositionsOf(
   { ups, mainsBackAfter, runtime }: SupposeOptions,
   known: readonly string[],
-): Promise<{ ok: true; supposed: Suppositions } | Failure> {
+): Promise<{ ok: true; supposed: Suppositions } | CliFailure> {
   const strange = ups?.find((name) => !known.includes(name))
   if (strange !== undefined) {
     return { ok: false, exit: 'usage', sentence: `No UPS is called ${strange}; there are ${known.join(', ')}.` }

@@ -1,8 +1,11 @@
-import type { Client, Failure } from '../client.ts'
+import type { Client, CliFailure } from '../client.ts'
 import { NO_UPS } from '../render/ups.ts'
 
 /** The UPS that is meant: the one that there is, or the one that was named. */
-export async function unitOf(client: Client, ups: string | undefined): Promise<{ ok: true; name: string } | Failure> {
+export async function unitOf(
+  client: Client,
+  ups: string | undefined,
+): Promise<{ ok: true; name: string } | CliFailure> {
   const reply = await client.call('ups')
   if (!reply.ok) return reply
   const names = reply.value.units.map(({ name }) => name)

@@ -1,5 +1,5 @@
 import { nearest } from '../nearest.ts'
-import type { DriverDeclaration, Registries } from '../registry.ts'
+import type { Registries } from '../registry.ts'
 import { type Finding, unknownName } from './finding.ts'
 import type { Sketch, SketchDevice, SketchHost, SketchRef } from './sketch.ts'
 
@@ -35,7 +35,7 @@ function unknownDevice(ref: SketchRef, devices: readonly SketchDevice[]): Findin
 }
 
 function addressing(ref: SketchRef, device: SketchDevice, { drivers }: Registries): Finding[] {
-  const declared: DriverDeclaration | undefined =
+  const declared: Registries['drivers'][string] | undefined =
     device.driver !== undefined && Object.hasOwn(drivers, device.driver) ? drivers[device.driver] : undefined
   if (declared === undefined) return []
   const { outlet, names } = declared.addressing(device.written)
@@ -51,7 +51,7 @@ function addressing(ref: SketchRef, device: SketchDevice, { drivers }: Registrie
   if (names === undefined || names.includes(ref.outlet)) return []
   const suggestion = nearest(ref.outlet, names)
   const message = `${ref.device} has no outlet ${ref.outlet}${suggestion === undefined ? ` (known: ${names.slice(0, 10).join(', ')})` : ''}`
-  return [{ path: at, message, ...(suggestion === undefined ? {} : { suggestion }) }]
+  return [{ path: at, message, suggestion }]
 }
 
 function sharedOutlets({ hosts }: Sketch): Finding[] {

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { ChannelDeclaration } from '../registry.ts'
+import type { Registries } from '../registry.ts'
 import { duration, entryName, secret } from '../values.ts'
 
 /** The channel that is written as one URL; which integration that is, its scheme says. */
@@ -26,7 +26,7 @@ const ownKeys = () => ({
 })
 
 /** A way to tell a person: the keys of every channel and those of its type. */
-export function channel(channels: Readonly<Record<string, ChannelDeclaration>>) {
+export function channel(channels: Registries['channels']) {
   const variants = Object.values(channels).map((declaration) => {
     for (const key of ['name', 'type', 'local', 'rate']) {
       if (key in declaration.schema.shape) throw new TypeError(`channel ${declaration.type} declares the key ${key}`)

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { matcherTrouble } from '../matchers.ts'
-import type { HeartbeatDeclaration, ProbeDeclaration } from '../registry.ts'
+import type { Registries } from '../registry.ts'
 import { duration, entryName, networkAddress, secret } from '../values.ts'
 import { probeList } from './probes.ts'
 
@@ -8,7 +8,7 @@ const DAY_MS = 86_400_000
 const MAX = 256
 
 /** Somebody outside who is told regularly that all is well, and notices when that stops. */
-export function heartbeat(heartbeats: Readonly<Record<string, HeartbeatDeclaration>>) {
+export function heartbeat(heartbeats: Registries['heartbeats']) {
   const variants = Object.values(heartbeats).map((declaration) => {
     for (const key of ['name', 'type', 'every']) {
       if (key in declaration.schema.shape) throw new TypeError(`heartbeat ${declaration.type} declares the key ${key}`)
@@ -50,7 +50,7 @@ const expectation = z.strictObject({
 })
 
 /** The outside dead man's switch. */
-export function deadman(probes: Readonly<Record<string, ProbeDeclaration>>) {
+export function deadman(probes: Registries['probes']) {
   return z
     .strictObject({
       expect: z

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { ProbeDeclaration } from '../registry.ts'
+import type { Registries } from '../registry.ts'
 import { entryName, networkAddress } from '../values.ts'
 import { outletNumber } from './power-devices.ts'
 import { probeList } from './probes.ts'
@@ -22,7 +22,7 @@ const powerRefs = () =>
     .max(MAX_SUPPLIES)
     .prefault([])
 
-export function host(probes: Readonly<Record<string, ProbeDeclaration>>) {
+export function host(probes: Registries['probes']) {
   return z.strictObject({
     name: entryName().describe('Name of the host: in messages, metrics and commands.'),
     address: networkAddress().describe('Host name or IP address that is probed. An address does not depend on DNS.'),
@@ -46,7 +46,7 @@ export function host(probes: Readonly<Record<string, ProbeDeclaration>>) {
   })
 }
 
-export function reference(probes: Readonly<Record<string, ProbeDeclaration>>) {
+export function reference(probes: Registries['probes']) {
   return z.strictObject({
     name: entryName().describe('Name of the reference, such as `gateway`.'),
     address: networkAddress().describe('Host name or IP address that is probed.'),

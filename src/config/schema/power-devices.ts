@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { DriverDeclaration } from '../registry.ts'
+import type { Registries } from '../registry.ts'
 import { entryName, isUsableKey, UNUSABLE_KEY } from '../values.ts'
 
 export const DEFAULT_MAX_WATTS = 150
@@ -43,7 +43,7 @@ const ownKeys = {
 }
 
 /** One device: the keys of every device and those of its driver. */
-export function powerDevice(drivers: Readonly<Record<string, DriverDeclaration>>) {
+export function powerDevice(drivers: Registries['drivers']) {
   const variants = Object.values(drivers).map((declaration) => {
     for (const key of ['name', 'driver', 'outlets']) {
       // A driver that took one of these would silently hide it from the rest of the program.

@@ -49,9 +49,9 @@ export function muxJournal(node: string, lines: readonly string[]): MuxJournal {
     lrm: ha['pve-ha-lrm'] ?? 'unknown',
     crm: ha['pve-ha-crm'] ?? 'unknown',
     clients,
-    ...(driver === undefined ? {} : { driver }),
-    ...(softdog === undefined ? {} : { softdog }),
-    ...(fence === undefined ? {} : { fence }),
+    driver,
+    softdog,
+    fence,
   }
 }
 

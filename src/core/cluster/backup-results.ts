@@ -26,7 +26,7 @@ export function backupsByGuest(tasks: readonly Task[]): BackupsByGuest {
     for (const [vmid, backup] of backupsOf(run)) {
       const known = found.get(vmid)
       const goodS = known?.goodS ?? (backup.ok ? backup.endS : undefined)
-      found.set(vmid, { last: known?.last ?? backup, ...(goodS === undefined ? {} : { goodS }) })
+      found.set(vmid, { last: known?.last ?? backup, goodS })
     }
   }
   return found

@@ -27,7 +27,7 @@ export function wordOn(
     ...(newest?.at === undefined ? {} : { at: newest.at }),
     quorate: quorate.length > 0,
     seenBy: heard.filter(({ sees }) => sees.includes(node)).map((view) => view.node),
-    ...(rivals === undefined ? {} : { elsewhere: rivals }),
+    elsewhere: rivals,
   }
 }
 

@@ -1,12 +1,11 @@
+import type { Result } from '../result.ts'
 import type { Calendar } from './calendar.ts'
 import { MOMENT_EXPECTED, type Moment, parseMoment } from './moment.ts'
 
 /** What to show; `atMs` is the point that was asked about. */
 export type Window = { readonly fromMs: number; readonly toMs: number; readonly atMs?: number }
 export type Asked = { readonly at?: string; readonly from?: string; readonly to?: string }
-export type WindowAnswer =
-  | { readonly ok: true; readonly window: Window }
-  | { readonly ok: false; readonly sentence: string }
+export type WindowAnswer = Result<{ window: Window }>
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS

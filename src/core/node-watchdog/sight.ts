@@ -33,7 +33,7 @@ export function sightOf(model: ClusterModel | undefined, parts: SightParts): Sig
     holding: holdingNodes(model),
     known: here !== undefined,
     online: online.includes(node),
-    ...(moving === undefined ? {} : { busy: moving }),
+    busy: moving,
     ...(cost === undefined ? {} : { costsQuorum: cost }),
   }
 }

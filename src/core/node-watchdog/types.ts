@@ -1,3 +1,4 @@
+import type { Failure, Result } from '../result.ts'
 import type { At } from '../time.ts'
 import type { InsideFacts } from './inside.ts'
 
@@ -59,9 +60,7 @@ export type Sight = {
   readonly others: readonly string[]
 }
 
-export type Inside =
-  | { readonly ok: true; readonly at: At; readonly facts: InsideFacts }
-  | { readonly ok: false; readonly at: At; readonly sentence: string }
+export type Inside = Result<{ at: At; facts: InsideFacts }, Failure<{ at: At }>>
 
 /** What is done next. Everything but `wait` and `look` changes the row, which is on disk before it happens. */
 export type Step =

@@ -4,7 +4,7 @@ import type { Order } from '../state/types.ts'
 
 /** The one answer that each order gets. */
 export function answer(draft: Draft, ok: boolean, code: string, sentence: string, operation?: string): void {
-  draft.effect({ kind: 'answer', ok, code, sentence, ...(operation === undefined ? {} : { intent: operation }) })
+  draft.effect({ kind: 'answer', ok, code, sentence, intent: operation })
 }
 
 export function refuse(draft: Draft, order: Order, code: string, sentence: string, host?: string): void {

@@ -149,7 +149,7 @@ function cycle(draft: Draft, order: SwitchOrder, target: string): void {
   requestFor(draft, order, target, {
     goal: 'cycle',
     until: { at: later(draft.now, ON_REQUEST_MS) },
-    ...(holdMs === undefined ? {} : { holdMs }),
+    holdMs,
     ...(verify ? { verifiesMapping: true } : {}),
   })
   answer(draft, true, 'cycling', `The ${verify ? 'supervised ' : ''}power cycle of ${order.target} begins.`)

@@ -43,7 +43,7 @@ export function planSituation({ state, at }: Situation): Plan {
     hosts: state.policy.hosts.map(({ name }) => planHost(state, name, at)),
     tells: decision.events,
     does: decision.effects.map(describeEffect),
-    ...(againInMs === undefined ? {} : { againInMs }),
+    againInMs,
   }
 }
 

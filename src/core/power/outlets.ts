@@ -250,7 +250,7 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   }
   if (before.lastState === 'on' && before.personOffSince === undefined && before.offOnPurpose === undefined) return
   const { timerUntil } = before
-  draft.put('outlets', key, { key, lastState: 'on', ...(timerUntil === undefined ? {} : { timerUntil }) })
+  draft.put('outlets', key, { key, lastState: 'on', timerUntil })
   if (before.offOnPurpose !== undefined || before.personOffSince !== undefined) letBoot(draft, ref)
   if (before.offOnPurpose !== undefined) {
     endRequest(draft, before.offOnPurpose.claim)

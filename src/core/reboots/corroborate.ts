@@ -37,7 +37,7 @@ export function corroborate(
   const together = diedTogether(host, near)
   return {
     ...(own === undefined ? {} : { ownCycle: { intent: own.intent ?? own.code, reason: own.sentence } }),
-    ...(off === undefined ? {} : { outletOff: off.sentence }),
+    outletOff: off?.sentence,
     ...(together.length === 0 ? {} : { diedTogether: together }),
   }
 }

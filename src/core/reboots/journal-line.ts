@@ -58,7 +58,7 @@ export function parseLine(text: string): JournalLine | undefined {
   const sayer = ofDmesg === true ? null : (uptimeS === undefined ? SAYER : SAYER_IN_JOURNAL).exec(rest)
   if (sayer === null) {
     if (ofDmesg !== true && uptimeS === undefined) return undefined
-    return { text, timeMs, identifier: KERNEL, message: rest, ...(uptimeS === undefined ? {} : { uptimeS }) }
+    return { text, timeMs, identifier: KERNEL, message: rest, uptimeS }
   }
   const [whole, host, identifier = '', pid] = sayer
   const message = rest.slice(whole.length)
@@ -71,7 +71,7 @@ export function parseLine(text: string): JournalLine | undefined {
     identifier: speakerOf(identifier),
     ...(pid === undefined ? {} : { pid: Number(pid) }),
     message: own === null ? message : message.slice(own[0].length),
-    ...(since === undefined ? {} : { uptimeS: since }),
+    uptimeS: since,
   }
 }
 

@@ -38,7 +38,7 @@ export function liveSigns(node: string, lines: readonly string[]): LiveSigns {
     ...(danger === undefined ? {} : { fence: signOf(node, danger) }),
     ...(danger === undefined && well !== undefined ? { fenceOver: true as const } : {}),
     ...(anew === undefined ? {} : { muxAnew: true as const }),
-    ...(stop === undefined ? {} : { stop }),
+    stop,
   }
 }
 

@@ -100,7 +100,7 @@ export function siteOf(
     }),
     guests: model.guests.filter(({ template }) => !template).map(siteGuest),
     ha: siteHa(model, lacks),
-    ...(lacks === undefined ? {} : { lacks }),
+    lacks,
     ...(margin === undefined
       ? {}
       : {
@@ -181,8 +181,8 @@ function siteHa(model: ClusterModel, lacks: PowerSite['lacks']): SiteHa {
     holding,
     disarmed,
     way: refused !== undefined ? 'none' : ha.armed === 'unknown' ? 'ignore' : 'disarm',
-    ...(refused === undefined ? {} : { why: refused.sentence }),
+    why: refused?.sentence,
     services,
-    ...(busy === undefined ? {} : { busy }),
+    busy,
   }
 }

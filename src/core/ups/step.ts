@@ -170,9 +170,9 @@ function again(ask: Ask): Ask {
   const { attempts, askedAt, taken, lastError } = ask
   return {
     attempts,
-    ...(askedAt === undefined ? {} : { askedAt }),
-    ...(taken === undefined ? {} : { taken }),
-    ...(lastError === undefined ? {} : { lastError }),
+    askedAt,
+    taken,
+    lastError,
   }
 }
 

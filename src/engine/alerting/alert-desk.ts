@@ -104,8 +104,8 @@ export class AlertOrders {
       const letters: readonly Delivery[] = store.listDeliveries({
         states: ['dead'],
         limit: REPLAY_PAGE,
-        ...(channel === undefined ? {} : { channel }),
-        ...(beforeId === undefined ? {} : { beforeId }),
+        channel,
+        beforeId,
       })
       const done = ledger.run((work) => replayLetters(work, letters, by))
       if (!done.ok) return written(done)

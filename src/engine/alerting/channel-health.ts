@@ -76,8 +76,8 @@ export function statusOfHealth(
 ): Pick<ChannelStatus, 'lastDeliveredMs' | 'failingSinceMs' | 'lastError'> {
   const { lastDeliveredMs, failingSinceMs, lastError } = health
   return {
-    ...(lastDeliveredMs === undefined ? {} : { lastDeliveredMs }),
-    ...(failingSinceMs === undefined ? {} : { failingSinceMs }),
-    ...(lastError === undefined ? {} : { lastError }),
+    lastDeliveredMs,
+    failingSinceMs,
+    lastError,
   }
 }

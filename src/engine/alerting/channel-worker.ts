@@ -199,8 +199,8 @@ export class ChannelWorker {
     const outcome = await this.#call({
       message,
       plain,
-      ...(progress === undefined ? {} : { progress }),
-      ...(edit === undefined ? {} : { edit }),
+      progress,
+      edit,
       ...(update === true ? { update } : {}),
     })
     if (!outcome.ok && this.#stopping.signal.aborted) {

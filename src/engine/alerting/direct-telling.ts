@@ -127,7 +127,7 @@ function messageOf(update: AlertUpdate, { speaker }: Setup, wallMs: number, isSt
   const shown = isState ? asState(incident) : incident
   const message = compose(
     { id: 0, createdMs: wallMs, digest: false },
-    [{ incident: shown, event: update.status, story: [], folded: 0, ...(state === undefined ? {} : { state }) }],
+    [{ incident: shown, event: update.status, story: [], folded: 0, state }],
     { thread: threadOf(incident), late: undefined },
     speaker,
   )

@@ -84,7 +84,7 @@ export class Muting {
     this.#firing.set(incident.id, {
       severity: incident.severity,
       keys,
-      ...(foldedInto === undefined ? {} : { foldedInto }),
+      foldedInto,
     })
     for (const key of keys) {
       const ids = this.#sources.get(key)

@@ -24,7 +24,7 @@ export function channelStatuses(
         local: policy?.local ?? false,
         ...(worker === undefined ? {} : statusOfHealth(worker.health)),
         ...(worker?.counts ?? { delivered: 0, failures: {} }),
-        ...(worker?.servers === undefined ? {} : { servers: worker.servers }),
+        servers: worker?.servers,
       },
     ]
   })

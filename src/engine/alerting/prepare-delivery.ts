@@ -44,7 +44,7 @@ export function prepareDelivery(work: Work, channel: string, elsewhere: Notified
   const delivery = rows.nextDelivery(channel, nowMs)
   if (delivery === undefined) {
     const dueMs = rows.nextDeliveryMs(channel)
-    return { kind: 'idle', ...(dueMs === undefined ? {} : { dueMs }) }
+    return { kind: 'idle', dueMs }
   }
   const begun = sentBefore(delivery)
   if (begun !== undefined) return sending(work, delivery, begun)
@@ -134,7 +134,7 @@ function toldIncidents({ rows }: Work, events: readonly AlertEvent[], asStates: 
         event: kind,
         story,
         folded,
-        ...(state === undefined ? {} : { state }),
+        state,
       },
     ]
   })

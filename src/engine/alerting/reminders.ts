@@ -28,7 +28,7 @@ function remindOf(work: Work, incident: Incident): void {
     return rows.updateIncident({ ...rest, remindAtMs: quietEndMs(work) })
   }
   const nextMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)
-  rows.updateIncident({ ...rest, ...(nextMs === undefined ? {} : { remindAtMs: nextMs }) })
+  rows.updateIncident({ ...rest, remindAtMs: nextMs })
   if (nextMs !== undefined && !isStillBeingTold(work, incident)) announce(work, incident, 'reminder', remindAtMs)
 }
 

@@ -37,8 +37,8 @@ export function setupOf(
     routing: routingOf(policy),
     speaker: {
       sender,
-      ...(timeZone === undefined ? {} : { timeZone }),
-      ...(policy.runbookUrl === undefined ? {} : { runbookUrl: policy.runbookUrl }),
+      timeZone,
+      runbookUrl: policy.runbookUrl,
     },
     relayWaitMs: parts.peer === undefined ? 0 : (policy.relayWaitMs ?? 0),
     receiver: (name) => receivers.get(name),

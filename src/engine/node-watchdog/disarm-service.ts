@@ -80,7 +80,7 @@ export class DisarmService implements NodeWatchdogs {
       watch,
       model,
       nowS: now.wallMs / 1000,
-      ...(shell === undefined ? {} : { shell }),
+      shell,
     })
     const disarmed = this.rows().filter(({ cluster }) => cluster === watch.cluster)
     const endpoints = watch.endpoints().map(({ endpoint }) => ({ url: endpoint, trust: 'system' as const }))
@@ -180,7 +180,7 @@ export class DisarmService implements NodeWatchdogs {
       now,
       reached: this.#shellOf(watch.cluster)?.reaches(wish.node) === true,
       others: [],
-      ...(inside === undefined ? {} : { inside }),
+      inside,
     })
     return refusal(wish, sight)
   }

@@ -66,7 +66,7 @@ export class DisarmRun {
   work(): NodeWatchdogWork {
     const row = this.#row
     const working = row !== undefined && row.settledAt === undefined
-    return { ...(row === undefined ? {} : { row }), working, steps: this.#steps }
+    return { row, working, steps: this.#steps }
   }
 
   async close(): Promise<void> {
@@ -106,7 +106,7 @@ export class DisarmRun {
       now,
       reached: shell()?.reaches(row.node) === true,
       others: others(),
-      ...(this.#inside === undefined ? {} : { inside: this.#inside }),
+      inside: this.#inside,
     })
   }
 

@@ -51,7 +51,7 @@ export function casesOf(parts: RebootWatchParts, begun: Begun, boots: Boots | un
     const endMs = absolute(lines, lastLine)
     return {
       lines,
-      ...(endMs === undefined ? {} : { endMs }),
+      endMs,
       atMs: next === undefined ? bootedMs : (absolute(next, firstLine) ?? bootedMs),
       next: next ?? boots?.current ?? [],
     }
@@ -96,11 +96,11 @@ function caseOf(
   const kernels = releases(first && last ? before?.kernel : undefined, kernel)
   return {
     atMs,
-    ...(lastLifeMs === undefined ? {} : { lastLifeMs }),
+    lastLifeMs,
     ...(last && bootId !== undefined ? { bootId } : {}),
     evidence: {
       node,
-      ...(previous === undefined ? {} : { previous }),
+      previous,
       ...(next.length === 0 ? {} : { current: { lines: next, endMissing: true } }),
       ...(copied.length === 0 ? {} : { copy: { lines: copied, endMissing: true } }),
       also: {

@@ -56,11 +56,11 @@ export class NodeFate {
       watch: cluster.watch,
       tails,
       followMs,
-      ...(cursor === undefined ? {} : { cursor }),
+      cursor,
       answers: () => this.answers,
       followed: (reached, bootId) => this.#followed(reached, bootId),
       live: (lines) => this.#hear(lines),
-      ...(parts.log === undefined ? {} : { log: parts.log }),
+      log: parts.log,
     })
   }
 
@@ -213,9 +213,9 @@ export class NodeFate {
       bootedMs: seen.bootedMs,
       peers,
       ...(host === undefined ? {} : { host }),
-      ...(seen.bootId === undefined ? {} : { bootId: seen.bootId }),
-      ...(seen.kernel === undefined ? {} : { kernel: seen.kernel }),
-      ...(before === undefined ? {} : { before }),
+      bootId: seen.bootId,
+      kernel: seen.kernel,
+      before,
     }
   }
 }

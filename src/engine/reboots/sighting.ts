@@ -14,7 +14,7 @@ export function sightOf(key: NodeKey, view: NodeView | undefined): SeenNode | un
     seenMs: own.at.wallMs,
     uptimeS,
     kernel,
-    ...(bootId === undefined ? {} : { bootId }),
+    bootId,
     ...(lrm === undefined || lrm.dead ? {} : { haActive: isActive(lrm) }),
   }
 }

@@ -103,8 +103,8 @@ export class MemoryAlertStore implements AlertStore {
     )
     const [first] = this.rows.inboxRows.all()
     return {
-      ...(critical === undefined ? {} : { criticalMs: critical.createdMs }),
-      ...(first === undefined ? {} : { inboxMs: first.receivedMs }),
+      criticalMs: critical?.createdMs,
+      inboxMs: first?.receivedMs,
     }
   }
 }

@@ -34,7 +34,7 @@ export class DeadMansSnitch implements HeartbeatSender {
         url: url.href,
         timeoutMs: timeout,
         signal,
-        ...(tls === undefined ? {} : { tls }),
+        tls,
       })
       if (!answer.ok) return unanswered(answer)
       if (answer.status === 404) {

@@ -46,7 +46,7 @@ export class Healthchecks implements HeartbeatSender {
         headers: { 'content-type': 'text/plain; charset=utf-8' },
         timeoutMs: this.#settings.timeout,
         signal,
-        ...(this.#settings.tls === undefined ? {} : { tls: this.#settings.tls }),
+        tls: this.#settings.tls,
       })
       if (!answer.ok) return unanswered(answer)
       this.#learnLimit(answer)

@@ -37,7 +37,7 @@ export class UptimeKuma implements HeartbeatSender {
         url: url.href,
         timeoutMs: this.#settings.timeout,
         signal,
-        ...(this.#settings.tls === undefined ? {} : { tls: this.#settings.tls }),
+        tls: this.#settings.tls,
       })
       if (!answer.ok) return unanswered(answer)
       this.#lastTookMs = performance.now() - begunMs

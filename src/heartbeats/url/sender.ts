@@ -36,7 +36,7 @@ export class UrlHeartbeat implements HeartbeatSender {
         ...(hasBody ? { body: cutBytes(reportText(report), MAX_BODY_BYTES) } : {}),
         timeoutMs: timeout,
         signal,
-        ...(tls === undefined ? {} : { tls }),
+        tls,
       })
       return answer.ok ? outcomeOf(answer) : unanswered(answer)
     })

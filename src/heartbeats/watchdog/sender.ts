@@ -37,7 +37,7 @@ export class WatchdogHeartbeat implements HeartbeatSender {
         headers: { 'content-type': 'application/json', authorization: `Bearer ${token.reveal()}` },
         timeoutMs: timeout,
         signal,
-        ...(tls === undefined ? {} : { tls }),
+        tls,
       })
       if (!answer.ok) return unanswered(answer)
       if (answer.status === 404) {

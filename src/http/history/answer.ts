@@ -3,15 +3,14 @@ import type { History, HistoryLine, HistoryQuery } from '../../api/history.ts'
 import { coarser, type Line, lineOf, resolutionS, summaryOf, within } from '../../core/history/lines.ts'
 import { type Point, recipesFor } from '../../core/history/metrics.ts'
 import { type Timeframe, timeframeFor } from '../../core/history/timeframe.ts'
+import type { CodedFailure, Result } from '../../core/result.ts'
 import type { At } from '../../core/time.ts'
 import type { SeenCluster } from '../views/cluster-models.ts'
 import { isoOf } from '../views/moments.ts'
 import type { HistoryQueue } from './queue.ts'
 import { findTarget, type HistoryTarget } from './target.ts'
 
-export type HistoryAnswer =
-  | { readonly ok: true; readonly history: History }
-  | { readonly ok: false; readonly code: ApiErrorCode; readonly sentence: string }
+export type HistoryAnswer = Result<{ history: History }, CodedFailure<ApiErrorCode>>
 
 type Member = { readonly name: string; readonly points: readonly Point[]; readonly why?: string }
 

@@ -1,6 +1,7 @@
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { findName } from '../../core/find-name.ts'
 import type { Subject } from '../../core/history/metrics.ts'
+import type { CodedFailure, Result } from '../../core/result.ts'
 
 /** Whose data are asked for. A cluster is its nodes together. */
 export type HistoryTarget = {
@@ -12,9 +13,7 @@ export type HistoryTarget = {
   readonly members: readonly { readonly name: string; readonly id: string }[]
 }
 
-export type FoundTarget =
-  | { readonly ok: true; readonly target: HistoryTarget }
-  | { readonly ok: false; readonly code: 'no-such-target' | 'bad-request'; readonly sentence: string }
+export type FoundTarget = Result<{ target: HistoryTarget }, CodedFailure<'no-such-target' | 'bad-request'>>
 
 /** By a node's name, a guest's number, id or name, or `storage/NODE/NAME`; the whole cluster without a name. */
 export function findTarget(model: ClusterModel, given: string | undefined): FoundTarget {

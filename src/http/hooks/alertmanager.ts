@@ -100,8 +100,8 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
       severity: severityOf(labels.severity),
       startsMs,
       ...(status === 'resolved' ? { endsMs: typeof ends === 'number' ? ends : Math.max(nowMs, startsMs) } : {}),
-      ...(link === undefined ? {} : { link }),
-      ...(extra === undefined ? {} : { extra }),
+      link,
+      extra,
     },
   }
 }

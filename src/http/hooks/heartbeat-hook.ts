@@ -44,7 +44,7 @@ function beatIn(bytes: Buffer, { form }: HookTaking['call']): { readonly beat: H
   const strict = parse(heartbeatBody, said.ok ? said.value : undefined)
   if (strict.ok) {
     const { status, reasons, sender } = strict.value
-    return { beat: { well: status !== 'ill', reasons, ...(sender === undefined ? {} : { sender }) } }
+    return { beat: { well: status !== 'ill', reasons, sender } }
   }
   const wrong = `Its body was not understood: ${said.ok ? strict.sentence : said.sentence}`
   const fields = said.ok && isFields(said.value) ? said.value : {}

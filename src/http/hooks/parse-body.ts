@@ -1,12 +1,11 @@
+import type { Failure, Result } from '../../core/result.ts'
 import { type BodyForm, textOfBody } from './body-text.ts'
 
 /** Deeper than any payload that means something, and shallow enough for whoever walks it. */
 export const MAX_NESTING = 32
 
 /** `notes`: what was wrong with it all the same. `text`: what there is, for people. */
-export type ParsedBody =
-  | { readonly ok: true; readonly value: unknown; readonly notes: readonly string[]; readonly text: string }
-  | { readonly ok: false; readonly sentence: string; readonly text: string }
+export type ParsedBody = Result<{ value: unknown; notes: readonly string[]; text: string }, Failure<{ text: string }>>
 
 const REPAIRED =
   'the body is not JSON: within its texts are raw line breaks or lone backslashes, which were taken as they are meant'

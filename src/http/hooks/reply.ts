@@ -27,7 +27,7 @@ export function refusal(
     status: API_ERRORS[code][0],
     body: { error: { code, sentence } },
     counts: count === undefined ? [] : [count],
-    ...(headers === undefined ? {} : { headers }),
+    headers,
   }
 }
 

@@ -116,7 +116,7 @@ function nodePart(sight: Sight, view: NodeView): NodePart {
   const replication = fresh(sight, view, 'replication')?.value
   return {
     node: view.node,
-    ...(guests === undefined ? {} : { guests }),
-    ...(replication === undefined ? {} : { replication }),
+    guests,
+    replication,
   }
 }

@@ -1,9 +1,8 @@
+import type { Failure, Result } from '../../core/result.ts'
 import type { SeenCluster } from '../views/cluster-models.ts'
 import { clusterScope, nodeScope, type Scope, type Sight } from './scope.ts'
 
-export type FoundScope =
-  | { readonly ok: true; readonly scope: Scope }
-  | { readonly ok: false; readonly status: 400 | 404; readonly sentence: string }
+export type FoundScope = Result<{ scope: Scope }, Failure<{ status: 400 | 404 }>>
 
 /**
  * `target` is a cluster, by our name for it or its own, or a node: by its name, its address, or the endpoint that it is

@@ -35,7 +35,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     const pve = openApi(options, world, timeScale, () => lab)
     const upsd = await openUpsd(world, addresses, ports.upsd, () => lab)
     if (upsd !== undefined) opened.push(upsd)
-    const lab: Lab = new Lab(world, clock, { hosts, strips, gateway, pve, ...(upsd === undefined ? {} : { upsd }) })
+    const lab: Lab = new Lab(world, clock, { hosts, strips, gateway, pve, upsd })
     opened.push(lab)
     for (const { name } of world.hosts) {
       const serveApi: ServeApi = (request, response, answers) => pve.serve(name, request, response, answers)

@@ -1,3 +1,4 @@
+import type { CodedFailure, Result } from '../../core/result.ts'
 import type { ClusterAction } from './cluster/cluster-actions.ts'
 import type { SupplyRef } from './spec.ts'
 
@@ -79,9 +80,7 @@ export type ActRefusal =
   | 'not-possible-now'
 
 /** `sentence` tells a person what happened, or why nothing did. */
-export type ActResult =
-  | { readonly ok: true; readonly sentence: string }
-  | { readonly ok: false; readonly code: ActRefusal; readonly sentence: string }
+export type ActResult = Result<{ sentence: string }, CodedFailure<ActRefusal>>
 
 export const done = (sentence: string): ActResult => ({ ok: true, sentence })
 export const refused = (code: ActRefusal, sentence: string): ActResult => ({ ok: false, code, sentence })

@@ -65,7 +65,7 @@ function losePower(world: World, host: Host, by: Cause, through?: Outlet): void 
     host: host.name,
     by,
     hostWas: host.state,
-    ...(byOutlet === undefined ? {} : { byOutlet }),
+    byOutlet,
   })
   host.ranWhenPowerWent = host.state !== 'standby'
   become(world, host, 'off')

@@ -70,7 +70,7 @@ function postable(alert: MessageAlert, message: Message, { nowMs, firingForMs, p
     annotations: plain ? { summary: cut(oneLine(summary), MAX_PLAIN) } : annotationsOf({ ...alert, summary }),
     startsAt: iso(startsMs),
     endsAt: iso(isMoment(endsMs) ? endsMs : nowMs),
-    ...(address === undefined ? {} : { generatorURL: address }),
+    generatorURL: address,
   }
 }
 

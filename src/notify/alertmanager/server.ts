@@ -95,7 +95,7 @@ export class AlertmanagerServer implements StateServer {
       maxAnswerBytes: MAX_BYTES_OF_ALERTS,
       ...call,
       headers: { ...credentialsOf(this.#settings).header, ...call.headers },
-      ...(tls === undefined ? {} : { tls }),
+      tls,
     })
   }
 

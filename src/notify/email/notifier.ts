@@ -39,7 +39,7 @@ export class EmailNotifier implements Notifier {
       return {
         ok: true,
         ref: messageId,
-        ...(note === undefined ? {} : { note }),
+        note,
         ...(again.length === 0 ? {} : { rest: JSON.stringify(again) }),
       }
     })

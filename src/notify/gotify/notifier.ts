@@ -69,7 +69,7 @@ export class GotifyNotifier implements Notifier {
       headers: { 'x-gotify-key': token, ...(more.body === undefined ? {} : { 'content-type': 'application/json' }) },
       timeoutMs: timeout,
       signal,
-      ...(tls === undefined ? {} : { tls }),
+      tls,
       ...more,
     })
   }

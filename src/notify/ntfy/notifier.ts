@@ -79,9 +79,9 @@ export class NtfyNotifier implements Notifier {
       headers: { ...(body ? { 'content-type': 'application/json' } : {}), ...headers },
       timeoutMs: timeout,
       signal,
-      ...(method === undefined ? {} : { method }),
-      ...(body === undefined ? {} : { body }),
-      ...(tls === undefined ? {} : { tls }),
+      method,
+      body,
+      tls,
     })
   }
 

@@ -43,12 +43,12 @@ export class WebhookNotifier implements Notifier {
       const headers = { ...this.#headers(revealed, body), 'x-watchdog-delivery': message.key }
       const answer = await httpCall({
         url,
-        ...(method === undefined ? {} : { method }),
+        method,
         headers,
         body,
         timeoutMs: timeout,
         signal,
-        ...(tls === undefined ? {} : { tls }),
+        tls,
       })
       if (!answer.ok) return unanswered(answer)
       if (answer.status >= 200 && answer.status < 300) return { ok: true }

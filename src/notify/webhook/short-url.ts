@@ -48,7 +48,7 @@ export function fromUrl(url: URL): FromUrl<WebhookSettings> {
       url: new Disclosed(address),
       headers: Object.fromEntries(all.map(([name, value]) => [name, new Disclosed(value)])),
       ...(method === 'POST' ? {} : { method }),
-      ...(form === undefined ? {} : { form }),
+      form,
       timeout: 10_000,
     },
   }

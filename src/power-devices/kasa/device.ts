@@ -53,8 +53,8 @@ type Seen = { readonly info: Sysinfo; readonly via: TransportLabel }
 const readingOf = ({ outlet, state, alias }: Outlet, watts?: number): OutletReading => ({
   outlet,
   state,
-  ...(watts === undefined ? {} : { watts }),
-  ...(alias === undefined ? {} : { alias }),
+  watts,
+  alias,
 })
 
 /** The outlet by its number, counted from 0; its alias is not a name that a person could not change by accident. */
@@ -93,7 +93,7 @@ export class KasaDevice implements PowerDevice {
       const identity: DeviceIdentity = {
         deviceId: info.deviceId,
         model: info.model,
-        ...(info.firmware === undefined ? {} : { firmware: info.firmware }),
+        firmware: info.firmware,
         transport: via,
         outlets: info.outlets.map((outlet) => readingOf(outlet)),
       }

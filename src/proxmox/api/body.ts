@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
+import type { CodedFailure, Result } from '../../core/result.ts'
 
 export type BodyLimit = {
   /** Of the text, after unpacking. */
@@ -9,16 +10,16 @@ export type BodyLimit = {
   readonly beyond: 'fail' | 'keep-end'
 }
 
-export type Body =
-  | {
-      readonly ok: true
-      readonly text: string
-      /** As they came over the wire. */
-      readonly wireBytes: number
-      /** Left out before `text`. */
-      readonly droppedBytes: number
-    }
-  | { readonly ok: false; readonly code: 'too-large' | 'malformed-answer'; readonly sentence: string }
+export type Body = Result<
+  {
+    text: string
+    /** As they came over the wire. */
+    wireBytes: number
+    /** Left out before `text`. */
+    droppedBytes: number
+  },
+  CodedFailure<'too-large' | 'malformed-answer'>
+>
 
 /** So many times the limit is read of an answer whose end is wanted. */
 const READS_TIMES = 16

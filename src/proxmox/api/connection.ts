@@ -2,6 +2,7 @@ import type { ClientRequest, IncomingMessage } from 'node:http'
 import { Agent, type RequestOptions, request } from 'node:https'
 import type { TLSSocket } from 'node:tls'
 import type { ApiFailure } from '../../core/cluster/types.ts'
+import type { Failure } from '../../core/result.ts'
 import { loadPin, type Pin, type Pinning } from '../../tls/pinning.ts'
 import { type BodyLimit, readBody } from './body.ts'
 
@@ -28,13 +29,11 @@ export type RawAnswer = {
 }
 
 /** The sentence goes on from the name of the endpoint and holds no secret. */
-export type ExchangeFailure = {
-  readonly ok: false
-  readonly code: ApiFailure
-  readonly sentence: string
+export type ExchangeFailure = Failure<{
+  code: ApiFailure
   /** The request had left. */
-  readonly mayHaveArrived: boolean
-}
+  mayHaveArrived: boolean
+}>
 
 /** pveproxy closes a connection that was idle for 5 s: ours are given up before, so that none is used while it closes. */
 const IDLE_MS = 4_000
@@ -155,7 +154,7 @@ async function answered(incoming: IncomingMessage, limit: BodyLimit): Promise<Ra
     status: incoming.statusCode ?? 0,
     reason: incoming.statusMessage ?? '',
     contentType: incoming.headers['content-type'] ?? '',
-    ...(incoming.headers.date === undefined ? {} : { date: incoming.headers.date }),
+    date: incoming.headers.date,
     text: body.text,
     wireBytes: body.wireBytes,
     droppedBytes: body.droppedBytes,

@@ -1,5 +1,6 @@
 import type { ApiFailure } from '../../core/cluster/types.ts'
 import { spell } from '../../core/phrase.ts'
+import type { Failure } from '../../core/result.ts'
 import type { At } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { CallStat } from '../../ports/cluster.ts'
@@ -34,14 +35,12 @@ export type ApiAnswer = {
 }
 export type TextAnswer = Omit<ApiAnswer, 'data'> & { readonly text: string; readonly droppedBytes: number }
 
-export type CallFailure = {
-  readonly ok: false
-  readonly code: ApiFailure
-  readonly sentence: string
-  readonly at: At
+export type CallFailure = Failure<{
+  code: ApiFailure
+  at: At
   /** A write may have taken effect. */
-  readonly mayHaveArrived: boolean
-}
+  mayHaveArrived: boolean
+}>
 export type CallOutcome<T> = { readonly ok: true; readonly value: T } | CallFailure
 
 export type EndpointParts = {
@@ -199,7 +198,7 @@ export class Endpoint {
       method: request.method,
       target,
       headers,
-      ...(body === undefined ? {} : { body }),
+      body,
       limit,
       signal: deadline.signal,
     })

@@ -1,10 +1,11 @@
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
 import type { ApiFailure } from '../../core/cluster/types.ts'
+import type { CodedFailure, Result } from '../../core/result.ts'
 import type { Clock } from '../../ports/clock.ts'
 
 export type Headers = Readonly<Record<string, string>>
 /** The sentence goes on from the name of the endpoint. */
-export type NoHeaders = { readonly ok: false; readonly code: ApiFailure; readonly sentence: string }
+export type NoHeaders = CodedFailure<ApiFailure>
 export type HeadersOutcome = { readonly ok: true; readonly headers: Headers } | NoHeaders
 
 /** `POST /access/ticket` at the endpoint, without credentials. */
@@ -24,9 +25,7 @@ export interface Identity {
   veiled(text: string): string
 }
 
-export type Revealed =
-  | { readonly ok: true; readonly value: string }
-  | { readonly ok: false; readonly code: 'secret-missing'; readonly sentence: string }
+export type Revealed = Result<{ value: string }, CodedFailure<'secret-missing'>>
 
 export function revealed(secret: Revealable): Revealed {
   try {

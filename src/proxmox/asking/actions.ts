@@ -64,7 +64,7 @@ async function write(
   request: ApiRequest,
   signal: AbortSignal | undefined,
 ): Promise<ApiOutcome<unknown>> {
-  const options = { section: 'action', ...(signal === undefined ? {} : { signal }) }
+  const options = { section: 'action', signal }
   const outcome = await cluster.ask('write', node, (endpoint) => endpoint.call(request, options))
   return outcome.ok ? { ok: true, value: outcome.value.data } : outcome
 }

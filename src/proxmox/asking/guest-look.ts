@@ -18,7 +18,7 @@ export async function lookAtGuest(
   signal?: AbortSignal,
 ): Promise<ApiOutcome<GuestLook>> {
   const [type, vmid] = guest.split('/')
-  const options = { section: 'action', ...(signal === undefined ? {} : { signal }) }
+  const options = { section: 'action', signal }
   const ask = (path: string, params: NonNullable<ApiRequest['params']>) =>
     cluster.ask('read', node, (endpoint) => endpoint.call({ method: 'GET', path, params }, options))
   const settings = await ask(`/nodes/{node}/${type}/{vmid}/config`, { node, vmid: Number(vmid) })

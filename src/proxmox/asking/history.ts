@@ -18,10 +18,7 @@ export async function askHistory(
   }
   const params = { ...place.params, timeframe: query.timeframe, cf: query.cf }
   const outcome = await cluster.ask('read', place.node, (endpoint) =>
-    endpoint.call(
-      { method: 'GET', path: place.path, params },
-      { section: 'history', ...(signal === undefined ? {} : { signal }) },
-    ),
+    endpoint.call({ method: 'GET', path: place.path, params }, { section: 'history', signal }),
   )
   if (!outcome.ok) return outcome
   const points = readHistory(outcome.value.data)

@@ -30,7 +30,7 @@ export async function askJournal(
     ...(ranged ? {} : { lastentries: Math.max(1, whole(lastEntries ?? 1000) ?? 1) }),
   }
   const maxBytes = Math.min(query.maxBytes ?? DEFAULT_BYTES, MAX_BYTES)
-  const options = { section: 'journal', maxBytes, patience: PATIENCE, ...(signal === undefined ? {} : { signal }) }
+  const options = { section: 'journal', maxBytes, patience: PATIENCE, signal }
   const outcome = await cluster.ask('read', node, (endpoint) =>
     endpoint.callText({ method: 'GET', path: PATH, params }, options, 'keep-end'),
   )

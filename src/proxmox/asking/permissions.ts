@@ -8,7 +8,7 @@ export async function askPermissions(
   cluster: ClusterAsk,
   signal?: AbortSignal,
 ): Promise<ApiOutcome<Readonly<Record<string, readonly string[]>>>> {
-  const options = { section: 'permissions', ...(signal === undefined ? {} : { signal }) }
+  const options = { section: 'permissions', signal }
   const outcome = await cluster.ask('read', undefined, (endpoint) =>
     endpoint.call({ method: 'GET', path: '/access/permissions' }, options),
   )

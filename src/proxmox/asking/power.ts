@@ -16,7 +16,7 @@ export async function actOnPower(
 ): Promise<ApiOutcome<TaskEnd | undefined>> {
   const found = requestOf(action)
   if (typeof found === 'string') return forPeople('not-found', found)
-  const options = { section: 'action', ...(signal === undefined ? {} : { signal }) }
+  const options = { section: 'action', signal }
   const call = (request: ApiRequest) => cluster.ask('write', found.at, (endpoint) => endpoint.call(request, options))
   let outcome = await call(found.request)
   if (!outcome.ok && outcome.code === 'rejected' && found.before !== undefined) outcome = await call(found.before)
@@ -37,7 +37,7 @@ export async function askWakeAddress(
   node: string,
   signal?: AbortSignal,
 ): Promise<ApiOutcome<string | undefined>> {
-  const options = { section: 'config', ...(signal === undefined ? {} : { signal }) }
+  const options = { section: 'config', signal }
   const outcome = await cluster.ask('read', node, (endpoint) =>
     endpoint.call({ method: 'GET', path: '/nodes/{node}/config', params: { node } }, options),
   )
@@ -93,5 +93,5 @@ function requestOf(action: PowerAction): Found | string {
 }
 
 function post(path: string, params: ApiRequest['params']): ApiRequest {
-  return { method: 'POST', path, ...(params === undefined ? {} : { params }) }
+  return { method: 'POST', path, params }
 }

@@ -27,10 +27,7 @@ export async function waitForTask(
   let last = ''
   for (let pauseMs = EVERY_MS; ; pauseMs = Math.min(AT_MAX_EVERY_MS, pauseMs * 1.5)) {
     const outcome = await cluster.ask('read', node, (endpoint) =>
-      endpoint.call(
-        { method: 'GET', path: PATH, params: { node, upid } },
-        { section: 'task-status', ...(signal === undefined ? {} : { signal }) },
-      ),
+      endpoint.call({ method: 'GET', path: PATH, params: { node, upid } }, { section: 'task-status', signal }),
     )
     if (signal?.aborted === true) return forPeople('aborted', `The end of the task ${upid} was not waited for.`)
     if (outcome.ok) {

@@ -42,7 +42,7 @@ export function compose(
     severity: loudest((firing.length > 0 ? firing : alerts).map(({ severity }) => severity)),
     title: titleOf(alerts),
     alerts,
-    ...(late === undefined ? {} : { late }),
+    late,
     createdMs: delivery.createdMs,
     sender,
     ...(timeZone === undefined ? {} : { timeZone }),
@@ -73,16 +73,16 @@ function alertOf({ incident, event, story, folded, state }: NotifiedIncident, ba
     labels,
     annotations,
     startsMs: incident.startsMs,
-    ...(endsMs === undefined ? {} : { endsMs }),
+    endsMs,
     ...(runbookUrl === undefined ? {} : { runbookUrl }),
-    ...(link === undefined ? {} : { link }),
-    ...(acknowledged === undefined ? {} : { acknowledgedBy: acknowledged.by }),
+    link,
+    acknowledgedBy: acknowledged?.by,
     timeline: story
       .filter(({ kind }) => SHOWN.includes(kind))
       .slice(-MAX_LINES)
       .map(({ atMs, sentence }) => ({ atMs, sentence })),
     folded,
-    ...(state === undefined ? {} : { state }),
+    state,
   }
 }
 

@@ -1,17 +1,17 @@
+import type { Failure, Result } from '../../result.ts'
 import type { Delivery } from '../types.ts'
 import { waitMs } from './retry.ts'
 
 /** What came of a try. A `SendOutcome` of a notifier is one. */
-export type Tried =
-  | { readonly ok: true; readonly rest?: string }
-  | {
-      readonly ok: false
-      readonly code: string
-      readonly sentence: string
-      readonly advice: 'later' | 'plain' | 'anew' | 'never'
-      readonly retryAfterMs?: number
-      readonly progress?: string
-    }
+export type Tried = Result<
+  { rest?: string },
+  Failure<{
+    code: string
+    advice: 'later' | 'plain' | 'anew' | 'never'
+    retryAfterMs?: number
+    progress?: string
+  }>
+>
 
 export type AfterTry = {
   readonly delivery: Delivery

@@ -25,8 +25,8 @@ export function statusOf(expectation: Expectation, watched: Watched, graceFrom: 
   const left = leftMs(expectation, watched, graceFrom, now)
   return {
     name,
-    ...(last === undefined ? {} : { lastMs: last.wallMs }),
-    ...(period === undefined ? {} : { periodMs: period }),
+    lastMs: last?.wallMs,
+    periodMs: period,
     ...(missing === undefined ? { dueMs: now.wallMs + left } : {}),
     state,
     sentence: sentenceOf(state, expectation, watched, left),

@@ -142,7 +142,7 @@ describe('a reminder', () => {
 
   test('is noted when it is told', () => {
     expect(toldNow(incident({ told: false }), HOUR, 100)).toMatchObject({ told: true, remindAtMs: 100 + HOUR })
-    expect(toldNow(incident({ told: false, remindAtMs: 5 }), 0, 100)).not.toHaveProperty('remindAtMs')
+    expect(toldNow(incident({ told: false, remindAtMs: 5 }), 0, 100).remindAtMs).toBeUndefined()
   })
 })
 

@@ -18,5 +18,5 @@ export function nextReminderMs(
 export function toldNow(incident: Incident, everyMs: number, nowMs: number): Incident {
   const { remindAtMs: _, ...rest } = incident
   const remindAtMs = nextReminderMs(incident, everyMs, nowMs)
-  return { ...rest, told: true, ...(remindAtMs === undefined ? {} : { remindAtMs }) }
+  return { ...rest, told: true, remindAtMs }
 }

@@ -159,7 +159,7 @@ function rest(sight: Sight, { key, name, subject, fired }: AlertRecord, resolved
     state: 'quiet',
     since: sight.now,
     resolvedAt,
-    ...(fired === undefined ? {} : { fired }),
+    fired,
   })
 }
 

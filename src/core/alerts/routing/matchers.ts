@@ -1,3 +1,4 @@
+import type { Result } from '../../result.ts'
 import type { AlertSeverity, Labels } from '../types.ts'
 
 /** One condition on a label. A label that is missing counts as empty, as Alertmanager has it. */
@@ -9,9 +10,7 @@ export type Matcher = {
   readonly pattern?: RegExp
 }
 
-export type ParsedMatcher =
-  | { readonly ok: true; readonly matcher: Matcher }
-  | { readonly ok: false; readonly sentence: string }
+export type ParsedMatcher = Result<{ matcher: Matcher }>
 
 const FORM = /^\s*([^\s=!~"'{},]+)\s*(=~|!~|!=|=)\s*([\s\S]*?)\s*$/
 /** Longer values are compared by their begin: a label from outside must not keep a pattern busy. */

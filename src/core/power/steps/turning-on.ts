@@ -119,7 +119,7 @@ function finish(draft: Draft, operation: PowerOperation): void {
     if (leg.offCommittedAt === undefined && operation.kind !== 'on') continue
     const key = outletKey(leg.ref)
     const timerUntil = leg.timerArmed === 'yes' ? (leg.deviceTimerAt ?? latestTimer(draft, operation)) : undefined
-    draft.put('outlets', key, { key, lastState: 'on', ...(timerUntil === undefined ? {} : { timerUntil }) })
+    draft.put('outlets', key, { key, lastState: 'on', timerUntil })
   }
   tellFinish(draft, operation, about)
   draft.wakeIn(0)
@@ -140,7 +140,7 @@ function finish(draft: Draft, operation: PowerOperation): void {
               intent: operation.id,
               outlets: operation.legs.map(({ ref }) => outletKey(ref)),
               sawSilence: operation.sawSilence === true,
-              ...(operation.allOffAt === undefined ? {} : { offAt: operation.allOffAt }),
+              offAt: operation.allOffAt,
               since: draft.now,
               until: later(draft.now, host.bootGraceMs),
             },

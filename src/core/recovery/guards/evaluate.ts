@@ -76,7 +76,7 @@ function situationOf(
     purpose,
     silent,
     isHeldAnyway: (other) => isHeldAnyway(situationOf(state, other, purpose, now, undefined, silent)),
-    ...(self === undefined ? {} : { self }),
+    self,
   }
 }
 

@@ -35,11 +35,11 @@ export function loadsOf(state: State, policy: UpsPolicy, unit: string): UnitLoad
   const whole = isMetered ? total : 1
   const hosts = metered.map(({ host, watts: own }) => ({
     host,
-    ...(own === undefined ? {} : { watts: own }),
+    watts: own,
     ratio: (own ?? share) / whole,
   }))
   const taken = hosts.reduce((all, { ratio }) => all + ratio, 0)
-  return { unit, ...(watts === undefined ? {} : { watts }), hosts, restRatio: Math.max(0, 1 - taken) }
+  return { unit, watts, hosts, restRatio: Math.max(0, 1 - taken) }
 }
 
 /** What a UPS carries now, in percent of what it can; undefined where it does not tell, or is not heard. */

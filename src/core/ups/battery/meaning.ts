@@ -65,7 +65,7 @@ function believed(told: UpsReading, tells: Meaning['tells']): UpsReading {
   const isRuntime = runtimeMs !== undefined && ((isOnBattery && isLow) || (runtimeMs > 0 && !isOdd))
   return {
     ...rest,
-    ...(charge === undefined ? {} : { chargePercent: charge }),
+    chargePercent: charge,
     ...(isRuntime ? { runtimeMs } : {}),
   }
 }

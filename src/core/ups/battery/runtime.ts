@@ -70,8 +70,8 @@ export function batteryOf(
   )
   return {
     onBatteryMs: isAll ? Math.min(...times) : Math.max(...times),
-    ...(chargePercent === undefined ? {} : { chargePercent }),
-    ...(runtimeMs === undefined ? {} : { runtimeMs }),
+    chargePercent,
+    runtimeMs,
     low: isAll ? each.every(({ low }) => low) : each.some(({ low }) => low),
   }
 }
@@ -104,8 +104,8 @@ function leftOf(
   return {
     unit: row.unit,
     onBatteryMs: (part?.onBatteryMs ?? 0) + running,
-    ...(told.chargePercent === undefined ? {} : { chargePercent: told.chargePercent }),
-    ...(runtimeMs === undefined ? {} : { runtimeMs }),
+    chargePercent: told.chargePercent,
+    runtimeMs,
     low: row.low,
   }
 }

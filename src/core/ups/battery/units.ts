@@ -33,9 +33,9 @@ function unitNow(told: UpsReading, meaning: Meaning | undefined, before: UnitNow
   return {
     unit: told.ups,
     reading,
-    ...(heard === undefined ? {} : { heard }),
+    heard,
     ...(isHeard ? {} : { silentSince: before?.silentSince ?? told.at }),
-    ...(meaning?.discharging === undefined ? {} : { discharging: meaning.discharging }),
+    discharging: meaning?.discharging,
     told: before?.told ?? [],
   }
 }

@@ -60,11 +60,11 @@ export class BatteryModel {
       hearing: 'heard',
       connection: this.#connection,
       status: this.onBattery ? ['OB', 'DISCHRG', ...(this.#isLow(chargePercent, runtimeMs) ? ['LB'] : [])] : ['OL'],
-      ...(chargePercent === undefined ? {} : { chargePercent }),
-      ...(runtimeMs === undefined ? {} : { runtimeMs }),
+      chargePercent,
+      runtimeMs,
       ...(loadPercent === undefined ? {} : { loadPercent: loadPercent * load }),
-      ...(watts === undefined ? {} : { watts }),
-      ...(nominalWatts === undefined ? {} : { nominalWatts }),
+      watts,
+      nominalWatts,
     }
   }
 

@@ -37,7 +37,7 @@ export function forecastOutage(state: State, at: At, supposed: Suppositions = {}
     hosts: ups.hosts.map(({ host }) => hostOf(state, ups, run, host)),
     clusters: clustersOf(state, ups),
     timeline: timelineOf(run, backs),
-    ...(backs.backAtMs === undefined ? {} : { mainsBackAfterMs: backs.backAtMs }),
+    mainsBackAfterMs: backs.backAtMs,
     ends: backs.isOver ? 'over' : 'horizon',
     supposed: suppositions(state, ups, run, supposed),
   }
@@ -87,7 +87,7 @@ function play(run: ForecastRun, live: PowerOutage | undefined, supposed: Supposi
     left = Object.fromEntries(run.batteries.map(({ unit, chargePercent }) => [unit, chargePercent]))
     run.restore()
   }
-  return { isOver: false, left, empty, ...(backAtMs === undefined ? {} : { backAtMs }) }
+  return { isOver: false, left, empty, backAtMs }
 }
 
 function isAllDown(run: ForecastRun, outage: PowerOutage | undefined): boolean {
@@ -110,13 +110,13 @@ function unitOf(state: State, battery: ForecastRun['batteries'][number], course:
   const emptyAfterMs = course.empty[unit]
   return {
     unit,
-    ...(chargePercent === undefined ? {} : { chargePercent }),
-    ...(runtimeMs === undefined ? {} : { runtimeMs }),
-    ...(loads.watts === undefined ? {} : { watts: loads.watts }),
+    chargePercent,
+    runtimeMs,
+    watts: loads.watts,
     loads: loads.hosts,
     restRatio: loads.restRatio,
-    ...(leftPercent === undefined ? {} : { leftPercent }),
-    ...(emptyAfterMs === undefined ? {} : { emptyAfterMs }),
+    leftPercent,
+    emptyAfterMs,
   }
 }
 
@@ -128,10 +128,10 @@ function hostOf(state: State, policy: UpsPolicy, run: ForecastRun, host: string)
   const backAfterMs = when('power-node-back')
   return {
     ...needOf(state, policy, fed as NonNullable<typeof fed>),
-    ...(stage === undefined ? {} : { stage }),
-    ...(offAfterMs === undefined ? {} : { offAfterMs }),
+    stage,
+    offAfterMs,
     ...(run.site.lostAtMs(host) === undefined ? {} : { lostPowerAfterMs: run.site.lostAtMs(host) as number }),
-    ...(backAfterMs === undefined ? {} : { backAfterMs }),
+    backAfterMs,
   }
 }
 

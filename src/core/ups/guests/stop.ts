@@ -58,7 +58,7 @@ function freshGuest(edit: OutageEdit, cluster: string, guest: SiteGuest, host: s
     name: guest.name,
     node: guest.node,
     ...(host === undefined ? {} : { host }),
-    ...(guest.order === undefined ? {} : { order: guest.order }),
+    order: guest.order,
     downMs: guest.downMs ?? edit.policy.guestDownMs,
     upMs: guest.upMs ?? 0,
     shed: false,

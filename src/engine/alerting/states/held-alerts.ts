@@ -139,7 +139,7 @@ export class HeldAlerts {
     if (isOver && shownUntilMs === undefined) this.#held.set(key, { ...held, overSinceMs })
     const state = shownUntilMs === undefined ? undefined : { isMoment: true, forMs: shownUntilMs - nowMs }
     const event = incident.status
-    return [{ incident: asState(incident), event, story: [], folded: 0, ...(state === undefined ? {} : { state }) }]
+    return [{ incident: asState(incident), event, story: [], folded: 0, state }]
   }
 
   /**

@@ -78,8 +78,8 @@ export class Repeater {
       const { name, trouble } = server
       return {
         name,
-        ...(trouble === undefined ? {} : { trouble }),
-        ...(awaySinceMs === undefined ? {} : { awaySinceMs }),
+        trouble,
+        awaySinceMs,
       }
     })
   }

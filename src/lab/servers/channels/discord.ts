@@ -138,10 +138,10 @@ export class DiscordManners implements ChannelManners {
     this.#lastId += 4_194_304n
     const message: DiscordMessage = {
       id: String(this.#lastId),
-      ...(thread === undefined ? {} : { thread }),
+      thread,
       content,
       embeds,
-      ...(body.username === undefined ? {} : { username: body.username }),
+      username: body.username,
       pinged: pingedBy(content, body.allowed_mentions),
       edits: 0,
     }

@@ -56,9 +56,9 @@ export function publicationIn(text: string, limits: { messageLimit: number; titl
       ...(title === undefined || title === '' ? {} : { title: decodeWords(title) }),
       ...(priority === 0 ? {} : { priority }),
       ...(tags.length === 0 ? {} : { tags: tags.join(',').split(',') }),
-      ...(click === undefined ? {} : { click }),
+      click,
       ...(actions.length === 0 ? {} : { actions }),
-      ...(sequence_id === undefined ? {} : { sequence_id }),
+      sequence_id,
     },
   }
 }

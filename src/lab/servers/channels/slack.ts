@@ -97,7 +97,7 @@ function shownAs({ text = '', blocks, thread_ts: thread }: Message): SlackMessag
     notification: unescaped(text),
     links: [...new Set(sequences.filter((inner) => !/^[!@#]/.test(inner)).map(unescaped))],
     pinged: [...new Set(pinged)],
-    ...(thread === undefined ? {} : { thread }),
+    thread,
   }
 }
 

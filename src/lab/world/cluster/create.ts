@@ -135,7 +135,7 @@ function createNode(world: World, spec: NodeSpec, index: number, bornMs: number)
     autostarted: running ? 1 : 0,
     maintenance: false,
     clockSkewMs: spec.clockSkewMs ?? 0,
-    ...(spec.wakeAddress === undefined ? {} : { wakeAddress: spec.wakeAddress }),
+    wakeAddress: spec.wakeAddress,
     updates: spec.updates ?? [],
     runningKernel: kernel,
     newestKernel: spec.newestKernel ?? kernel,
