@@ -28,6 +28,7 @@ const MODULES: Record<string, BenchModule> = {
   'growing-hosts': growing('hosts'),
   'growing-clusters': growing('clusters'),
   'growing-alerts': growing('alerts'),
+  'growing-files': growing('files'),
   store: async () => benchStore(),
   'alert-store': alertStore,
   'alert-acks': alertAcks,
@@ -63,7 +64,7 @@ process.exitCode = missed > 0 ? 1 : 0
 
 /** What the tests have brought serves here as well: the program finds it in the PATH, as on a machine that has it. */
 async function usePeers(): Promise<void> {
-  if ('missing' in peer('fping')) await bringPeers((told) => console.error(told))
+  if ('missing' in peer('fping')) await bringPeers((line) => console.error(line))
   const fping = peer('fping')
   if ('path' in fping) process.env.PATH = `${process.env.PATH ?? ''}${delimiter}${dirname(fping.path)}`
 }

@@ -8,7 +8,7 @@ const bin = (name: string) => fileURLToPath(new URL(`../../bin/${name}`, import.
 const MAIN = fileURLToPath(new URL('./main.ts', import.meta.url))
 
 /** One part of what grows with a site, in a process of its own with the small heap that the program has. */
-export function growing(part: 'hosts' | 'clusters' | 'alerts'): BenchModule {
+export function growing(part: 'hosts' | 'clusters' | 'alerts' | 'files'): BenchModule {
   return async () => {
     const { stdout } = await promisify(execFile)(bin('node'), [...heapFlags(), MAIN, part])
     return JSON.parse(stdout)

@@ -16,7 +16,7 @@ import { configurationOf, LargeSite, LargeSiteDaemon, textOf } from './site.ts'
 
 const HOSTS = { of: 'hosts', usual: 500 }
 /** Until each host is down, and its guards were asked a few times. */
-const SILENT_ROUNDS = 5
+const FAILED_ROUNDS = 5
 const CANVAS = { paint: painter(false), columns: 100 }
 
 const textFor = once(textOf)
@@ -30,7 +30,7 @@ const aliveAt = once((size) => {
 })
 const deadAt = once((size) => {
   const site = aliveAt(size).copy()
-  for (let round = 0; round < SILENT_ROUNDS; round += 1) site.round('silence')
+  for (let round = 0; round < FAILED_ROUNDS; round += 1) site.round('silence')
   return site
 })
 
@@ -63,14 +63,14 @@ const PARTS: readonly Omit<Sized, 'of' | 'usual'>[] = [
       }),
   },
   {
-    name: `${SILENT_ROUNDS} rounds in which all die`,
+    name: `${FAILED_ROUNDS} rounds in which all die`,
     prepare: (size, index) =>
       stored(() => {
         const site = aliveAt(size, index).copy()
         return [
           site,
           () => {
-            for (let round = 0; round < SILENT_ROUNDS; round += 1) site.round('silence')
+            for (let round = 0; round < FAILED_ROUNDS; round += 1) site.round('silence')
           },
         ]
       }),

@@ -60,7 +60,7 @@ const NO_DISK: Journal = { load: () => EMPTY_SNAPSHOT, commit: () => ({ ok: true
 
 const atMs = (monoMs: number): At => ({ wallMs: 1_700_000_000_000 + monoMs, bootId: 'boot', monoMs })
 
-/** The site in the core: it is told of rounds and looks at devices, and keeps what it decides. */
+/** The site in the core: it is fed rounds and device checks, and keeps what it decides. */
 export class LargeSite {
   #memory: Memory
   #nowMs: number

@@ -1,0 +1,60 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { loadConfiguration } from '../../src/app/configuration/load.ts'
+import { createLog } from '../../src/app/log.ts'
+import { startDaemon } from '../../src/app/start.ts'
+import { SystemClock } from '../../src/app/system-clock.ts'
+import { judgeFiles } from '../../src/cli/judge-files.ts'
+import { breadcrumb } from '../../src/store/samples.ts'
+import type { BenchModule } from '../row.ts'
+import { grown, type Work } from './grown.ts'
+
+/** What many files, and large ones, cost. */
+export const growingFiles: BenchModule = async () => [
+  await grown({ name: 'start, until the first ON is under way', of: 'breadcrumbs', usual: 1_000, prepare: start }),
+  await grown({ name: 'why --journal', of: 'lines', usual: 20_000, prepare: why }),
+]
+
+/** All breadcrumbs are read and sorted before the first is acted on; the others follow at a fixed rate. */
+function start(count: number): Work {
+  const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
+  mkdirSync(join(directory, 'breadcrumbs'))
+  for (let index = 0; index < count; index += 1) {
+    const left = breadcrumb({ intent: `plan-${index}`, device: 'strip', outlet: `${index}` })
+    writeFileSync(join(directory, 'breadcrumbs', `i-plan-${index}.0.json`), JSON.stringify(left))
+  }
+  const text = [
+    `stateDirectory: ${directory}`,
+    'http: { listen: 127.0.0.1, port: 18994 }',
+    'powerDevices: [{ name: strip, driver: kasa, address: 127.0.0.1, port: 18995, legacyPort: 18995 }]',
+  ].join('\n')
+  const load = () => loadConfiguration({ text, env: {} })
+  return {
+    async run() {
+      const started = await startDaemon({ load, clock: new SystemClock(), log: createLog('silent'), onFatal: () => {} })
+      if (!started.ok) throw new Error(`the watchdog does not start: ${JSON.stringify(started)}`)
+      while (Object.keys(started.daemon.state().intents).length === 0) await sleep(10)
+      await started.stop(AbortSignal.abort())
+    },
+    close: () => rmSync(directory, { recursive: true, force: true }),
+  }
+}
+
+function why(count: number): Work {
+  const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
+  const journal = join(directory, 'journal.txt')
+  const lines = Array.from({ length: count }, (_, index) => {
+    const time = new Date(Date.UTC(2026, 0, 1, 0, 0, index)).toISOString().replace('Z', '000+00:00')
+    return `${time} pve1 pveproxy[1200]: worker ${index} started\n`
+  })
+  writeFileSync(journal, lines.join(''))
+  return {
+    async run() {
+      const judged = await judgeFiles({ journal }, undefined)
+      if (!judged.ok) throw new Error(judged.sentence)
+    },
+    close: () => rmSync(directory, { recursive: true, force: true }),
+  }
+}
