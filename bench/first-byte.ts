@@ -10,7 +10,7 @@ const LIMIT_MS = 250
 const VICTIM = 'pve2'
 
 /**
- * How long after the answer that decides (the last silent probe of the round that makes a host down) the first byte
+ * How long after the answer that decides (the last unanswered probe of the round that makes a host down) the first byte
  * reaches the strip: commit, queue, connection and request, on real sockets, with the strip's emulator in this process.
  */
 export async function firstByte(): Promise<readonly BenchRow[]> {

@@ -9,7 +9,7 @@ const BATCH = 500
 const BATCHES = 5
 
 /**
- * One complete outage of one of three hosts under the documented times: it hangs, three rounds are silent, its outlet is
+ * One complete outage of one of three hosts under the documented times: it hangs, three rounds get no reply, its outlet is
  * off for ten minutes, it boots and is recovered. World, probes, strip and its timers are simulated as in the tests.
  */
 function outage(): Simulation {

@@ -21,7 +21,7 @@ export type BenchRow = {
 const COMMITS = 500
 const ROUNDS = 5
 const EVENTS = 200_000
-/** A commit of the engine (an intent, a host, an event) may take this share of what one bare row takes. */
+/** A commit of the engine (a power operation, a host, an event) may take this share of what one bare row takes. */
 const MIN_RATE_RATIO = 0.4
 const MAX_OPEN_MS = 500
 

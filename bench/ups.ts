@@ -22,7 +22,7 @@ export async function ups(): Promise<readonly BenchRow[]> {
   return [...(await reaction()), await cpu()]
 }
 
-/** From the moment in which mains fails until that is committed and told, at the usual poll of a second. */
+/** From the moment in which mains fails until that is committed and reported, at the usual poll of a second. */
 async function reaction(): Promise<readonly BenchRow[]> {
   const spec = { ...smallLab(), upses: [{ name: 'ups', strips: ['strip'], capacityWattHours: 165 }] }
   const site = await LabSite.open({ spec })
@@ -37,7 +37,7 @@ async function reaction(): Promise<readonly BenchRow[]> {
     // What `ups notify` does, as the NOTIFYCMD of an upsmon.
     const notified = await failures(site, running, () => running.daemon.upsControl()?.look())
     return [
-      row('a UPS on battery is told, by poll, slowest', Math.max(...polled)),
+      row('a UPS on battery is reported, by poll, slowest', Math.max(...polled)),
       row('by poll, median', median(polled)),
       row('by a notification, slowest', Math.max(...notified)),
     ]

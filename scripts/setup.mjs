@@ -46,7 +46,7 @@ async function install() {
     npm.once('close', (code, signal) => resolve(code === 0 ? undefined : (signal ?? `exit code ${code}`)))
   })
   if (interruptedBy !== undefined) {
-    console.error('The set-up was not finished. The same command begins it anew.')
+    console.error('The set-up was not finished. The same command starts it again.')
     return 128 + constants.signals[interruptedBy]
   }
   if (ended !== undefined) {

@@ -1,4 +1,4 @@
-# Pushes the image of the newest release. Each week it is built anew even if its base is the same: the packages that it adds
+# Pushes the image of the newest release. Each week it is rebuilt even if its base is the same: the packages that it adds
 # to the base get fixes, too.
 name: Image
 
@@ -90,7 +90,7 @@ jobs:
           COMMIT: ${{ needs.release.outputs.commit }}
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
-          # The day is for those who pin: the other two move when the image is built anew.
+          # The day is for those who pin: the other two move when the image is rebuilt.
           docker buildx imagetools create \
             --tag "$IMAGE:${TAG#v}" --tag "$IMAGE:$COMMIT" --tag "$IMAGE:${TAG#v}-$(date --utc +%Y%m%d)" \
             "$IMAGE:$COMMIT-amd64" "$IMAGE:$COMMIT-arm64"

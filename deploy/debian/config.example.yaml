@@ -1,13 +1,13 @@
 # An example for /etc/proxmox-watchdog/config.yaml. `proxmox-watchdog init ADDRESS-OF-THE-STRIP` writes one with the
 # outlets of yours. All keys: /usr/share/doc/proxmox-watchdog/docs/configuration.md
 
-# Nothing is switched: it tells each power cycle that it would have made. `act` once you trust it.
+# Nothing is switched: it reports each power cycle that it would have made. `act` once you trust it.
 mode: dry-run
 
 # This machine alone may ask; 0.0.0.0 where Prometheus does from elsewhere.
 http: { listen: 127.0.0.1 }
 
-# Something that always answers: it tells our own trouble from that of the hosts.
+# Something that always answers: it shows that the watchdog's own network works.
 references:
   - { name: gateway, address: 192.168.1.1 }
 

@@ -131,7 +131,7 @@ sums=$(dirname "$package")/SHA256SUMS
 if [[ -f $sums ]]; then
   expected=$(awk -v file="${package##*/}" '{ sub(/^[*]?(\.\/)?/, "", $2) } $2 == file { print $1 }' "$sums")
   [[ $(sha256sum <"$package") == "$expected  -" ]] ||
-    die "$package is not the one that $sums names: it is damaged, or of another version. Get both anew."
+    die "$package is not the one that $sums names: it is damaged, or of another version. Download both again."
 fi
 # shellcheck disable=SC2016
 read -r is version made_for < <(dpkg-deb --show --showformat '${Package} ${Version} ${Architecture}\n' "$package")
@@ -293,7 +293,7 @@ if [[ ! $template ]]; then
   [[ $offered || $dry_run ]] || die "Proxmox offers no template of Debian. Can $node reach download.proxmox.com? See /var/log/pveam.log."
   store=${stores%%$'\n'*}
   run pveam download "$store" "${offered:=debian-12-standard}"
-  # It ends well even where the download did not: so look.
+  # It exits with 0 even where the download failed: so check.
   [[ $dry_run ]] && template=$store:vztmpl/$offered || template=$(find_template)
   [[ $template ]] || die "The template $offered was not downloaded, for the reason above."
 fi

@@ -34,7 +34,7 @@ export function manual(program: Command, version: string, date: Date): string {
     plain(program.description()),
     '.PP',
     plain('Most commands ask the running service, and need root or a user in the group proxmox-watchdog.'),
-    plain('`proxmox-watchdog help COMMAND` tells all about one.'),
+    plain('`proxmox-watchdog help COMMAND` describes one in full.'),
     '.SH COMMANDS',
     ...commands,
     '.SH OPTIONS',

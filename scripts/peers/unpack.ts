@@ -23,7 +23,7 @@ const PROGRAM_DIRS = ['lib/nut', 'usr/bin', 'usr/sbin', 'bin', 'sbin', 'usr/libe
 
 /**
  * Unpacks one peer into `cache/NAME/`; a small wrapper `cache/NAME/run/PROGRAM` points each program at its own libraries. Nothing
- * outside `cache` is changed. Quick where it is there already: a stamp tells whether the recipe and the system are the same.
+ * outside `cache` is changed. Quick where it is there already: a stamp shows whether the recipe and the system are the same.
  */
 export async function unpack(
   recipe: Recipe,

@@ -1,6 +1,6 @@
 export type Named = { readonly name: string; readonly why: string }
 
-/** What came of a test run. Skipped tests are told with their reason; failed ones by name. */
+/** What came of a test run. Skipped tests are listed with their reason; failed ones by name. */
 export type Summary = {
   readonly passed: number
   readonly failed: readonly Named[]

@@ -29,7 +29,7 @@ const accepted: string[] = []
 const refused = new Map<string, CommitOutcome>()
 const mixedGroups: string[][] = []
 
-/** One group of callers; which of them were told that their alert is written. */
+/** One group of callers; which of them got the answer that their alert is written. */
 async function group(): Promise<number> {
   const names = Array.from({ length: TOGETHER }, () => `${++number}`)
   const large = { summary: 'x'.repeat(2_000) }

@@ -23,7 +23,7 @@ async function stateOf(daemon: Awaited<ReturnType<AlertSite['start']>>, name: st
   return (JSON.parse(text) as { heartbeatsIn: Expected[] }).heartbeatsIn.find((each) => each.name === name)?.state
 }
 
-test('a watchdog that falls silent is paged for by the one outside, and its return is told', async (context) => {
+test('a watchdog that stops responding is paged for by the one outside, and its return is reported', async (context) => {
   const { watched, watcher } = await watching(context)
   const outside = await watcher.start()
   const inside = await watched.start()
@@ -50,7 +50,7 @@ test('one that says of itself that it is ill is paged for with its reasons', asy
   await watcher.arrives(({ status }) => status === 'resolved', 'its end')
 })
 
-test('Alertmanager’s Watchdog is a sign of life, and is told to nobody', async (context) => {
+test('Alertmanager’s Watchdog is a sign of life, and notifies nobody', async (context) => {
   const watcher = await openAlertSite(context)
   watcher.configure({ deadman: { expect: [{ name: 'alertmanager', alert: ['alertname=Watchdog'] }] } })
   const daemon = await watcher.start()

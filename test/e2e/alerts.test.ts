@@ -9,7 +9,7 @@ test('an alert that came in by a hook arrives, and a resolved one after it', asy
   expect(await site.post('/hooks/alertmanager', fromAlertmanager([alert]))).toMatchObject({ status: 200 })
   const fired = await site.arrives(({ status }) => status === 'firing', 'the firing alert')
   expect(fired.alerts.map(({ labels }) => labels.alertname)).toEqual(['DiskFull'])
-  // Alertmanager repeats itself; nobody is told twice.
+  // Alertmanager repeats itself; nobody is notified twice.
   await site.post('/hooks/alertmanager', fromAlertmanager([alert]))
   const resolved = { ...alert, status: 'resolved', endsAt: '2026-03-01T02:25:00Z' }
   await site.post('/hooks/alertmanager', fromAlertmanager([resolved], 'resolved'))
@@ -19,7 +19,7 @@ test('an alert that came in by a hook arrives, and a resolved one after it', asy
   expect(daemon.output).not.toContain(TOKEN)
 })
 
-test('what fires and resolves while the channel is down is told as one message when it is up', async (context) => {
+test('what fires and resolves while the channel is down is sent as one message when it is up', async (context) => {
   const site = await openAlertSite(context)
   site.sink.mode = 'reset'
   const daemon = await site.start()

@@ -44,7 +44,7 @@ describe.concurrent('a wall clock that jumps', () => {
     expect(site.marks()).toEqual([])
   })
 
-  test('before the verdict: ahead voids what was seen and begins the grace anew, back changes nothing', async (context) => {
+  test('before the verdict: ahead voids what was seen and restarts the grace, back changes nothing', async (context) => {
     const site = await openSite(context)
     const clock = new JumpingClock()
     const daemon = await InProcess.start(site, clock)

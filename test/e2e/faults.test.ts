@@ -67,7 +67,7 @@ function program(file: string, lines: string): void {
 }
 
 describe.concurrent('fping', () => {
-  test('missing, and ping too: told once, no OFF, no crash; there again, it is used', async (context) => {
+  test('missing, and ping too: reported once, no OFF, no crash; there again, it is used', async (context) => {
     const { site, path, fping } = await byIcmp(context, 2_500)
     const daemon = site.start({ env: { PATH: path } })
     expect((await daemon.tells('probe-broken')).sentence).toMatch(
@@ -92,7 +92,7 @@ describe.concurrent('fping', () => {
     ['fails', 'echo "fping: can\'t create socket (must run as root?)" >&2; exit 4'],
     ['says something odd', 'while :; do echo "what is this"; sleep 0.01; done'],
     ['never ends', 'exec sleep 1000'],
-  ] as const)('that %s: told, no OFF, and no process is left behind', async ([, lines], context) => {
+  ] as const)('that %s: reported, no OFF, and no process is left behind', async ([, lines], context) => {
     const { site, path, fping } = await byIcmp(context)
     const pids = join(site.directory, 'pids')
     program(fping, `echo $$ >> "${pids}"\n${lines}`)

@@ -42,7 +42,7 @@ const healthIs = (daemon: DaemonProcess, status: number) =>
   until(async () => (await daemon.get('/healthz')).status === status)
 
 describe.skipIf(reason !== undefined)('a full disk', () => {
-  test.concurrent('no cycle begins, and says why; what is off comes on all the same; with room again all is well', async (context) => {
+  test.concurrent('no cycle begins, and says why; what is off comes on all the same; with room again it is healthy', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching({ wrapper: onSmallDisk(site.stateDirectory), ownMounts: true })
     fill(daemon)

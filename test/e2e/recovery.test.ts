@@ -4,7 +4,7 @@ import type { DaemonProcess } from './site/daemon-process.ts'
 import { HOLD_MS, type LabSite, openSite, smallLab } from './site/lab-site.ts'
 import { PATIENCE_MS, until } from './site/until.ts'
 
-/** The sequence of what was told of one host, without what any other run might add. */
+/** The sequence of what was reported of one host, without what any other run might add. */
 async function story(daemon: DaemonProcess, host: string): Promise<string[]> {
   const told = await daemon.events('limit=1000')
   const quiet = new Set(['host-silent', 'refused', 'host-wedged', 'host-unknown'])
@@ -71,7 +71,7 @@ describe.concurrent('the real program on real sockets', () => {
     expect(daemon.stderr).toBe('')
   })
 
-  test('in mode dry-run it tells the cycle and switches nothing', async (context) => {
+  test('in mode dry-run it reports the cycle and switches nothing', async (context) => {
     const site = await openSite(context)
     site.configure((configuration) => ({ ...configuration, mode: 'dry-run' }))
     const daemon = await site.startWatching()
@@ -85,7 +85,7 @@ describe.concurrent('the real program on real sockets', () => {
     orderly(site)
   })
 
-  test('a wedged host is told, and cycled only where that is configured', async (context) => {
+  test('a wedged host is reported, and cycled only where that is configured', async (context) => {
     const site = await openSite(context)
     site.configure((configuration) => ({
       ...configuration,

@@ -6,7 +6,7 @@ import { until } from './site/until.ts'
 
 /** Long enough for what is done meanwhile. */
 const HOLD = '4s'
-/** A file is read anew in a process of its own, which has to come up first. */
+/** A file is reloaded in a process of its own, which has to come up first. */
 const HOLD_OVER_RELOAD = '15s'
 
 async function cutsPower(context: Parameters<typeof openSite>[0], timers: boolean, hold = HOLD) {

@@ -52,7 +52,7 @@ test('a second process is refused with the pid of the first, as is a third', asy
   expect(acquireLock(directory)).toMatchObject({ ok: false, code: 'in-use', pid: first.child.pid })
 })
 
-test('the lock is free in the moment its process is gone, whether it ended well or by SIGKILL', async () => {
+test('the lock is free in the moment its process is gone, whether it ended cleanly or by SIGKILL', async () => {
   for (const end of ['SIGKILL', 'end', 'SIGKILL'] as const) {
     const { child, answer } = await instance()
     expect(answer).toEqual({ ok: true })

@@ -7,7 +7,7 @@ import { breadcrumb, told } from '../../src/store/samples.ts'
 
 /**
  * Commits as fast as it can, and says the number of each commit once it was acknowledged, until it is killed.
- * Commit n writes host `h<n mod 7>` with n cycles, removes another, and tells an event `n`; a breadcrumb goes before it.
+ * Commit n writes host `h<n mod 7>` with n cycles, removes another, and records an event `n`; a breadcrumb goes before it.
  */
 const [directory = '', first = '1'] = process.argv.slice(2)
 const now = () => ({ wallMs: Date.now(), bootId: 'boot', monoMs: performance.now() })

@@ -272,7 +272,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     expect(changes()).toEqual([])
   })
 
-  test('takes the package beside it, if it is whole and for this machine; a second container only when told to', () => {
+  test('takes the package beside it, if it is whole and for this machine; a second container only on request', () => {
     const beside = mkdtempSync(join(folder, 'beside-'))
     const copy = join(beside, 'install.sh')
     cpSync(script, copy)

@@ -8,7 +8,7 @@ inputs:
     description: What the image is called here
     default: proxmox-watchdog
   version:
-    description: The version that its label tells, or its tag
+    description: The version that its label names, or its tag
     default: unreleased
 runs:
   using: composite
@@ -32,5 +32,5 @@ runs:
         image-ref: ${{ inputs.image }}
         severity: HIGH,CRITICAL
         exit-code: '1'
-        # Debian has always some that nobody has mended: no build can be without them.
+        # Debian always has some without a fix: no build can be without them.
         ignore-unfixed: 'true'

@@ -3,7 +3,7 @@ kind: ConfigMap
 metadata:
   name: watchdog-config
 data:
-  # `dry-run` tells what it would switch, `act` switches.
+  # `dry-run` reports what it would switch, `act` switches.
   MODE: dry-run
   # NAME=ADDRESS@OUTLET, with commas between: pve1=192.168.1.105@0,pve2=192.168.1.106@1,nas=192.168.30.10
   HOSTS: REPLACE-ME

@@ -141,7 +141,7 @@ export class DaemonProcess {
     return last as Status
   }
 
-  /** Waits until something was told, and answers the newest such event. */
+  /** Waits until something was reported, and answers the newest such event. */
   async tells(code: string, isSo: (event: Event) => boolean = () => true, withinMs = PATIENCE_MS): Promise<Event> {
     let found: Event | undefined
     await this.#until(
@@ -155,7 +155,7 @@ export class DaemonProcess {
     return found as Event
   }
 
-  /** Waits until something was told so many times. */
+  /** Waits until something was reported so many times. */
   async tellsTimes(code: string, times: number): Promise<void> {
     const isSo = async () => (await this.codes()).filter((told) => told === code).length >= times
     await this.#until(isSo, `${times} events ${code}`, PATIENCE_MS)

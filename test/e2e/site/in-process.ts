@@ -37,7 +37,7 @@ export class InProcess {
       return found !== undefined
     })
     if (!come)
-      throw new Error(`${codes.join(' or ')} was not told, but ${this.told.map((told) => told.code).join(', ')}`)
+      throw new Error(`${codes.join(' or ')} was not reported, but ${this.told.map((told) => told.code).join(', ')}`)
     return found as Event
   }
 

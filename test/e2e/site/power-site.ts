@@ -14,7 +14,7 @@ export type UpsdPlace = {
   readonly password: string
 }
 
-/** The four nodes hang on one UPS, go in two phases within seconds, and come back by their outlets. */
+/** The four nodes hang on one UPS, go in two stages within seconds, and come back by their outlets. */
 export function configurePower(
   site: LabSite,
   { server, port, username, password }: UpsdPlace,
