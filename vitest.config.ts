@@ -20,11 +20,14 @@ const PURE = ['src/core/**/*.test.ts', 'src/config/**/*.test.ts']
 const SIMULATED = ['test/sim/**/*.test.ts']
 const setupFiles = ['scripts/test/give-way.ts']
 
+// The same as bin/proxmox-watchdog has: each file is compiled once, not once for each test file.
+process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL('node_modules/.cache/node', import.meta.url))
+
 export default defineConfig({
-  resolve: {
-    alias: [{ find: /^fast-check$/, replacement: fileURLToPath(new URL('scripts/test/seeded.ts', import.meta.url)) }],
-  },
   test: {
+    // Node runs the source as it does for users. Vite's runner makes a getter of each import, which slows simulations.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    setupFiles: ['scripts/test/seeded.ts'],
     // Waits are on conditions: only what hangs lasts this long, however slow and busy the machine is.
     testTimeout: 900_000,
     hookTimeout: 300_000,

@@ -10,7 +10,7 @@ export const CHANNEL_ORDERS = {
 } as const
 export type ChannelOrder = keyof typeof CHANNEL_ORDERS
 
-/** What stands in the channel: `posted` anew, or `changed` where it stood. */
+/** What stands in the channel: newly `posted`, or `changed` where it stood. */
 export type Arrival = { readonly how: 'posted' | 'changed'; readonly text: string }
 
 /** Of everything in the lab the one place where alerts arrive: a Discord on loopback, as strict as the real one. */
@@ -44,7 +44,7 @@ export class LabChannel {
     return { ok: true, sentence }
   }
 
-  /** Tells each message as it arrives. Answers how to stop. */
+  /** Reports each message as it arrives. Returns a function that stops this. */
   onArrival(report: (arrival: Arrival) => void): () => void {
     return this.#server.watch(() => {
       for (const { id, content, embeds } of this.#manners.messages) {

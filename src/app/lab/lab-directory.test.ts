@@ -74,7 +74,7 @@ describe('the folder of the lab', () => {
     expect([existsSync(socket), existsSync(paths.password)]).toEqual([true, false])
   })
 
-  it('is made anew for this user alone', () => {
+  it('is created afresh for this user alone', () => {
     expect(prepareLabDirectory(paths, 'secret')).toBeUndefined()
     expect([existsSync(socket), lstatSync(paths.directory).mode & 0o777]).toEqual([false, 0o700])
   })

@@ -8,7 +8,7 @@ export type Pair = readonly [name: string, words: string]
 /** Words that have less room than this stand below their name. */
 const MIN_WORDS = 30
 
-/** What the person watching is told; the rest is in the event history. */
+/** Not shown to the person watching; they are in the event history. */
 const QUIET = new Set([
   'watchdog-started',
   'identity-pinned',
@@ -30,12 +30,12 @@ const GOOD = new Set([
   'power-mains-back',
 ])
 
-/** A host that boots after a cycle of ours is silent, and not cycled for that. Everybody expects it. */
+/** A host that boots after a power cycle does not respond, and is not cycled for that. Everybody expects it. */
 function isWaiting({ code, guards }: Event): boolean {
   return code === 'refused' && guards?.every((guard) => guard === 'boot-grace' || guard === 'cycle-in-flight') === true
 }
 
-/** Tells what happens, one line each, in the lab's own time. */
+/** Prints what happens, one line each, in the lab's own time. */
 export class Narrator {
   readonly #write: (text: string) => void
   readonly #colour: boolean
@@ -56,7 +56,7 @@ export class Narrator {
     this.#startMs = options.startMs
   }
 
-  /** The first answers of these hosts are told in one line, once all of them have come. */
+  /** The first answers of these hosts are shown in one line, once all of them have come. */
   greet(hosts: readonly string[]): void {
     this.#greeted = hosts
     this.#strangers = new Set(hosts)
@@ -67,15 +67,15 @@ export class Narrator {
     this.#line(atMs, this.#paint('36', '>'), '36', sentence)
   }
 
-  narrate(told: Event): void {
-    if (QUIET.has(told.code) || isWaiting(told)) return
-    if (told.code === 'host-up' && told.host !== undefined && this.#strangers.delete(told.host)) {
+  narrate(event: Event): void {
+    if (QUIET.has(event.code) || isWaiting(event)) return
+    if (event.code === 'host-up' && event.host !== undefined && this.#strangers.delete(event.host)) {
       if (this.#strangers.size > 0) return
-      return this.#line(told.at.monoMs, this.#paint('32', '✔'), '', `${list(this.#greeted)} answer.`)
+      return this.#line(event.at.monoMs, this.#paint('32', '✔'), '', `${list(this.#greeted)} are up.`)
     }
-    const code = GOOD.has(told.code) ? '32' : COLOUR[told.severity]
-    const mark = GOOD.has(told.code) ? '✔' : MARK[told.severity]
-    this.#line(told.at.monoMs, this.#paint(code, mark), '', told.sentence)
+    const code = GOOD.has(event.code) ? '32' : COLOUR[event.severity]
+    const mark = GOOD.has(event.code) ? '✔' : MARK[event.severity]
+    this.#line(event.at.monoMs, this.#paint(code, mark), '', event.sentence)
   }
 
   /** A message that arrived in the lab's channel. */

@@ -23,12 +23,13 @@ import {
   removeLabDirectory,
 } from './lab-directory.ts'
 import { Narrator, type Pair } from './narrator.ts'
+import { paceOfMachine } from './pace.ts'
 import { type TourEnd, tour } from './tour.ts'
 
 export type LabRunOptions = {
   readonly env: NodeJS.ProcessEnv
-  /** Lab seconds in a real one. */
-  readonly pace: number
+  /** Lab seconds in a real one; by default what this machine can follow. */
+  readonly pace?: number
   /** Play the tour; else the lab waits for orders from another terminal. */
   readonly tour: boolean
   /** Go on after the tour, until interrupted. */
@@ -54,7 +55,7 @@ export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
   )
   let remove = () => {}
   try {
-    const clock = new PacedClock(options.pace)
+    const clock = new PacedClock(options.pace ?? (await paceOfMachine()))
     const place = await openLab(options, clock)
     const { lab, paths, number } = place
     remove = () => removeLabDirectory(paths)
@@ -83,9 +84,9 @@ type Place = { readonly lab: Lab; readonly number: number; readonly paths: LabPa
 
 /**
  * Labs at once differ in their network, which only one of them can listen in: its number is that of the lab, and of its
- * folder. What another user put in the place of a folder is told and left alone.
+ * folder. What another user put in the place of a folder is reported and left alone.
  */
-async function openLab({ env, pace, write }: LabRunOptions, clock: PacedClock): Promise<Place> {
+async function openLab({ env, write }: LabRunOptions, clock: PacedClock): Promise<Place> {
   let taken = ''
   for (let number = 1; number <= MAX_LABS; number++) {
     const paths = labPaths(labDirectory(env, number))
@@ -97,7 +98,7 @@ async function openLab({ env, pace, write }: LabRunOptions, clock: PacedClock): 
     try {
       const lab = await startLab({
         spec: homeLabWithUps(),
-        timeScale: pace,
+        timeScale: clock.pace,
         network: networkOf(number),
         // Nodes and watchdog live by the same clock, which runs fast.
         proxmox: { wallStartMs: () => clock.now().wallMs, wallScale: 1 },
@@ -138,7 +139,7 @@ async function runIn(
   channel.writeWebhook(paths.webhook)
   writeFileSync(paths.apiToken, `${LAB_API_TOKEN.secret}\n`, { mode: 0o600 })
   writeFileSync(paths.upsPassword, `${LAB_UPSD_USER.password}\n`, { mode: 0o600 })
-  writeFileSync(paths.configuration, labConfiguration(lab, paths, HTTP_PORT + number - 1))
+  writeFileSync(paths.configuration, labConfiguration(lab, paths, HTTP_PORT + number - 1, clock.pace))
   const narrator = new Narrator({ ...options, startMs: clock.now().monoMs })
   const started = await startDaemon({
     // The lab never takes over what the environment says of real machines.
@@ -158,7 +159,7 @@ async function runIn(
   }
   const control = await serveLabControl(lab, channel, paths.socket)
   channel.onArrival((arrival) => narrator.arrived(clock.now().monoMs, arrival))
-  started.daemon.subscribe((told: Event) => narrator.narrate(told))
+  started.daemon.subscribe((event: Event) => narrator.narrate(event))
   try {
     const end = await play(site, started, narrator, options, interrupted.signal)
     if (end === 'failed') return { ok: false, code: 'tour-failed', sentence: 'The tour did not end as it should.' }
@@ -177,7 +178,7 @@ async function play(
   signal: AbortSignal,
 ): Promise<TourEnd> {
   const { lab, clock, number } = site
-  introduce(site, started, narrator, options.pace)
+  introduce(site, started, narrator)
   const end = options.tour ? await tour({ lab, daemon: started.daemon, narrator, clock, signal }) : 'done'
   if (!options.stay || signal.aborted) return end
   narrator.heading('The lab goes on until Ctrl-C. From another terminal:')
@@ -189,22 +190,22 @@ async function play(
 
 const HINTS = [
   ['status --watch', 'what the watchdog sees'],
-  ['explain pve2', 'why it does, or does not'],
+  ['explain pve2', 'why it acts, or does not'],
   ['lab hang pve2', 'or: wedge, cut-net, heal'],
   ['lab strip offline', 'and online again'],
   ['cluster', 'nodes, quorum, HA, guests; lab partition pve1 to see it change'],
   ['lab guest app3 stop', 'or: lab storage nas full, lab qdevice down, lab backup fail'],
   ['lab mains off', 'the UPS carries them; ups status, ups plan; lab mains on'],
   ['lab discord down', 'or: ratelimit, up: alerts wait, and none is lost'],
-  ['alerts list', 'what fires, and who was told'],
+  ['alerts list', 'what is firing, and who was notified'],
 ] as const
 
-function introduce({ lab, channel }: Site, started: Started, narrator: Narrator, pace: number): void {
+function introduce({ lab, channel, clock }: Site, started: Started, narrator: Narrator): void {
   const { hosts, strips, gateway, upses, upsd } = lab.state()
   const tcp = started.http.tcp()
   narrator.greet(hosts.map(({ name }) => name))
   narrator.heading('A simulated lab on real sockets, and the real watchdog on it')
-  narrator.plain(`  Nothing outside this machine is touched. A second here is ${spell(pace * 1000)} in the lab.`)
+  narrator.plain(`  Nothing outside this machine is touched. A second here is ${spell(clock.pace * 1000)} in the lab.`)
   narrator.pairs([
     ...hosts.map(({ name, address, httpsPort, supplies }): Pair => {
       const remark = name === 'nas' ? ' (protected, only watched)' : ''

@@ -23,7 +23,7 @@ const PATIENCE_MS = 40 * 60_000
 /** One host hangs, is found dead, cycled and seen alive again. */
 export async function tour(tour: Tour): Promise<TourEnd> {
   const seen: Event[] = []
-  const unsubscribe = tour.daemon.subscribe((told) => seen.push(told))
+  const unsubscribe = tour.daemon.subscribe((event) => seen.push(event))
   try {
     if (!(await allUp(tour))) return ended(tour)
     // The start-up grace has to pass before anything may be switched.
@@ -32,7 +32,7 @@ export async function tour(tour: Tour): Promise<TourEnd> {
     await tour.lab.act({ kind: 'hang', host: VICTIM })
     tour.narrator.stage(
       tour.clock.now().monoMs,
-      `${VICTIM} hangs: its kernel is dead, it draws power and answers nothing.`,
+      `${VICTIM} hangs: its kernel is dead, it draws power and does not respond.`,
     )
     const hungAt = tour.clock.now().monoMs
     for (const code of ['host-down', 'cycle-begun', 'outlets-off', 'cycle-done', 'host-recovered'] as const) {
@@ -47,7 +47,7 @@ export async function tour(tour: Tour): Promise<TourEnd> {
 
 function ended({ signal, narrator }: Tour): TourEnd {
   if (signal.aborted) return 'interrupted'
-  narrator.plain('  The next step did not come. That is a mistake of ours; please report it with the lines above.')
+  narrator.plain('  The next step did not come. This is an internal error; please report it with the lines above.')
   return 'failed'
 }
 
@@ -62,7 +62,7 @@ async function allUp({ daemon, clock, signal }: Tour): Promise<boolean> {
 }
 
 async function waitFor({ daemon, clock, signal }: Tour, seen: readonly Event[], code: EventCode): Promise<boolean> {
-  const come = () => seen.some((told) => told.code === code && told.host === VICTIM)
+  const come = () => seen.some((event) => event.code === code && event.host === VICTIM)
   const until = clock.now().monoMs + PATIENCE_MS
   const patience = new AbortController()
   const unsubscribe = daemon.subscribe(() => {
@@ -75,29 +75,30 @@ async function waitFor({ daemon, clock, signal }: Tour, seen: readonly Event[], 
 }
 
 function summarise({ narrator, daemon, lab, clock }: Tour, seen: readonly Event[], hungAt: number): void {
-  const at = (code: EventCode) => seen.find((told) => told.code === code && told.host === VICTIM)?.at.monoMs ?? hungAt
+  const at = (code: EventCode) =>
+    seen.find((event) => event.code === code && event.host === VICTIM)?.at.monoMs ?? hungAt
   const state = daemon.state()
   const cuts = lab.state().cuts.map(({ host }) => host)
   const violations = lab.state().violations.length
   narrator.heading('Summary')
   narrator.plain(
-    `  ${VICTIM} was found dead ${spell(at('host-down') - hungAt)} after it hung: ${state.policy.failureThreshold} rounds without an answer.`,
+    `  ${VICTIM} was found dead ${spell(at('host-down') - hungAt)} after it hung: ${state.policy.failureThreshold} rounds without a reply.`,
   )
   narrator.plain(
     `  Its outlet was verified off ${spell(at('outlets-off') - at('host-down'))} later, and stayed off for ${spell(state.policy.offHoldMs)}.`,
   )
   narrator.plain(
-    `  It answered again ${spell(at('host-recovered') - at('cycle-done'))} after its outlet was verified on.`,
+    `  It responded again ${spell(at('host-recovered') - at('cycle-done'))} after its outlet was verified on.`,
   )
   narrator.plain(
-    `  From hang to answer: ${spell(at('host-recovered') - hungAt)} in the lab, ${spell((at('host-recovered') - hungAt) / clock.pace)} here.`,
+    `  From hang to reply: ${spell(at('host-recovered') - hungAt)} in the lab, ${spell((at('host-recovered') - hungAt) / clock.pace)} here.`,
   )
   narrator.plain(
     `  Power was cut ${cuts.length === 1 ? 'once' : `${cuts.length} times`} (${[...new Set(cuts)].join(', ')}); no other host lost anything.`,
   )
   if (violations > 0)
-    narrator.plain(`  The strip noted ${violations} violations of its protocol. That is a mistake of ours.`)
+    narrator.plain(`  The strip noted ${violations} violations of its protocol. This is an internal error.`)
   narrator.plain(
-    `  The counter of ${VICTIM} stays at 1 of ${state.policy.maxCyclesPerOutage} until it has been well for ${spell(state.policy.clearAfterHealthyMs)}.`,
+    `  The counter of ${VICTIM} stays at 1 of ${state.policy.maxCyclesPerOutage} until it has been healthy for ${spell(state.policy.clearAfterHealthyMs)}.`,
   )
 }
