@@ -30,7 +30,7 @@ describe.skipIf(reason)('files and folders', () => {
     expect(places(code.filter(own), /\b(?:test|it|describe|suite)\.only\b/)).toEqual([])
   })
 
-  test('nothing tells where it was made', () => {
+  test('nothing reveals where it was made', () => {
     const machine =
       /(?<![\w.])\/(?:work|root|home\/\w+)\/|https?:\/\/[\w.-]*(?:npmjs|npmmirror|artifactory|verdaccio)[\w.-]*/
     expect(places(readable.filter(own), machine)).toEqual([])

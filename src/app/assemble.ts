@@ -3,12 +3,13 @@ import { toPolicy } from '../config/policy.ts'
 import { standInProbe } from '../config/stand-in.ts'
 import { REFERENCE } from '../core/evidence/observe.ts'
 import type { Policy, ReferencePolicy } from '../core/policy.ts'
-import { type Channel, ProbeRounds } from '../engine/probe-rounds.ts'
+import { ProbeRounds, type RoundTarget } from '../engine/probe-rounds.ts'
 import type { Clock } from '../ports/clock.ts'
 import { OFF_LEAVES_WITHIN_MS, type PowerDevice } from '../ports/power-device.ts'
+import type { Probe } from '../ports/probe.ts'
 import { ownAddresses } from './configuration/surroundings.ts'
 import { defaultGateway } from './default-gateway.ts'
-import { createPowerDevice, createProbes } from './registry/create.ts'
+import { REGISTRIES, registered } from './registry/registries.ts'
 
 export type Assembly = {
   readonly policy: Policy
@@ -17,22 +18,32 @@ export type Assembly = {
   readonly configuration: Configuration
 }
 
-/** Everything that a configuration asks for, created but not yet used. */
-export function assemble(configuration: Configuration, clock: Clock): Assembly {
+/** What watching and switching need of a configuration, loaded and created but not yet used. */
+export async function assemble(configuration: Configuration, clock: Clock): Promise<Assembly> {
   const referenced = withGateway(configuration)
   const policy = paced(toPolicy(referenced, ownAddresses()), clock)
   const isConfigured = referenced === configuration
+  const targets = targetsOf(referenced)
+  const [devices, probes] = await Promise.all([createDevices(configuration), createProbes(targets)])
   return {
     policy: isConfigured ? policy : { ...policy, references: policy.references.map(standIn) },
-    probing: new ProbeRounds({
-      channels: channelsOf(referenced),
-      probes: Object.fromEntries(createProbes(referenced)),
-      clock,
-      vantage: 'here',
-    }),
-    devices: configuration.powerDevices.map(createPowerDevice),
+    probing: new ProbeRounds({ targets, probes, clock, vantage: 'here' }),
+    devices,
     configuration,
   }
+}
+
+function createDevices({ powerDevices }: Configuration): Promise<PowerDevice[]> {
+  return Promise.all(
+    powerDevices.map(({ name, driver, settings }) => registered(REGISTRIES.drivers, driver).create(name, settings)),
+  )
+}
+
+/** One probe of each kind that is used, by kind. */
+async function createProbes(targets: readonly RoundTarget[]): Promise<Record<string, Probe>> {
+  const kinds = new Set(targets.map(({ kind }) => kind))
+  const probes = await Promise.all([...kinds].map((kind) => registered(REGISTRIES.probes, kind).create()))
+  return Object.fromEntries(probes.map((probe) => [probe.kind, probe]))
 }
 
 /** The drivers work in real time: on a paced clock all that they do takes longer. */
@@ -44,17 +55,17 @@ function paced(policy: Policy, clock: Clock): Policy {
   return { ...policy, devices, offLeavesWithinMs: OFF_LEAVES_WITHIN_MS * clock.pace }
 }
 
-function channelsOf({ hosts, references }: Configuration): Channel[] {
+function targetsOf({ hosts, references }: Configuration): RoundTarget[] {
   return [
-    ...hosts.flatMap(({ name, address, channels }) => channels.map((channel) => channelOf(name, address, channel))),
+    ...hosts.flatMap(({ name, address, channels }) => channels.map((probe) => targetOf(name, address, probe))),
     ...references.flatMap(({ name, address, channels }) =>
-      channels.map((channel) => channelOf(`${REFERENCE}${name}`, address, channel)),
+      channels.map((probe) => targetOf(`${REFERENCE}${name}`, address, probe)),
     ),
   ]
 }
 
-function channelOf(of: string, address: string, channel: ProbeConfiguration): Channel {
-  const { name, kind, settings, proves } = channel
+function targetOf(of: string, address: string, probe: ProbeConfiguration): RoundTarget {
+  const { name, kind, settings, proves } = probe
   return { of, name, kind, address, settings, proves }
 }
 

@@ -15,7 +15,7 @@ import type { Assembly } from './assemble.ts'
 import { type DaemonParts, RunningDaemon } from './daemon.ts'
 import { SystemClock } from './system-clock.ts'
 
-/** Nobody is told. */
+/** Nobody is notified. */
 const NO_ALERTING: AlertingConfiguration = {
   channels: [],
   alerts: {
@@ -57,7 +57,7 @@ const POLICY: Policy = {
   devices: [{ name: 'strip', driver: 'fake', slowestCommandMs: 100, outlets: [{ outlet: '0', protected: false }] }],
 }
 
-/** A strip of one outlet that does at once what it is told. */
+/** A strip of one outlet that obeys at once. */
 class PromptStrip implements PowerDevice {
   readonly name = 'strip'
   readonly driver = 'fake'
@@ -92,7 +92,7 @@ function daemonOn(strip: PowerDevice, part: Partial<DaemonParts> = {}, directory
   const clock = new SystemClock()
   const opened = openStore({ directory, now: () => clock.now() })
   if (!opened.ok) throw new Error(opened.sentence)
-  const probing = new ProbeRounds({ channels: [], probes: {}, clock, vantage: 'here' })
+  const probing = new ProbeRounds({ targets: [], probes: {}, clock, vantage: 'here' })
   const assembly: Assembly = { policy: POLICY, probing, devices: [strip], configuration: NOTHING_ELSE }
   const daemon = new RunningDaemon({
     about: { version: '0', startedAt: clock.now(), pid: 1, configuration: 'test', stateDirectory: directory },
@@ -116,12 +116,12 @@ function daemonOn(strip: PowerDevice, part: Partial<DaemonParts> = {}, directory
   return daemon
 }
 
-function tells(daemon: RunningDaemon, code: string): Promise<Event> {
+function reports(daemon: RunningDaemon, code: string): Promise<Event> {
   return new Promise((resolve) => {
-    const stop = daemon.subscribe((told) => {
-      if (told.code !== code) return
+    const stop = daemon.subscribe((event) => {
+      if (event.code !== code) return
       stop()
-      resolve(told)
+      resolve(event)
     })
   })
 }
@@ -129,11 +129,11 @@ function tells(daemon: RunningDaemon, code: string): Promise<Event> {
 test('a listener that throws keeps nothing from happening, and no answer from its order', async () => {
   const strip = new PromptStrip()
   const daemon = daemonOn(strip)
-  await tells(daemon, 'identity-pinned')
+  await reports(daemon, 'identity-pinned')
   daemon.subscribe(() => {
     throw new Error('a full disk under the log')
   })
-  const isOff = tells(daemon, 'outlets-off')
+  const isOff = reports(daemon, 'outlets-off')
   const order = { by: 'test', order: 'switch', target: 'strip/0', reason: 'test', protected: false } as const
   expect(await daemon.order({ ...order, goal: 'off', untilMs: 'release' })).toMatchObject({ code: 'turning-off' })
   await isOff
@@ -141,31 +141,31 @@ test('a listener that throws keeps nothing from happening, and no answer from it
   expect(await daemon.order({ ...order, goal: 'on' })).toMatchObject({ code: 'turning-on' })
 })
 
-test('a reload that meets a mistake of ours is refused, and the watchdog goes on', async () => {
+test('a reload that meets an internal error is refused, and the watchdog goes on', async () => {
   const daemon = daemonOn(new PromptStrip(), {
     reassemble: () => {
       throw new TypeError('clumsy')
     },
   })
-  const refused = tells(daemon, 'configuration-refused')
+  const refused = reports(daemon, 'configuration-refused')
   expect(await daemon.reload()).toMatchObject({ ok: false, sentence: expect.stringContaining('clumsy') })
   await refused
 })
 
-test('marks by the hundred are paid while it watches, and none is left', async () => {
+test('breadcrumbs by the hundred are paid while it watches, and none is left', async () => {
   const directory = temporary()
-  const marks = breadcrumbsIn(directory)
+  const breadcrumbs = breadcrumbsIn(directory)
   const folder = join(directory, 'breadcrumbs')
   mkdirSync(folder)
   for (let index = 0; index < 120; index++) {
-    const mark = breadcrumb({ intent: `cycle-${index}`, device: 'strip', outlet: '0', offAtWallMs: index })
-    writeFileSync(join(folder, `i-cycle-${index}.x.json`), JSON.stringify(mark))
+    const left = breadcrumb({ intent: `cycle-${index}`, device: 'strip', outlet: '0', offAtWallMs: index })
+    writeFileSync(join(folder, `i-cycle-${index}.x.json`), JSON.stringify(left))
   }
   const strip = new PromptStrip()
   strip.on = false
   const daemon = daemonOn(strip, {}, directory)
   expect(strip.on).toBe(false)
-  await expect.poll(() => marks.names(), { timeout: 120_000 }).toEqual([])
+  await expect.poll(() => breadcrumbs.names(), { timeout: 120_000 }).toEqual([])
   await expect.poll(() => Object.keys(daemon.state().intents), { timeout: 120_000 }).toEqual([])
   expect(strip.on).toBe(true)
   expect(daemon.state().outlets['strip/0']?.personOffSince).toBeUndefined()

@@ -32,11 +32,10 @@ import type { RebootsAnswer } from '../ports/reboots.ts'
 import type { UpsControl } from '../ports/ups.ts'
 import type { MarkFolder } from '../store/breadcrumbs.ts'
 import type { Store } from '../store/store.ts'
-import { AlertService } from './alerting/alert-service.ts'
+import { AlertService, loadSenders, type Senders } from './alerting/alert-service.ts'
 import type { Assembly } from './assemble.ts'
-import { OwedMarks } from './owed-marks.ts'
-import type { ClusterService } from './proxmox/cluster-service.ts'
-import { UpsService } from './ups/ups-service.ts'
+import { OptionalServices } from './optional-services.ts'
+import { OwedBreadcrumbs } from './owed-breadcrumbs.ts'
 
 export type DaemonParts = {
   readonly about: About
@@ -53,6 +52,8 @@ export type DaemonParts = {
 
 export type Reassembled = Result<{ assembly: Assembly; note: string }>
 
+type PreparedReload = Result<{ assembly: Assembly; note: string; senders: Senders; useServices: () => Promise<void> }>
+
 /** How long all that is not needed for an ON waits at a start for the first commands to power devices. */
 const COMMANDS_FIRST_MS = 1_000
 const PRUNE_EVERY_MS = 60_000
@@ -65,20 +66,19 @@ export class RunningDaemon implements Daemon {
   readonly #engine: Engine
   readonly #rounds: Rounds
   readonly #checks: DeviceChecks
-  readonly #owed: OwedMarks
-  readonly #alerts: AlertService
-  #clusters: ClusterService | undefined
-  readonly #ups: UpsService
-  readonly #desk: DeviceQueues
-  readonly #listeners = new Set<(told: Event) => void>()
+  readonly #owed: OwedBreadcrumbs
+  readonly #services: OptionalServices
+  #alertService: AlertService | undefined
+  readonly #queues: DeviceQueues
+  readonly #listeners = new Set<(event: Event) => void>()
   #probing: Assembly['probing']
-  /** Devices of a new configuration that wait until no plan uses the old ones. */
+  /** Devices of a new configuration that wait until no power operation uses the old ones. */
   #waiting: PowerDevice[] = []
   #pruneTimer: NodeJS.Timeout | undefined
   readonly #stopping = new AbortController()
   #reloading: Promise<unknown> = Promise.resolve()
   #nextReload: Promise<ReloadAnswer> | undefined
-  #loaded: Promise<void> = Promise.resolve()
+  readonly #loading = Promise.withResolvers<void>()
   #running: Promise<unknown> = Promise.resolve()
 
   constructor(parts: DaemonParts) {
@@ -86,83 +86,87 @@ export class RunningDaemon implements Daemon {
     this.about = parts.about
     this.#parts = parts
     this.#probing = assembly.probing
-    this.#desk = new DeviceQueues(assembly.devices, clock)
+    this.#queues = new DeviceQueues(assembly.devices, clock)
     this.#engine = new Engine({
       clock,
       journal: store,
       breadcrumbs,
       probing: assembly.probing,
-      desk: this.#desk,
-      actions: { run: (action) => this.#ups.actions.run(action) },
+      desk: this.#queues,
+      actions: { run: (action) => this.loaded.then(() => this.#services.ups.actions.run(action)) },
       state: initialState(store.load(), assembly.policy, clock.now()),
-      onEvents: (told) => this.#publish(told),
-      onIncoming: (incoming, committed) => this.#alerts.take(incoming, committed),
+      onEvents: (event) => this.#publish(event),
+      onIncoming: (incoming, committed) => {
+        if (this.#alertService !== undefined) this.#alertService.take(incoming, committed)
+        else void this.loaded.then(() => this.#alerts.take(incoming, committed))
+      },
     })
-    this.#alerts = new AlertService({
-      clock,
-      store: store.alerts,
-      configuration: assembly.configuration.alerting,
-      feed: (event) => this.#engine.feed(event),
-      state: () => this.#engine.state,
-      health: () => ({ lostRounds: this.#rounds.health().lost, storeOk: this.#engine.storeOk }),
-      log: parts.log,
-    })
-    this.#ups = new UpsService({
-      clock,
-      feed: (event) => this.#engine.feed(event),
-      state: () => this.#engine.state,
-      watches: () => this.clusters(),
-      shells: () => this.#clusters?.shells() ?? [],
-      hostOf: (cluster, node) => this.#clusters?.hostOf(cluster, node),
-    })
+    this.#services = new OptionalServices(
+      {
+        clock,
+        tails: store.tails,
+        store: store.alerts,
+        alerting: () => this.#alerts.path.status(),
+        feed: (input) => this.#engine.feed(input),
+        state: () => this.#engine.state,
+        eventsSince: (sinceWallMs) => this.events({ sinceWallMs, limit: MAX_EVENTS }),
+        log: parts.log,
+      },
+      assembly.configuration,
+    )
     this.#rounds = new Rounds(this.#engine, clock, assembly.probing, (sentence, fatal) => this.#late(sentence, fatal))
-    this.#owed = new OwedMarks({
-      marks: breadcrumbs,
+    this.#owed = new OwedBreadcrumbs({
+      breadcrumbs,
       clock,
       state: () => this.#engine.state,
-      feed: (event) => this.#engine.feed(event),
+      feed: (input) => this.#engine.feed(input),
       note: (code, sentence) => this.note(code, sentence),
     })
-    this.#checks = new DeviceChecks(this.#engine, clock, this.#desk, (device) => this.#owed.concerns(device))
+    this.#checks = new DeviceChecks(this.#engine, clock, this.#queues, (device) => this.#owed.concerns(device))
   }
 
   start(storeLost: string | undefined): void {
     const { breadcrumbs, unreadMarks } = this.#owed.begin()
-    this.#alerts.start()
     this.#engine.start(breadcrumbs, storeLost, unreadMarks)
-    // The start writes the plans of what is owed; this sends their first commands, before anything else takes its time.
+    // The start writes the power operations for what is owed; this sends their first commands, before anything else takes its time.
     this.#engine.feed({ kind: 'wake' })
-    this.#loaded = this.#loadClusters()
-    this.#running = Promise.all([this.#rounds.run(), this.#owed.run(), this.#checks.run(), this.#startClusters()])
+    // A reload, and a stop, wait for the services.
+    this.#reloading = this.#startServices()
+    this.#running = Promise.all([this.#rounds.run(), this.#owed.run(), this.#checks.run()])
     this.#pruneTimer = setInterval(() => this.#parts.store.prune(), PRUNE_EVERY_MS)
   }
 
   /** Resolves when all parts are there. An outlet that is owed an ON does not wait for what is loaded after it. */
   get loaded(): Promise<void> {
-    return this.#loaded
+    return this.#loading.promise
   }
 
-  async #loadClusters(): Promise<void> {
-    await this.#desk.commandsDone(AbortSignal.timeout(COMMANDS_FIRST_MS))
-    const { ClusterService } = await import('./proxmox/cluster-service.ts')
+  /** An import that fails here is an internal error, which ends the process. */
+  async #startServices(): Promise<void> {
     const { clock, store, assembly, log } = this.#parts
-    this.#clusters = new ClusterService({
+    await this.#queues.commandsDone(AbortSignal.timeout(COMMANDS_FIRST_MS))
+    const senders = await loadSenders(assembly.configuration.alerting, clock.pace)
+    this.#alertService = new AlertService({
       clock,
-      configuration: assembly.configuration,
-      tails: store.tails,
       store: store.alerts,
-      alerting: () => this.#alerts.path.status(),
-      feed: (event) => this.#engine.feed(event),
+      configuration: assembly.configuration.alerting,
+      feed: (input) => this.#engine.feed(input),
       state: () => this.#engine.state,
-      eventsSince: (sinceWallMs) => this.events({ sinceWallMs, limit: MAX_EVENTS }),
+      health: () => ({ lostRounds: this.#rounds.health().lost, storeOk: this.#engine.storeOk }),
+      senders,
       log,
     })
+    this.#alertService.start()
+    const useServices = await this.#services.prepare(assembly.configuration)
+    // The services exist from this call on; the API need not wait until they have opened their sockets.
+    const started = useServices()
+    this.#loading.resolve()
+    await started
   }
 
-  async #startClusters(): Promise<void> {
-    await this.#loaded
-    await this.#clusters?.start()
-    await this.#ups.use(this.#parts.assembly.configuration.ups)
+  get #alerts(): AlertService {
+    if (this.#alertService === undefined) throw new TypeError('the alert service is used before `loaded`')
+    return this.#alertService
   }
 
   /** Ends gracefully: what we cut is turned on first, unless `signal` aborts. */
@@ -174,13 +178,11 @@ export class RunningDaemon implements Daemon {
     this.#owed.close()
     await this.#engine.stop(signal)
     await this.#reloading
-    await this.#desk.close()
-    await this.#loaded
-    await this.#ups.close()
-    await this.#clusters?.stop()
+    await this.#queues.close()
+    await this.#services.stop()
     await this.#running
     await this.#probing.close()
-    // Last, so that what the end itself told still leaves if it can.
+    // Last, so that what the stop itself reported still leaves if it can.
     await this.#alerts.stop(signal)
   }
 
@@ -194,26 +196,25 @@ export class RunningDaemon implements Daemon {
   }
 
   clusters(): readonly ClusterWatch[] {
-    return this.#clusters?.clusters() ?? []
+    return this.#services.proxmox.clusters()
   }
 
   async audit(): Promise<readonly Finding[]> {
-    await this.#loaded
-    return this.#clusters?.audit() ?? []
+    await this.loaded
+    return this.#services.audit()
   }
 
   nodeWatchdogs(): NodeWatchdogs | undefined {
-    return this.#clusters?.nodeWatchdogs()
+    return this.#services.proxmox.nodeWatchdogs()
   }
 
   upsControl(): UpsControl | undefined {
-    return this.#ups.desk
+    return this.#services.ups.desk
   }
 
   async reboots(node: string, boot?: number): Promise<RebootsAnswer> {
-    await this.#loaded
-    const sentence = 'The nodes are not watched yet.'
-    return this.#clusters?.reboots(node, boot) ?? { ok: false, code: 'unavailable', sentence }
+    await this.loaded
+    return this.#services.proxmox.reboots(node, boot)
   }
 
   proof(): Proof {
@@ -250,7 +251,7 @@ export class RunningDaemon implements Daemon {
     const round = this.#engine.state.roundNow.now
     const reasons: string[] = []
     if (!this.#engine.storeOk) reasons.push('The state cannot be written.')
-    if (lost > 0) reasons.push(`${lost} rounds in a row were lost.`)
+    if (lost > 0) reasons.push(lost === 1 ? 'A round was lost.' : `${lost} rounds in a row were lost.`)
     const first = round !== undefined && round.round > 0
     const { intervalMs } = this.#engine.state.policy
     const sinceMs = round === undefined ? 0 : this.now().monoMs - round.at.monoMs
@@ -288,9 +289,9 @@ export class RunningDaemon implements Daemon {
   }
 
   async #reload(): Promise<ReloadAnswer> {
-    const next = await this.#reassemble()
+    const next = await this.#prepareReload()
     if (this.#stopping.signal.aborted)
-      return { ok: false, sentence: 'The watchdog is stopping: it reads nothing anew.' }
+      return { ok: false, sentence: 'The watchdog is stopping: the configuration is not reloaded.' }
     if (!next.ok) {
       const sentence = `The new configuration is refused, the old one stays in force: ${next.sentence}`
       this.note('configuration-refused', sentence)
@@ -301,21 +302,24 @@ export class RunningDaemon implements Daemon {
     this.#probing = probing
     this.#rounds.useProbing(probing)
     this.#engine.reconfigure(policy, probing)
-    this.#alerts.reconfigure(configuration.alerting)
-    await this.#loaded
-    await this.#clusters?.reconfigure(configuration)
-    await this.#ups.use(configuration.ups)
+    this.#alerts.reconfigure(configuration.alerting, next.senders)
+    await next.useServices()
     this.#waiting = [...devices]
     await this.#replaceIdleDevices()
     await old.close()
     return { ok: true, sentence: next.note }
   }
 
-  async #reassemble(): Promise<Reassembled> {
+  /** Reads and imports everything before anything changes, so that a reload is all or nothing. */
+  async #prepareReload(): Promise<PreparedReload> {
     try {
-      return await this.#parts.reassemble(this.#stopping.signal)
+      const next = await this.#parts.reassemble(this.#stopping.signal)
+      if (!next.ok) return next
+      const { configuration } = next.assembly
+      const senders = await loadSenders(configuration.alerting, this.#parts.clock.pace)
+      return { ...next, senders, useServices: await this.#services.prepare(configuration) }
     } catch (error) {
-      return { ok: false, sentence: `the program made a mistake with it (${messageOf(error)}).` }
+      return { ok: false, sentence: `internal error (${messageOf(error)}).` }
     }
   }
 
@@ -327,32 +331,32 @@ export class RunningDaemon implements Daemon {
     return situationOf(this.#engine.state, this.now())
   }
 
-  subscribe(listener: (told: Event) => void): () => void {
+  subscribe(listener: (event: Event) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  #publish(told: Event): void {
+  #publish(event: Event): void {
     for (const listener of [...this.#listeners]) {
       try {
-        listener(told)
+        listener(event)
       } catch (error) {
         // What was decided is still to be done: a listener's trouble must not come in between.
         process.emitWarning(`A listener failed: ${messageOf(error)}`)
       }
     }
-    this.#alerts.healthMayHaveChanged()
+    this.#alertService?.healthMayHaveChanged()
     if (this.#waiting.length > 0) void this.#replaceIdleDevices()
   }
 
-  /** A plan keeps the device that it began with: a reload must not send its ON elsewhere. */
+  /** A power operation keeps the device that it began with: a reload must not send its ON elsewhere. */
   async #replaceIdleDevices(): Promise<void> {
     const used = new Set(
       Object.values(this.#engine.state.intents).flatMap(({ legs }) => legs.map(({ ref }) => ref.device)),
     )
     const idle = this.#waiting.filter(({ name }) => !used.has(name))
     this.#waiting = this.#waiting.filter(({ name }) => used.has(name))
-    await Promise.all(this.#desk.replace(idle).map((device) => device.close()))
+    await Promise.all(this.#queues.replace(idle).map((device) => device.close()))
   }
 
   #late(sentence: string, fatal: boolean): void {

@@ -6,7 +6,7 @@ const LOG = new URL('./log.ts', import.meta.url).href
 
 function run(lines: string) {
   const source = `
-    import { endAnyway, endOnMistake, outliveReaders } from '${LAST_RESORT}'
+    import { endAnyway, endOnInternalError, outliveReaders } from '${LAST_RESORT}'
     import { createLog } from '${LOG}'
     ${lines}`
   return spawnSync(process.execPath, ['--input-type=module', '-e', source], { encoding: 'utf8', timeout: 30_000 })
@@ -14,7 +14,7 @@ function run(lines: string) {
 
 const CLUMSY = `
   setInterval(() => {}, 1000)
-  endOnMistake(createLog('info'))
+  endOnInternalError(createLog('info'))
   const clumsy = () => { throw Object.assign(new Error('clumsy'), { password: 'hunter2' }) }`
 
 test('an error that nobody caught ends the process with its trace in the log, and nothing else that hangs on it', () => {

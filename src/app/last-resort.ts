@@ -1,18 +1,18 @@
 import type { Log } from './log.ts'
 
-/** EX_SOFTWARE of sysexits(3), as the command line ends after a mistake of ours: a supervisor starts us again. */
+/** EX_SOFTWARE of sysexits(3), as the command line ends after an internal error: a supervisor starts us again. */
 export const EXIT_SOFTWARE = 70
 
 /**
  * An error that nobody caught leaves the memory in doubt, so the process ends at once, to be restarted: what is off is
- * owed on disk and is taken over then. Only the trace is told, since an error's other properties may hold anything.
+ * owed on disk and is taken over then. Only the trace is logged, since an error's other properties may hold anything.
  * Answers how to stop listening.
  */
 export function endOnInternalError(log: Pick<Log, 'fatal'>): () => void {
   const onInternalError = (error: unknown) => {
     const trace = error instanceof Error ? (error.stack ?? error.message) : String(error)
     try {
-      log.fatal({ trace }, 'A mistake of ours: the watchdog ends to be restarted, and takes over what is off.')
+      log.fatal({ trace }, 'Internal error: the watchdog is exiting. Once restarted, it turns on what it turned off.')
     } finally {
       process.exit(EXIT_SOFTWARE)
     }

@@ -29,8 +29,8 @@ export function createLog(level: string, stream: NodeJS.WriteStream = process.st
 }
 
 /** What happened, as a log line. */
-export function logEvent(log: Log, told: Event): void {
-  const { severity, at, sentence, ...about } = told
+export function logEvent(log: Log, event: Event): void {
+  const { severity, at, sentence, ...about } = event
   log[LEVEL_OF[severity]](about, sentence)
 }
 

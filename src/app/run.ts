@@ -35,7 +35,7 @@ const CLOSED_WITHIN_MS = 10_000
 /** Compiled code is kept for the next start then, and not only by an orderly end. */
 const KEEP_COMPILED_AFTER_MS = 20_000
 /** Outlets that a refused start names. */
-const MAX_OWED_TOLD = 20
+const MAX_OWED_NAMED = 20
 
 /** Runs the watchdog until it is asked to stop. Resolves with how it ended; everything is closed then. */
 export async function runDaemon(options: RunOptions): Promise<RunEnd> {
@@ -56,7 +56,9 @@ export async function runDaemon(options: RunOptions): Promise<RunEnd> {
   // step and the exit would hide the exit code.
   onStopSignals(
     (signal) => {
-      log.info(`${signal}: stopping; what is off because of us is turned on first. Once more stops at once.`)
+      log.info(
+        `${signal}: stopping; outlets that the watchdog turned off are turned on first. A second signal stops it at once.`,
+      )
       ending.resolve('ok')
     },
     () => hurry.abort(),
@@ -80,19 +82,19 @@ export async function runDaemon(options: RunOptions): Promise<RunEnd> {
   }
   setTimeout(flushCompileCache, KEEP_COMPILED_AFTER_MS).unref()
   const watched = serviceWatchdog(options.env)
-  const stopTelling =
+  const stopNotifying =
     watched === undefined
       ? undefined
       : notifyServiceWatchdog(watched, () => started.daemon.roundsAreOnTime(), options.env)
   return superviseSignals(started, log, ending, hurry).finally(() => {
-    stopTelling?.()
+    stopNotifying?.()
     forgive()
   })
 }
 
 function readConfiguration(options: RunOptions): Loaded {
   const { env, config } = options
-  const loaded = loadConfiguration({ env, ...(config === undefined ? {} : { file: config }) })
+  const loaded = loadConfiguration({ env, file: config })
   return loaded.ok ? { ...loaded, configuration: inDirectory(loaded.configuration, options) } : loaded
 }
 
@@ -103,17 +105,17 @@ function inDirectory(configuration: Configuration, { stateDirectory }: RunOption
 /** A start that is refused leaves off what an earlier one had turned off: whoever reads the refusal must know. */
 function owedBefore({ env, stateDirectory }: RunOptions): string[] {
   const directory = stateDirectory ?? (env.STATE_DIRECTORY?.split(':')[0] || USUAL_STATE_DIRECTORY)
-  const marks = breadcrumbsIn(directory)
-  const names = marks.names()
+  const breadcrumbs = breadcrumbsIn(directory)
+  const names = breadcrumbs.names()
   const sentences = names
-    .slice(0, MAX_OWED_TOLD)
-    .flatMap((name) => marks.read(name) ?? [])
+    .slice(0, MAX_OWED_NAMED)
+    .flatMap((name) => breadcrumbs.read(name) ?? [])
     .map(
       ({ device, outlet, target }) =>
-        `Outlet ${device}/${outlet} of ${target} was turned off by the watchdog and is not on again. Mend this and start it at once, or turn it on by hand.`,
+        `Outlet ${device}/${outlet} of ${target} was turned off by the watchdog and is still off. Fix the problem above and start the watchdog now, or turn the outlet on by hand.`,
     )
-  const more = names.length - MAX_OWED_TOLD
-  return more > 0 ? [...sentences, `So were ${more} more: their marks are in ${marks.folder}.`] : sentences
+  const more = names.length - MAX_OWED_NAMED
+  return more > 0 ? [...sentences, `And ${more} more: see the breadcrumbs in ${breadcrumbs.folder}.`] : sentences
 }
 
 /** SIGHUP reloads; SIGTERM and SIGINT have `ending` resolve, and a second one is in a hurry. */

@@ -14,7 +14,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true, force: true })
 })
 
-/** A `systemd-notify` that writes down what it was told. */
+/** A `systemd-notify` that writes down what it received. */
 function notifier(): { readonly env: NodeJS.ProcessEnv; readonly heard: () => string[] } {
   const record = join(directory, 'heard')
   const program = join(directory, 'systemd-notify')
@@ -36,7 +36,7 @@ describe('the watchdog of the service manager', () => {
     expect(serviceWatchdog({ ...env, WATCHDOG_USEC: 'soon' })).toBeUndefined()
   })
 
-  it('is told again and again while the watchdog is alive, and nothing once it is not', async () => {
+  it('is notified again and again while the watchdog is alive, and nothing once it is not', async () => {
     const { env, heard } = notifier()
     let alive = true
     const stop = notifyServiceWatchdog({ everyMs: 20, socket: '/the/socket' }, () => alive, env)
@@ -46,7 +46,7 @@ describe('the watchdog of the service manager', () => {
     stop()
   })
 
-  it('is told nothing by a watchdog that is not alive', async () => {
+  it('is sent nothing by a watchdog that is not alive', async () => {
     const { env, heard } = notifier()
     let asked = 0
     const stop = notifyServiceWatchdog(

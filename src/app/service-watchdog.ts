@@ -1,6 +1,6 @@
 import { runChild } from '../process/run-child.ts'
 
-/** What systemd tells a service that it waits for or watches: sd_notify(3), sd_watchdog_enabled(3). */
+/** What systemd passes to a service that it waits for or watches: sd_notify(3), sd_watchdog_enabled(3). */
 export type ServiceWatchdog = { readonly everyMs: number; readonly socket: string }
 
 const NOTIFY_TIMEOUT_MS = 10_000
@@ -17,9 +17,9 @@ export function serviceWatchdog(env: NodeJS.ProcessEnv): ServiceWatchdog | undef
 }
 
 /**
- * Tells systemd that we have started, and again while `alive` holds. A process whose loop is blocked tells nothing, and is ended and started again by
- * systemd: the one fault that it cannot see itself. Node has no Unix datagram sockets, so `systemd-notify` carries the
- * word. Answers how to stop.
+ * Notifies systemd of the start, and again while `alive` holds. A process whose loop is blocked sends nothing, and
+ * systemd restarts it: the one fault that it cannot see itself. Node has no Unix datagram sockets, so `systemd-notify`
+ * carries the message. Answers how to stop.
  */
 export function notifyServiceWatchdog(
   watchdog: ServiceWatchdog,

@@ -52,7 +52,7 @@ export async function startDaemon(options: StartOptions): Promise<Started | Star
   const loaded = options.load()
   if (!loaded.ok) return { ok: false, code: 'configuration', sentences: [], problems: loaded.problems }
   const { configuration } = loaded
-  // Nothing to watch is a mistake, but what an earlier run turned off is turned on before anything else.
+  // Nothing to watch is an error, but what an earlier run turned off is turned on before anything else.
   if (hasNothingToDo(configuration) && !breadcrumbsIn(configuration.stateDirectory).owes()) {
     const sentence = 'No hosts are configured, so there is nothing to watch. Add `hosts:` to the file or set HOSTS.'
     return { ok: false, code: 'configuration', sentences: [sentence] }
@@ -79,8 +79,8 @@ export async function startDaemon(options: StartOptions): Promise<Started | Star
       `A row of the state could not be used and was set aside: ${row.collection}/${row.key} (${row.reason}).`,
     )
   }
-  const daemon = createDaemon(options, configuration, store, breadcrumbs)
-  daemon.subscribe((told) => logEvent(options.log, told))
+  const daemon = await createDaemon(options, configuration, store, breadcrumbs)
+  daemon.subscribe((event) => logEvent(options.log, event))
   daemon.start(lossOf(found, breadcrumbs, configuration))
   return serve(options, configuration, daemon, store, locked.lock)
 }
@@ -93,7 +93,7 @@ function hasNothingToDo({ hosts, alerting }: Configuration): boolean {
 const WRONG_PLACE: readonly StoreFailure['code'][] = ['permission', 'read-only', 'not-a-directory']
 
 /**
- * A directory that holds no state and cannot take one is a setting that is wrong: another try does not mend it. One that
+ * A directory that holds no state and cannot take one is a setting that is wrong: another try does not fix it. One that
  * holds a state was right before: the disk is at fault, and whoever starts us is to try again.
  */
 function withoutDirectory({ code, sentence }: StoreFailure, configuration: Configuration): StartRefusal {
@@ -114,7 +114,7 @@ function placeRemedy({ file, stateDirectory }: Configuration): string {
   const own = process.getuid?.()
   const firstLook = 'For a first look as an ordinary user add `--state-directory ./state`.'
   if (owner === undefined || owner === own) return firstLook
-  return `It belongs to user ${owner}, and this is user ${own}: a volume of a container is given to it by \`chown -R ${own}:${process.getgid?.()}\`. ${firstLook}`
+  return `It belongs to user ${owner}, and this is user ${own}: for a container's volume, run \`chown -R ${own}:${process.getgid?.()}\`. ${firstLook}`
 }
 
 function ownerOf(path: string): number | undefined {
@@ -133,15 +133,17 @@ type FoundState = {
 }
 
 /**
- * Rows that cannot be used may hold a budget or a pin, and a state that is gone while marks of ours are left held the
- * plans behind them: as with a corrupt file, a person looks first.
+ * Rows that cannot be used may hold a budget or a pin, and a state that is gone while breadcrumbs are left held the
+ * power operations behind them: as with a corrupt file, a person looks first.
  */
 function lossOf(found: FoundState, breadcrumbs: MarkFolder, { stateDirectory }: Configuration): string | undefined {
   if (found.recovered !== undefined) return `${found.sentence ?? 'The state was corrupt.'} Nothing was deleted.`
   if (found.created === true && breadcrumbs.names().length > 0) {
-    return `There was no state in ${stateDirectory}, only marks of outlets that we turned off: it was lost, and a new one was begun.`
+    return `There was no state in ${stateDirectory}, only breadcrumbs of outlets that the watchdog turned off. The state was lost, and a new one was created.`
   }
   if (found.unreadable.length === 0) return undefined
+  if (found.unreadable.length === 1)
+    return `1 row of the state in ${stateDirectory} could not be used and was set aside.`
   return `${found.unreadable.length} rows of the state in ${stateDirectory} could not be used and were set aside.`
 }
 
@@ -151,12 +153,12 @@ function mustRunWithout(failure: StoreFailure, breadcrumbs: MarkFolder): boolean
   return breadcrumbs.owes()
 }
 
-function createDaemon(
+async function createDaemon(
   options: StartOptions,
   configuration: Configuration,
   store: Store,
   breadcrumbs: MarkFolder,
-): RunningDaemon {
+): Promise<RunningDaemon> {
   const { clock, onFatal } = options
   const { loadAgain = async () => readAgain(options.load()) } = options
   return new RunningDaemon({
@@ -170,7 +172,7 @@ function createDaemon(
     clock,
     store,
     breadcrumbs,
-    assembly: assemble(configuration, clock),
+    assembly: await assemble(configuration, clock),
     reassemble: async (signal) => reassemble(await loadAgain(signal), configuration, clock),
     onFatal,
     log: (level, sentence) => options.log[level](sentence),
@@ -181,7 +183,7 @@ function readAgain(loaded: Loaded): ReadAgain {
   return loaded.ok ? loaded : { ok: false, sentence: briefly(loaded.problems) }
 }
 
-function reassemble(loaded: ReadAgain, running: Configuration, clock: Clock): Reassembled {
+async function reassemble(loaded: ReadAgain, running: Configuration, clock: Clock): Promise<Reassembled> {
   if (!loaded.ok) return loaded
   const { configuration } = loaded
   if (hasNothingToDo(configuration)) return { ok: false, sentence: 'No hosts are configured.' }
@@ -190,10 +192,10 @@ function reassemble(loaded: ReadAgain, running: Configuration, clock: Clock): Re
   if (JSON.stringify(configuration.http) !== JSON.stringify(running.http)) late.push('http')
   if (configuration.log.level !== running.log.level) late.push('log')
   const note = late.length === 0 ? '' : ` A change of ${late.join(', ')} takes effect at the next restart.`
-  return { ok: true, assembly: assemble(configuration, clock), note: `The new configuration is in force.${note}` }
+  return { ok: true, assembly: await assemble(configuration, clock), note: `The new configuration is in force.${note}` }
 }
 
-/** A face that cannot be served is told and tried again; it never keeps the watchdog from watching. */
+/** A face that cannot be served is reported and tried again; it never keeps the watchdog from watching. */
 async function serve(
   options: StartOptions,
   configuration: Configuration,
@@ -210,7 +212,7 @@ async function serve(
     port,
     host: listen,
     hooks: () => daemon.hookGate(),
-    onFault: (error) => options.log.error({ err: error }, 'An HTTP request met a mistake of ours.'),
+    onFault: (error) => options.log.error({ err: error }, 'Internal error while handling an HTTP request.'),
     onNotice: (sentence) => options.log.warn(sentence),
   })
   if (!http.socket.ok) daemon.note('http-unavailable', http.socket.sentence)

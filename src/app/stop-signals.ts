@@ -1,6 +1,6 @@
 /**
  * Ctrl-C under `npm start` arrives twice: from the terminal, and passed on by npm. What comes this soon after the first
- * is the same wish, and must not cut an orderly stop short.
+ * is the same request, and must not cut an orderly stop short.
  */
 const SAME_REQUEST_MS = 1_000
 

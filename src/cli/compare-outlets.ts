@@ -1,12 +1,12 @@
 import { join } from 'node:path'
 import { parseSituation } from '../api/situation.ts'
 import { SOCKET_NAME } from '../api/socket-name.ts'
-import { createPowerDevice } from '../app/registry/create.ts'
+import { REGISTRIES, registered } from '../app/registry/registries.ts'
 import type { Configuration, PowerDeviceConfiguration } from '../config/configuration.ts'
 import { toPolicy } from '../config/policy.ts'
 import { type OutletDoubt, type OutletFacts, outletDoubts, remedyFor } from '../core/power/outlet-doubts.ts'
 import type { Pin } from '../core/state/types.ts'
-import type { DeviceIdentity } from '../ports/power-device.ts'
+import type { DeviceIdentity, PowerDevice } from '../ports/power-device.ts'
 import { openOffline } from '../store/offline.ts'
 import { Client } from './client.ts'
 
@@ -33,8 +33,7 @@ export async function compareOutlets(configuration: Configuration, asksDevices: 
     const asked = asksDevices ? await ask(device) : undefined
     if (typeof asked === 'object') pins[device.name] = asked
     else if (asked !== undefined) unheard.push(asked)
-    else if (pins[device.name] === undefined && createPowerDevice(device).listsAll === true)
-      unheard.push(notAsked(device))
+    else if (pins[device.name] === undefined && (await create(device)).listsAll === true) unheard.push(notAsked(device))
   }
   const facts: OutletFacts = { policy, pins, hosts: heard.hosts }
   const doubts = policy.hosts.flatMap((host) =>
@@ -43,15 +42,19 @@ export async function compareOutlets(configuration: Configuration, asksDevices: 
   return { doubts, unheard }
 }
 
+function create({ name, driver, settings }: PowerDeviceConfiguration): Promise<PowerDevice> {
+  return registered(REGISTRIES.drivers, driver).create(name, settings)
+}
+
 function notAsked({ name }: PowerDeviceConfiguration): string {
-  return `Whether the outlets of ${name} are those of these hosts is not known yet: \`config check --devices\` asks it. They count from 0.`
+  return `The outlets of ${name} have not been compared with the device yet: run \`config check --devices\`. Outlets count from 0.`
 }
 
 /** From the watchdog that runs on this state, or from what it left there; nothing where neither can be read. */
 async function heardBefore(directory: string): Promise<Pick<OutletFacts, 'pins' | 'hosts'>> {
   const reply = await new Client(join(directory, SOCKET_NAME)).call('export')
-  const told = reply.ok ? parseSituation(reply.value) : undefined
-  if (told?.ok === true) return told.situation.state
+  const exported = reply.ok ? parseSituation(reply.value) : undefined
+  if (exported?.ok === true) return exported.situation.state
   const opened = openOffline(directory)
   const loaded = opened.ok ? opened.state.load() : undefined
   if (opened.ok) opened.state.close()
@@ -60,7 +63,7 @@ async function heardBefore(directory: string): Promise<Pick<OutletFacts, 'pins' 
 
 /** Its answer as the watchdog would pin it, or why there is none. */
 async function ask(configuration: PowerDeviceConfiguration): Promise<Pin | string> {
-  const device = createPowerDevice(configuration)
+  const device = await create(configuration)
   const found = await device.identify(AbortSignal.timeout(ASKING_MS))
   await device.close()
   return found.ok ? pinOf(device.name, found.value, device.listsAll === true) : found.error.sentence

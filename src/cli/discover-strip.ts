@@ -1,4 +1,5 @@
 import { Secret } from '../config/secret.ts'
+import type { Result } from '../core/result.ts'
 import type { DeviceIdentity } from '../ports/power-device.ts'
 import { discoverKasa } from '../power-devices/kasa/discover.ts'
 import type { Cli } from './cli.ts'
@@ -6,9 +7,7 @@ import type { CliFailure } from './client.ts'
 
 export type StripOptions = { readonly username?: string; readonly port: number; readonly legacyPort: number }
 
-export type StripFound =
-  | { readonly ok: true; readonly identity: DeviceIdentity; readonly username: string | undefined }
-  | CliFailure
+export type StripFound = Result<{ identity: DeviceIdentity; username: string | undefined }, CliFailure>
 
 const PASSWORD = 'KASA_PASSWORD'
 
@@ -37,12 +36,12 @@ export async function discoverStrip(cli: Cli, address: string, options: StripOpt
 /** Kept in the environment of this process alone, which is where a secret by reference finds it. */
 async function askForPassword(cli: Cli, username: string): Promise<CliFailure | undefined> {
   if (!cli.terminal.canAsk) {
-    return { ok: false, exit: 'usage', sentence: `Nobody can be asked for the password here: set ${PASSWORD}.` }
+    return { ok: false, exit: 'usage', sentence: `Cannot prompt for the password without a terminal: set ${PASSWORD}.` }
   }
   const { askSecret } = await import('./ask.ts')
   const typed = await askSecret(`Password of ${username}`)
   if (typed === undefined || typed === '')
-    return { ok: false, exit: 'usage', sentence: 'Without a password nothing is asked.' }
+    return { ok: false, exit: 'usage', sentence: 'No password was entered, so the device was not contacted.' }
   process.env[PASSWORD] = typed
   return undefined
 }

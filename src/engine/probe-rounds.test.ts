@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events'
 import { describe, expect, test } from 'vitest'
 import type { Probe, ProbeAnswer, ProbeTarget } from '../ports/probe.ts'
-import { type Channel, ProbeRounds } from './probe-rounds.ts'
+import { ProbeRounds, type RoundTarget } from './probe-rounds.ts'
 import { ManualClock } from './testing/manual-clock.ts'
 
 type Round = Probe['round']
@@ -16,7 +16,7 @@ const life = ({ id }: ProbeTarget): ProbeAnswer => ({
 const alive: Round = async (targets) => targets.map(life)
 const never: Round = () => new Promise(() => {})
 
-const channel = (of: string, kind: string): Channel => ({
+const target = (of: string, kind: string): RoundTarget => ({
   of,
   name: kind,
   kind,
@@ -24,14 +24,14 @@ const channel = (of: string, kind: string): Channel => ({
   settings: {},
   proves: 'kernel',
 })
-const CHANNELS = ['pve1', 'pve2', 'reference:gateway'].flatMap((of) => [channel(of, 'good'), channel(of, 'bad')])
+const TARGETS = ['pve1', 'pve2', 'reference:gateway'].flatMap((of) => [target(of, 'good'), target(of, 'bad')])
 
 function setUp(bad: Round, pace = 1) {
   const closed: string[] = []
   const probe = (kind: string, round: Round): Probe => ({ kind, round, close: async () => void closed.push(kind) })
   const clock = Object.assign(new ManualClock(), { pace })
   const probes = { good: probe('good', alive), bad: probe('bad', bad) }
-  return { rounds: new ProbeRounds({ channels: CHANNELS, probes, clock, vantage: 'here' }), closed }
+  return { rounds: new ProbeRounds({ targets: TARGETS, probes, clock, vantage: 'here' }), closed }
 }
 
 const signal = () => new AbortController().signal
@@ -67,13 +67,13 @@ describe('probing', () => {
   })
 
   test.each<[string, Round, unknown]>([
-    ['throws', () => Promise.reject(new TypeError('a mistake')), 'the probe failed: a mistake'],
+    ['throws', () => Promise.reject(new TypeError('a bug')), 'the probe failed: a bug'],
     [
       'throws before it begins',
       () => {
-        throw new TypeError('a mistake')
+        throw new TypeError('a bug')
       },
-      'the probe failed: a mistake',
+      'the probe failed: a bug',
     ],
     ['answers for nobody', async () => [], expect.stringMatching(/no answer/)],
     [
@@ -93,7 +93,7 @@ describe('probing', () => {
     ).toBe(true)
   })
 
-  test('a kind that never answers is told to give up, and then left behind', async () => {
+  test('a kind that never answers is asked to give up, and then left behind', async () => {
     let gaveUp = false
     const { rounds } = setUp((targets, deadlineMs, giveUp) => {
       giveUp.addEventListener('abort', () => {
@@ -105,7 +105,7 @@ describe('probing', () => {
     expect(gaveUp).toBe(true)
   })
 
-  test('answers that come when told to give up still count', async () => {
+  test('answers that come when asked to give up still count', async () => {
     const { rounds } = setUp(
       (targets, _deadlineMs, giveUp) =>
         new Promise((resolve) => giveUp.addEventListener('abort', () => resolve(targets.map(life)))),

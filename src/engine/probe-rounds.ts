@@ -4,8 +4,8 @@ import type { Clock } from '../ports/clock.ts'
 import type { ProbeStat } from '../ports/daemon.ts'
 import type { Probe, ProbeAnswer, ProbeTarget, Probing } from '../ports/probe.ts'
 
-/** One channel of one host or reference. */
-export type Channel = {
+/** One probe of one host or reference. */
+export type RoundTarget = {
   /** A host's name, or `reference:NAME`. */
   readonly of: string
   readonly name: string
@@ -20,25 +20,25 @@ type Stat = { -readonly [K in keyof ProbeStat]: ProbeStat[K] }
 /** How much longer than its deadline a probe may take before it counts as broken. */
 const OVERTIME_MS = 500
 
-/** Asks all channels of a round together, one call a probe kind, and turns the answers into evidence. */
+/** Asks all targets of a round together, one call a probe kind, and turns the answers into evidence. */
 export class ProbeRounds implements Probing {
-  readonly #channels: readonly Channel[]
+  readonly #targets: readonly RoundTarget[]
   readonly #probes: Readonly<Record<string, Probe>>
   readonly #clock: Clock
   readonly #vantage: string
   readonly #stats = new Map<string, Stat>()
 
   constructor(parts: {
-    readonly channels: readonly Channel[]
+    readonly targets: readonly RoundTarget[]
     readonly probes: Readonly<Record<string, Probe>>
     readonly clock: Clock
     readonly vantage: string
   }) {
-    this.#channels = parts.channels
+    this.#targets = parts.targets
     this.#probes = parts.probes
     this.#clock = parts.clock
     this.#vantage = parts.vantage
-    for (const channel of parts.channels) this.#stats.set(idOf(channel), blankStat(channel))
+    for (const target of parts.targets) this.#stats.set(idOf(target), blankStat(target))
   }
 
   async ask(
@@ -48,15 +48,15 @@ export class ProbeRounds implements Probing {
     hosts?: readonly string[],
   ): Promise<readonly Evidence[]> {
     const wanted = hosts === undefined ? undefined : new Set(hosts)
-    const byKind = new Map<string, Channel[]>()
-    for (const channel of this.#channels) {
-      if (wanted !== undefined && !wanted.has(channel.of)) continue
-      const known = byKind.get(channel.kind)
-      if (known === undefined) byKind.set(channel.kind, [channel])
-      else known.push(channel)
+    const byKind = new Map<string, RoundTarget[]>()
+    for (const target of this.#targets) {
+      if (wanted !== undefined && !wanted.has(target.of)) continue
+      const known = byKind.get(target.kind)
+      if (known === undefined) byKind.set(target.kind, [target])
+      else known.push(target)
     }
     const kinds = await Promise.all(
-      [...byKind].map(([kind, channels]) => this.#askKind(kind, channels, round, deadlineMs, signal)),
+      [...byKind].map(([kind, targets]) => this.#askKind(kind, targets, round, deadlineMs, signal)),
     )
     return kinds.flat()
   }
@@ -71,23 +71,23 @@ export class ProbeRounds implements Probing {
 
   async #askKind(
     kind: string,
-    channels: readonly Channel[],
+    targets: readonly RoundTarget[],
     round: number,
     deadlineMs: number,
     signal: AbortSignal,
   ): Promise<Evidence[]> {
-    const targets = channels.map(
-      (channel): ProbeTarget => ({ id: idOf(channel), address: channel.address, settings: channel.settings }),
+    const asked = targets.map(
+      (target): ProbeTarget => ({ id: idOf(target), address: target.address, settings: target.settings }),
     )
     const sentAt = this.#clock.now()
     // Probes wait in real time, whatever the pace of the clock.
-    const answers = await this.#answersOf(kind, targets, deadlineMs / this.#clock.pace, signal)
+    const answers = await this.#answersOf(kind, asked, deadlineMs / this.#clock.pace, signal)
     const receivedAt = this.#clock.now()
-    return channels.map((channel): Evidence => {
-      const answer = answers.get(idOf(channel)) ?? silentProbe(idOf(channel))
-      this.#count(channel, answer, receivedAt)
+    return targets.map((target): Evidence => {
+      const answer = answers.get(idOf(target)) ?? brokenProbe(idOf(target))
+      this.#count(target, answer, receivedAt)
       const { says, proves, detail, noSuchName } = answer
-      const { of: host, name } = channel
+      const { of: host, name } = target
       const evidence = { host, vantage: this.#vantage, channel: name, round, says, proves, sentAt, receivedAt, detail }
       return noSuchName === true ? { ...evidence, noSuchName } : evidence
     })
@@ -119,7 +119,7 @@ export class ProbeRounds implements Probing {
       return new Map(answers.map((answer) => [answer.id, answer]))
     } catch (error) {
       const detail = `the probe failed: ${error instanceof Error ? error.message : String(error)}`
-      return new Map(targets.map(({ id }) => [id, { ...silentProbe(id), detail }]))
+      return new Map(targets.map(({ id }) => [id, { ...brokenProbe(id), detail }]))
     } finally {
       clearTimeout(timer)
       clearTimeout(grace)
@@ -127,8 +127,8 @@ export class ProbeRounds implements Probing {
     }
   }
 
-  #count(channel: Channel, answer: ProbeAnswer, at: Evidence['receivedAt']): void {
-    const stat = this.#stats.get(idOf(channel)) as Stat
+  #count(target: RoundTarget, answer: ProbeAnswer, at: Evidence['receivedAt']): void {
+    const stat = this.#stats.get(idOf(target)) as Stat
     stat.last = { at, says: answer.says, durationMs: answer.durationMs, detail: answer.detail }
     if (answer.says === 'life') stat.life += 1
     else if (answer.says === 'silence') stat.silence += 1
@@ -136,15 +136,15 @@ export class ProbeRounds implements Probing {
   }
 }
 
-function idOf({ of, name }: Channel): string {
+function idOf({ of, name }: RoundTarget): string {
   return `${of}/${name}`
 }
 
-function silentProbe(id: string): ProbeAnswer {
+function brokenProbe(id: string): ProbeAnswer {
   return { id, says: 'probe-broken', proves: 'none', durationMs: 0, detail: 'the probe gave no answer in time' }
 }
 
-function blankStat({ of, name, kind }: Channel): Stat {
+function blankStat({ of, name, kind }: RoundTarget): Stat {
   const reference = of.startsWith(REFERENCE)
   return {
     of: reference ? 'reference' : 'host',

@@ -4,19 +4,18 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { Disclosed, Secret } from '../config/secret.ts'
 import { type ChannelMode, ChannelServer } from '../lab/servers/channels/channel-server.ts'
-import type { HeartbeatReport } from '../ports/heartbeat.ts'
-import { deadMansSnitchDriver } from './dead-mans-snitch/driver.ts'
-import type { HeartbeatDriver } from './driver.ts'
-import { healthchecksDriver } from './healthchecks/driver.ts'
-import { HEARTBEAT_FAILURES } from './outcome.ts'
-import { uptimeKumaDriver } from './uptime-kuma/driver.ts'
-import { urlDriver } from './url/driver.ts'
-import { watchdogDriver } from './watchdog/driver.ts'
+import type { HeartbeatDriver, HeartbeatReport } from '../ports/heartbeat.ts'
+import { HEARTBEAT_FAILURES } from './call.ts'
+import { deadMansSnitchDriver } from './dead-mans-snitch.ts'
+import { healthchecksDriver } from './healthchecks.ts'
+import { uptimeKumaDriver } from './uptime-kuma.ts'
+import { urlDriver } from './url.ts'
+import { watchdogDriver } from './watchdog.ts'
 
 const SECRET = 'hunter2-hunter2'
 const REPORT: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
 
-// A service that repeats all that it was told: it must not come back in a sentence.
+// A service that repeats all that it received: it must not come back in a sentence.
 let server: ChannelServer
 let status = 200
 beforeAll(async () => {
@@ -30,7 +29,7 @@ beforeAll(async () => {
 afterAll(() => server.stop())
 
 type Form = (server: string, secret: (text: string) => Disclosed | Secret) => Record<string, unknown>
-const FORMS: readonly (readonly [HeartbeatDriver<never>, Form])[] = [
+const FORMS: readonly (readonly [HeartbeatDriver, Form])[] = [
   [healthchecksDriver, (at, secret) => ({ url: secret(`${at}/${SECRET}`), create: false })],
   [healthchecksDriver, (at, secret) => ({ base: at, pingKey: secret(SECRET), slug: 'a', create: true })],
   [uptimeKumaDriver, (at, secret) => ({ url: secret(`${at}/api/push/${SECRET}`) })],
@@ -39,8 +38,8 @@ const FORMS: readonly (readonly [HeartbeatDriver<never>, Form])[] = [
   [watchdogDriver, (at, secret) => ({ url: at, expectedAs: 'a', token: secret(SECRET) })],
 ]
 
-async function outcomeOf(driver: HeartbeatDriver<never>, settings: Record<string, unknown>): Promise<unknown> {
-  const sender = driver.create('outside', { timeout: 300, ...settings } as never)
+async function outcomeOf(driver: HeartbeatDriver, settings: Record<string, unknown>): Promise<unknown> {
+  const sender = await driver.create('outside', { timeout: 300, ...settings } as never)
   return sender.beat(REPORT, new AbortController().signal)
 }
 
@@ -103,7 +102,7 @@ describe.each(FORMS)('%o', (driver, form) => {
   test('ends when it is given up', async () => {
     server.mode = 'hang'
     const giveUp = new AbortController()
-    const sender = driver.create('outside', { timeout: 60_000, ...form(server.url, disclosed) } as never)
+    const sender = await driver.create('outside', { timeout: 60_000, ...form(server.url, disclosed) } as never)
     const beating = sender.beat(REPORT, giveUp.signal)
     giveUp.abort()
     expect(await beating).toMatchObject({ ok: false, code: 'aborted' })

@@ -4,8 +4,7 @@ import { createServer as createTlsServer } from 'node:https'
 import { type AddressInfo, createServer as createTcpServer, type Server as TcpServer } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
 import { selfSigned } from '../../test/sockets/certificate.ts'
-import { httpCall } from './call.ts'
-import { retryAfterMs } from './retry-after.ts'
+import { httpCall, retryAfterMs } from './call.ts'
 
 const open: (Server | TcpServer)[] = []
 afterEach(() => {
@@ -40,7 +39,7 @@ describe('httpCall', () => {
     expect(answer).toMatchObject({ ok: true, status: 301 })
   })
 
-  it('tells what never arrived from what may have', async () => {
+  it('distinguishes what never arrived from what may have', async () => {
     const closed = await serve(() => {})
     await new Promise((resolve) => open.pop()?.close(resolve))
     expect(await httpCall({ url: `http://127.0.0.1:${closed}/`, body: '{}', timeoutMs: 5_000 })).toMatchObject({
@@ -52,8 +51,8 @@ describe('httpCall', () => {
       code: 'unreachable',
       mayHaveArrived: true,
     })
-    const silent = await serve(() => {})
-    expect(await httpCall({ url: `http://127.0.0.1:${silent}/`, body: '{}', timeoutMs: 50 })).toMatchObject({
+    const hanging = await serve(() => {})
+    expect(await httpCall({ url: `http://127.0.0.1:${hanging}/`, body: '{}', timeoutMs: 50 })).toMatchObject({
       code: 'timeout',
       mayHaveArrived: true,
     })

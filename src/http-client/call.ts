@@ -3,7 +3,6 @@ import { request as tlsRequest } from 'node:https'
 import type { TLSSocket } from 'node:tls'
 import type { Failure } from '../core/result.ts'
 import { loadPin, type Pin, type Pinning } from '../tls/pinning.ts'
-import { retryAfterMs } from './retry-after.ts'
 
 export type HttpCall = {
   readonly url: string
@@ -56,7 +55,7 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer | HttpFailure> {
   }
   const pin = call.tls === undefined || url.protocol === 'http:' ? undefined : loadPin(call.tls)
   if (pin?.ok === false) return Promise.resolve(failed('tls', pin.sentence, false))
-  if (call.signal?.aborted === true) return Promise.resolve(failed('aborted', 'it was given up', false))
+  if (call.signal?.aborted === true) return Promise.resolve(failed('aborted', 'the call was cancelled', false))
   return new Promise((resolve) => run(call, url, pin?.pin, resolve))
 }
 
@@ -69,9 +68,9 @@ function run(call: HttpCall, url: URL, pin: Pin | undefined, resolve: (end: Http
     resolve(end)
     outgoing?.destroy()
   }
-  const abort = () => finish(failed('aborted', 'it was given up', sent))
+  const abort = () => finish(failed('aborted', 'the call was cancelled', sent))
   const clock = setTimeout(
-    () => finish(failed('timeout', `no whole answer in ${call.timeoutMs} ms`, sent)),
+    () => finish(failed('timeout', `no complete answer in ${call.timeoutMs} ms`, sent)),
     call.timeoutMs,
   )
   call.signal?.addEventListener('abort', abort, { once: true })
@@ -153,4 +152,17 @@ function codeOf(error: unknown): string {
 
 function failed(code: HttpFailure['code'], sentence: string, mayHaveArrived: boolean): HttpFailure {
   return { ok: false, code, sentence, mayHaveArrived }
+}
+
+/** Longer than this nobody means; it is taken for this. */
+const MAX_MS = 24 * 3_600_000
+
+/** Milliseconds of a `Retry-After` header (RFC 9110: seconds, or a date); undefined where it says nothing usable. */
+export function retryAfterMs(header: string | undefined, nowMs: number): number | undefined {
+  if (header === undefined) return undefined
+  const text = header.trim()
+  // Some services send fractions of a second.
+  const ms = /^\d+(?:\.\d+)?$/.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs
+  if (Number.isNaN(ms)) return undefined
+  return Math.min(Math.max(0, Math.ceil(ms)), MAX_MS)
 }

@@ -16,8 +16,8 @@ describe('the longest beginning that fits', () => {
     ['abc', 0, ''],
     ['', 0, ''],
     ['🔥🔥', 3, '🔥…'],
-  ])('of %j in %i is %j', (text, most, beginning) => {
-    expect(longestBeginning(text, most, starred)).toBe(beginning)
+  ])('of %j in %i is %j', (text, max, beginning) => {
+    expect(longestBeginning(text, max, starred)).toBe(beginning)
   })
 
   it('is counted as the channel counts, the ellipsis too', () => {
@@ -28,12 +28,12 @@ describe('the longest beginning that fits', () => {
 
   it('never cuts through an escape, and cuts only what does not fit', () => {
     fc.assert(
-      fc.property(fc.string({ unit: fc.constantFrom('a', '*', '🔥', ' ') }), fc.nat(30), (text, most) => {
-        const beginning = longestBeginning(text, most, starred)
-        expect(beginning.length).toBeLessThanOrEqual(most)
+      fc.property(fc.string({ unit: fc.constantFrom('a', '*', '🔥', ' ') }), fc.nat(30), (text, max) => {
+        const beginning = longestBeginning(text, max, starred)
+        expect(beginning.length).toBeLessThanOrEqual(max)
         const whole = text.replaceAll('*', '\\*')
-        if (whole.length <= most && most > 0) expect(beginning).toBe(whole)
-        else if (most > 0) expect(text.startsWith(beginning.slice(0, -1).replaceAll('\\*', '*'))).toBe(true)
+        if (whole.length <= max && max > 0) expect(beginning).toBe(whole)
+        else if (max > 0) expect(text.startsWith(beginning.slice(0, -1).replaceAll('\\*', '*'))).toBe(true)
       }),
     )
   })

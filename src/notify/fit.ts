@@ -1,15 +1,15 @@
-/** How one character is written for a channel. `text` and `at` tell what stands around it. */
+/** How one character is written for a channel. `text` and `at` give what stands around it. */
 export type Escape = (character: string, at: number, text: string) => string
 
 const ELLIPSIS = '…'
 
 /**
- * The longest beginning of `text` that takes at most `most`, escaped, with an ellipsis where something was cut. An escape
+ * The longest beginning of `text` that takes at most `max`, escaped, with an ellipsis where something was cut. An escape
  * is never cut through. `sizeOf` is what the channel counts for what `writtenAs` gave; UTF-16 units by default, which is
  * never less than what a channel counts that counts characters.
  */
-export function longestBeginning(text: string, most: number, writtenAs: Escape, sizeOf = lengthOf): string {
-  const mark = sizeOf(ELLIPSIS)
+export function longestBeginning(text: string, max: number, writtenAs: Escape, sizeOf = lengthOf): string {
+  const ellipsis = sizeOf(ELLIPSIS)
   let written = ''
   let size = 0
   /** What is kept if it turns out that not all of it fits. */
@@ -18,9 +18,9 @@ export function longestBeginning(text: string, most: number, writtenAs: Escape, 
   for (const character of text) {
     const piece = writtenAs(character, at, text)
     size += sizeOf(piece)
-    if (size > most) return mark > most ? '' : `${kept.trimEnd()}${ELLIPSIS}`
+    if (size > max) return ellipsis > max ? '' : `${kept.trimEnd()}${ELLIPSIS}`
     written += piece
-    if (size <= most - mark) kept = written
+    if (size <= max - ellipsis) kept = written
     at += character.length
   }
   return written

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { SecretMissing } from '../config/secret.ts'
+import { parseJsonObject } from '../core/json.ts'
 import type { HttpAnswer } from '../http-client/call.ts'
-import { fewWords, finalIfPlain, objectIn, refused, refusedBy, unanswered, withSecrets } from './outcome.ts'
+import { fewWords, finalIfPlain, refused, refusedBy, unanswered, withSecrets } from './outcome.ts'
 
 const answer = (status: number, retryAfterMs?: number): HttpAnswer => ({
   ok: true,
@@ -47,7 +48,7 @@ describe('an answer that is no success', () => {
     expect(refusedBy(answer(500))).not.toHaveProperty('retryAfterMs')
   })
 
-  it('tells of a redirect where to mend it', () => {
+  it('says how to fix a redirect', () => {
     expect(refusedBy(answer(302)).sentence).toContain('not followed')
   })
 })
@@ -80,7 +81,7 @@ describe('a secret that is missing', () => {
     })
   })
 
-  it('is not mistaken for a mistake of ours', async () => {
+  it('is not mistaken for an internal error', async () => {
     await expect(withSecrets(() => Promise.reject(new TypeError('ours')))).rejects.toThrow('ours')
   })
 })
@@ -104,11 +105,11 @@ describe('a few words', () => {
 })
 
 describe('an object in an answer', () => {
-  it.each(['', 'null', '12', '"x"', '<html>', '{'])('is empty for %j', (text) => {
-    expect(objectIn(text)).toEqual({})
+  it.each(['', 'null', '12', '"x"', '<html>', '{'])('is missing in %j', (text) => {
+    expect(parseJsonObject(text)).toBeUndefined()
   })
 
   it('is what was sent', () => {
-    expect(objectIn('{"id":"x"}')).toEqual({ id: 'x' })
+    expect(parseJsonObject('{"id":"x"}')).toEqual({ id: 'x' })
   })
 })

@@ -55,31 +55,21 @@ export async function withSecrets(send: () => Promise<SendOutcome>): Promise<Sen
   }
 }
 
-/** What asks for the plain form is refused for good where that was the plain form already. */
+/** What asks for the plain form is refused permanently where that was the plain form already. */
 export function finalIfPlain(refusal: Refused, plain: boolean): Refused {
   return plain && refusal.advice === 'plain' ? { ...refusal, advice: 'never' } : refusal
 }
 
 /**
- * What came of changing a message that is there: whatever refuses the change for good, a new message finds out whether it
+ * What came of changing a message that is there: whatever refuses the change permanently, a new message finds out whether it
  * refuses that as well.
  */
-export function anewIfFinal<Outcome extends { readonly ok: true }>(
+export function resendIfFinal<Outcome extends { readonly ok: true }>(
   outcome: Outcome | Refused,
   plain: boolean,
 ): Outcome | Refused {
   if (outcome.ok) return outcome
   return finalIfPlain(outcome, plain).advice === 'never' ? { ...outcome, advice: 'anew' } : outcome
-}
-
-/** An answer that should be a JSON object; empty where it is anything else. */
-export function objectIn(text: string): Readonly<Record<string, unknown>> {
-  try {
-    const value: unknown = JSON.parse(text)
-    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
-  } catch {
-    return {}
-  }
 }
 
 /**

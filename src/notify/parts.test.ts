@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { refused } from './outcome.ts'
 import {
-  isAllTold,
+  isAllSent,
   NOTHING_YET,
   type Posted,
   packed,
@@ -25,7 +25,7 @@ function way(own: { withinMs?: number; now?: () => number; signal?: AbortSignal 
 }
 
 describe('sending in parts', () => {
-  it('sends each, in order, and counts what was told', async () => {
+  it('sends each, in order, and counts what was sent', async () => {
     const sent: string[] = []
     const end = await sendParts(
       PARTS,
@@ -38,7 +38,7 @@ describe('sending in parts', () => {
     )
     expect(sent).toEqual(['0a', '1b', '2c'])
     expect(end).toEqual({ progress: { alerts: 6, ids: ['a', 'b', 'c'] } })
-    expect(isAllTold(end.progress, 6)).toBe(true)
+    expect(isAllSent(end.progress, 6)).toBe(true)
   })
 
   it('goes on where it was stopped', async () => {
@@ -127,8 +127,8 @@ describe('progress', () => {
   })
 
   it('of a message without alerts is one post', () => {
-    expect(isAllTold(NOTHING_YET, 0)).toBe(false)
-    expect(isAllTold({ alerts: 0, ids: ['a'] }, 0)).toBe(true)
+    expect(isAllSent(NOTHING_YET, 0)).toBe(false)
+    expect(isAllSent({ alerts: 0, ids: ['a'] }, 0)).toBe(true)
   })
 })
 
@@ -151,7 +151,7 @@ describe('packing', () => {
   })
 
   it('shares between bounds', () => {
-    const bounds = { total: 100, least: 10, most: 60 }
+    const bounds = { total: 100, min: 10, max: 60 }
     expect([0, 1, 2, 5, 1000].map((alerts) => share(alerts, bounds))).toEqual([60, 60, 50, 20, 10])
   })
 })

@@ -1,11 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isRecord, parseJson } from '../core/json.ts'
 import { spell } from '../core/phrase.ts'
 import type { SendOutcome } from '../ports/notifier.ts'
 import { refused } from './outcome.ts'
 
 /**
  * A message of many alerts leaves in several posts. Each holds whole alerts, in their order, so that how many alerts
- * were told says where to go on, in the plain form as well as in the rich one.
+ * were sent says where to go on, in the plain form as well as in the rich one.
  */
 export type Part<Body> = { readonly alerts: number; readonly body: Body }
 
@@ -63,7 +64,7 @@ export async function rest(restMs: number, signal: AbortSignal): Promise<Refusal
     else signal.throwIfAborted()
     return undefined
   } catch {
-    return refused('aborted', 'later', 'it was given up before the next post')
+    return refused('aborted', 'later', 'sending was cancelled before the next post')
   }
 }
 
@@ -106,22 +107,18 @@ export function* written<Item, Form>(items: readonly Item[], write: (item: Item)
 }
 
 /** How large each of `alerts` may be, so that many of them are still a handful of posts. */
-export function share(alerts: number, { total, least, most }: Record<'total' | 'least' | 'most', number>): number {
-  return Math.max(least, Math.min(most, Math.floor(total / Math.max(1, alerts))))
+export function share(alerts: number, { total, min, max }: Record<'total' | 'min' | 'max', number>): number {
+  return Math.max(min, Math.min(max, Math.floor(total / Math.max(1, alerts))))
 }
 
 /** What `writeProgress` wrote; anything else is nothing yet. */
 export function readProgress(text: string | undefined): Progress {
-  try {
-    return progressIn(JSON.parse(text ?? '')) ?? NOTHING_YET
-  } catch {
-    return NOTHING_YET
-  }
+  return progressIn(parseJson(text ?? '')) ?? NOTHING_YET
 }
 
 export function progressIn(found: unknown): Progress | undefined {
-  if (typeof found !== 'object' || found === null) return undefined
-  const { alerts, ids } = found as Record<string, unknown>
+  if (!isRecord(found)) return undefined
+  const { alerts, ids } = found
   if (!Number.isInteger(alerts) || (alerts as number) < 0 || !Array.isArray(ids)) return undefined
   return { alerts: alerts as number, ids: ids.filter((id) => typeof id === 'string') }
 }
@@ -131,13 +128,13 @@ export function writeProgress(progress: Progress): string | undefined {
   return progress.ids.length === 0 ? undefined : JSON.stringify(progress)
 }
 
-/** What stopped a message, with what was got through of it. A message that is to be sent anew begins anew. */
+/** What stopped a message, with what was got through of it. A message that is to be posted again starts over. */
 export function stoppedAt(refusal: Refusal, progress: Progress): Refusal {
   const written = refusal.advice === 'anew' ? undefined : writeProgress(progress)
   return written === undefined ? refusal : { ...refusal, progress: written }
 }
 
-/** Whether all of a message has been told. A message without alerts is one post. */
-export function isAllTold(progress: Progress, alerts: number): boolean {
+/** Whether all of a message has been sent. A message without alerts is one post. */
+export function isAllSent(progress: Progress, alerts: number): boolean {
   return progress.ids.length > 0 && progress.alerts >= alerts
 }

@@ -17,7 +17,7 @@ const SHORT_TEXT = 2000
  * - `title` and `text`: what a person reads in a channel without markup. `late`: a sentence where it comes late.
  * - `alerts`: each with `fingerprint` (16 hex digits), `event` (firing, escalated, reminder, resolved, notice or update),
  *   `status`, `severity`, `summary`, `description`, `labels`, `annotations`, `startsAt`, `endsAt`, `runbookUrl`, `link`,
- *   `acknowledgedBy`, `folded` (how many alerts are folded into it) and `timeline` (`at`, `sentence`).
+ *   `acknowledgedBy`, `folded` (how many alerts it inhibits) and `timeline` (`at`, `sentence`).
  *
  * Times are RFC 3339 in UTC. What is not known is left out. Text is plain and not escaped: it may hold anything that a
  * label can. `short`: the same form with long texts cut, without annotations and timeline.

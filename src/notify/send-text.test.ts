@@ -6,7 +6,7 @@ import { never, refusalOf } from './testing/faults.ts'
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 import type { TextLimits } from './text-parts.ts'
 
-const LIMITS: TextLimits = { titleMost: 100, textMost: 400, size: (text) => text.length }
+const LIMITS: TextLimits = { maxTitle: 100, maxText: 400, size: (text) => text.length }
 const way = { withinMs: 60_000, signal: never }
 const alerts = Array.from({ length: 7 }, (_, index) => sampleAlert({ summary: `alert ${index}.` }))
 const request: SendRequest = { message: sampleMessage({ alerts }), plain: false }
@@ -27,11 +27,11 @@ describe('sending text', () => {
     expect(refusalOf(await sendText({ ...request, progress }, LIMITS, way, fail)).progress).toBe(progress)
   })
 
-  it('tells each alert once, also where the rest is divided in another way', async () => {
+  it('reports each alert once, also where the rest is divided in another way', async () => {
     const texts: string[] = []
     let progress: string | undefined
     for (let tries = 0; tries < 20; tries += 1) {
-      const limits = tries % 2 === 0 ? LIMITS : { ...LIMITS, textMost: 300 }
+      const limits = tries % 2 === 0 ? LIMITS : { ...LIMITS, maxText: 300 }
       let left = 1
       const outcome = await sendText(
         { ...request, ...(progress === undefined ? {} : { progress }) },
@@ -49,7 +49,7 @@ describe('sending text', () => {
     expect(summariesIn(texts)).toEqual(alerts.map(({ summary }) => summary))
   })
 
-  it('does nothing where everything is told already', async () => {
+  it('does nothing where everything is sent already', async () => {
     const progress = '{"alerts":7,"ids":["a","b"]}'
     const post = () => expect.unreachable()
     expect(await sendText({ ...request, progress }, LIMITS, way, post)).toEqual({ ok: true, ref: 'b' })

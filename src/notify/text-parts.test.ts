@@ -4,10 +4,10 @@ import { hostileMessage, missingIn } from './testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 import { type TextLimits, textParts } from './text-parts.ts'
 
-const characters: TextLimits = { titleMost: 100, textMost: 1000, size: (text) => text.length }
+const characters: TextLimits = { maxTitle: 100, maxText: 1000, size: (text) => text.length }
 const bytes: TextLimits = {
-  titleMost: 250,
-  textMost: 4096,
+  maxTitle: 250,
+  maxText: 4096,
   size: (text) => Buffer.byteLength(JSON.stringify(text)) - 2,
 }
 
@@ -45,7 +45,7 @@ describe('text parts', () => {
     expect(part?.text).toContain('🔥 CRITICAL pve3 is down\nfired')
   })
 
-  it('say who speaks where there is nothing to tell', () => {
+  it('say who speaks where there is nothing to report', () => {
     expect(textParts(sampleMessage({ alerts: [], title: 'a test' }), characters)).toEqual([
       { title: '🔥 CRITICAL a test', text: '— watchdog', first: 0, next: 0, alerts: [] },
     ])
@@ -66,7 +66,7 @@ describe('text parts', () => {
     ).toEqual([])
   })
 
-  it('tell whole alerts rather than halves where they fit', () => {
+  it('hold whole alerts rather than halves where they fit', () => {
     const parts = textParts(many(12, ''), characters)
     expect(parts.length).toBeGreaterThan(1)
     expect(parts.flatMap(({ text }) => text.match(/Runbook: \S+/g) ?? [])).toHaveLength(12)
@@ -80,8 +80,8 @@ describe('text parts', () => {
       fc.property(hostileMessage, (message) => {
         const parts = textParts(message, limits)
         for (const { title, text } of parts) {
-          expect(limits.size(title)).toBeLessThanOrEqual(limits.titleMost)
-          expect(limits.size(text)).toBeLessThanOrEqual(limits.textMost)
+          expect(limits.size(title)).toBeLessThanOrEqual(limits.maxTitle)
+          expect(limits.size(text)).toBeLessThanOrEqual(limits.maxText)
           expect(text.trim()).not.toBe('')
           expect(title).not.toMatch(/[\r\n]/)
           expect(title.isWellFormed() && text.isWellFormed()).toBe(true)

@@ -4,8 +4,8 @@ import { alertLines, isAllInTitle, mark, oneLine, titleLine } from './wording.ts
 
 /** What a channel takes at once. `size` counts as the channel counts: it grows with the text, never less than its length. */
 export type TextLimits = {
-  readonly titleMost: number
-  readonly textMost: number
+  readonly maxTitle: number
+  readonly maxText: number
   size(text: string): number
 }
 
@@ -19,7 +19,7 @@ export type TextPart = {
 }
 
 /** Where not everything fits, each alert is shortened so that they fit into about this many messages. */
-const MESSAGES_WISHED = 2
+const TARGET_MESSAGES = 2
 /** But never below this: its summary has to stay readable. */
 const MIN_OF_AN_ALERT = 200
 /** A shorter rest of a line says nothing. */
@@ -32,10 +32,10 @@ const GAP = '\n\n'
  * would have.
  */
 export function textParts(message: Message, limits: TextLimits, from = 0): readonly TextPart[] {
-  const { size, textMost } = limits
-  const footer = cutTo(oneLine(`— ${message.sender}`), Math.floor(textMost / 8), size)
-  const late = cutTo(oneLine(message.late ?? ''), Math.floor(textMost / 4), size)
-  const room = textMost - size(footer) - size(GAP)
+  const { size, maxText } = limits
+  const footer = cutTo(oneLine(`— ${message.sender}`), Math.floor(maxText / 8), size)
+  const late = cutTo(oneLine(message.late ?? ''), Math.floor(maxText / 4), size)
+  const room = maxText - size(footer) - size(GAP)
   const blocks = shortened(message, room - size(late) - size(GAP), size).slice(from)
   const parts: TextPart[] = []
   let first = from
@@ -59,18 +59,18 @@ export function textParts(message: Message, limits: TextLimits, from = 0): reado
 function shortened(message: Message, room: number, size: TextLimits['size']): string[] {
   const blocks = message.alerts.map((alert) => linesOf(alert, message))
   const total = blocks.reduce((sum, lines) => sum + size(lines.join('\n')) + size(GAP), 0)
-  const share = Math.floor((room * MESSAGES_WISHED) / Math.max(1, blocks.length)) - size(GAP)
-  const most = total <= room ? room : Math.min(room, Math.max(MIN_OF_AN_ALERT, share))
-  return blocks.map((lines) => fitted(lines, most, size))
+  const share = Math.floor((room * TARGET_MESSAGES) / Math.max(1, blocks.length)) - size(GAP)
+  const max = total <= room ? room : Math.min(room, Math.max(MIN_OF_AN_ALERT, share))
+  return blocks.map((lines) => fitted(lines, max, size))
 }
 
-function fitted(lines: readonly string[], most: number, size: TextLimits['size']): string {
+function fitted(lines: readonly string[], max: number, size: TextLimits['size']): string {
   let text = ''
   for (const line of lines) {
     const whole = text === '' ? line : `${text}\n${line}`
-    if (size(whole) > most) {
-      const readable = text === '' || most - size(`${text}\n`) >= MIN_OF_A_LINE
-      return readable ? cutTo(whole, most, size) : text
+    if (size(whole) > max) {
+      const readable = text === '' || max - size(`${text}\n`) >= MIN_OF_A_LINE
+      return readable ? cutTo(whole, max, size) : text
     }
     text = whole
   }
@@ -82,12 +82,12 @@ function linesOf(alert: MessageAlert, message: Message): string[] {
   return isAllInTitle(message) ? lines : [oneLine(`${mark(alert)} ${alert.summary}`), ...lines]
 }
 
-function titleOf(message: Message, first: number, next: number, { titleMost, size }: TextLimits): string {
+function titleOf(message: Message, first: number, next: number, { maxTitle, size }: TextLimits): string {
   const all = message.alerts.length
   const which = first === 0 && next === all ? '' : ` (${first + 1}–${next} of ${all})`
-  return `${cutTo(titleLine(message), titleMost - size(which), size)}${which}`
+  return `${cutTo(titleLine(message), maxTitle - size(which), size)}${which}`
 }
 
-function cutTo(text: string, most: number, size: TextLimits['size']): string {
-  return longestBeginning(text, most, asItIs, size)
+function cutTo(text: string, max: number, size: TextLimits['size']): string {
+  return longestBeginning(text, max, asItIs, size)
 }

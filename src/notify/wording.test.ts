@@ -6,7 +6,7 @@ import { alertLines, clock, cut, cutBytes, isAllInTitle, oneLine, plainText, tim
 const TEN_PAST_TWO = Date.UTC(2026, 2, 1, 2, 10)
 
 describe('the time of a message', () => {
-  it('is told in its zone, and says so where it is UTC', () => {
+  it('is shown in its zone, and says so where it is UTC', () => {
     expect(clock(TEN_PAST_TWO, undefined)).toBe('2026-03-01 02:10 UTC')
     expect(clock(TEN_PAST_TWO, 'Europe/Berlin')).toBe('2026-03-01 03:10')
     expect(clock(TEN_PAST_TWO, 'Mars/Olympus')).toBe('2026-03-01 02:10 UTC')
@@ -16,7 +16,7 @@ describe('the time of a message', () => {
     expect(clock(ms, undefined)).toBe('at an unknown time')
   })
 
-  it('tells from when to when', () => {
+  it('reports from when to when', () => {
     const alert = sampleAlert({ startsMs: TEN_PAST_TWO })
     expect(times(alert, undefined)).toBe('fired 2026-03-01 02:10 UTC')
     expect(times({ ...alert, event: 'reminder' }, undefined)).toBe('fired 2026-03-01 02:10 UTC, still firing')
@@ -47,9 +47,9 @@ describe('text from outside', () => {
     expect(cutBytes('ääää', 8)).toBe('ääää')
     expect(cutBytes('äääää', 8)).toBe('ää…')
     fc.assert(
-      fc.property(fc.string({ unit: 'binary' }), fc.integer({ min: 1, max: 20 }), (text, most) => {
-        expect(cut(text, most).length).toBeLessThanOrEqual(most)
-        expect(Buffer.byteLength(cutBytes(text.toWellFormed(), most + 2))).toBeLessThanOrEqual(most + 2)
+      fc.property(fc.string({ unit: 'binary' }), fc.integer({ min: 1, max: 20 }), (text, max) => {
+        expect(cut(text, max).length).toBeLessThanOrEqual(max)
+        expect(Buffer.byteLength(cutBytes(text.toWellFormed(), max + 2))).toBeLessThanOrEqual(max + 2)
       }),
     )
   })
@@ -66,13 +66,13 @@ describe('a message in words', () => {
     expect(titleLine(sampleMessage(own))).toBe(title)
   })
 
-  it('tells of an alert what, since when, what became of it, and where to read on', () => {
+  it('says of an alert what, since when, what became of it, and where to read on', () => {
     const alert = sampleAlert({ acknowledgedBy: 'eve\nmallory', folded: 3, link: 'https://example.org/graph' })
     expect(alertLines(alert, sampleMessage())).toEqual([
       'fired 2026-03-01 03:10',
       'No probe of pve3 has answered for 90 s.',
       'Acknowledged by eve mallory.',
-      '3 more alerts are folded into this one.',
+      '3 more alerts are inhibited by this one.',
       '2026-03-01 03:10 A power cycle has begun.',
       'Runbook: https://example.org/runbook#host-down',
       'Source: https://example.org/graph',

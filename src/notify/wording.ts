@@ -24,9 +24,9 @@ export function mark({ status, severity }: Pick<MessageAlert, 'status' | 'severi
   return status === 'resolved' ? '✅ RESOLVED' : `${MARKS[severity]} ${severity.toUpperCase()}`
 }
 
-/** The title of a message as one line, cut to `most` characters. */
-export function titleLine(message: Message, most = 250): string {
-  return cut(oneLine(`${heading(message)} ${message.title}`), most)
+/** The title of a message as one line, cut to `max` characters. */
+export function titleLine(message: Message, max = 250): string {
+  return cut(oneLine(`${heading(message)} ${message.title}`), max)
 }
 
 /**
@@ -38,7 +38,8 @@ export function alertLines(alert: MessageAlert, message: Pick<Message, 'timeZone
   const lines = [times(alert, timeZone)]
   if (alert.description !== '' && alert.description !== alert.summary) lines.push(alert.description)
   if (alert.acknowledgedBy !== undefined) lines.push(`Acknowledged by ${alert.acknowledgedBy}.`)
-  if (alert.folded > 0) lines.push(`${alert.folded} more alerts are folded into this one.`)
+  if (alert.folded > 0)
+    lines.push(`${alert.folded} more ${alert.folded === 1 ? 'alert is' : 'alerts are'} inhibited by this one.`)
   for (const { atMs, sentence } of alert.timeline) lines.push(`${clock(atMs, timeZone)} ${sentence}`)
   if (alert.runbookUrl !== undefined) lines.push(`Runbook: ${alert.runbookUrl}`)
   if (alert.link !== undefined) lines.push(`Source: ${alert.link}`)
@@ -73,7 +74,7 @@ export function clock(ms: number, timeZone: string | undefined): string {
   return named ? format.format(ms) : `${format.format(ms)} UTC`
 }
 
-/** Whether a year of four digits can be written for it: times come from other machines, and from their mistakes. */
+/** Whether a year of four digits can be written for it: times come from other machines, and may be wrong. */
 export function isMoment(ms: number): boolean {
   return ms >= 0 && ms < 253_402_300_800_000
 }
@@ -118,19 +119,19 @@ export function isAllInTitle(message: Message): boolean {
   return oneLine(only.summary) === oneLine(message.title) && titleLine(message).length <= 100
 }
 
-/** At most `most` UTF-16 units, with an ellipsis where something was cut; never half a surrogate pair. */
-export function cut(text: string, most: number): string {
-  if (text.length <= most) return text
-  let end = Math.max(0, most - 1)
+/** At most `max` UTF-16 units, with an ellipsis where something was cut; never half a surrogate pair. */
+export function cut(text: string, max: number): string {
+  if (text.length <= max) return text
+  let end = Math.max(0, max - 1)
   const last = text.charCodeAt(end - 1)
   if (last >= 0xd8_00 && last <= 0xdb_ff) end -= 1
   return `${text.slice(0, end)}…`
 }
 
 /** The same for channels that count bytes of UTF-8. */
-export function cutBytes(text: string, most: number): string {
-  if (Buffer.byteLength(text) <= most) return text
-  const bytes = Buffer.from(text).subarray(0, Math.max(0, most - 3))
+export function cutBytes(text: string, max: number): string {
+  if (Buffer.byteLength(text) <= max) return text
+  const bytes = Buffer.from(text).subarray(0, Math.max(0, max - 3))
   // A character that was cut through decodes to U+FFFD at the end.
   return `${bytes.toString('utf8').replace(/\uFFFD+$/, '')}…`
 }

@@ -1,5 +1,7 @@
 import type { Message, MessageAlert } from '../core/alerts/message.ts'
+import type { Rate } from '../core/alerts/policy.ts'
 import type { Failure, Result } from '../core/result.ts'
+import type { SettingsSchema } from './settings.ts'
 
 export type { Message, MessageAlert }
 
@@ -56,13 +58,13 @@ export type SendOutcome = Result<
 export type ReadBack = Result<{ found: boolean }>
 
 /**
- * One of the servers of a channel that keeps alerts as states, and forgets what it is not told again. Calls are carried out in
+ * One of the servers of a channel that keeps alerts as states, and forgets what it is not sent again. Calls are carried out in
  * their order, however many there are.
  */
 export interface StateServer {
   /** Host and port. */
   readonly name: string
-  /** What fires is taken for resolved if it is not told again for so long. */
+  /** What fires is taken for resolved if it is not sent again for so long. */
   readonly forgetsMs: number
   /** How many calls it has not taken so far. */
   readonly missed: number
@@ -78,11 +80,11 @@ export interface Notifier {
   readonly type: string
   /**
    * It can change a message that it sent. `end`: it can only take it back, which is asked of it once all that the message
-   * tells is over or acknowledged; with news it posts those as well.
+   * reports is over or acknowledged; with news it posts those as well.
    */
   readonly edits: boolean | 'end'
   /**
-   * Where the service keeps alerts as states: what was sent has to be told to each of its servers again and again, and `send`
+   * Where the service keeps alerts as states: what was sent has to be repeated to each of its servers again and again, and `send`
    * is done once one of them has it.
    */
   readonly servers?: readonly StateServer[] | undefined
@@ -90,4 +92,25 @@ export interface Notifier {
   /** Looks whether a message is there, where the channel's API allows that. */
   readBack?(ref: string, signal: AbortSignal): Promise<ReadBack>
   close(): Promise<void>
+}
+
+/** Settings out of a short URL such as `ntfy://host/topic`, or a sentence that says what is wrong, without the URL. */
+export type FromUrl<Settings> = Result<{ settings: Settings }>
+
+/** Declares a kind of channel. */
+export interface ChannelDriver<Settings = unknown> {
+  readonly type: string
+  /** Without `name`, `type`, `local` and `rate`, which belong to every channel. */
+  readonly schema: SettingsSchema<Settings>
+  /** What the service lets through, unless the configuration says otherwise. */
+  readonly rate: Rate
+  /** It works without the uplink, unless the configuration says otherwise. */
+  readonly local?: boolean
+  /** It hands alerts to something that sends them back, so it reaches no person by itself. */
+  readonly loops?: boolean
+  /** Of short URLs, without the colon. Empty: there is no short form. */
+  readonly schemes: readonly string[]
+  fromUrl?(url: URL): FromUrl<Settings>
+  /** Imports the implementation. Nothing is sent yet, and no secret is revealed. */
+  create(name: string, settings: Settings): Promise<Notifier>
 }

@@ -1,3 +1,5 @@
+import type { SettingsSchema } from './settings.ts'
+
 export { OFF_LEAVES_WITHIN_MS } from '../core/power/types.ts'
 
 /** Why a device call failed. Stable: also a metric label. */
@@ -24,6 +26,10 @@ export type DeviceError = {
 }
 
 export type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: DeviceError }
+
+export function deviceFailure(error: DeviceError): Outcome<never> {
+  return { ok: false, error }
+}
 
 export type OutletReading = {
   readonly outlet: string
@@ -60,7 +66,7 @@ export interface PowerDevice {
   read(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>>
   /**
    * Nothing leaves for the device later than `withinMs` (`OFF_LEAVES_WITHIN_MS` where it is not given) after the call;
-   * then it fails, with `mayHaveLanded` telling whether anything had left. When `signal` aborts, what can be taken back is.
+   * then it fails, with `mayHaveLanded` saying whether anything had left. When `signal` aborts, what can be taken back is.
    */
   turnOff(outlet: string, signal: AbortSignal, withinMs?: number): Promise<Outcome<OutletReading>>
   turnOn(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>>
@@ -70,10 +76,20 @@ export interface PowerDevice {
   close(): Promise<void>
 }
 
-/** What a driver offers to the registry. `schema` validates its part of the configuration. */
-export interface PowerDriver<Settings> {
+/** `required`: a strip. `none`: one switch, such as a BMC. `names`: the only outlets that there are. */
+export type Addressing = { readonly outlet: 'required' | 'none' | 'optional'; readonly names?: readonly string[] }
+
+/** Declares a kind of power device. */
+export interface PowerDriver<Settings = unknown> {
   readonly driver: string
+  /** Without `name`, `driver` and `outlets`, which belong to every device. */
+  readonly schema: SettingsSchema<Settings>
+  /** Whether a host must name an outlet of the device. `written` is not validated yet. */
+  addressing(written: Readonly<Record<string, unknown>>): Addressing
+  /** What the driver talks to (an address, a program): changing it retargets every host on the device. */
+  endpoint(settings: Settings): string
   /** The longest that one OFF or ON can take, retries included: ambiguity settles after this, milliseconds. */
   slowestCommandMs(settings: Settings): number
-  create(name: string, settings: Settings): PowerDevice
+  /** Imports the implementation. Nothing is sent yet, and no secret is revealed. */
+  create(name: string, settings: Settings): Promise<PowerDevice>
 }

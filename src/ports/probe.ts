@@ -1,8 +1,9 @@
 import type { Evidence, Proof, Says } from '../core/evidence/types.ts'
+import type { SettingsSchema } from './settings.ts'
 
 /** One thing to ask in a round: an address with the settings of its probe (already validated by its schema). */
 export type ProbeTarget<Settings = unknown> = {
-  /** Unique in a round: `HOST/CHANNEL`. */
+  /** Unique in a round: `HOST/PROBE`. */
   readonly id: string
   readonly address: string
   readonly settings: Settings
@@ -31,11 +32,23 @@ export interface Probe<Settings = unknown> {
   close(): Promise<void>
 }
 
-/** Asks many hosts at once through every channel they have. */
+/** Asks many hosts at once through every probe they have. */
 export interface Probing {
   /**
-   * Asks every host and reference, or only `hosts`. Answers for every channel within `deadlineMs`, whatever happens;
-   * a channel that could not be asked answers `probe-broken`.
+   * Asks every host and reference, or only `hosts`. Answers for every probe within `deadlineMs`, whatever happens;
+   * a probe that could not be run answers `probe-broken`.
    */
   ask(round: number, deadlineMs: number, signal: AbortSignal, hosts?: readonly string[]): Promise<readonly Evidence[]>
+}
+
+/** Declares a kind of probe. `Deps` is what a test may replace. */
+export interface ProbeDriver<Settings = unknown, Deps = unknown> {
+  readonly kind: string
+  readonly schema: SettingsSchema<Settings>
+  /** The most that an answer with these settings can prove (a TCP accept without a banner: the kernel only). */
+  provesWith(settings: Settings): Proof
+  /** The longest that one probe waits, milliseconds. An interval has to be longer. */
+  maxMs(settings: Settings): number
+  /** Imports the implementation. Nothing is sent yet. */
+  create(deps?: Deps): Promise<Probe<Settings>>
 }

@@ -1,9 +1,8 @@
 import { z } from 'zod'
 import { duration, port } from '../config/values.ts'
-import { httpRequest, path, readStatusLine } from './http-answer.ts'
-import type { ProbeKind } from './kind.ts'
-import { exchange } from './socket-exchange.ts'
-import { socketProbe } from './socket-probe.ts'
+import type { ProbeDriver } from '../ports/probe.ts'
+import type { ProbeDeps } from './deps.ts'
+import { httpRequest, path, readStatusLine } from './socket/reading.ts'
 
 const schema = z.strictObject({
   port: port().default(80).describe('The TCP port.'),
@@ -18,14 +17,15 @@ const schema = z.strictObject({
 export type HttpSettings = z.output<typeof schema>
 
 /** Plain HTTP: an answer with any status is life of the userland. */
-export const http: ProbeKind<HttpSettings> = {
+export const http: ProbeDriver<HttpSettings, ProbeDeps> = {
   kind: 'http',
-  proves: 'userland',
   schema,
   provesWith: () => 'userland',
   maxMs: ({ timeout }) => timeout,
-  create: (deps) =>
-    socketProbe<HttpSettings>('http', deps, ({ address: name, settings }, address, timeoutMs, signal) =>
+  async create(deps) {
+    const { socketProbe } = await import('./socket/probe.ts')
+    const { exchange } = await import('./socket/exchange.ts')
+    return socketProbe<HttpSettings>('http', deps, ({ address: name, settings }, address, timeoutMs, signal) =>
       exchange({
         address,
         port: settings.port,
@@ -34,5 +34,6 @@ export const http: ProbeKind<HttpSettings> = {
         request: httpRequest(name, settings.port, settings.path),
         read: readStatusLine,
       }),
-    ),
+    )
+  },
 }

@@ -1,11 +1,10 @@
 import { isIP } from 'node:net'
 import { z } from 'zod'
 import { duration, port } from '../config/values.ts'
+import type { ProbeDriver } from '../ports/probe.ts'
 import { loadPin, type Pin, type Pinning, type PinOutcome, pinning } from '../tls/pinning.ts'
-import { httpRequest, path, readStatusLine } from './http-answer.ts'
-import type { ProbeKind } from './kind.ts'
-import { exchange } from './socket-exchange.ts'
-import { socketProbe } from './socket-probe.ts'
+import type { ProbeDeps } from './deps.ts'
+import { httpRequest, path, readStatusLine } from './socket/reading.ts'
 
 const schema = z.strictObject({
   port: port().default(8006).describe("The TCP port. Proxmox VE's own is 8006."),
@@ -25,13 +24,15 @@ export type HttpsSettings = z.output<typeof schema>
  * other than the pinned one is life of the kernel only (see `exchange`). A CA file is read once and again only where
  * that failed; a changed file takes effect with a reload.
  */
-export const https: ProbeKind<HttpsSettings> = {
+export const https: ProbeDriver<HttpsSettings, ProbeDeps> = {
   kind: 'https',
-  proves: 'userland',
   schema,
   provesWith: () => 'userland',
   maxMs: ({ timeout }) => timeout,
-  create: (deps) => {
+  async create(deps) {
+    const { socketProbe } = await import('./socket/probe.ts')
+    const { exchange } = await import('./socket/exchange.ts')
+    const { connect } = await import('node:tls')
     const pins = new Map<string, Pin>()
     return socketProbe<HttpsSettings>(
       'https',
@@ -44,7 +45,7 @@ export const https: ProbeKind<HttpsSettings> = {
           port: settings.port,
           timeoutMs,
           signal,
-          tls: { pin: pin.pin, ...(isIP(name) === 0 ? { servername: name } : {}) },
+          tls: { connect, pin: pin.pin, servername: isIP(name) === 0 ? name : undefined },
           request: httpRequest(name, settings.port, settings.path),
           read: readStatusLine,
         })

@@ -22,7 +22,7 @@ function program(name: string, script: string): void {
   chmodSync(join(dir, name), 0o755)
 }
 
-/** An fping whose sweep finds nobody, unless told otherwise, so that all comes to its closer look. */
+/** An fping whose sweep finds nobody, by default, so that all comes to its closer look. */
 function fping({ sweep = 'cat > /dev/null; exit 1', look = 'exit 1' }: { sweep?: string; look?: string }): void {
   program('fping', `case $1 in\n-q) ${sweep};;\n*) ${look};;\nesac`)
 }
@@ -38,7 +38,7 @@ async function round(
   addresses: readonly string[],
   { env = realPath(), deadlineMs = 10_000, signal = never, resolve, settings = {} }: RoundOptions = {},
 ): Promise<Map<string, ProbeAnswer>> {
-  const probe = icmp.create({ env, ...(resolve ? { resolve } : {}) })
+  const probe = await icmp.create({ env, ...(resolve ? { resolve } : {}) })
   const parsed = icmp.schema.parse({ timeout: '500ms', ...settings })
   const targets = addresses.map((address) => ({ id: `${address}/icmp`, address, settings: parsed }))
   const answers = await probe.round(targets, deadlineMs, signal)
@@ -114,7 +114,7 @@ describe.skipIf(missing('fping'))('with the real fping', () => {
   })
 
   test('the same address twice has an answer twice', async () => {
-    const probe = icmp.create({ env: realPath() })
+    const probe = await icmp.create({ env: realPath() })
     const settings = icmp.schema.parse({ timeout: '500ms' })
     const targets = ['a/icmp', 'b/icmp'].map((id) => ({ id, address: '127.0.0.1', settings }))
     const answers = await probe.round(targets, 10_000, never)
@@ -194,7 +194,7 @@ describe('an fping that fails', () => {
     broken(answers, /contradicts itself/)
   })
 
-  test('a silent loopback canary: silence is broken, and an answer is still life', async () => {
+  test('no reply from the loopback canary: silence is broken, and an answer is still life', async () => {
     const script = "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; echo '127.0.0.3 is alive (1 ms)'"
     fping({ look: `${script}; exit 1` })
     const answers = await round(['127.0.0.2', '127.0.0.3'], { env: onlyTools() })
@@ -211,7 +211,7 @@ describe('an fping that fails', () => {
     expect(answers.get('127.0.0.2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/loopback/) })
   })
 
-  test('only those that stayed silent are looked at again', async () => {
+  test('only those that did not reply are looked at again', async () => {
     fping({
       sweep: "printf '127.0.0.1 : 0.05\\n127.0.0.2 : 12.5\\n127.0.0.33 : -\\n' >&2; exit 1",
       look: `cat > ${dir}/looked; echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.33 is alive (2 ms)'`,
@@ -332,7 +332,7 @@ esac`
 
   test('it stands in for an fping that hears nothing', async () => {
     fping({ look: "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; exit 1" })
-    const probe = icmp.create({ env: onlyTools() })
+    const probe = await icmp.create({ env: onlyTools() })
     const targets = [{ id: 'a', address: '127.0.0.2', settings: icmp.schema.parse({ timeout: '500ms' }) }]
     const next = async () => (await probe.round(targets, 10_000, never))[0]
     expect(await next()).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/loopback/) })

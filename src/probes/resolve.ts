@@ -1,11 +1,9 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import type { Failure } from '../core/result.ts'
+import type { Failure, Result } from '../core/result.ts'
 
-export type Resolved =
-  | { readonly ok: true; readonly address: string }
-  /** `noSuchName`: the name service answered that there is none, as for one that was mistyped. */
-  | Failure<{ noSuchName?: boolean }>
+/** `noSuchName`: the name service answered that there is none, as for one that was mistyped. */
+export type Resolved = Result<{ address: string }, Failure<{ noSuchName?: boolean }>>
 
 /** The address of a name, or a sentence why there is none. Ends within `timeoutMs`; never rejects. */
 export type Resolve = (name: string, timeoutMs: number) => Promise<Resolved>

@@ -8,11 +8,11 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { type KeyPair, selfSigned } from '../../test/sockets/certificate.ts'
 import { blackhole, closedPort, type Listener, listener, tlsListener } from '../../test/sockets/listeners.ts'
-import type { ProbeAnswer } from '../ports/probe.ts'
-import type { Canary } from './canary.ts'
+import type { ProbeAnswer, ProbeDriver } from '../ports/probe.ts'
+import type { ProbeDeps } from './deps.ts'
 import { http } from './http.ts'
 import { https } from './https.ts'
-import type { ProbeDeps, ProbeKind } from './kind.ts'
+import type { Canary } from './socket/canary.ts'
 import { tcp } from './tcp.ts'
 
 const never = new AbortController().signal
@@ -41,8 +41,8 @@ async function kept(listening: Promise<Listener>): Promise<number> {
 
 type Options = { address?: string; deadlineMs?: number; signal?: AbortSignal; deps?: ProbeDeps }
 
-async function ask<S>(kind: ProbeKind<S>, settings: object, options: Options = {}): Promise<ProbeAnswer> {
-  const probe = kind.create(options.deps)
+async function ask<S>(kind: ProbeDriver<S, ProbeDeps>, settings: object, options: Options = {}): Promise<ProbeAnswer> {
+  const probe = await kind.create(options.deps)
   const target = {
     id: 'pve1/x',
     address: options.address ?? '127.0.0.1',
@@ -284,7 +284,7 @@ describe.each([
   ['http', http],
   ['https', https],
 ])('%s, where no connection comes about', (_name, kind) => {
-  const any = kind as ProbeKind<unknown>
+  const any = kind as ProbeDriver<unknown, ProbeDeps>
 
   test('refused: the kernel says so', async () => {
     expect(await ask(any, { port: await closedPort() })).toMatchObject(kernel(/^connection refused$/))
@@ -295,7 +295,7 @@ describe.each([
     expect(await ask(any, { port })).toMatchObject(silence(/^no answer in 400ms$/))
   })
 
-  test('no answer, and our canary stays silent too: broken', async () => {
+  test('no answer, and our canary does not reply either: broken', async () => {
     const port = await kept(blackhole())
     const dead: Canary = { ask: async () => 'no answer in 5s', close: async () => {} }
     const answer = await ask(any, { port }, { deps: { openCanary: () => dead } })
@@ -341,7 +341,7 @@ describe('a round of many', () => {
   test('ends within its deadline though most of them hang, and asks each of them once', async () => {
     const dead = await kept(blackhole())
     const living = await kept(listener((socket) => socket.write('SSH-2.0-x\r\n')))
-    const probe = tcp.create()
+    const probe = await tcp.create()
     const targets = Array.from({ length: 400 }, (_, i) => ({
       id: `h${i}/tcp`,
       address: '127.0.0.1',
@@ -377,7 +377,7 @@ describe('a round of many', () => {
 
   test('an event loop that was held up reads its answers before it concludes silence', async () => {
     const living = await kept(listener((socket) => socket.write('SSH-2.0-x\r\n')))
-    const probe = tcp.create()
+    const probe = await tcp.create()
     const settings = tcp.schema.parse({ port: living, timeout: '300ms' })
     const answering = probe.round([{ id: 'a', address: '127.0.0.1', settings }], 10_000, never)
     await new Promise((resolve) => setImmediate(resolve))

@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { duration, port } from '../config/values.ts'
-import type { ProbeKind } from './kind.ts'
-import { exchange, quote, type Reading } from './socket-exchange.ts'
-import { socketProbe } from './socket-probe.ts'
+import type { ProbeDriver } from '../ports/probe.ts'
+import type { ProbeDeps } from './deps.ts'
+import { quote, type Reading } from './socket/reading.ts'
 
 const schema = z
   .strictObject({
@@ -17,7 +17,7 @@ const schema = z
       .string()
       .min(1)
       .max(256)
-      .refine(isPattern, 'this is no valid regular expression')
+      .refine(isPattern, 'this is not a valid regular expression')
       .optional()
       .describe('Instead of `banner`: a regular expression found anywhere in the first 4096 bytes.'),
     timeout: duration(100)
@@ -35,17 +35,19 @@ export type TcpSettings = z.output<typeof schema>
  * A TCP connection. Accepted, it proves the kernel; with a banner that is the expected one, the userland: the kernel
  * of a host whose userland hangs still accepts.
  */
-export const tcp: ProbeKind<TcpSettings> = {
+export const tcp: ProbeDriver<TcpSettings, ProbeDeps> = {
   kind: 'tcp',
-  proves: 'userland',
   schema,
   provesWith: (settings) => (bannerOf(settings) ? 'userland' : 'kernel'),
   maxMs: ({ timeout }) => timeout,
-  create: (deps) =>
-    socketProbe<TcpSettings>('tcp', deps, ({ settings }, address, timeoutMs, signal) => {
+  async create(deps) {
+    const { socketProbe } = await import('./socket/probe.ts')
+    const { exchange } = await import('./socket/exchange.ts')
+    return socketProbe<TcpSettings>('tcp', deps, ({ settings }, address, timeoutMs, signal) => {
       const read = bannerOf(settings)
-      return exchange({ address, port: settings.port, timeoutMs, signal, ...(read ? { read } : {}) })
-    }),
+      return exchange({ address, port: settings.port, timeoutMs, signal, read })
+    })
+  },
 }
 
 type Read = (bytes: Buffer) => Reading | undefined

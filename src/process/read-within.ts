@@ -44,5 +44,5 @@ function readSome(descriptor: number, chunk: Buffer): number {
 }
 
 function errorOf(code: 'EFBIG' | 'ETIMEDOUT', bytes?: number): NodeJS.ErrnoException & { readonly bytes?: number } {
-  return Object.assign(new Error(code), { code, ...(bytes === undefined ? {} : { bytes }) })
+  return Object.assign(new Error(code), { code, bytes })
 }

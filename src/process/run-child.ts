@@ -1,5 +1,4 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { CappedText } from './capped-text.ts'
 import { inPath } from './in-path.ts'
 
 export type ChildRequest = {
@@ -97,7 +96,7 @@ function supervise(
     for (const timer of timers) clearTimeout(timer)
     request.signal?.removeEventListener('abort', onAbort)
     child.removeAllListeners()
-    // A late error on a destroyed pipe, or from a child given up on, has nobody left to tell.
+    // A late error on a destroyed pipe, or from a child given up on, has nobody left to handle it.
     child.on('error', ignore)
     for (const stream of [child.stdin, child.stdout, child.stderr]) stream?.destroy()
     child.unref()
@@ -123,7 +122,7 @@ function supervise(
   const onAbort = () => stop('abort')
 
   child.on('error', (error) => {
-    // Also told when a signal could not be sent; only a child without a pid was never started.
+    // Also emitted when a signal could not be sent; only a child without a pid was never started.
     if (child.pid === undefined) finish(notStarted(request, errorCode(error), startedMs).end)
   })
   child.on('exit', (exitCode, signal) => {
@@ -190,3 +189,29 @@ function errorCode(error: unknown): string {
 }
 
 function ignore(): void {}
+
+/** Gathers a stream's bytes up to a limit and drops the rest, so that no program can fill our memory. */
+class CappedText {
+  #chunks: Buffer[] = []
+  #bytes = 0
+  readonly #maxBytes: number
+  truncated = false
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+  }
+
+  add(chunk: Buffer): void {
+    const room = this.#maxBytes - this.#bytes
+    if (chunk.length > room) this.truncated = true
+    if (room <= 0) return
+    const kept = chunk.length > room ? chunk.subarray(0, room) : chunk
+    this.#chunks.push(kept)
+    this.#bytes += kept.length
+  }
+
+  /** All of it as UTF-8. Decoded once, so that a character cut by a chunk's end stays whole. */
+  text(): string {
+    return Buffer.concat(this.#chunks).toString('utf8')
+  }
+}

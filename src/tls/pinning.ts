@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
+import type { SecureContext, TLSSocket } from 'node:tls'
 import { z } from 'zod'
 import type { Result } from '../core/result.ts'
 
@@ -49,7 +49,7 @@ let anyone: SecureContext | undefined
 export function loadPin(settings: Pinning): PinOutcome {
   if ('ca' in settings) return loadCa(settings.ca)
   // An empty list of authorities: loading the system's hundred and more costs memory and is of no use here.
-  anyone ??= createSecureContext({ ca: [], ecdhCurve: CURVES })
+  anyone ??= contextTrusting([])
   if (!('fingerprint' in settings)) return { ok: true, pin: { context: anyone, refusal: () => undefined } }
   const wanted = bare(settings.fingerprint)
   return {
@@ -79,8 +79,13 @@ function loadCa(path: string): PinOutcome {
   } catch {
     return { ok: false, sentence: `the CA file ${path} does not begin with a certificate in PEM form` }
   }
-  const context = createSecureContext({ ca: pem, ecdhCurve: CURVES })
+  const context = contextTrusting(pem)
   return { ok: true, pin: { context, refusal: caRefusal } }
+}
+
+/** Every configuration needs the schema above, but not TLS. Whoever connects has imported `node:tls` already. */
+function contextTrusting(ca: Buffer | Buffer[]): SecureContext {
+  return process.getBuiltinModule('node:tls').createSecureContext({ ca, ecdhCurve: CURVES })
 }
 
 function caRefusal(socket: TLSSocket): string | undefined {

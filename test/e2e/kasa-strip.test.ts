@@ -47,7 +47,7 @@ async function bench(
   const lab = await startLab({ spec: smallLab(), network: await claimNetwork(), ports: FREE_PORTS, ...options })
   const strip = lab.strip('strip')
   const slow = await slowness()
-  const device = kasaDriver.create(
+  const device = await kasaDriver.create(
     'strip',
     kasaDriver.schema.parse({
       address: strip.address,
@@ -74,7 +74,7 @@ const timerOf = ({ lab }: Bench, outlet: number) => lab.state().strips[0]!.outle
 const relays = ({ lab }: Bench) => lab.state().strips[0]!.outlets.map(({ on }) => on)
 
 /** The state that a call answered, or the code of its failure and whether it may have landed. */
-function told(outcome: Outcome<OutletReading>): string {
+function summaryOf(outcome: Outcome<OutletReading>): string {
   if (outcome.ok) return outcome.value.state
   expect(outcome.error.sentence).not.toContain(LAB_CREDENTIALS.password)
   return `${outcome.error.code}${outcome.error.mayHaveLanded ? ', may have landed' : ''}`
@@ -102,14 +102,14 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     ])
     expect(await device.arm?.('1', 60, never())).toEqual({ ok: true, value: undefined })
     expect(timerOf(on, 1)).toMatchObject({ on: true, delaySeconds: 60, fired: false })
-    expect(told(await turnOff(on, '1'))).toBe('off')
+    expect(summaryOf(await turnOff(on, '1'))).toBe('off')
     expect(relays(on)).toEqual([true, false, true, true])
     expect(await device.read('1', never())).toMatchObject({ ok: true, value: { outlet: '1', state: 'off', watts: 0 } })
-    expect(told(await device.turnOn('1', never()))).toBe('on')
+    expect(summaryOf(await device.turnOn('1', never()))).toBe('on')
     expect(await device.disarm?.('1', never())).toEqual({ ok: true, value: undefined })
     expect(timerOf(on, 1)).toBeUndefined()
     expect(lab.state().cuts).toMatchObject([{ host: 'pve2', by: 'command', byOutlet: 'strip/1' }])
-    expect(told(await turnOff(on, '9'))).toBe('no-such-outlet')
+    expect(summaryOf(await turnOff(on, '9'))).toBe('no-such-outlet')
     behaved(on)
   })
 
@@ -133,12 +133,12 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     // None of it is a reason to give up, on the slowest of test machines either.
     const on = await bench(context, { transport }, { timeout: '5s' })
     on.strip.set(faults)
-    expect(told(await turnOff(on, '2'))).toBe('off')
+    expect(summaryOf(await turnOff(on, '2'))).toBe('off')
     expect(relays(on)).toEqual([true, true, false, true])
     const all = await on.device.readAll(never())
     expect(all.ok && all.value.map(({ state }) => state)).toEqual(['on', 'on', 'off', 'on'])
     expect(await on.device.arm?.('2', 60, never())).toMatchObject({ ok: true })
-    expect(told(await on.device.turnOn('2', never()))).toBe('on')
+    expect(summaryOf(await on.device.turnOn('2', never()))).toBe('on')
     expect(relays(on)).toEqual([true, true, true, true])
     behaved(on)
   })
@@ -159,7 +159,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
   test.for(oneTime)('survives %s', async ([, mishap], context) => {
     const on = await bench(context, { transport })
     on.strip.plan(mishap)
-    expect(told(await turnOff(on, '0'))).toBe('off')
+    expect(summaryOf(await turnOff(on, '0'))).toBe('off')
     expect(relays(on)).toEqual([false, true, true, true])
     behaved(on)
   })
@@ -200,31 +200,31 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
       false,
     ],
   ]
-  test.for(lasting)('tells the truth when %s', async ([, mishap, says, stays], context) => {
+  test.for(lasting)('reports the truth when %s', async ([, mishap, says, stays], context) => {
     const on = await bench(context, { transport })
     on.strip.plan(mishap)
-    expect(told(await turnOff(on, '0'))).toBe(says)
+    expect(summaryOf(await turnOff(on, '0'))).toBe(says)
     expect(isOn(on, 0)).toBe(stays)
     expect(relays(on).slice(1)).toEqual([true, true, true])
     on.strip.clearMishaps()
-    expect(told(await turnOff(on, '0'))).toBe('off')
-    expect(told(await on.device.turnOn('0', never()))).toBe('on')
+    expect(summaryOf(await turnOff(on, '0'))).toBe('off')
+    expect(summaryOf(await on.device.turnOn('0', never()))).toBe('on')
     behaved(on)
   })
 
   test('commands that land late, and twice, are seen by the next look', async (context) => {
     const on = await bench(context, { transport, timeScale: 1000 })
     on.strip.plan({ kind: 'late-command', count: 9, delayMs: 3_000_000 * on.slow })
-    expect(told(await turnOff(on, '0'))).toBe('unreachable, may have landed')
+    expect(summaryOf(await turnOff(on, '0'))).toBe('unreachable, may have landed')
     expect(isOn(on, 0)).toBe(true)
     expect(await on.lab.until(({ strips }) => strips[0]?.outlets[0]?.on === false, PATIENCE_MS)).toBe(true)
-    expect(told(await on.device.read('0', never()))).toBe('off')
+    expect(summaryOf(await on.device.read('0', never()))).toBe('off')
     on.strip.clearMishaps()
     on.strip.plan({ kind: 'repeat-command', count: 1, delayMs: 3_000_000 * on.slow })
-    expect(told(await turnOff(on, '1'))).toBe('off')
-    expect(told(await on.device.turnOn('1', never()))).toBe('on')
+    expect(summaryOf(await turnOff(on, '1'))).toBe('off')
+    expect(summaryOf(await on.device.turnOn('1', never()))).toBe('on')
     expect(await on.lab.until(({ strips }) => strips[0]?.outlets[1]?.on === false, PATIENCE_MS)).toBe(true)
-    expect(told(await on.device.read('1', never()))).toBe('off')
+    expect(summaryOf(await on.device.read('1', never()))).toBe('off')
     behaved(on)
   })
 
@@ -244,11 +244,11 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     await on.lab.act({ kind: 'set-timers', strip: 'strip', supported: false })
     const armed = await on.device.arm?.('0', 60, never())
     expect(armed).toMatchObject({ ok: false, error: { code: 'not-supported', mayHaveLanded: false } })
-    expect(told(await turnOff(on, '0'))).toBe('off')
+    expect(summaryOf(await turnOff(on, '0'))).toBe('off')
     behaved(on)
   })
 
-  test('loses what it is told about its timer', async (context) => {
+  test('loses the commands for its timer', async (context) => {
     const on = await bench(context, { transport })
     on.strip.plan({ kind: 'lose-answer', count: 2, of: 'timers' })
     expect(await on.device.arm?.('0', 60, never())).toMatchObject({ ok: true })
@@ -258,12 +258,12 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
 
   test('vanishes, and comes back', async (context) => {
     const on = await bench(context, { transport })
-    expect(told(await on.device.read('0', never()))).toBe('on')
+    expect(summaryOf(await on.device.read('0', never()))).toBe('on')
     await on.lab.act({ kind: 'strip-offline', strip: 'strip' })
-    expect(told(await turnOff(on, '0'))).toMatch(/^(?:timeout|unreachable)$/)
+    expect(summaryOf(await turnOff(on, '0'))).toMatch(/^(?:timeout|unreachable)$/)
     expect(isOn(on, 0)).toBe(true)
     await on.lab.act({ kind: 'strip-online', strip: 'strip' })
-    expect(told(await turnOff(on, '0'))).toBe('off')
+    expect(summaryOf(await turnOff(on, '0'))).toBe('off')
     behaved(on)
   })
 
@@ -273,10 +273,10 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     const giveUp = new AbortController()
     const turning = on.device.turnOff('0', giveUp.signal)
     giveUp.abort()
-    expect(told(await turning)).toBe('aborted')
+    expect(summaryOf(await turning)).toBe('aborted')
     expect(isOn(on, 0)).toBe(true)
     on.strip.set({ slowMs: 0 })
-    const turned = async () => told(await turnOff(on, '0')) === 'off'
+    const turned = async () => summaryOf(await turnOff(on, '0')) === 'off'
     expect(await until(turned)).toBe(true)
   })
 })
@@ -286,10 +286,10 @@ describe.concurrent('sessions and credentials', () => {
     const on = await bench(context)
     for (const transport of ['legacy-xor', 'klap-v2', 'klap-v1', 'legacy-xor', 'klap-v1', 'klap-v2'] as const) {
       await on.strip.setTransport(transport)
-      expect(told(await turnOff(on, '0'))).toBe('off')
+      expect(summaryOf(await turnOff(on, '0'))).toBe('off')
       expect(await on.device.identify(never())).toMatchObject({ ok: true, value: { transport } })
       await on.strip.setTransport(transport === 'legacy-xor' ? 'klap-v2' : 'legacy-xor')
-      expect(told(await on.device.turnOn('0', never()))).toBe('on')
+      expect(summaryOf(await on.device.turnOn('0', never()))).toBe('on')
     }
     behaved(on)
   })
@@ -298,15 +298,15 @@ describe.concurrent('sessions and credentials', () => {
     '%s: sessions are forgotten, die after one request, or expire',
     async (transport, context) => {
       const on = await bench(context, { transport })
-      expect(told(await turnOff(on, '0'))).toBe('off')
+      expect(summaryOf(await turnOff(on, '0'))).toBe('off')
       on.strip.expireSessions()
-      expect(told(await on.device.turnOn('0', never()))).toBe('on')
+      expect(summaryOf(await on.device.turnOn('0', never()))).toBe('on')
       on.strip.set({ sessionDiesAfterOneRequest: true })
-      for (const outlet of ['0', '1', '2']) expect(told(await turnOff(on, outlet))).toBe('off')
+      for (const outlet of ['0', '1', '2']) expect(summaryOf(await turnOff(on, outlet))).toBe('off')
       expect(relays(on)).toEqual([false, false, false, true])
       on.strip.set({ sessionDiesAfterOneRequest: false })
       await on.lab.act({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
-      const turned = async () => told(await on.device.turnOn('0', never())) === 'on'
+      const turned = async () => summaryOf(await on.device.turnOn('0', never())) === 'on'
       expect(await until(turned)).toBe(true)
       behaved(on)
     },
@@ -317,23 +317,23 @@ describe.concurrent('sessions and credentials', () => {
     async (transport, context) => {
       const on = await bench(context, { transport })
       on.strip.set({ throttledHandshakeMs: 700 })
-      expect(told(await turnOff(on, '0'))).toBe('off')
+      expect(summaryOf(await turnOff(on, '0'))).toBe('off')
       on.strip.expireSessions()
-      expect(told(await on.device.turnOn('0', never()))).toBe('on')
+      expect(summaryOf(await on.device.turnOn('0', never()))).toBe('on')
       behaved(on)
     },
   )
 
   test.for(['klap-v2', 'klap-v1'] as const)(
-    '%s: wrong credentials are told as such, and nothing is switched',
+    '%s: wrong credentials are reported as such, and nothing is switched',
     async (transport, context) => {
       const on = await bench(context, { transport, credentials: { username: 'someone@example.com', password: 'else' } })
       // The time of an OFF is over before so many handshakes have failed that the credentials are surely wrong.
-      expect(told(await on.device.turnOff('0', never()))).toBe('timeout')
-      expect(told(await on.device.turnOn('0', never()))).toBe('credentials-refused')
+      expect(summaryOf(await on.device.turnOff('0', never()))).toBe('timeout')
+      expect(summaryOf(await on.device.turnOn('0', never()))).toBe('credentials-refused')
       expect(relays(on)).toEqual([true, true, true, true])
       on.strip.setCredentials(LAB_CREDENTIALS)
-      expect(told(await turnOff(on, '0'))).toBe('off')
+      expect(summaryOf(await turnOff(on, '0'))).toBe('off')
       behaved(on)
     },
   )
@@ -346,14 +346,14 @@ describe.concurrent('sessions and credentials', () => {
         { transport, credentials: SETUP_CREDENTIALS },
         { username: undefined, password: undefined },
       )
-      expect(told(await turnOff(on, '0'))).toBe('off')
+      expect(summaryOf(await turnOff(on, '0'))).toBe('off')
       behaved(on)
     },
   )
 
   test('another strip in its place says who it is', async (context) => {
     const on = await bench(context)
-    expect(told(await on.device.read('0', never()))).toBe('on')
+    expect(summaryOf(await on.device.read('0', never()))).toBe('on')
     const deviceId = 'F'.repeat(40)
     await on.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId })
     expect(await on.device.identify(never())).toMatchObject({ ok: true, value: { deviceId } })

@@ -112,7 +112,7 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
     expect(answers[four(1)]).toMatchObject({ proves: 'kernel', detail: expect.stringMatching(/^[\d.]+ ms$/) })
   })
 
-  test('a host that hangs with its link up falls silent, alone; healed, it answers', async () => {
+  test('a host that hangs with its link up stops responding, alone; healed, it answers', async () => {
     sysctl('net.ipv4.icmp_echo_ignore_all', '1')
     const hung = await round(every)
     expect(says(hung)).toEqual({ ...all('life'), [four(1)]: 'silence' })

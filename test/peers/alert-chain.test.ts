@@ -10,7 +10,7 @@ if (missing !== undefined) console.warn(`skipped: Prometheus and Alertmanager: $
 
 /**
  * The rules as they ship, but for how long they wait before they fire. And they fire on for a while: of what is over
- * before a receiver could be told, Alertmanager tells nothing.
+ * before a receiver could be notified, Alertmanager sends nothing.
  */
 const RULES = readFileSync(new URL('../../deploy/prometheus/rules.yml', import.meta.url), 'utf8').replace(
   /^(\s*)for: \d+[smh]$/gm,
@@ -79,7 +79,7 @@ describe.skipIf(missing !== undefined)('with real Prometheus and Alertmanager', 
     )
   })
 
-  it('tells an alert that fires while the watchdog is down, once it is back', async () => {
+  it('reports an alert that fires while the watchdog is down, once it is back', async () => {
     const before = site.arrivals().length
     const noticed = async () => {
       const answer = await fetch(`${alertmanager.url}/api/v2/alerts?filter=alertname%3DProxmoxWatchdogDown`)

@@ -56,12 +56,15 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
   it('brings an alert back with the fingerprint that it left with, firing and then resolved', async () => {
     const labels = { alertname: 'HostDown', host: 'pve3 ä"\\\n', severity: 'critical', cluster: 'Zürich 🔥', _x: ' y ' }
     const alert = sampleAlert({ labels, fingerprint: fingerprintOf(labels), startsMs: Date.now() - 60_000 })
-    const sent = await channel().send({ message: sampleMessage({ alerts: [alert] }), plain: false }, never)
+    const sent = await (await channel()).send({ message: sampleMessage({ alerts: [alert] }), plain: false }, never)
     expect(sent).toMatchObject({ ok: true })
     await expect.poll(() => returned(alert.fingerprint, 'firing')?.labels).toEqual(labels)
-    expect(await channel().readBack(sent.ok ? (sent.ref ?? '') : '', never)).toEqual({ ok: true, found: true })
+    expect(await (await channel()).readBack(sent.ok ? (sent.ref ?? '') : '', never)).toEqual({ ok: true, found: true })
     const over = { ...alert, status: 'resolved', event: 'resolved', endsMs: Date.now() } as const
-    await channel().send({ message: sampleMessage({ status: 'resolved', alerts: [over] }), plain: false }, never)
+    await (await channel()).send(
+      { message: sampleMessage({ status: 'resolved', alerts: [over] }), plain: false },
+      never,
+    )
     await expect.poll(() => returned(alert.fingerprint, 'resolved')?.labels).toEqual(labels)
   })
 
@@ -69,17 +72,20 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
     const labels = { alertname: 'Odd', 'pve.host': 'a', 'pve-host': 'b', '1': 'c', empty: '', lone: '\ud800' }
     const alert = sampleAlert({ labels, annotations: { 'a b': 'c' }, link: 'https://example.org/ä b?c=%zz' })
     const message = sampleMessage({ alerts: [alert] })
-    expect(await channel().send({ message, plain: false }, never)).toEqual({ ok: true, ref: expect.any(String) })
+    expect(await (await channel()).send({ message, plain: false }, never)).toEqual({
+      ok: true,
+      ref: expect.any(String),
+    })
   })
 
   it('brings a drill back by its id', async () => {
-    await channel().send({ message: sampleMessage({ kind: 'drill', key: 'drill-77' }), plain: false }, never)
+    await (await channel()).send({ message: sampleMessage({ kind: 'drill', key: 'drill-77' }), plain: false }, never)
     const drill = () => hooks.flatMap(({ alerts }) => alerts).find(({ labels }) => labels.drill_id === 'drill-77')
     await expect.poll(() => drill()?.labels.alertname).toBe('WatchdogDrill')
   })
 
-  /** What people were told of an alert by the real one, and by the lab's. */
-  const told = (name: string) => [
+  /** What people received of an alert by the real one, and by the lab's. */
+  const received = (name: string) => [
     hooks.flatMap(({ alerts }) => alerts.filter(({ labels }) => labels.alertname === name).map(({ status }) => status)),
     manners.notified.flatMap(({ firing, resolved }) =>
       [firing, resolved].flatMap((alerts, at) =>
@@ -87,26 +93,26 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
       ),
     ),
   ]
-  const tells = (name: string, all: readonly string[]) =>
-    expect.poll(() => told(name), { timeout: 20_000 }).toEqual([all, all])
+  const notifies = (name: string, all: readonly string[]) =>
+    expect.poll(() => received(name), { timeout: 20_000 }).toEqual([all, all])
   const push = async (name: string, forMs: number) => {
     const [startsAt, endsAt] = [Date.now() - 60_000, Date.now() + forMs].map((ms) => new Date(ms).toISOString())
     const body = [{ labels: { alertname: name }, startsAt, endsAt }]
     for (const url of [real.url, emulated.url]) expect(await pushed(url, { body })).toBe(200)
   }
 
-  it('tells nobody of what was over before it came, as the lab', async () => {
+  it('notifies nobody of what was over before it came, as the lab', async () => {
     await push('Over', -1_000)
     await push('Next', 3_600_000)
-    await tells('Next', ['firing'])
+    await notifies('Next', ['firing'])
     await push('Next', 0)
-    await tells('Next', ['firing', 'resolved'])
-    expect(told('Over')).toEqual([[], []])
+    await notifies('Next', ['firing', 'resolved'])
+    expect(received('Over')).toEqual([[], []])
   })
 
   it('takes for resolved what is not pushed again, as the lab', async () => {
     await push('Forgotten', 10_000)
-    await tells('Forgotten', ['firing', 'resolved'])
+    await notifies('Forgotten', ['firing', 'resolved'])
   })
 
   it('takes the later of two ends that lie ahead, and one that has passed at once, as the lab', async () => {
@@ -119,7 +125,7 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
     await push('Long', 600_000)
     expect(await endsAt()).toEqual([6, 6])
     await push('Long', 0)
-    await tells('Long', ['firing', 'resolved'])
+    await notifies('Long', ['firing', 'resolved'])
   })
 
   it.each(PUSHES)('answers %s as the lab does', async (_, push, status) => {

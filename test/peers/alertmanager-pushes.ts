@@ -30,7 +30,7 @@ export const PUSHES: readonly (readonly [string, Push, number])[] = [
   ['another method', { method: 'PUT', body: [] }, 405],
   ['a question', { method: 'GET', path: '/api/v2/alerts?filter=alertname%3D%22A%22' }, 200],
   ['a bad question', { method: 'GET', path: '/api/v2/alerts?filter=%7B' }, 400],
-  ['whether it is well', { method: 'GET', path: '/-/healthy' }, 200],
+  ['whether it is healthy', { method: 'GET', path: '/-/healthy' }, 200],
 ]
 
 /** The status that a server answers. */

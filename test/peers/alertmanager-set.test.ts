@@ -12,13 +12,13 @@ type Hook = {
   readonly alerts: readonly { readonly status: string; readonly labels: Readonly<Record<string, string>> }[]
 }
 
-/** The daemon, two real Alertmanagers that know nothing of each other, and what the people of each are told. */
+/** The daemon, two real Alertmanagers that know nothing of each other, and what the people of each receive. */
 describe.skipIf(reason)('people behind two real Alertmanagers', () => {
   let site: AlertSite
   let daemon: DaemonProcess
   let sink: Server
   let both: readonly [Alertmanager, Alertmanager]
-  const told: [string[], string[]] = [[], []]
+  const received: [string[], string[]] = [[], []]
 
   beforeAll(async () => {
     sink = createServer((incoming, outgoing) => {
@@ -29,7 +29,7 @@ describe.skipIf(reason)('people behind two real Alertmanagers', () => {
       incoming.on('end', () => {
         const { alerts } = JSON.parse(text) as Hook
         const words = alerts.map(({ status, labels }) => `${status} ${labels.alertname}`).sort()
-        told[incoming.url === '/0' ? 0 : 1].push(words.join(', '))
+        received[incoming.url === '/0' ? 0 : 1].push(words.join(', '))
         outgoing.end()
       })
     })
@@ -57,7 +57,7 @@ receivers: [{ name: people, webhook_configs: [{ url: 'http://127.0.0.1:${port}/$
     const body = { title, labels: { alertname: title }, severity: 'critical', ...(status && { status }) }
     expect((await site.post('/hooks/generic', body)).status).toBe(200)
   }
-  const about = (at: 0 | 1, title: string) => told[at].filter((words) => words.includes(title))
+  const about = (at: 0 | 1, title: string) => received[at].filter((words) => words.includes(title))
   const hears = (at: 0 | 1, title: string, all: readonly string[]) => expect.poll(() => about(at, title)).toEqual(all)
 
   it('hear of a begin and of an end, though one of them was away', async () => {
@@ -75,7 +75,7 @@ receivers: [{ name: people, webhook_configs: [{ url: 'http://127.0.0.1:${port}/$
     await hears(0, 'A', ['firing A', 'resolved A'])
   })
 
-  it('hear of what fired and ended while nobody could be told', async () => {
+  it('hear of what fired and ended while nobody could be notified', async () => {
     await both[0].restart(() =>
       both[1].restart(async () => {
         await say('B', 'firing')
@@ -96,7 +96,7 @@ receivers: [{ name: people, webhook_configs: [{ url: 'http://127.0.0.1:${port}/$
     await hears(1, 'C', ['firing C', 'firing C, firing C'])
   })
 
-  it('are told again of all that fires once the watchdog or an Alertmanager has started anew', async () => {
+  it('hear again of all that fires once the watchdog or an Alertmanager has restarted', async () => {
     await say('D', 'firing')
     await hears(0, 'D', ['firing D'])
     const held = async (at: 0 | 1) => {

@@ -13,7 +13,7 @@ export type Alertmanager = {
   stop(): Promise<void>
 }
 
-/** Debian's Alertmanager reads its templates from here, whatever it is told. */
+/** Debian's Alertmanager reads its templates from here, whatever is configured. */
 const TEMPLATES = '/usr/share/prometheus/alertmanager/default.tmpl'
 
 /** Why there is no real Alertmanager to start; undefined where there is one. */

@@ -3,8 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Outcome } from '../../src/ports/power-device.ts'
-import { fenceDriver } from '../../src/power-devices/fence/driver.ts'
-import { schema } from '../../src/power-devices/fence/settings.ts'
+import { fenceDriver, schema } from '../../src/power-devices/fence/driver.ts'
 import { missingPeers, peer } from './find-peer.ts'
 import { type Bmc, freeUdpPort, startBmc } from './ipmi-sim.ts'
 
@@ -48,8 +47,8 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
     return fenceDriver.create('bmc', settings)
   }
 
-  test('tells what it speaks to, and its power', async () => {
-    expect(await device().identify(never)).toEqual({
+  test('reports what it speaks to, and its power', async () => {
+    expect(await (await device()).identify(never)).toEqual({
       ok: true,
       value: {
         deviceId: `fence_ipmilan ip=127.0.0.1 ipport=${bmc.port}`,
@@ -61,11 +60,11 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
   })
 
   test('turns off and on, and the machine follows', async () => {
-    expect(await device().turnOff('', never)).toEqual({ ok: true, value: { outlet: '', state: 'off' } })
+    expect(await (await device()).turnOff('', never)).toEqual({ ok: true, value: { outlet: '', state: 'off' } })
     expect(bmc.power()).toBe('off')
-    expect(await device().read('', never)).toEqual({ ok: true, value: { outlet: '', state: 'off' } })
-    expect(await device().turnOff('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
-    expect(await device().turnOn('', never)).toEqual({ ok: true, value: { outlet: '', state: 'on' } })
+    expect(await (await device()).read('', never)).toEqual({ ok: true, value: { outlet: '', state: 'off' } })
+    expect(await (await device()).turnOff('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
+    expect(await (await device()).turnOn('', never)).toEqual({ ok: true, value: { outlet: '', state: 'on' } })
     expect(bmc.power()).toBe('on')
     const orders = bmc.calls().filter((call) => call.startsWith('set'))
     expect(orders).toEqual(['set power 0', 'set power 1'])
@@ -73,7 +72,7 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
 
   test('with a wrong password neither reads nor switches, and shows it nowhere', async () => {
     const before = bmc.calls().length
-    const wrong = device({ password: { file: join(dir, 'wrong-password') }, verbose: true })
+    const wrong = await device({ password: { file: join(dir, 'wrong-password') }, verbose: true })
     for (const outcome of [await wrong.identify(never), await wrong.turnOff('', never)] as Outcome<unknown>[]) {
       expect(outcome).toMatchObject({ ok: false, error: { code: 'agent-failed' } })
       expect(JSON.stringify(outcome)).toContain('a wrong password')
@@ -84,19 +83,19 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
   })
 
   test('with nobody at the address says so', async () => {
-    const nobody = device({ ipport: await freeUdpPort(), power_timeout: 2, ipmitool_timeout: 1 })
+    const nobody = await device({ ipport: await freeUdpPort(), power_timeout: 2, ipmitool_timeout: 1 })
     expect(await nobody.read('', never)).toMatchObject({ ok: false, error: { code: 'timeout', mayHaveLanded: false } })
   })
 
   test('without ipmitool says so, and nothing can have landed', async () => {
-    const outcome = await device({ ipmitool_path: join(dir, 'no-ipmitool') }).turnOff('', never)
+    const outcome = await (await device({ ipmitool_path: join(dir, 'no-ipmitool') })).turnOff('', never)
     expect(outcome).toMatchObject({ ok: false, error: { code: 'refused', mayHaveLanded: false } })
     expect(JSON.stringify(outcome)).toContain('Ipmitool not found or not accessible')
   })
 
   test('whose order is acknowledged and not carried out is no success', async () => {
     bmc.jam()
-    const outcome = await device({ power_timeout: 2 }).turnOff('', never)
+    const outcome = await (await device({ power_timeout: 2 })).turnOff('', never)
     expect(outcome).toMatchObject({ ok: false, error: { code: 'timeout', mayHaveLanded: true } })
     expect(bmc.calls()).toContain('set power 0')
     expect(bmc.power()).toBe('on')

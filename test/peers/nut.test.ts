@@ -39,7 +39,7 @@ function begin(part: Partial<NutUnit> = {}): UpsWatch {
     { units: [unit(part)], pollMs: 100, timeoutMs: 2_000 },
     { clock: new PacedClock(1), random: Math.random },
   )
-  watch.start((told) => readings.push(...told))
+  watch.start((received) => readings.push(...received))
   return watch
 }
 
@@ -69,7 +69,7 @@ describe.skipIf(reason)('a real upsd', () => {
   beforeEach(() => upsd.set('ups.status=OL'))
   afterEach(() => watch?.close())
 
-  test('tells what the UPS runs on, and its numbers', async () => {
+  test('reports what the UPS runs on, and its numbers', async () => {
     begin()
     expect(await heard('OL')).toMatchObject({
       ups: 'rack',
@@ -93,7 +93,7 @@ describe.skipIf(reason)('a real upsd', () => {
     },
   )
 
-  test('that refuses our LOGIN is told by the next look', async () => {
+  test('that refuses our LOGIN is reported by the next look', async () => {
     const held = begin({ password: new Disclosed('wrong') })
     await heard('OL')
     held.hold('rack', 'pve1')
@@ -212,7 +212,7 @@ describe.skipIf(unsealed)('a real upsd that encrypts', () => {
     await heard('OL')
   })
 
-  test('with another certificate than the pinned one is told nothing', async () => {
+  test('with another certificate than the pinned one is sent nothing', async () => {
     begin({ tls: { fingerprint: Array(32).fill('AA').join(':') } })
     const reading = await until(({ hearing }) => hearing !== 'heard')
     expect(reading).toMatchObject({ hearing: 'refused', status: [] })
@@ -226,14 +226,14 @@ describe.skipIf(unsealed)('a real upsd that encrypts', () => {
       unit({ name: 'other', tls: { fingerprint: Array(32).fill('AA').join(':') } }),
       unit({ name: 'open', tls: { verify: false } }),
     ]
-    const told = new Map<string, UpsReading>()
+    const received = new Map<string, UpsReading>()
     watch = watchNut({ units, pollMs: 100, timeoutMs: 2_000 }, { clock: new PacedClock(1), random: Math.random })
     watch.start((readings) => {
-      for (const reading of readings) told.set(reading.ups, reading)
+      for (const reading of readings) received.set(reading.ups, reading)
     })
-    const hearing = (name: string) => told.get(name)?.hearing
-    while (hearing('rack') !== 'heard' || hearing('open') !== 'heard' || !told.has('other')) await sleep(20)
-    expect(told.get('other')).toMatchObject({ hearing: 'refused', status: [] })
+    const hearing = (name: string) => received.get(name)?.hearing
+    while (hearing('rack') !== 'heard' || hearing('open') !== 'heard' || !received.has('other')) await sleep(20)
+    expect(received.get('other')).toMatchObject({ hearing: 'refused', status: [] })
     expect(watch.variables('other')).toEqual({})
   })
 })

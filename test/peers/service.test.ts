@@ -83,7 +83,7 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
     expect(started).toMatchObject({ code: 0, output: expect.stringContaining('strip-b') })
   })
 
-  test('a state directory for a first look ends the service for good, and is named before', async () => {
+  test('a state directory for a first look ends the service permanently, and is named before', async () => {
     const file = '/etc/proxmox-watchdog/config.yaml'
     await debian.root(`echo 'stateDirectory: ./state' >> ${file}`)
     const checked = await debian.owner(`sudo proxmox-watchdog config check ${file}`)
@@ -94,10 +94,10 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
     expect(await service('ActiveState')).toBe('failed')
     const log = await debian.root('journalctl --sync; journalctl --unit=proxmox-watchdog --output=cat --lines=20')
     expect(log.output).toContain(`Remove \`stateDirectory\` from ${file}`)
-    const mended = await debian.owner(`sudo sed -i /^stateDirectory/d ${file}
+    const fixed = await debian.owner(`sudo sed -i /^stateDirectory/d ${file}
       sudo systemctl restart proxmox-watchdog
       sudo proxmox-watchdog status`)
-    expect(mended.code).toBe(0)
+    expect(fixed.code).toBe(0)
   })
 
   test('a disk that cannot be written for a while is tried again until it can', async () => {
@@ -118,7 +118,7 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
     expect((await debian.owner('sudo systemctl restart proxmox-watchdog')).code).not.toBe(0)
     expect(await service('ExecMainStatus')).toBe('78')
     const remedy = /risk: The service cannot read \S+ (sudo .*) \[file-out-of-reach\]/.exec(checked.output)?.[1]
-    const mended = await debian.owner(`${remedy}\nsudo systemctl restart proxmox-watchdog`)
-    expect(mended).toMatchObject({ code: 0 })
+    const fixed = await debian.owner(`${remedy}\nsudo systemctl restart proxmox-watchdog`)
+    expect(fixed).toMatchObject({ code: 0 })
   })
 })

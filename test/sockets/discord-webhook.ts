@@ -1,8 +1,8 @@
 import { Disclosed } from '../../src/config/secret.ts'
 import { ChannelServer } from '../../src/lab/servers/channels/channel-server.ts'
 import { DiscordManners, type DiscordOptions } from '../../src/lab/servers/channels/discord.ts'
+import { schema } from '../../src/notify/discord/driver.ts'
 import { DiscordNotifier } from '../../src/notify/discord/notifier.ts'
-import { schema } from '../../src/notify/discord/settings.ts'
 import { sampleMessage } from '../../src/notify/testing/sample-message.ts'
 import type { SendOutcome, SendRequest } from '../../src/ports/notifier.ts'
 

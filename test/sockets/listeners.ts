@@ -6,7 +6,7 @@ import type { KeyPair } from './certificate.ts'
 /** A listener on loopback for one test. `close` also ends what is still connected. */
 export type Listener = { readonly port: number; close(): Promise<void> }
 
-/** Accepts, and does with each connection as told. */
+/** Accepts, and does with each connection as given. */
 export async function listener(act: (socket: Socket) => void, host = '127.0.0.1'): Promise<Listener> {
   return started(createServer(keeping(act)), host)
 }

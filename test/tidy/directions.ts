@@ -16,7 +16,7 @@ const INNER = new Set([
   'main.ts',
 ])
 /** Their subfolders are adapters of their own. */
-const FAMILIES = new Set(['power-devices', 'notify', 'heartbeats'])
+const FAMILIES = new Set(['power-devices', 'notify'])
 /** What adapters may share, besides core and ports. */
 const LEAVES = ['config/secret.ts', 'config/values.ts', 'tls/', 'process/', 'http-client/', 'api/']
 

@@ -29,7 +29,7 @@ export function places(paths: readonly string[], pattern: RegExp): string[] {
   })
 }
 
-/** A file that is listed may have been removed without the repository being told yet. */
+/** A file that is listed may have been removed without the repository knowing yet. */
 function isFile(path: string): boolean {
   return statSync(join(root, path), { throwIfNoEntry: false })?.isFile() ?? false
 }

@@ -11,18 +11,19 @@ import type { AlertObservation, DrillSettings, LogLevel } from '../../engine/ale
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { HookGate } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { relayPeer } from '../../relay/relay-peer.ts'
-import { HEARTBEATS } from '../registry/heartbeats.ts'
-import { createChannels } from './create-channels.ts'
+import type { RelayPeer } from '../../ports/relay-peer.ts'
+import { REGISTRIES, registered } from '../registry/registries.ts'
+import { type Channels, createChannels } from './create-channels.ts'
 import { healthFacts } from './health-facts.ts'
 import { hookGate } from './hook-gate.ts'
 import { minuteOfDay, ownTimeZone } from './local-time.ts'
-import { lettersGone, observedEvent } from './observed.ts'
+import { lettersGone, observedInput } from './observed.ts'
 
 export type AlertServiceParts = {
   readonly clock: Clock
   readonly store: AlertStore
   readonly configuration: AlertingConfiguration
+  readonly senders: Senders
   /** Feeds the core. */
   readonly feed: (input: Input) => void
   readonly state: () => State
@@ -30,10 +31,28 @@ export type AlertServiceParts = {
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
+/** Everything through which alerts and heartbeats leave. */
+export type Senders = {
+  readonly channels: Channels
+  readonly heartbeats: readonly HeartbeatOut[]
+  readonly peer: RelayPeer | undefined
+}
+
+/** Imports and creates the senders that are configured. Nothing is sent yet. */
+export async function loadSenders(configuration: AlertingConfiguration, pace: number): Promise<Senders> {
+  const { relay } = configuration
+  const [channels, heartbeats, peer] = await Promise.all([
+    createChannels(configuration.channels, pace),
+    Promise.all(configuration.heartbeats.map(createHeartbeat)),
+    relay && import('../../relay/relay-peer.ts').then(({ relayPeer }) => relayPeer(relay)),
+  ])
+  return { channels, heartbeats, peer }
+}
+
 /** How often the dead letters are counted, so that an alert about them ends with them. */
 const COUNT_LETTERS_MS = 60_000
 
-/** Everything that tells people, and everybody who is told that we live: made from the configuration, and from the next. */
+/** The alert path and the heartbeats, wired up from the configuration and again at each reload. */
 export class AlertService {
   readonly path: AlertPath
   readonly #parts: AlertServiceParts
@@ -46,7 +65,7 @@ export class AlertService {
   #letters: NodeJS.Timeout | undefined
 
   constructor(parts: AlertServiceParts) {
-    const { clock, store, configuration, log } = parts
+    const { clock, store, configuration, senders, log } = parts
     this.#parts = parts
     this.#configuration = configuration
     this.#gate = hookGate(configuration)
@@ -59,11 +78,11 @@ export class AlertService {
     })
     this.#heartbeatsOut = new HeartbeatsOut({
       clock,
-      senders: sendersOf(configuration),
+      senders: senders.heartbeats,
       prove: () => this.proof(),
       name: senderOf(configuration),
       onFailing: (name, failure) => {
-        if (failure === undefined) log('info', `The heartbeat ${name} is sent again.`)
+        if (failure === undefined) log('info', `The heartbeat ${name} is getting through again.`)
         else log('warn', `The heartbeat ${name} cannot be sent: ${failure.sentence}`)
       },
     })
@@ -76,7 +95,7 @@ export class AlertService {
       heartbeatsOut: () => this.#heartbeatsOut.status(),
       onObserved: (observation) => this.#observed(observation),
       log,
-      ...speaking(configuration, clock.pace),
+      ...pathSettings(configuration, senders),
     })
   }
 
@@ -93,20 +112,20 @@ export class AlertService {
     await this.path.stop(signal)
   }
 
-  reconfigure(configuration: AlertingConfiguration): void {
+  reconfigure(configuration: AlertingConfiguration, senders: Senders): void {
     if (drillOf(this.#configuration) === undefined) this.#drillsSinceMs = this.#parts.clock.now().wallMs
     this.#configuration = configuration
     this.#gate = hookGate(configuration)
-    this.path.reconfigure(speaking(configuration, this.#parts.clock.pace))
+    this.path.reconfigure(pathSettings(configuration, senders))
     this.#heartbeatsIn.reconfigure(expectationsOf(configuration))
-    this.#heartbeatsOut.reconfigure(sendersOf(configuration))
+    this.#heartbeatsOut.reconfigure(senders.heartbeats)
   }
 
   gate(): HookGate {
     return this.#gate
   }
 
-  /** What the core decided to tell was put into the inbox, or could not be. */
+  /** What the core decided to report was put into the inbox, or could not be. */
   take(incoming: readonly Incoming[], committed: boolean): void {
     if (committed) this.path.wake()
     else this.path.notifyDirectly(incoming)
@@ -133,7 +152,7 @@ export class AlertService {
 
   #observed(observation: AlertObservation): void {
     const { feed, log } = this.#parts
-    const input = observedEvent(observation)
+    const input = observedInput(observation)
     if (input === undefined) log('error', observation.sentence)
     else feed(input)
     if (observation.code === 'dead-letter') this.#withLetters.add(observation.channel ?? '')
@@ -149,17 +168,16 @@ export class AlertService {
   }
 }
 
-/** What of the configuration speaks to people: the part that a reload replaces. */
-function speaking(configuration: AlertingConfiguration, pace: number) {
-  const { notifiers, policies } = createChannels(configuration.channels, pace)
-  const { relay } = configuration
+/** The part of the alert path that a reload replaces. */
+function pathSettings(configuration: AlertingConfiguration, { channels, peer }: Senders) {
+  const { notifiers, policies } = channels
   return {
     policy: toAlertPolicy(configuration, policies),
     channels: notifiers,
     sender: senderOf(configuration),
     timeZone: ownTimeZone(),
     drill: drillOf(configuration),
-    peer: relay === undefined ? undefined : relayPeer(relay),
+    peer,
   }
 }
 
@@ -172,15 +190,11 @@ function drillOf({ alerts, channels }: AlertingConfiguration): DrillSettings | u
   return alerts.drill.everyMs === 0 || channels.length === 0 ? undefined : alerts.drill
 }
 
-function sendersOf({ heartbeats }: AlertingConfiguration): HeartbeatOut[] {
-  return heartbeats.map(({ name, type, everyMs, settings }) => {
-    const registered = HEARTBEATS[type]
-    // The schema admits registered types only.
-    if (registered === undefined) throw new TypeError(`no heartbeat ${type} is registered`)
-    const { callsAPeriod = 1, maxPerMinute } = registered
-    const limit = maxPerMinute === undefined ? {} : { maxPerMinute }
-    return { sender: registered.create(name, settings), everyMs: everyMs / callsAPeriod, ...limit }
-  })
+async function createHeartbeat(heartbeat: AlertingConfiguration['heartbeats'][number]): Promise<HeartbeatOut> {
+  const { name, type, everyMs, settings } = heartbeat
+  const driver = registered(REGISTRIES.heartbeats, type)
+  const { callsAPeriod = 1, maxPerMinute } = driver
+  return { sender: await driver.create(name, settings), everyMs: everyMs / callsAPeriod, maxPerMinute }
 }
 
 function expectationsOf({ expectations }: AlertingConfiguration) {

@@ -3,8 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { Secret } from '../../config/secret.ts'
 import type { Message } from '../../core/alerts/message.ts'
 import type { Notifier, SendOutcome } from '../../ports/notifier.ts'
-import { createChannels } from './create-channels.ts'
-import { pacedNotifier } from './paced-notifier.ts'
+import { createChannels, pacedNotifier } from './create-channels.ts'
 import { troubleWithUrl, UrlNotifier } from './url-notifier.ts'
 
 const VARIABLE = 'WATCHDOG_TEST_CHANNEL_URL'
@@ -29,8 +28,8 @@ describe('a channel written as one URL', () => {
     ['telegram://123456789:AAhunter2hunter2hunter2hunter2hunter2x@telegram?chats=-100123', 'telegram'],
     ['pushover://shoutrrr:azhunter2hunter2hunter2hunter@uzhunter2hunter2hunter2hunter/', 'pushover'],
     ['smtp://me:hunter2@mail.example.org:587/?from=me@example.org&to=you@example.org', 'email'],
-  ])('%s is %s, with the rate of that', (url, type) => {
-    const { notifiers, policies } = channel(url)
+  ])('%s is %s, with the rate of that', async (url, type) => {
+    const { notifiers, policies } = await channel(url)
     expect(policies).toMatchObject([{ name: 'c', type, local: false, loops: false }])
     expect(notifiers[0]).toMatchObject({ name: 'c', type })
     expect(troubleWithUrl(secret)).toBeUndefined()
@@ -38,12 +37,12 @@ describe('a channel written as one URL', () => {
   })
 
   it.each([
-    ['nonsense-hunter2', 'the URL of the channel is not one'],
-    ['gopher://hunter2', 'begins with no scheme that is known'],
+    ['nonsense-hunter2', 'the URL of the channel is not a valid URL'],
+    ['gopher://hunter2', 'has an unknown scheme'],
     ['ntfy://', ''],
     ['telegram://hunter2@telegram', ''],
   ])('%s waits until it is put right, and is never repeated', async (url, words) => {
-    const { notifiers } = channel(url)
+    const { notifiers } = await channel(url)
     const outcome = await (notifiers[0] as Notifier).send(request, NEVER)
     expect(outcome).toMatchObject({ ok: false, advice: 'later' })
     expect(JSON.stringify(outcome)).toContain(words)
@@ -52,7 +51,7 @@ describe('a channel written as one URL', () => {
   })
 
   it('that is missing waits, and works once it is there', async () => {
-    const notifier = new UrlNotifier('c', secret)
+    const notifier = await UrlNotifier.create('c', secret)
     expect(await notifier.send(request, NEVER)).toMatchObject({ code: 'secret-missing', advice: 'later' })
     expect(notifier.type).toBe('url')
     process.env[VARIABLE] = 'gotify://127.0.0.1:1/AbCdEf.hunter2?disabletls=yes'

@@ -2,9 +2,8 @@ import type { ChannelConfiguration } from '../../config/alerting.ts'
 import { URL_CHANNEL } from '../../config/schema/channels.ts'
 import type { Secret } from '../../config/secret.ts'
 import type { ChannelPolicy, Rate } from '../../core/alerts/policy.ts'
-import type { Notifier } from '../../ports/notifier.ts'
-import { CHANNELS } from '../registry/channels.ts'
-import { pacedNotifier } from './paced-notifier.ts'
+import type { ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
+import { REGISTRIES, registered } from '../registry/registries.ts'
 import { driverOfUrl, UrlNotifier } from './url-notifier.ts'
 
 export type Channels = { readonly notifiers: readonly Notifier[]; readonly policies: readonly ChannelPolicy[] }
@@ -13,8 +12,8 @@ export type Channels = { readonly notifiers: readonly Notifier[]; readonly polic
 const CAREFUL: Rate = { burst: 1, refillMs: 5_000 }
 
 /** The channels that a configuration describes. Nothing is sent yet. `pace` is that of the clock of the alert path. */
-export function createChannels(configured: readonly ChannelConfiguration[], pace: number): Channels {
-  const created = configured.map(create)
+export async function createChannels(configured: readonly ChannelConfiguration[], pace: number): Promise<Channels> {
+  const created = await Promise.all(configured.map(create))
   return {
     notifiers: created.map(({ notifier }) => pacedNotifier(notifier, pace)),
     policies: created.map(({ policy }) => ({
@@ -26,22 +25,20 @@ export function createChannels(configured: readonly ChannelConfiguration[], pace
 
 type Created = { readonly notifier: Notifier; readonly policy: ChannelPolicy }
 
-function create(channel: ChannelConfiguration): Created {
+async function create(channel: ChannelConfiguration): Promise<Created> {
   const { name, type, settings } = channel
   if (type === URL_CHANNEL) return byUrl(channel, (settings as { url: Secret }).url)
-  const registered = CHANNELS[type]
-  // The schema admits registered types only.
-  if (registered === undefined) throw new TypeError(`no channel ${type} is registered`)
-  return { notifier: registered.create(name, settings), policy: policyOf(channel, registered) }
+  const driver = registered(REGISTRIES.channels, type)
+  return { notifier: await driver.create(name, settings), policy: policyOf(channel, driver) }
 }
 
-function byUrl(channel: ChannelConfiguration, url: Secret): Created {
+async function byUrl(channel: ChannelConfiguration, url: Secret): Promise<Created> {
   const driver = driverOfUrl(url)
   const known = driver.ok ? driver.driver : { type: URL_CHANNEL, rate: CAREFUL }
-  return { notifier: new UrlNotifier(channel.name, url), policy: policyOf(channel, known) }
+  return { notifier: await UrlNotifier.create(channel.name, url), policy: policyOf(channel, known) }
 }
 
-type Known = { readonly type: string; readonly rate: Rate; readonly local?: boolean; readonly loops?: boolean }
+type Known = Pick<ChannelDriver, 'type' | 'rate' | 'local' | 'loops'>
 
 function policyOf(channel: ChannelConfiguration, known: Known): ChannelPolicy {
   return {
@@ -50,5 +47,48 @@ function policyOf(channel: ChannelConfiguration, known: Known): ChannelPolicy {
     local: channel.local ?? known.local ?? false,
     loops: known.loops ?? false,
     rate: channel.rate ?? known.rate,
+  }
+}
+
+/** Services wait in real time: on a clock that runs faster, what they ask us to wait is longer by as much. */
+export function pacedNotifier(notifier: Notifier, pace: number): Notifier {
+  return pace === 1 ? notifier : new PacedNotifier(notifier, pace)
+}
+
+class PacedNotifier implements Notifier {
+  readonly name: string
+  readonly #notifier: Notifier
+  readonly #pace: number
+
+  constructor(notifier: Notifier, pace: number) {
+    this.name = notifier.name
+    this.#notifier = notifier
+    this.#pace = pace
+  }
+
+  get type(): string {
+    return this.#notifier.type
+  }
+
+  get edits(): Notifier['edits'] {
+    return this.#notifier.edits
+  }
+
+  get servers(): Notifier['servers'] {
+    return this.#notifier.servers
+  }
+
+  get readBack(): Notifier['readBack'] {
+    return this.#notifier.readBack?.bind(this.#notifier)
+  }
+
+  async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+    const outcome = await this.#notifier.send(request, signal)
+    if (outcome.ok || outcome.retryAfterMs === undefined) return outcome
+    return { ...outcome, retryAfterMs: outcome.retryAfterMs * this.#pace }
+  }
+
+  close(): Promise<void> {
+    return this.#notifier.close()
   }
 }

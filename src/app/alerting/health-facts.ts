@@ -24,38 +24,27 @@ export function healthFacts(sources: HealthSources): HealthFacts {
   const mono = (wallMs: number) => now.monoMs - Math.max(0, now.wallMs - wallMs)
   const round = state.roundNow.now
   const { drill } = status
+  const last = drill && {
+    atMs: mono(drill.startedMs),
+    ok: drill.ok,
+    failed: drill.legs.filter(({ ok }) => !ok).map(({ channel }) => channel),
+  }
   return {
     startedMs: round?.graceFrom.monoMs ?? now.monoMs,
     rounds: {
       intervalMs: state.policy.intervalMs,
       lost: lostRounds,
-      ...(round === undefined || round.round === 0 ? {} : { lastDoneMs: round.at.monoMs }),
+      lastDoneMs: round === undefined || round.round === 0 ? undefined : round.at.monoMs,
     },
     storeWritable: storeOk,
     outbox: {
-      ...(waiting.criticalMs === undefined ? {} : { oldestCriticalMs: mono(waiting.criticalMs) }),
-      ...(waiting.inboxMs === undefined ? {} : { oldestInboxMs: mono(waiting.inboxMs) }),
+      oldestCriticalMs: waiting.criticalMs === undefined ? undefined : mono(waiting.criticalMs),
+      oldestInboxMs: waiting.inboxMs === undefined ? undefined : mono(waiting.inboxMs),
     },
     devices: Object.values(state.devicesNow).map(({ device, reachable, since }) => {
       return { name: device, ...(reachable === false ? { unreachableSinceMs: since.monoMs } : {}) }
     }),
-    ...(drillEveryMs === 0
-      ? {}
-      : {
-          drill: {
-            everyMs: drillEveryMs,
-            expectedSinceMs: mono(drillsSinceMs),
-            ...(drill === undefined
-              ? {}
-              : {
-                  last: {
-                    atMs: mono(drill.startedMs),
-                    ok: drill.ok,
-                    failed: drill.legs.filter(({ ok }) => !ok).map(({ channel }) => channel),
-                  },
-                }),
-          },
-        }),
+    drill: drillEveryMs === 0 ? undefined : { everyMs: drillEveryMs, expectedSinceMs: mono(drillsSinceMs), last },
     tellsSomebody: configuredChannels(status).length > 0,
   }
 }

@@ -59,7 +59,7 @@ describe('the gate of the hooks', () => {
     expect(checkHeartbeat?.('other', 'Bearer general', undefined)).toBe(true)
   })
 
-  it('tells the other relay by the secret that they share', () => {
+  it('recognises the other relay by the secret that they share', () => {
     const { relayCheck } = gate({ relay: { token: secret('relay', 'both'), peer: 'http://b', waitMs: 0 } })
     expect(relayCheck?.('Bearer both')).toBe(true)
     expect(relayCheck?.(undefined)).toBe(false)

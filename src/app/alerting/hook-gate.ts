@@ -13,19 +13,16 @@ export function hookGate({ hooks, relay, expectations }: AlertingConfiguration):
   const own = new Map(expectations.flatMap(({ name, token }) => (token === undefined ? [] : [[name, token] as const])))
   const general = hooks === undefined ? undefined : allowedBy(hooks)
   const some = general !== undefined || own.size > 0
+  const checkHeartbeat: HookGate['checkHeartbeat'] = (name, header, query) => {
+    const token = own.get(name)
+    if (token !== undefined) return isBearer(header, token) || isSame(query, token)
+    return general?.(header, query) ?? false
+  }
   return {
     maxBodyBytes: hooks?.maxBodyBytes ?? DEFAULT_MAX_BODY_BYTES,
     check: general,
-    ...(relay === undefined ? {} : { relayCheck: (header) => isBearer(header, relay.token) }),
-    ...(some
-      ? {
-          checkHeartbeat: (name, header, query) => {
-            const token = own.get(name)
-            if (token !== undefined) return isBearer(header, token) || isSame(query, token)
-            return general?.(header, query) ?? false
-          },
-        }
-      : {}),
+    relayCheck: relay && ((header) => isBearer(header, relay.token)),
+    checkHeartbeat: some ? checkHeartbeat : undefined,
   }
 }
 

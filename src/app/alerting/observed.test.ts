@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
 import { ALERT_OBSERVATIONS } from '../../engine/alerting/parts.ts'
-import { observedEvent } from './observed.ts'
+import { observedInput } from './observed.ts'
 
-it('what the alert path notices begins or ends an alert of ours, and only a mistake of its own is an error in the log', () => {
-  const logged = ALERT_OBSERVATIONS.filter((code) => observedEvent({ code, sentence: 'Said.' }) === undefined)
+it('what the alert path notices begins or ends a watchdog alert, and only an internal error is an error in the log', () => {
+  const logged = ALERT_OBSERVATIONS.filter((code) => observedInput({ code, sentence: 'Said.' }) === undefined)
   expect(logged).toEqual(['alert-path-mistake'])
-  const gone = observedEvent({ code: 'dead-letter-gone', channel: 'chat', sentence: 'No dead letter of chat is left.' })
+  const gone = observedInput({ code: 'dead-letter-gone', channel: 'chat', sentence: 'No dead letter of chat is left.' })
   expect(gone).toMatchObject({ name: 'WatchdogDeadLetters', subject: 'chat', holds: false })
 })

@@ -4,7 +4,7 @@ import type { AlertObservation } from '../../engine/alerting/parts.ts'
 
 type Meaning = { readonly name: ObservedName; readonly holds: boolean }
 
-/** What the alert path notices about itself, as an alert of ours that begins or ends. */
+/** What the alert path notices about itself, as a watchdog alert that begins or ends. */
 const MEANINGS: Readonly<Partial<Record<AlertObservation['code'], Meaning>>> = {
   'channel-failing': { name: 'WatchdogChannelFailing', holds: true },
   'channel-works': { name: 'WatchdogChannelFailing', holds: false },
@@ -17,14 +17,14 @@ const MEANINGS: Readonly<Partial<Record<AlertObservation['code'], Meaning>>> = {
 }
 
 /** Undefined for what is logged and no alert. */
-export function observedEvent({ code, sentence, channel }: AlertObservation): Input | undefined {
+export function observedInput({ code, sentence, channel }: AlertObservation): Input | undefined {
   const meaning = MEANINGS[code]
   if (meaning === undefined) return undefined
   return { kind: 'observed', ...meaning, subject: channel ?? '', sentence }
 }
 
-/** No dead letter is left in a channel: what was told about them is over. */
+/** No dead letter is left in a channel: the alert about them resolves. */
 export function lettersGone(channel: string): Input {
-  const sentence = `No dead letter of ${channel} is left.`
+  const sentence = `${channel} has no dead letters left.`
   return { kind: 'observed', name: 'WatchdogDeadLetters', subject: channel, holds: false, sentence }
 }

@@ -1,42 +1,41 @@
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
-import type { CodedFailure, Result } from '../../core/result.ts'
+import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import { refused } from '../../notify/outcome.ts'
-import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { CHANNELS, type RegisteredChannel } from '../registry/channels.ts'
+import type { ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
+import { REGISTRIES } from '../registry/registries.ts'
 
-type Driver = Result<{ driver: RegisteredChannel; url: URL }, CodedFailure<'secret-missing' | 'rejected'>>
+type UrlFailure = CodedFailure<'secret-missing' | 'rejected'>
 
 /** The integration that a short URL means. The sentence says what is wrong with it and holds nothing of it. */
-export function driverOfUrl(secret: Revealable): Driver {
+export function driverOfUrl(secret: Revealable): Result<{ driver: ChannelDriver; url: URL }, UrlFailure> {
   let text: string
   try {
     text = secret.reveal().trim()
   } catch (error) {
     if (!(error instanceof SecretMissing)) throw error
-    return { ok: false, code: 'secret-missing', sentence: error.message }
+    return failure('secret-missing', error.message)
   }
-  if (!URL.canParse(text)) return wrong('the URL of the channel is not one')
+  if (!URL.canParse(text)) return failure('rejected', 'the URL of the channel is not a valid URL')
   const url = new URL(text)
   const scheme = url.protocol.slice(0, -1)
-  const driver = Object.values(CHANNELS).find(({ schemes }) => schemes.includes(scheme))
+  const driver = Object.values(REGISTRIES.channels).find(({ schemes }) => schemes.includes(scheme))
   if (driver?.fromUrl === undefined) {
-    const known = Object.values(CHANNELS).flatMap(({ schemes }) => schemes)
-    return wrong(`the URL of the channel begins with no scheme that is known: ${known.join(', ')}`)
+    const known = Object.values(REGISTRIES.channels).flatMap(({ schemes }) => schemes)
+    return failure('rejected', `the URL of the channel has an unknown scheme; use one of: ${known.join(', ')}`)
   }
   return { ok: true, driver, url }
 }
 
 /** What is wrong with a short URL, for `config check`; undefined where a channel can be made of it. */
 export function troubleWithUrl(secret: Revealable): string | undefined {
-  const made = make('', secret)
-  return 'notifier' in made ? undefined : made.sentence
+  const read = readUrl(secret)
+  return read.ok ? undefined : read.sentence
 }
 
 /** The settings that a short URL stands for. */
 export function settingsOfUrl(secret: Revealable): unknown {
-  const found = driverOfUrl(secret)
-  const read = found.ok ? found.driver.fromUrl?.(found.url) : undefined
-  return read?.ok === true ? read.settings : undefined
+  const read = readUrl(secret)
+  return read.ok ? read.settings : undefined
 }
 
 /**
@@ -48,10 +47,15 @@ export class UrlNotifier implements Notifier {
   readonly #url: Revealable
   #made: Notifier | undefined
 
-  constructor(name: string, url: Revealable) {
+  static async create(name: string, url: Revealable): Promise<UrlNotifier> {
+    const notifier = new UrlNotifier(name, url)
+    await notifier.#tryToMake()
+    return notifier
+  }
+
+  private constructor(name: string, url: Revealable) {
     this.name = name
     this.#url = url
-    this.#tryToMake()
   }
 
   get type(): string {
@@ -63,7 +67,9 @@ export class UrlNotifier implements Notifier {
   }
 
   async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    const trouble = this.#tryToMake()
+    const trouble = await this.#tryToMake().catch((error) =>
+      refused('agent-failed', 'later', `the integration could not be loaded (${error?.code ?? error?.name})`),
+    )
     if (trouble !== undefined) return trouble
     return (this.#made as Notifier).send(request, signal)
   }
@@ -80,27 +86,19 @@ export class UrlNotifier implements Notifier {
     await this.#made?.close()
   }
 
-  #tryToMake(): SendOutcome | undefined {
+  async #tryToMake(): Promise<SendOutcome | undefined> {
     if (this.#made !== undefined) return undefined
-    const made = make(this.name, this.#url)
-    if ('notifier' in made) this.#made = made.notifier
-    else return refused(made.code, 'later', made.sentence)
+    const read = readUrl(this.#url)
+    if (!read.ok) return refused(read.code, 'later', read.sentence)
+    this.#made = await read.driver.create(this.name, read.settings)
     return undefined
   }
 }
 
-type Made =
-  | { readonly notifier: Notifier }
-  | { readonly code: 'secret-missing' | 'rejected'; readonly sentence: string }
-
-function make(name: string, secret: Revealable): Made {
+function readUrl(secret: Revealable): Result<{ driver: ChannelDriver; settings: unknown }, UrlFailure> {
   const found = driverOfUrl(secret)
   if (!found.ok) return found
-  const settings = found.driver.fromUrl?.(found.url)
-  if (settings?.ok !== true) return wrong(settings?.sentence ?? 'the URL of the channel cannot be used')
-  return { notifier: found.driver.create(name, settings.settings) }
-}
-
-function wrong(sentence: string): CodedFailure<'rejected'> {
-  return { ok: false, code: 'rejected', sentence }
+  const read = found.driver.fromUrl?.(found.url)
+  if (read?.ok !== true) return failure('rejected', read?.sentence ?? 'the URL of the channel cannot be used')
+  return { ok: true, driver: found.driver, settings: read.settings }
 }

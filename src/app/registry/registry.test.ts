@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { configurationJsonSchema, type JsonSchema } from '../../config/json-schema.ts'
-import { POWER_DRIVERS } from './power-devices.ts'
-import { PROBES } from './probes.ts'
 import { REGISTRIES } from './registries.ts'
 
 describe('the registries', () => {
   it('file everything under its own name', () => {
-    for (const [kind, probe] of Object.entries(PROBES)) expect(probe.kind).toBe(kind)
-    for (const [name, { driver }] of Object.entries(POWER_DRIVERS)) expect(driver).toBe(name)
+    for (const [kind, probe] of Object.entries(REGISTRIES.probes)) expect(probe.kind).toBe(kind)
+    for (const [name, { driver }] of Object.entries(REGISTRIES.drivers)) expect(driver).toBe(name)
+    for (const [name, { type }] of Object.entries(REGISTRIES.channels)) expect(type).toBe(name)
+    for (const [name, { type }] of Object.entries(REGISTRIES.heartbeats)) expect(type).toBe(name)
   })
 
   it('hold schemas that refuse unknown keys and describe every key', () => {

@@ -2,17 +2,22 @@ import { z } from 'zod'
 import type { Registries } from '../registry.ts'
 import { duration, networkAddress, port, secret } from '../values.ts'
 
+const create = () => Promise.reject(new Error('reading a configuration creates nothing'))
+const CHANNEL = { rate: { burst: 1, refillMs: 1000 }, schemes: [], create }
+
 /** A small registry, so that the configuration is tested without any adapter. Its shapes are those of real ones. */
 export const TEST_REGISTRIES: Registries = {
   probes: {
     icmp: {
       kind: 'icmp',
+      create,
       schema: z.strictObject({ timeout: duration(100).prefault('3s').describe('Longest wait.') }),
       provesWith: () => 'kernel',
       maxMs: (settings) => (settings as { timeout: number }).timeout,
     },
     https: {
       kind: 'https',
+      create,
       schema: z.strictObject({
         port: port().default(8006).describe('Port.'),
         timeout: duration(100).default(5000).describe('Longest wait.'),
@@ -22,6 +27,7 @@ export const TEST_REGISTRIES: Registries = {
     },
     tcp: {
       kind: 'tcp',
+      create,
       schema: z.strictObject({ port: port().describe('Port.'), banner: z.string().optional().describe('Banner.') }),
       provesWith: (settings) => ((settings as { banner?: string }).banner === undefined ? 'kernel' : 'userland'),
       maxMs: () => 1000,
@@ -30,6 +36,7 @@ export const TEST_REGISTRIES: Registries = {
   drivers: {
     kasa: {
       driver: 'kasa',
+      create,
       schema: z.strictObject({
         address: networkAddress().describe('Address.'),
         username: z.string().optional().describe('Account.'),
@@ -41,6 +48,7 @@ export const TEST_REGISTRIES: Registries = {
     },
     switch: {
       driver: 'switch',
+      create,
       schema: z.strictObject({
         program: z.string().describe('Program.'),
         wait: duration().default(1500).describe('Wait.'),
@@ -51,8 +59,13 @@ export const TEST_REGISTRIES: Registries = {
     },
   },
   channels: {
-    chat: { type: 'chat', schema: z.strictObject({ webhook: secret().describe('Address of the webhook.') }) },
+    chat: {
+      ...CHANNEL,
+      type: 'chat',
+      schema: z.strictObject({ webhook: secret().describe('Address of the webhook.') }),
+    },
     pager: {
+      ...CHANNEL,
       type: 'pager',
       schema: z.strictObject({
         number: z.string().describe('Number.'),
@@ -61,7 +74,7 @@ export const TEST_REGISTRIES: Registries = {
     },
   },
   heartbeats: {
-    ping: { type: 'ping', schema: z.strictObject({ url: secret().describe('Address that is called.') }) },
+    ping: { type: 'ping', create, schema: z.strictObject({ url: secret().describe('Address that is called.') }) },
   },
 }
 

@@ -1,7 +1,67 @@
-import type { ChannelDriver } from '../driver.ts'
-import { AlertmanagerNotifier } from './notifier.ts'
-import { type AlertmanagerSettings, schema } from './settings.ts'
-import { fromUrl } from './short-url.ts'
+import { z } from 'zod'
+import { Disclosed } from '../../config/secret.ts'
+import { duration, secret } from '../../config/values.ts'
+import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import { pinning } from '../../tls/pinning.ts'
+import { decoded, serverAddress } from '../addresses.ts'
+import { wrong } from '../short-url.ts'
+
+const MINUTE_MS = 60_000
+const HOUR_MS = 60 * MINUTE_MS
+const MAX_SERVERS = 8
+
+/** What a short URL gives, too. */
+const inTheOpen = {
+  servers: z
+    .array(serverAddress())
+    .min(1, 'at least one address is expected')
+    .max(MAX_SERVERS)
+    .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
+    .describe(
+      'Each Alertmanager by its own address, such as http://10.0.0.5:9093, with its path where it lives below one. All get ' +
+        'every alert, since Alertmanagers do not pass alerts on; one that is away gets them when it is back. No load balancer.',
+    ),
+  user: z
+    .string()
+    .min(1)
+    .max(200)
+    .regex(/^[^:]*$/, 'a user without a colon is expected')
+    .optional()
+    .describe('For basic authentication.'),
+  tls: pinning().optional(),
+  timeout: duration(100, 60_000).default(10_000).describe('Longest wait for the answer of each.'),
+  firingFor: duration(2 * MINUTE_MS, 168 * HOUR_MS)
+    .default(5 * MINUTE_MS)
+    .describe(
+      'What fires is pushed again every minute. This long after the last push Alertmanager resolves it, as when the ' +
+        'watchdog was shut down, or the channel removed. Make it longer than the watchdog’s machine takes to start again.',
+    ),
+}
+
+const openSchema = z.strictObject(inTheOpen)
+
+/** The `alertmanager` part of a channel in the configuration. */
+export const schema = z
+  .strictObject({
+    ...inTheOpen,
+    password: secret().optional().describe('The password of `user`, as a secret.'),
+    token: secret('token').optional().describe('Sent as `Authorization: Bearer TOKEN`, instead of user and password.'),
+  })
+  .superRefine(({ user, password, token }, context) => {
+    if ((user === undefined) !== (password === undefined)) {
+      context.addIssue({
+        code: 'custom',
+        path: ['password'],
+        message: 'user and password are given together, or neither',
+      })
+    }
+    if (user !== undefined && token !== undefined) {
+      context.addIssue({ code: 'custom', path: ['token'], message: 'either a token or user and password' })
+    }
+  })
+
+export type AlertmanagerSettings = SettingsOf<typeof schema>
 
 /** A Prometheus Alertmanager, which then routes our alerts as those of Prometheus. */
 export const alertmanagerDriver = {
@@ -9,7 +69,28 @@ export const alertmanagerDriver = {
   schema,
   // It has no limit of its own; this only keeps a storm from coming as a single burst.
   rate: { burst: 100, refillMs: 100 },
+  loops: true,
   schemes: ['alertmanager', 'alertmanagers'],
   fromUrl,
-  create: (name, settings) => new AlertmanagerNotifier(name, settings),
-} satisfies ChannelDriver<AlertmanagerSettings> & { readonly schema: typeof schema }
+  async create(name, settings) {
+    const { AlertmanagerNotifier } = await import('./notifier.ts')
+    return new AlertmanagerNotifier(name, settings)
+  },
+} satisfies ChannelDriver<AlertmanagerSettings>
+
+/** `alertmanager://user:password@host:9093/path` over http, `alertmanagers://` over https. */
+export function fromUrl(url: URL): FromUrl<AlertmanagerSettings> {
+  if (url.search !== '' || url.hash !== '') return wrong('nothing is expected after the path')
+  if (url.host === '') return wrong('the host of an Alertmanager is expected')
+  const user = decoded(url.username)
+  const password = decoded(url.password)
+  if (user === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
+  if ((user === '') !== (password === '')) return wrong('user and password are given together, or neither')
+  const scheme = url.protocol === 'alertmanagers:' ? 'https' : 'http'
+  const parsed = openSchema.safeParse({
+    servers: [`${scheme}://${url.host}${url.pathname}`],
+    ...(user === '' ? {} : { user }),
+  })
+  if (!parsed.success) return wrong(parsed.error.issues.map(({ message }) => message).join('; '))
+  return { ok: true, settings: { ...parsed.data, ...(password === '' ? {} : { password: new Disclosed(password) }) } }
+}

@@ -5,8 +5,8 @@ import { AlertmanagerManners } from '../../lab/servers/channels/alertmanager.ts'
 import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
 import type { Message, SendOutcome } from '../../ports/notifier.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
+import type { AlertmanagerSettings } from './driver.ts'
 import { alertmanagerDriver } from './driver.ts'
-import type { AlertmanagerSettings } from './settings.ts'
 
 const never = new AbortController().signal
 const open: ChannelServer[] = []
@@ -25,12 +25,12 @@ function channel(servers: readonly string[], own: Partial<AlertmanagerSettings> 
   return alertmanagerDriver.create('am', { servers, timeout: 20_000, firingFor: 21_600_000, ...own })
 }
 
-function send(
+async function send(
   servers: readonly string[],
   own: Partial<AlertmanagerSettings> = {},
   message: Message = sampleMessage(),
 ): Promise<SendOutcome> {
-  return channel(servers, own).send({ message, plain: false }, never)
+  return (await channel(servers, own)).send({ message, plain: false }, never)
 }
 
 describe('pushing', () => {
@@ -46,7 +46,7 @@ describe('pushing', () => {
     expect([...manners.alerts.values()].map(({ labels }) => labels)).toEqual([sampleAlert().labels, other.labels])
   })
 
-  it('tells the end of an alert, and again that it fires', async () => {
+  it('reports the end of an alert, and again that it fires', async () => {
     const { manners, server } = await alertmanager()
     const ends = () => [...manners.alerts.values()].map(({ endsMs, startsMs }) => endsMs - startsMs)
     await send(
@@ -61,7 +61,7 @@ describe('pushing', () => {
     expect(ends()).toEqual([900_000])
   })
 
-  it('asks nobody where there is nothing to tell', async () => {
+  it('asks nobody where there is nothing to report', async () => {
     const { server } = await alertmanager()
     expect(await send([server.url], {}, sampleMessage({ alerts: [] }))).toEqual({ ok: true })
     expect(server.requests).toEqual([])
@@ -103,7 +103,7 @@ describe('a cluster', () => {
   it('keeps nobody waiting for one that does not answer, and gives it up when the channel is closed', async () => {
     const [a, b] = [await alertmanager(), await alertmanager()]
     a.server.mode = 'hang'
-    const am = channel([a.server.url, b.server.url])
+    const am = await channel([a.server.url, b.server.url])
     const message = sampleMessage()
     for (let count = 0; count < 5; count += 1) {
       expect(await am.send({ message, plain: false }, never)).toMatchObject({ ok: true, note: expect.any(String) })
@@ -117,7 +117,7 @@ describe('a cluster', () => {
 
   it('never throws, since nobody may be waiting for it', async () => {
     const { server } = await alertmanager()
-    const [only] = channel([server.url]).servers
+    const [only] = (await channel([server.url])).servers
     const message = sampleMessage({ alerts: [sampleAlert({ labels: null as never })] })
     expect(await only?.send({ message, plain: false }, never)).toMatchObject({ code: 'agent-failed', advice: 'later' })
     expect(await only?.send({ message: sampleMessage(), plain: false }, never)).toEqual({ ok: true })
@@ -128,7 +128,7 @@ describe('a cluster', () => {
     server.mode = 'slow'
     server.slowMs = 50
     server.modeCalls = 1
-    const [only] = channel([server.url]).servers
+    const [only] = (await channel([server.url])).servers
     const over = sampleAlert({ status: 'resolved', endsMs: sampleAlert().startsMs + 900_000 })
     const messages = [sampleMessage(), sampleMessage({ alerts: [over] })]
     await Promise.all(messages.map((message) => only?.send({ message, plain: false }, never)))
@@ -201,7 +201,7 @@ describe('a server that does not take it', () => {
     })
     open.push(server)
     const message = sampleMessage()
-    const am = channel([server.url])
+    const am = await channel([server.url])
     expect(await am.send({ message, plain: false }, never)).toMatchObject({ code: 'rejected', advice: 'plain' })
     expect(await am.send({ message, plain: true }, never)).toMatchObject({ code: 'rejected', advice: 'never' })
   })
@@ -211,7 +211,7 @@ describe('a server that does not take it', () => {
     server.mode = 'hang'
     const abort = new AbortController()
     server.watch(() => abort.abort())
-    const sending = channel([server.url]).send({ message: sampleMessage(), plain: false }, abort.signal)
+    const sending = (await channel([server.url])).send({ message: sampleMessage(), plain: false }, abort.signal)
     expect(await sending).toMatchObject({ code: 'aborted', mayHaveArrived: true })
   })
 })
@@ -219,7 +219,7 @@ describe('a server that does not take it', () => {
 describe('reading back', () => {
   it('finds the alert that was pushed, on whichever server', async () => {
     const [a, b] = [await alertmanager(), await alertmanager()]
-    const am = channel([a.server.url, b.server.url])
+    const am = await channel([a.server.url, b.server.url])
     a.server.mode = 'error'
     const message = sampleMessage({ kind: 'drill', key: 'd"7\\\n' })
     const sent = await am.send({ message, plain: false }, never)

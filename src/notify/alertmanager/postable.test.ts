@@ -2,8 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
-import { acceptable } from './labels.ts'
-import { postables } from './postable.ts'
+import { acceptable, postables } from './postable.ts'
 
 const NOW = Date.UTC(2026, 2, 1, 3, 0)
 const HOUR = 3_600_000
@@ -81,7 +80,7 @@ describe('what is posted', () => {
     expect(resolved({ endsMs: NOW - 9 * HOUR }).endsAt).toBe('2026-03-01T02:10:00.000Z')
   })
 
-  it('of a notice ends by itself, also where it is told late, and no other one takes its place', () => {
+  it('of a notice ends by itself, also where it is sent late, and no other one takes its place', () => {
     const notice = sampleAlert({ status: 'notice', event: 'notice', startsMs: NOW - 9 * HOUR })
     expect(only({ alerts: [notice] })).toMatchObject({
       labels: { ...notice.labels, watchdog_occurrence: '2026-02-28T18:00:00.000Z' },
@@ -92,7 +91,7 @@ describe('what is posted', () => {
     expect(only({ alerts: [again] }).endsAt).toBe('2026-03-01T02:59:00.000Z')
   })
 
-  it('of what was over before anybody was told fires for a while, and says so', () => {
+  it('of what was over before anybody was notified fires for a while, and says so', () => {
     const state = { isMoment: true, forMs: 900_000 }
     const late = sampleAlert({ status: 'resolved', event: 'resolved', endsMs: NOW - HOUR / 2, state })
     expect(only({ alerts: [late] })).toMatchObject({
@@ -139,14 +138,14 @@ describe('what is posted', () => {
 
   it('has an address only where that is one of a web page', () => {
     for (const link of ['javascript:alert(1)', 'not a url', 'https://bank@elsewhere/']) {
-      expect(only({ alerts: [sampleAlert({ link })] })).not.toHaveProperty('generatorURL')
+      expect(only({ alerts: [sampleAlert({ link })] }).generatorURL).toBeUndefined()
     }
   })
 
   it('is the least in the plain form', () => {
     const alert = sampleAlert({ summary: `long\n${'x'.repeat(500)}`, link: 'https://example.org/' })
     const plain = only({ alerts: [alert] }, { ...OPTIONS, plain: true })
-    expect(Object.keys(plain)).toEqual(['labels', 'annotations', 'startsAt', 'endsAt'])
+    expect(Object.keys(JSON.parse(JSON.stringify(plain)))).toEqual(['labels', 'annotations', 'startsAt', 'endsAt'])
     expect(plain.labels).toEqual(alert.labels)
     expect(Object.keys(plain.annotations)).toEqual(['summary'])
     expect(plain.annotations.summary).toHaveLength(200)

@@ -4,7 +4,6 @@ import type { Labels } from '../../core/alerts/types.ts'
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
 import { webAddress } from '../links.ts'
 import { cut, isMoment, oneLine, times } from '../wording.ts'
-import { acceptable } from './labels.ts'
 
 /** `postableAlert` of Alertmanager's API v2 (api/v2/openapi.yaml). */
 export type Postable = {
@@ -16,7 +15,7 @@ export type Postable = {
 }
 
 /**
- * Something that is over when it is told, as Alertmanager has no word for that: an alert that ends by itself, later than the
+ * Something that is over when it is sent, as Alertmanager has no word for that: an alert that ends by itself, later than the
  * next look at its group (`group_interval`, 5 min where nothing else is said).
  */
 const NOTICE_MS = 900_000
@@ -85,4 +84,33 @@ function annotationsOf({ annotations, summary, description, runbookUrl }: Messag
 
 function iso(ms: number): string {
   return new Date(ms).toISOString()
+}
+
+/**
+ * Labels or annotations that every Alertmanager takes: names of letters, digits and underscores, as it was the rule until
+ * 0.28 and is still the default of many; no empty values, which it would drop. What is in order already is passed exactly
+ * as it is, so that an alert comes back with the fingerprint that it left with.
+ */
+export function acceptable(labels: Labels): Record<string, string> {
+  const taken = new Map<string, string>()
+  const valid = Object.entries(labels).filter(([, value]) => value !== '')
+  for (const [name, value] of valid) if (isName(name)) taken.set(name, value)
+  for (const [name, value] of valid) if (!isName(name)) taken.set(freeName(nameOf(name), taken), value)
+  return Object.fromEntries(taken)
+}
+
+function isName(name: string): boolean {
+  return /^[A-Za-z_][A-Za-z0-9_]*$/.test(name)
+}
+
+function nameOf(text: string): string {
+  const name = text.replace(/[^A-Za-z0-9_]/g, '_')
+  return isName(name) ? name : `_${name}`
+}
+
+/** Two names may become one: neither of their values may be lost. */
+function freeName(name: string, taken: ReadonlyMap<string, string>): string {
+  let free = name
+  for (let count = 2; taken.has(free); count += 1) free = `${name}_${count}`
+  return free
 }

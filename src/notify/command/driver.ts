@@ -1,6 +1,39 @@
-import type { ChannelDriver } from '../driver.ts'
-import { CommandNotifier } from './notifier.ts'
-import { type CommandSettings, schema } from './settings.ts'
+import { z } from 'zod'
+import { duration, secret } from '../../config/values.ts'
+import type { ChannelDriver } from '../../ports/notifier.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+
+const NO_NUL = /^[^\0]*$/
+const PROGRAM = /^(?:\/[^\0]+|[^/\0\s][^/\0]*)$/
+
+export const schema = z.strictObject({
+  command: z
+    .array(z.string().regex(NO_NUL))
+    .min(1, 'the program and its arguments are expected, such as [/usr/local/bin/page, --loud]')
+    .refine((words) => PROGRAM.test(words[0] ?? ''), 'the program is expected as a full path or as a name in the PATH')
+    .describe(
+      'Your own program, as a list of program and arguments (no shell), for instance one that speaks to a modem. It gets the ' +
+        'message as JSON on its standard input, and in the environment WATCHDOG_ALERT_TITLE, WATCHDOG_ALERT_STATUS ' +
+        '(firing, resolved or notice), WATCHDOG_ALERT_SEVERITY, WATCHDOG_ALERT_KIND (alerts, digest, drill or test), ' +
+        'WATCHDOG_ALERT_KEY (the same for every try of a message) and WATCHDOG_ALERT_TEXT. Exit code 0 is delivered; 69 ' +
+        'and 75 are worth another try; 64 and 65 mean that this message will never pass; any other is tried again.',
+    ),
+  env: z
+    .record(
+      z
+        .string()
+        .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'the name of a variable is expected')
+        .refine((name) => !name.startsWith('WATCHDOG_'), 'variables named WATCHDOG_... are set by the watchdog'),
+      z.union([z.string().regex(NO_NUL), secret()]),
+    )
+    .prefault({})
+    .describe(
+      'Variables for the program, for instance its password as a secret. From the watchdog it inherits PATH, HOME and TZ.',
+    ),
+  timeout: duration(100, 600_000).prefault('30s').describe('How long the program may take before it is ended.'),
+})
+
+export type CommandSettings = SettingsOf<typeof schema>
 
 /**
  * Your own program as a channel. It runs on this machine, so it counts as a local channel unless its configuration says
@@ -10,6 +43,10 @@ export const commandChannelDriver = {
   type: 'command',
   schema,
   rate: { burst: 20, refillMs: 1000 },
+  local: true,
   schemes: [],
-  create: (name, settings) => new CommandNotifier(name, settings),
+  async create(name, settings) {
+    const { CommandNotifier } = await import('./notifier.ts')
+    return new CommandNotifier(name, settings)
+  },
 } satisfies ChannelDriver<CommandSettings>

@@ -9,9 +9,9 @@ import type { SendRequest } from '../../ports/notifier.ts'
 import { never, refusalOf } from '../testing/faults.ts'
 import { hostileMessage } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
+import type { CommandSettings } from './driver.ts'
 import { commandChannelDriver } from './driver.ts'
-import { environmentOf } from './environment.ts'
-import type { CommandSettings } from './settings.ts'
+import { environmentOf } from './notifier.ts'
 
 const { schema } = commandChannelDriver
 let dir: string
@@ -39,7 +39,9 @@ const written = (name: string) => readFileSync(join(dir, name), 'utf8')
 
 describe('a program that works', () => {
   it('gets the message as JSON, its arguments as they stand, and a few variables', async () => {
-    const siren = channel('cat > $dir/stdin; printf "%s|" "$@" > $dir/args; env | grep ^WATCHDOG_ | sort > $dir/env')
+    const siren = await channel(
+      'cat > $dir/stdin; printf "%s|" "$@" > $dir/args; env | grep ^WATCHDOG_ | sort > $dir/env',
+    )
     expect(await siren.send(rich, never)).toEqual({ ok: true })
     expect(JSON.parse(written('stdin'))).toMatchObject({
       version: '1',
@@ -60,19 +62,21 @@ describe('a program that works', () => {
 
   it('need not read what it gets, however much it is', async () => {
     const alerts = Array.from({ length: 500 }, () => sampleAlert({ description: 'x'.repeat(10_000) }))
-    expect(await channel('exit 0').send({ message: sampleMessage({ alerts }), plain: false }, never)).toEqual({
+    expect(await (await channel('exit 0')).send({ message: sampleMessage({ alerts }), plain: false }, never)).toEqual({
       ok: true,
     })
   })
 
   it('may print without end', async () => {
-    expect(await channel('head -c 5000000 /dev/urandom; head -c 5000000 /dev/urandom >&2').send(rich, never)).toEqual({
+    expect(
+      await (await channel('head -c 5000000 /dev/urandom; head -c 5000000 /dev/urandom >&2')).send(rich, never),
+    ).toEqual({
       ok: true,
     })
   })
 
   it('is given nothing that a variable cannot hold', async () => {
-    const siren = channel('cat > /dev/null; printf %s "$WATCHDOG_ALERT_TITLE" > $dir/title')
+    const siren = await channel('cat > /dev/null; printf %s "$WATCHDOG_ALERT_TITLE" > $dir/title')
     const message = sampleMessage({
       title: 'a\u0000b\nc',
       alerts: [sampleAlert({ summary: 'x\u0000'.repeat(200_000) })],
@@ -106,7 +110,7 @@ describe('a program that does not', () => {
     [1, 'agent-failed', 'later'],
     [127, 'agent-failed', 'later'],
   ])('ends with %i', async (exitCode, code, advice) => {
-    expect(await channel(`cat > /dev/null; echo 'no modem' >&2; exit ${exitCode}`).send(rich, never)).toEqual({
+    expect(await (await channel(`cat > /dev/null; echo 'no modem' >&2; exit ${exitCode}`)).send(rich, never)).toEqual({
       ok: false,
       code,
       advice,
@@ -116,13 +120,13 @@ describe('a program that does not', () => {
   })
 
   it('hangs, and is ended with what it started', async () => {
-    const siren = channel('(sleep 600; printf x > $dir/late) & sleep 600', { timeout: 300 })
+    const siren = await channel('(sleep 600; printf x > $dir/late) & sleep 600', { timeout: 300 })
     expect(await siren.send(rich, never)).toMatchObject({ code: 'timeout', advice: 'later', mayHaveArrived: true })
     expect(existsSync(join(dir, 'late'))).toBe(false)
   })
 
   it('kills itself', async () => {
-    const outcome = await channel('kill -9 $$').send(rich, never)
+    const outcome = await (await channel('kill -9 $$')).send(rich, never)
     expect(outcome).toMatchObject({
       code: 'agent-failed',
       advice: 'later',
@@ -132,7 +136,7 @@ describe('a program that does not', () => {
   })
 
   it('is given up on, before and while it runs', async () => {
-    const siren = channel('printf x > $dir/started; sleep 600')
+    const siren = await channel('printf x > $dir/started; sleep 600')
     const abort = new AbortController()
     const sending = siren.send(rich, abort.signal)
     while (!existsSync(join(dir, 'started'))) await new Promise((resolve) => setTimeout(resolve, 10))
@@ -142,7 +146,7 @@ describe('a program that does not', () => {
   })
 
   it('is missing, or may not be run', async () => {
-    const siren = channel('exit 0')
+    const siren = await channel('exit 0')
     chmodSync(script, 0o644)
     const forbidden = refusalOf(await siren.send(rich, never))
     expect(forbidden).toMatchObject({ code: 'agent-failed', advice: 'later', mayHaveArrived: false })
@@ -155,7 +159,7 @@ describe('a program that does not', () => {
 describe('secrets', () => {
   it('reach the program as variables, and no sentence', async () => {
     const env = { PIN: new Disclosed('hunter2'), MODEM: '/dev/ttyUSB0' }
-    const siren = channel('printf "%s" "$PIN $MODEM" > $dir/got; echo "wrong pin $PIN" >&2; exit 77', { env })
+    const siren = await channel('printf "%s" "$PIN $MODEM" > $dir/got; echo "wrong pin $PIN" >&2; exit 77', { env })
     const outcome = refusalOf(await siren.send(rich, never))
     expect(outcome.sentence).toBe('the program ended with exit code 77: wrong pin ***')
     expect(written('got')).toBe('hunter2 /dev/ttyUSB0')
@@ -163,8 +167,8 @@ describe('secrets', () => {
 
   it('that are missing or no variable keep it from being run', async () => {
     const { env } = schema.parse({ command: ['a'], env: { PIN: { env: 'NO_SUCH_PIN' } } })
-    const missing = await channel('printf x > $dir/ran', { env }).send(rich, never)
-    const odd = await channel('printf x > $dir/ran', { env: { PIN: new Disclosed('a\0b') } }).send(rich, never)
+    const missing = await (await channel('printf x > $dir/ran', { env })).send(rich, never)
+    const odd = await (await channel('printf x > $dir/ran', { env: { PIN: new Disclosed('a\0b') } })).send(rich, never)
     for (const outcome of [missing, odd]) expect(outcome).toMatchObject({ code: 'secret-missing', advice: 'later' })
     expect(existsSync(join(dir, 'ran'))).toBe(false)
   })

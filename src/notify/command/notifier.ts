@@ -1,11 +1,11 @@
-import type { Notifier, NotifyFailure, SendOutcome, SendRequest } from '../../ports/notifier.ts'
+import type { Message, Notifier, NotifyFailure, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { secretWords } from '../../process/configured-words.ts'
 import { lastWords } from '../../process/last-words.ts'
 import { type ChildOutcome, runChild } from '../../process/run-child.ts'
 import { refused, withSecrets } from '../outcome.ts'
 import { payloadText } from '../payload.ts'
-import { environmentOf } from './environment.ts'
-import type { CommandSettings } from './settings.ts'
+import { cutBytes, plainText, titleLine } from '../wording.ts'
+import type { CommandSettings } from './driver.ts'
 
 const MAX_OUTPUT_BYTES = 64 * 1024
 const KILL_GRACE_MS = 1000
@@ -84,4 +84,20 @@ function judge(outcome: ChildOutcome, secrets: readonly string[]): SendOutcome {
   if (end.exitCode === 0) return { ok: true }
   const [code, advice] = BY_EXIT_CODE[end.exitCode] ?? ['agent-failed', 'later']
   return failed(code, advice, `the program ended with exit code ${end.exitCode}`, false)
+}
+
+/** Linux takes 128 KiB in one variable; what does not fit is on the standard input. */
+const TEXT_MAX_BYTES = 32 * 1024
+
+/** What a program sees of a message without reading JSON. No value holds a NUL byte, which a variable cannot. */
+export function environmentOf(message: Message): Readonly<Record<string, string>> {
+  const { status, severity, kind, key } = message
+  return {
+    WATCHDOG_ALERT_TITLE: titleLine(message),
+    WATCHDOG_ALERT_STATUS: status,
+    WATCHDOG_ALERT_SEVERITY: severity,
+    WATCHDOG_ALERT_KIND: kind,
+    WATCHDOG_ALERT_KEY: key,
+    WATCHDOG_ALERT_TEXT: cutBytes(plainText(message), TEXT_MAX_BYTES),
+  }
 }

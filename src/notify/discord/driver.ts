@@ -1,15 +1,79 @@
-import type { ChannelDriver } from '../driver.ts'
-import { fromUrl } from './from-url.ts'
-import { DiscordNotifier } from './notifier.ts'
-import { type DiscordSettings, schema } from './settings.ts'
+import { z } from 'zod'
+import { Disclosed } from '../../config/secret.ts'
+import { duration, secret } from '../../config/values.ts'
+import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import { optionsOf } from '../short-url.ts'
+
+/** YAML reads long numbers as floating point, which would name another thread. */
+const ID_EXPECTED = 'an id of Discord is expected, digits in quotes such as "1234567890123456789"'
+const MENTION_EXPECTED = 'everyone, here, role:ID or user:ID is expected'
+
+/** The keys of a `discord` channel. Limits of the service: https://docs.discord.com/developers/resources/webhook */
+export const schema = z.strictObject({
+  webhook: secret('token').describe(
+    'URL of the webhook, as Discord shows it under Integrations, Webhooks. A secret as a whole: whoever has it can post.',
+  ),
+  thread: z
+    .string({ error: ID_EXPECTED })
+    .regex(/^\d{15,20}$/, ID_EXPECTED)
+    .optional()
+    .describe("Id of the thread of the webhook's channel to post in; required where that channel is a forum."),
+  mention: z
+    .array(z.string({ error: MENTION_EXPECTED }).regex(/^(?:everyone|here|(?:role|user):\d{15,20})$/, MENTION_EXPECTED))
+    .max(10)
+    .default([])
+    .describe(
+      'Who is pinged when something fires: `role:ID`, `user:ID`, `everyone`, `here`. Nobody by default, whatever an alert holds.',
+    ),
+  username: z
+    .string()
+    .trim()
+    .min(1)
+    .max(80)
+    .refine((name) => !/clyde|discord/i.test(name), 'Discord takes no name with clyde or discord in it')
+    .optional()
+    .describe("Name to post under instead of the webhook's own."),
+  avatar: z
+    .url({ protocol: /^https?$/, error: 'the address of a picture is expected' })
+    .optional()
+    .describe("Address of a picture to show instead of the webhook's own."),
+  timeout: duration(100).default(10_000).describe('How long one call may take.'),
+})
+
+export type DiscordSettings = SettingsOf<typeof schema>
 
 /** A channel of Discord, through a webhook of it. */
-export const discordDriver: ChannelDriver<DiscordSettings> = {
+export const discordDriver = {
   type: 'discord',
   schema,
-  // What the service's headers told for a webhook: 5 in 2 s. The headers are respected whatever is configured.
+  // What the service's headers said for a webhook: 5 in 2 s. The headers are respected whatever is configured.
   rate: { burst: 5, refillMs: 1000 },
   schemes: ['discord'],
   fromUrl,
-  create: (name, settings) => new DiscordNotifier(name, settings),
+  async create(name, settings) {
+    const { DiscordNotifier } = await import('./notifier.ts')
+    return new DiscordNotifier(name, settings)
+  },
+} satisfies ChannelDriver<DiscordSettings>
+
+const NAMES = { thread_id: 'thread', username: 'username', avatar: 'avatar', avatarurl: 'avatar' }
+const IGNORED = ['title', 'color', 'colorerror', 'colorwarn', 'colorinfo', 'colordebug', 'splitlines', 'json']
+
+/** `discord://TOKEN@ID?thread_id=...`, as shoutrrr writes it; `username` and `avatar` may follow. */
+export function fromUrl(url: URL): FromUrl<DiscordSettings> {
+  const { hostname: id, username: token } = url
+  if (!/^\d+$/.test(id) || !/^[\w-]+$/.test(token)) {
+    return { ok: false, sentence: 'discord://TOKEN@ID is expected, the two parts of the URL of a webhook' }
+  }
+  const options = optionsOf(url, NAMES, IGNORED)
+  if (options === undefined) return { ok: false, sentence: 'only thread_id, username and avatar may follow the ?' }
+  const [thread, username, avatar] = [options.get('thread')?.trim(), options.get('username'), options.get('avatar')]
+  const parsed = schema.omit({ webhook: true }).safeParse({ thread, username, avatar })
+  if (!parsed.success) {
+    const [issue] = parsed.error.issues
+    return { ok: false, sentence: `${String(issue?.path[0])}: ${issue?.message}` }
+  }
+  const webhook = new Disclosed(`https://discord.com/api/webhooks/${id}/${token}`)
+  return { ok: true, settings: { ...parsed.data, webhook } }
 }

@@ -73,7 +73,7 @@ describe('an edit', () => {
     expect(bench.manners.messages).toMatchObject([{ edits: 1 }, { edits: 1 }])
   })
 
-  it('of a message that is gone is sent anew', async () => {
+  it('of a message that is gone is sent as a new message', async () => {
     const ref = await sent({ message: messageOf(2) })
     bench.manners.takeAway(JSON.parse(ref).ids[1])
     const refusal = refusalIn(await bench.send({ message: messageOf(2), edit: ref }))
@@ -83,7 +83,7 @@ describe('an edit', () => {
     expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ advice: 'anew' })
   })
 
-  it('that an archived thread refuses is sent anew, which opens the thread again', async () => {
+  it('that an archived thread refuses is sent as a new message, which opens the thread again', async () => {
     const ref = await sent()
     bench.manners.archive(THREAD)
     expect(refusalIn(await bench.send({ message: resolved, edit: ref }))).toMatchObject({ advice: 'anew' })
@@ -91,7 +91,7 @@ describe('an edit', () => {
     expect(await bench.send({ message: resolved, edit: ref })).toMatchObject({ ok: true })
   })
 
-  it.each(['foreign', 'old'] as const)('of a message that is %s is sent anew', async (why) => {
+  it.each(['foreign', 'old'] as const)('of a message that is %s is sent as a new message', async (why) => {
     const ref = await sent()
     bench.manners.fix(JSON.parse(ref).ids[0], why)
     expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ advice: 'anew' })
@@ -102,7 +102,7 @@ describe('an edit', () => {
     [403, 50_001, false],
     [404, 10_015, false],
     [400, 50_035, true],
-  ])('that is refused for good, by %i and %i, is sent anew', async (status, code, plain) => {
+  ])('that is refused permanently, by %i and %i, is sent as a new message', async (status, code, plain) => {
     const ref = await sent()
     bench.manners.reply = () => ({ status, body: JSON.stringify({ message: 'no', code }) })
     expect(refusalIn(await bench.send({ edit: ref, plain }))).toMatchObject({ advice: 'anew' })

@@ -5,8 +5,7 @@ import { MARKUP } from '../testing/markup.ts'
 import { numberedMessage, tokenOf, tokensIn } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
 import { oneLine } from '../wording.ts'
-import { embedOf, sizeOf } from './embed.ts'
-import { partsFrom } from './layout.ts'
+import { embedOf, partsFrom, sizeOf } from './layout.ts'
 
 const MENTION = ['everyone', ...Array.from({ length: 9 }, (_, nth) => `role:12345678901234567${nth}`)]
 
@@ -20,7 +19,7 @@ function shownAs(text: string): string {
 }
 
 describe('the posts of a message', () => {
-  it('keep every limit of the service, tell of every alert in order, and are the same wherever they begin', () => {
+  it('keep every limit of the service, hold every alert in order, and are the same wherever they begin', () => {
     fc.assert(
       fc.property(numberedMessage, fc.boolean(), (message, plain) => {
         const parts = [...partsFrom(0, { message, plain, mention: MENTION })]
@@ -39,14 +38,14 @@ describe('the posts of a message', () => {
     )
   })
 
-  it.each([580, 1500, 5900])('never let labels or links take the place of words, in %i', (most) => {
+  it.each([580, 1500, 5900])('never let labels or links take the place of words, in %i', (max) => {
     const labels = Object.fromEntries(Array.from({ length: 40 }, (_, nth) => [`label${nth}`, '*'.repeat(2000)]))
     const runbookUrl = `https://example.org/${'x'.repeat(350)}`
     const alert = sampleAlert({ labels, runbookUrl, link: runbookUrl, description: 'd'.repeat(9000) })
-    const embed = embedOf(alert, sampleMessage(), most)
-    expect(sizeOf(embed)).toBeLessThanOrEqual(most)
-    expect(sizeOf(embed)).toBeGreaterThan(most * 0.6)
-    expect(embed.description.length).toBeGreaterThan(most / 5)
+    const embed = embedOf(alert, sampleMessage(), max)
+    expect(sizeOf(embed)).toBeLessThanOrEqual(max)
+    expect(sizeOf(embed)).toBeGreaterThan(max * 0.6)
+    expect(embed.description.length).toBeGreaterThan(max / 5)
     expect(embed.fields.length).toBeGreaterThan(0)
   })
 

@@ -1,10 +1,8 @@
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
-import { longestBeginning } from '../fit.ts'
+import { asItIs, type Escape, longestBeginning, startsLine } from '../fit.ts'
+import { linesWithoutLinks, links } from '../links.ts'
 import { type Part, packed, share, written } from '../parts.ts'
-import { alertLines, isAllInTitle, mark, oneLine } from '../wording.ts'
-import { type Embed, embedOf, sizeOf } from './embed.ts'
-import { type AllowedMentions, headOf } from './head.ts'
-import { asText } from './markdown.ts'
+import { alertLines, COLOURS, isAllInTitle, isMoment, mark, oneLine, titleLine } from '../wording.ts'
 
 const MAX_EMBEDS = 10
 const MAX_IN_EMBEDS = 6000
@@ -20,7 +18,7 @@ export type Post = {
 export type Layout = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
 
 /**
- * The posts that tell the alerts from the one numbered `from` on. A long alert is cut, and the more so the more of them
+ * The posts that hold the alerts from the one numbered `from` on. A long alert is cut, and the more so the more of them
  * there are; none is left out. The same alerts come in the same posts wherever it begins.
  */
 export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
@@ -28,8 +26,8 @@ export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
 }
 
 function* richParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
-  const most = share(message.alerts.length, { total: 30_000, least: 580, most: 5900 })
-  const embeds = written(message.alerts.slice(from), (alert) => embedOf(alert, message, most))
+  const max = share(message.alerts.length, { total: 30_000, min: 580, max: 5900 })
+  const embeds = written(message.alerts.slice(from), (alert) => embedOf(alert, message, max))
   let isFirst = from === 0
   for (const group of packed(embeds, { count: MAX_EMBEDS, size: MAX_IN_EMBEDS, sizeOf })) {
     const { text, mentions } = headOf(message, mention, isFirst, false)
@@ -42,9 +40,9 @@ function* plainParts(from: number, { message, mention }: Layout): Generator<Part
   const first = headOf(message, mention, true, true)
   const next = headOf(message, mention, false, true)
   const room = MAX_CONTENT - Math.max(first.text.length, next.text.length)
-  const most = share(message.alerts.length, { total: 10_000, least: 300, most: room - 2 })
+  const max = share(message.alerts.length, { total: 10_000, min: 300, max: room - 2 })
   const texts = written(message.alerts.slice(from), (alert) => {
-    return longestBeginning(plainAlert(alert, message), most, asText)
+    return longestBeginning(plainAlert(alert, message), max, asText)
   })
   let head = from === 0 ? first : next
   for (const group of packed(texts, { count: MAX_CONTENT, size: room, sizeOf: (text) => text.length + 2 })) {
@@ -57,4 +55,127 @@ function* plainParts(from: number, { message, mention }: Layout): Generator<Part
 function plainAlert(alert: MessageAlert, message: Message): string {
   const head = isAllInTitle(message) ? [] : [oneLine(`${mark(alert)} ${alert.summary}`)]
   return [...head, ...alertLines(alert, message)].join('\n')
+}
+
+const MAX_TITLE = 300
+const MAX_LATE = 300
+
+/** Who may be pinged, in the API's words. Always sent: without it Discord pings whomever the text names. */
+type AllowedMentions = {
+  readonly parse: readonly 'everyone'[]
+  readonly roles: readonly string[]
+  readonly users: readonly string[]
+}
+
+export const NOBODY: AllowedMentions = { parse: [], roles: [], users: [] }
+
+export type Head = { readonly text: string; readonly mentions: AllowedMentions }
+
+/** What stands above the alerts of a post. The first of them says how late it comes, and pings. */
+function headOf(message: Message, mention: readonly string[], isFirst: boolean, titled: boolean): Head {
+  const title = titled || !isAllInTitle(message) || message.kind !== 'alerts' ? titleLine(message) : ''
+  if (!isFirst)
+    return { text: `**${longestBeginning(titleLine(message), MAX_TITLE, asText)}** (continued)`, mentions: NOBODY }
+  const pinged = rings(message) ? [...new Set(mention)] : []
+  const bold = title === '' ? '' : `**${longestBeginning(title, MAX_TITLE, asText)}**`
+  const late = message.late === undefined ? '' : longestBeginning(oneLine(message.late), MAX_LATE, asText)
+  const first = [...pinged.map(pingOf), bold].filter((word) => word !== '').join(' ')
+  return { text: [first, late].filter((line) => line !== '').join('\n'), mentions: allowed(pinged) }
+}
+
+function rings({ kind, status }: Message): boolean {
+  return kind === 'test' || (kind === 'alerts' && status === 'firing')
+}
+
+function pingOf(mention: string): string {
+  const [kind, id] = mention.split(':')
+  if (id === undefined) return `@${kind}`
+  return kind === 'role' ? `<@&${id}>` : `<@${id}>`
+}
+
+function allowed(mentions: readonly string[]): AllowedMentions {
+  const idsOf = (kind: string) => mentions.flatMap((mention) => mention.match(`^${kind}:(\\d+)$`)?.[1] ?? [])
+  const all = mentions.some((mention) => !mention.includes(':'))
+  return { parse: all ? ['everyone'] : [], roles: idsOf('role'), users: idsOf('user') }
+}
+
+/** Limits of the API: https://docs.discord.com/developers/resources/message#embed-object-embed-limits */
+const MAX = { title: 256, description: 4096, fields: 25, name: 256, value: 1024 }
+const MAX_FOOTER = 80
+
+type Field = { readonly name: string; readonly value: string; readonly inline: true }
+/** No `url`: of embeds with one URL only the first would be shown. */
+type Embed = {
+  readonly title: string
+  readonly description: string
+  readonly color: number
+  readonly fields: readonly Field[]
+  readonly footer: { readonly text: string }
+  readonly timestamp?: string
+}
+
+/** One alert in at most `max` characters over all its texts. `max` is at least 500. */
+export function embedOf(alert: MessageAlert, message: Message, max: number): Embed {
+  const title = longestBeginning(oneLine(`${mark(alert)} ${alert.summary}`), MAX.title, asText)
+  const footer = longestBeginning(oneLine(`${message.sender} · incident ${alert.incident}`), MAX_FOOTER, asItIs)
+  const left = max - title.length - footer.length
+  const linked = linkLine(alert, left / 3)
+  const fields = fieldsOf(alert, Math.floor(left / 3))
+  const used = sizeOfFields(fields) + linked.length
+  const lines = linesWithoutLinks(alert, message).join('\n')
+  const atMs = alert.endsMs ?? alert.startsMs
+  return {
+    title,
+    description: `${longestBeginning(lines, Math.min(left - used, MAX.description - linked.length), asText)}${linked}`,
+    color: alert.status === 'resolved' ? COLOURS.resolved : COLOURS[alert.severity],
+    fields,
+    footer: { text: footer },
+    ...(isMoment(atMs) ? { timestamp: new Date(atMs).toISOString() } : {}),
+  }
+}
+
+/** What counts towards the limit over all embeds of a post. */
+export function sizeOf({ title, description, fields, footer }: Embed): number {
+  return title.length + description.length + footer.text.length + sizeOfFields(fields)
+}
+
+function sizeOfFields(fields: readonly Field[]): number {
+  return fields.reduce((sum, { name, value }) => sum + name.length + value.length, 0)
+}
+
+/** A line of its own, or nothing where it would leave too little for words. */
+function linkLine(alert: MessageAlert, max: number): string {
+  const line = links(alert).map(({ word, address }) => `[${word}](${address})`)
+  const text = line.length === 0 ? '' : `\n${line.join(' · ')}`
+  return text.length <= max ? text : ''
+}
+
+/** The labels, as many of them as `room` lets in. */
+function fieldsOf({ labels }: MessageAlert, room: number): Field[] {
+  const fields: Field[] = []
+  let used = 0
+  for (const [label, content] of Object.entries(labels)) {
+    if (label === 'alertname' || label === 'severity') continue
+    const name = longestBeginning(oneLine(label), Math.min(MAX.name, Math.floor(room / 2)), asText)
+    const value = longestBeginning(oneLine(content), Math.min(MAX.value, Math.floor(room / 2)), asText)
+    if (name === '' || value === '') continue
+    used += name.length + value.length
+    if (used > room || fields.length === MAX.fields) break
+    fields.push({ name, value, inline: true })
+  }
+  return fields
+}
+
+/** What begins markup anywhere, a mention (`<@1>`, `@everyone`), a masked link or an emoji of a server (`<:x:1>`). */
+const ANYWHERE = new Set('\\*_~|`[]<>@')
+/** What begins a heading, small print or a list where a line begins. */
+const AT_LINE_START = new Set('#-+')
+
+/** Text from outside, so that Discord shows it as it is: https://support.discord.com/hc/en-us/articles/210298617 */
+const asText: Escape = (character, at, text) => {
+  if (ANYWHERE.has(character)) return `\\${character}`
+  if (AT_LINE_START.has(character) && startsLine(at, text)) return `\\${character}`
+  // Without this an address would become a link.
+  if (character === ':' && text.startsWith('://', at)) return '\\:'
+  return character
 }

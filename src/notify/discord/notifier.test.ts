@@ -5,8 +5,8 @@ import { Secret } from '../../config/secret.ts'
 import type { DiscordOptions } from '../../lab/servers/channels/discord.ts'
 import { numberedMessage, tokenOf, tokensIn } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
+import { schema } from './driver.ts'
 import { DiscordNotifier } from './notifier.ts'
-import { schema } from './settings.ts'
 
 const open: WebhookBench[] = []
 afterEach(() => Promise.all(open.splice(0).map(({ server }) => server.stop())))
@@ -221,7 +221,7 @@ describe('the webhook', () => {
     ['https://discord.com/api/webhooks/1', 'hunter2'],
     ['ftp://discord.com/api/webhooks/1/hunter2', 'hunter2'],
     ['https://discord.com/channels/1/hunter2', 'hunter2'],
-  ])('%j is none, which can be mended', async (text) => {
+  ])('%j is none, which can be fixed', async (text) => {
     const notifier = new DiscordNotifier('ops', { webhook: { reveal: () => text }, mention: [], timeout: 5000 })
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
     expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })

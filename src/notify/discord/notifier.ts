@@ -1,10 +1,10 @@
+import { parseJsonObject } from '../../core/json.ts'
+import { type HttpAnswer, type HttpCall, type HttpFailure, httpCall } from '../../http-client/call.ts'
 import type { Notifier, ReadBack, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { anewIfFinal, finalIfPlain, refused, withSecrets } from '../outcome.ts'
-import { isAllTold, progressIn, readProgress, rest, sendParts, stoppedAt } from '../parts.ts'
-import { DiscordClient } from './client.ts'
+import { fewWords, finalIfPlain, refused, refusedBy, resendIfFinal, unanswered, withSecrets } from '../outcome.ts'
+import { isAllSent, type Posted, type Refusal, readProgress, rest, sendParts, stoppedAt } from '../parts.ts'
+import type { DiscordSettings } from './driver.ts'
 import { type Post, partsFrom } from './layout.ts'
-import type { DiscordSettings } from './settings.ts'
-import { WEBHOOK_EXPECTED, type Webhook, webhookAt } from './webhook-url.ts'
 
 /**
  * A channel of Discord, through its webhook. What it sent it can change, take away and find again. A message of many
@@ -36,7 +36,7 @@ export class DiscordNotifier implements Notifier {
   }
 
   async readBack(ref: string, signal: AbortSignal): Promise<ReadBack> {
-    const ids = idsIn(ref)
+    const { ids } = readProgress(ref)
     let found = true
     const looked = await withSecrets(async () => {
       const webhook = this.#webhook()
@@ -57,14 +57,14 @@ export class DiscordNotifier implements Notifier {
     const { message, plain, edit } = request
     const { mention, timeout } = this.#settings
     const before = readProgress(request.progress)
-    const old = edit === undefined ? [] : idsIn(edit)
-    const told = isAllTold(before, message.alerts.length)
-    const parts = told ? [] : partsFrom(before.alerts, { message, plain, mention })
+    const old = readProgress(edit).ids
+    const isSent = isAllSent(before, message.alerts.length)
+    const parts = isSent ? [] : partsFrom(before.alerts, { message, plain, mention })
     const post = async (body: Post, index: number) => {
       const id = old[index]
       if (id === undefined) return this.#client.post(webhook, body, signal)
       // An archived thread, for one, lets nothing be changed, and is opened again by a new message: resources/webhook.
-      return anewIfFinal(await this.#client.edit(webhook, id, body, signal), plain)
+      return resendIfFinal(await this.#client.edit(webhook, id, body, signal), plain)
     }
     const { progress, stopped } = await sendParts(parts, before, post, { withinMs: timeout, signal, now: this.#now })
     if (stopped !== undefined) return stoppedAt(finalIfPlain(stopped, plain), progress)
@@ -81,11 +81,170 @@ export class DiscordNotifier implements Notifier {
   }
 }
 
-/** Of what an earlier sending answered. */
-function idsIn(ref: string): readonly string[] {
-  try {
-    return progressIn(JSON.parse(ref))?.ids ?? []
-  } catch {
-    return []
+/** Where a webhook is posted to. Every address in it holds the token. */
+type Webhook = {
+  readonly token: string
+  /** `path` follows the token: empty, or `/messages/ID`. */
+  address(path: string, query?: Readonly<Record<string, string>>): string
+}
+
+const WEBHOOK_EXPECTED = 'the webhook is not of the form https://discord.com/api/webhooks/ID/TOKEN'
+
+const PATH = /^(.*\/api)(?:\/v\d+)?\/webhooks\/(\d+)\/([\w-]+)\/?$/
+
+/**
+ * Undefined where it is no webhook of Discord. Version 10 of the API is asked for by name: the URL that Discord shows
+ * names none and gets version 6, which counts `retry_after` in milliseconds. Another host may stand for a proxy.
+ */
+export function webhookAt(text: string, thread: string | undefined): Webhook | undefined {
+  const url = URL.parse(text.trim())
+  const [, root, id, token] = PATH.exec(url?.pathname ?? '') ?? []
+  if (url === null || !/^https?:$/.test(url.protocol) || token === undefined) return undefined
+  const threadId = thread ?? url.searchParams.get('thread_id') ?? undefined
+  return {
+    token,
+    address: (path, query = {}) => {
+      const given = new URLSearchParams({ ...query, ...(threadId === undefined ? {} : { thread_id: threadId }) })
+      return `${url.origin}${root}/v10/webhooks/${id}/${token}${path}${given.size === 0 ? '' : `?${given}`}`
+    },
   }
+}
+
+/** Discord wants to know who calls, in this form, and shuts out who does not say. */
+const USER_AGENT = 'DiscordBot (proxmox-watchdog, 0.1)'
+
+/** The calls to a webhook, and what the service said of its rate. */
+class DiscordClient {
+  readonly #settings: DiscordSettings
+  readonly #now: () => number
+  #restUntil = 0
+
+  constructor(settings: DiscordSettings, now: () => number) {
+    this.#settings = settings
+    this.#now = now
+  }
+
+  /** Milliseconds in which the service wants no call. */
+  get restMs(): number {
+    return Math.max(0, this.#restUntil - this.#now())
+  }
+
+  async post(webhook: Webhook, post: Post, signal: AbortSignal): Promise<Posted> {
+    const { username, avatar } = this.#settings
+    const body = JSON.stringify({ username, avatar_url: avatar, ...post })
+    // Without `wait` a message that is not saved gives no error.
+    const answer = await this.#call({ method: 'POST', url: webhook.address('', { wait: 'true' }), body }, signal)
+    return postedOf(answer, webhook.token)
+  }
+
+  /** What is refused permanently may only be the change: `resendIfFinal`. */
+  async edit(webhook: Webhook, id: string, post: Post, signal: AbortSignal): Promise<Posted> {
+    const call = { method: 'PATCH', url: webhook.address(`/messages/${id}`), body: JSON.stringify(post) } as const
+    return postedOf(await this.#call(call, signal), webhook.token)
+  }
+
+  /** Answers why it could not be; that it is gone already is no reason. */
+  async remove(webhook: Webhook, id: string, signal: AbortSignal): Promise<Refusal | undefined> {
+    const answer = await this.#call({ method: 'DELETE', url: webhook.address(`/messages/${id}`) }, signal)
+    return removalOf(answer, webhook.token)
+  }
+
+  async find(webhook: Webhook, id: string, signal: AbortSignal): Promise<boolean | Refusal> {
+    const answer = await this.#call({ method: 'GET', url: webhook.address(`/messages/${id}`) }, signal)
+    const posted = postedOf(answer, webhook.token)
+    return posted.ok || (isGone(posted) ? false : posted)
+  }
+
+  async #call(call: Pick<HttpCall, 'method' | 'url' | 'body'>, signal: AbortSignal): Promise<HttpAnswer | HttpFailure> {
+    const headers: Record<string, string> = { 'user-agent': USER_AGENT }
+    if (call.body !== undefined) headers['content-type'] = 'application/json'
+    const answer = await httpCall({ ...call, headers, timeoutMs: this.#settings.timeout, signal })
+    if (answer.ok) this.#restUntil = this.#now() + restMs(answer)
+    return answer
+  }
+}
+
+/** Error codes of the API: https://docs.discord.com/developers/topics/opcodes-and-status-codes#json */
+const CODE = { channel: 10_003, message: 10_008, edits: 30_046, announced: 20_022, forum: 220_001, archived: 50_083 }
+
+type Said = {
+  readonly id?: unknown
+  readonly code?: unknown
+  readonly message?: unknown
+  readonly retry_after?: unknown
+}
+
+/** What came of a post or an edit. A success without the message is none: nobody knows whether it is there. */
+function postedOf(answer: HttpAnswer | HttpFailure, token: string): Posted {
+  if (!answer.ok) return unanswered(answer)
+  const said = bodyOf(answer)
+  if (answer.status !== 200) return refusalOf(answer, said, token)
+  if (typeof said?.id !== 'string' || !/^\d+$/.test(said.id)) {
+    const sentence = 'it answered 200, but not with the message: something other than Discord answers there'
+    return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })
+  }
+  return { ok: true, id: said.id, restMs: restMs(answer) }
+}
+
+/** What came of taking a post away: nothing to say where it is gone, whoever did it. */
+function removalOf(answer: HttpAnswer | HttpFailure, token: string): Refusal | undefined {
+  if (!answer.ok) return unanswered(answer)
+  if (answer.status === 204) return undefined
+  const refusal = refusalOf(answer, bodyOf(answer), token)
+  return isGone(refusal) ? undefined : refusal
+}
+
+/** Whether it is the message that is not there, as opposed to the webhook. */
+function isGone({ code, advice }: Refusal): boolean {
+  return code === 'not-found' && advice === 'anew'
+}
+
+/** How long to leave it alone after this answer: its bucket is empty, or it said so itself. */
+function restMs(answer: HttpAnswer): number {
+  if (answer.status === 429) return retryMs(answer, bodyOf(answer))
+  const isEmpty = header(answer, 'x-ratelimit-remaining') === '0'
+  return isEmpty ? (secondsAsMs(Number(header(answer, 'x-ratelimit-reset-after') ?? 0)) ?? 0) : 0
+}
+
+function refusalOf(answer: HttpAnswer, said: Said | undefined, token: string): Refusal {
+  const code = typeof said?.code === 'number' ? said.code : undefined
+  const words = fewWords(wordsOf(said, answer.text), [token])
+  const sentence = `it answered ${answer.status}: ${words}`
+  if (code === CODE.message) return refused('not-found', 'anew', sentence)
+  // Messages older than an hour may be edited only now and then, and so may those that other servers follow.
+  if (code === CODE.edits || code === CODE.announced) return refused('rate-limited', 'anew', sentence)
+  if (answer.status === 429) {
+    return refused('rate-limited', 'later', sentence, { retryAfterMs: retryMs(answer, said) })
+  }
+  if (code === CODE.channel) return refused('not-found', 'never', `${sentence}: its channel has no such thread`)
+  if (code === CODE.forum || code === CODE.archived) return refused('rejected', 'never', sentence)
+  // An address that was shut out for a while gets its refusal from the proxy in front of Discord, in HTML.
+  if (answer.status === 403 && said === undefined) return refused('rejected', 'later', sentence)
+  return refusedBy(answer, words)
+}
+
+/** Seconds with a fraction in the body, whole ones in the header; the header alone where a proxy answers. */
+function retryMs(answer: HttpAnswer, said: Said | undefined): number {
+  const askedMs = typeof said?.retry_after === 'number' ? secondsAsMs(said.retry_after) : undefined
+  return askedMs ?? answer.retryAfterMs ?? secondsAsMs(Number(header(answer, 'x-ratelimit-reset-after') ?? 1)) ?? 1000
+}
+
+function secondsAsMs(seconds: number): number | undefined {
+  return seconds >= 0 && seconds <= 86_400 ? Math.ceil(seconds * 1000) : undefined
+}
+
+function header({ headers }: HttpAnswer, name: string): string | undefined {
+  const value = headers[name]
+  return typeof value === 'string' ? value : undefined
+}
+
+function bodyOf({ text }: HttpAnswer): Said | undefined {
+  return parseJsonObject(text)
+}
+
+function wordsOf(said: Said | undefined, text: string): string {
+  if (said === undefined) return text
+  const { message, code, errors } = said as Said & { readonly errors?: unknown }
+  const which = errors === undefined ? '' : ` ${JSON.stringify(errors)}`
+  return `${String(message)}${code === undefined ? '' : ` (${String(code)})`}${which}`
 }

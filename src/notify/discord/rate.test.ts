@@ -12,7 +12,7 @@ const message = sampleMessage({
   ),
 })
 
-describe('the rate that the service tells', () => {
+describe('the rate that the service announces', () => {
   it('is respected between the posts, and no post is sent twice', async () => {
     let now = 0
     bench = await openWebhook({ bucket: { calls: 2, windowMs: 30_000, now: () => now } })

@@ -3,8 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { parseMail } from '../../../test/peers/mail.ts'
 import type { Message } from '../../ports/notifier.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
-import { compose } from './compose.ts'
-import { idsOf } from './thread.ts'
+import { compose, idsOf } from './compose.ts'
 
 const ADDRESSES = { from: 'watchdog@example.org', to: ['anna@example.org', 'ben@example.net'] }
 

@@ -1,7 +1,95 @@
-import type { ChannelDriver } from '../driver.ts'
-import { EmailNotifier } from './notifier.ts'
-import { type EmailSettings, schema } from './settings.ts'
-import { fromUrl } from './short-url.ts'
+import { z } from 'zod'
+import { Disclosed } from '../../config/secret.ts'
+import { duration, networkAddress, port, secret } from '../../config/values.ts'
+import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import { pinning } from '../../tls/pinning.ts'
+import { decoded } from '../addresses.ts'
+import { type Options, optionsOf, wrong } from '../short-url.ts'
+
+export const SECURITIES = ['starttls', 'tls', 'none'] as const
+type Security = (typeof SECURITIES)[number]
+
+/** RFC 6409 (submission), RFC 8314 (TLS from the first byte), RFC 5321. */
+const USUAL_PORTS: Readonly<Record<Security, number>> = { starttls: 587, tls: 465, none: 25 }
+
+/** RFC 8314, 3.3: whoever listens there expects a handshake, and says nothing before it. */
+const TLS_PORT = USUAL_PORTS.tls
+
+/** How a connection is really kept private. Nobody offers STARTTLS on the port of TLS: both ends would wait. */
+export function securityOf({ security, port }: Pick<EmailSettings, 'security' | 'port'>): Security {
+  return security === 'starttls' && port === TLS_PORT ? 'tls' : security
+}
+
+/** An address without a name: what may stand within `<...>` of an envelope, in plain ASCII, without quoting. */
+const ADDRESS = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/
+const ADDRESS_EXPECTED = 'an e-mail address is expected, such as admin@example.org'
+const MAX_RECIPIENTS = 50
+
+const address = () => z.string({ error: ADDRESS_EXPECTED }).regex(ADDRESS, ADDRESS_EXPECTED)
+
+/** What a short URL gives, too. */
+const inTheOpen = {
+  host: networkAddress().describe('The mail server that accepts the messages, by name or address.'),
+  port: port().optional().describe('Its TCP port. By default 587 with `starttls`, 465 with `tls` and 25 with `none`.'),
+  security: z
+    .enum(SECURITIES)
+    .default('starttls')
+    .describe(
+      'How the connection is kept private: `starttls` (the server must offer it), `tls` from the first byte, or `none`. ' +
+        'On port 465 `starttls` means `tls`, too. ' +
+        'A password is never sent over `none`.',
+    ),
+  user: z
+    .string()
+    .min(1)
+    .max(320)
+    .optional()
+    .describe('The user to log in as. Leave out where the server asks for none.'),
+  from: address().describe('The address that messages come from. Its domain also names them, so that they thread.'),
+  to: z
+    .array(address())
+    .min(1, 'at least one address is expected')
+    .max(MAX_RECIPIENTS)
+    .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
+    .describe(
+      'Who gets them. A message counts as delivered once the server took it for one of them. A recipient refused temporarily gets ' +
+        'it later, alone; one refused permanently is named in the timeline of the alert. Give whoever must be reached for ' +
+        'sure a channel of their own.',
+    ),
+  helo: networkAddress()
+    .optional()
+    .describe('The name by which the watchdog greets the server. By default the name of this machine.'),
+  tls: pinning().optional(),
+  timeout: duration(1_000, 600_000)
+    .default(60_000)
+    .describe('How long the whole conversation with the server may take for one message.'),
+}
+
+const openSchema = z.strictObject(inTheOpen)
+
+/** A password goes with a user, and only where nobody on the way can read it. */
+function passwordProblem({ user, security }: z.output<typeof openSchema>, password: boolean): string | undefined {
+  if (password !== (user !== undefined)) return 'user and password are given together, or neither'
+  if (password && security === 'none') return 'a password is only sent over TLS: security is starttls or tls'
+  return undefined
+}
+
+/** The `email` part of a channel in the configuration. */
+export const schema = z
+  .strictObject({
+    ...inTheOpen,
+    password: secret().optional().describe('The password of `user`, as a secret.'),
+  })
+  .superRefine((settings, context) => {
+    const message = passwordProblem(settings, settings.password !== undefined)
+    if (message !== undefined) context.addIssue({ code: 'custom', path: ['password'], message })
+  })
+
+export type EmailSettings = SettingsOf<typeof schema>
+
+/** With the port and the security that are really used. */
+export type SmtpSettings = EmailSettings & { readonly port: number }
 
 /** E-mail by a mail server of yours (SMTP, RFC 5321). */
 export const emailDriver = {
@@ -11,5 +99,77 @@ export const emailDriver = {
   rate: { burst: 20, refillMs: 5_000 },
   schemes: ['smtp', 'smtps'],
   fromUrl,
-  create: (name, settings) => new EmailNotifier(name, settings),
-} satisfies ChannelDriver<EmailSettings> & { readonly schema: typeof schema }
+  async create(name, settings) {
+    const { EmailNotifier } = await import('./notifier.ts')
+    const port = settings.port ?? USUAL_PORTS[settings.security]
+    return new EmailNotifier(name, { ...settings, port, security: securityOf(settings) })
+  },
+} satisfies ChannelDriver<EmailSettings>
+
+/** Ours, and those of shoutrrr (pkg/services/email/smtp/smtp_config.go). */
+const NAMES = {
+  from: 'from',
+  fromaddress: 'from',
+  to: 'to',
+  toaddresses: 'to',
+  helo: 'helo',
+  clienthost: 'helo',
+  security: 'security',
+  encryption: 'encryption',
+  starttls: 'starttls',
+  usestarttls: 'starttls',
+  skiptlsverify: 'unverified',
+  auth: 'auth',
+  timeout: 'timeout',
+}
+/** STARTTLS is always required where it is used. */
+const IGNORED = ['fromname', 'subject', 'title', 'usehtml', 'requirestarttls']
+const ENCRYPTIONS: Readonly<Record<string, Security>> = { none: 'none', explicittls: 'starttls', implicittls: 'tls' }
+
+/**
+ * `smtp://user:password@host:587/?from=watchdog@example.org&to=anna@example.org,ben@example.org` with STARTTLS, and
+ * `smtps://` with TLS from the first byte. `security=none` takes the encryption away, and then no password is taken.
+ */
+export function fromUrl(url: URL): FromUrl<EmailSettings> {
+  const options = optionsOf(url, NAMES, IGNORED)
+  // A stranger's name is not repeated: a forgotten `&` makes a password part of it.
+  if (options === undefined) return wrong(`only ${Object.keys(NAMES).join(', ')} may follow the ?`)
+  if (url.protocol === 'smtps:' && options.get('security')) return wrong('smtps:// is TLS from the first byte already')
+  if (url.pathname !== '' && url.pathname !== '/') return wrong('nothing is expected between the host and the ?')
+  const auth = options.get('auth')?.toLowerCase()
+  if (auth === 'oauth2') return wrong('OAuth2 login is not supported')
+  const [user, password] = auth === 'none' ? ['', ''] : [decoded(url.username), decoded(url.password)]
+  if (user === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
+  const helo = options.get('helo')
+  const parsed = openSchema.safeParse({
+    host: url.hostname.replace(/^\[(.*)\]$/, '$1'),
+    ...(url.port === '' ? {} : { port: Number(url.port) }),
+    security: securityIn(url, options),
+    ...(user === '' ? {} : { user }),
+    from: addressesIn(options.all('from'))[0],
+    to: addressesIn(options.all('to')),
+    helo: helo?.toLowerCase() === 'auto' ? undefined : helo,
+    ...(options.isYes('unverified', false) ? { tls: { verify: false } } : {}),
+    timeout: options.get('timeout'),
+  })
+  if (!parsed.success)
+    return wrong(parsed.error.issues.map(({ path, message }) => `${String(path[0])}: ${message}`).join('; '))
+  const problem = passwordProblem(parsed.data, password !== '')
+  if (problem !== undefined) return wrong(problem)
+  return { ok: true, settings: { ...parsed.data, ...(password === '' ? {} : { password: new Disclosed(password) }) } }
+}
+
+/** What is neither ours nor shoutrrr's is refused by the schema. */
+function securityIn({ protocol, port }: URL, options: Options): string {
+  if (protocol === 'smtps:') return 'tls'
+  const encryption = options.get('encryption')?.toLowerCase() ?? 'auto'
+  const given = options.get('security') ?? ENCRYPTIONS[encryption]
+  if (given !== undefined || encryption !== 'auto') return given ?? encryption
+  if (Number(port) === TLS_PORT) return 'tls'
+  return options.isYes('starttls', true) === false ? 'none' : 'starttls'
+}
+
+/** In a query a plus that is not escaped is a space, which no address has. */
+function addressesIn(lists: readonly string[]): string[] {
+  return lists.flatMap((list) => list.split(',')).map((one) => one.trim().replaceAll(' ', '+'))
+}

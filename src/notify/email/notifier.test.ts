@@ -10,8 +10,8 @@ import { closedPort, type Listener, listener } from '../../../test/sockets/liste
 import { Disclosed, Secret } from '../../config/secret.ts'
 import type { Message, SendOutcome } from '../../ports/notifier.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
+import type { EmailSettings } from './driver.ts'
 import { emailDriver } from './driver.ts'
-import type { EmailSettings } from './settings.ts'
 
 const PASSWORD = 'hunter2&"co'
 const never = new AbortController().signal
@@ -46,9 +46,9 @@ async function raw(act: Parameters<typeof listener>[0]): Promise<Listener> {
 
 type Try = { plain?: boolean; message?: Message; progress?: string; signal?: AbortSignal } & Partial<EmailSettings>
 
-function send(port: number, security: EmailSettings['security'], own: Try = {}): Promise<SendOutcome> {
+async function send(port: number, security: EmailSettings['security'], own: Try = {}): Promise<SendOutcome> {
   const { plain = false, message = sampleMessage(), progress, signal = never, ...settings } = own
-  const notifier = emailDriver.create('mail', {
+  const notifier = await emailDriver.create('mail', {
     host: '127.0.0.1',
     port,
     security,
@@ -136,7 +136,7 @@ describe('a mail arrives', () => {
     expect(await send(server.port, 'none')).toEqual({
       ok: true,
       ref: '<n42-mail@example.org>',
-      note: expect.stringMatching(/^1 of 2 recipients were refused \(ben@example\.org\): 550 .*nobody of this name$/),
+      note: expect.stringMatching(/^1 of 2 recipients was refused \(ben@example\.org\): 550 .*nobody of this name$/),
     })
     expect(server.mails[0]?.to).toEqual(['anna@example.org'])
   })
@@ -190,7 +190,7 @@ describe('a mail arrives', () => {
 
 describe('whom it trusts', () => {
   it.each(['starttls', 'tls'] as const)(
-    'with %s: the pinned certificate, its authority, or anybody where told',
+    'with %s: the pinned certificate, its authority, or anybody where configured',
     async (security) => {
       const server = await mailServer(security, {}, {})
       for (const tls of [{ fingerprint }, { ca: join(directory, 'ca.pem') }, { verify: false } as const]) {
@@ -261,13 +261,13 @@ describe('a server that says no', () => {
     }
   })
 
-  it('to some recipients for now and to the others for good: there is another try', async () => {
+  it('to some recipients for now and to the others permanently: there is another try', async () => {
     const manners: Manners = { recipient: (to) => (to.startsWith('anna') ? [450, '4.2.0 gray'] : [550, '5.1.1 who?']) }
     const server = await mailServer('none', manners)
     expect(await send(server.port, 'none')).toMatchObject({ code: 'server-error', advice: 'later' })
   })
 
-  it('by telling beforehand how much it takes', async () => {
+  it('by announcing how much it takes', async () => {
     const server = await mailServer('none', {}, { size: 1_000 })
     const sentence = 'the mail is larger than the mail server takes, which is 1,000 bytes'
     expect(await send(server.port, 'none')).toMatchObject({ code: 'too-large', advice: 'plain', sentence })

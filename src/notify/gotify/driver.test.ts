@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
+import type { GotifySettings } from './driver.ts'
 import { gotifyDriver } from './driver.ts'
-import type { GotifySettings } from './settings.ts'
 
 const { schema } = gotifyDriver
 

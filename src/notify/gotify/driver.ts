@@ -1,16 +1,30 @@
+import { z } from 'zod'
 import { Disclosed } from '../../config/secret.ts'
-import { decoded } from '../addresses.ts'
-import type { ChannelDriver, FromUrl } from '../driver.ts'
+import { duration, secret } from '../../config/values.ts'
+import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import { pinning } from '../../tls/pinning.ts'
+import { decoded, serverAddress } from '../addresses.ts'
 import { optionsOf } from '../short-url.ts'
-import { GotifyNotifier } from './notifier.ts'
-import { type GotifySettings, schema } from './settings.ts'
+
+export const schema = z.strictObject({
+  server: serverAddress().describe('The Gotify server, with its path where it lives below one.'),
+  token: secret('token').describe('Token of the application in Gotify for which the messages are.'),
+  clientToken: secret('token')
+    .optional()
+    .describe('Token of a client of the same user. With it a drill sees whether its message is there.'),
+  tls: pinning().optional(),
+  timeout: duration(100, 60_000).prefault('10s').describe('Longest wait for the answer to one message.'),
+})
+
+export type GotifySettings = SettingsOf<typeof schema>
 
 const FORM =
   'gotify://HOST/TOKEN, with a path before the token where Gotify lives below one, and ?disabletls=yes without TLS'
 
 const NAMES = { disabletls: 'disabletls', insecureskipverify: 'insecureskipverify' }
 /** The token is always sent in a header. */
-const OURS = ['priority', 'title', 'useheader', 'date', 'extras']
+const IGNORED = ['priority', 'title', 'useheader', 'date', 'extras']
 
 /** A Gotify server. */
 export const gotifyDriver = {
@@ -20,16 +34,19 @@ export const gotifyDriver = {
   rate: { burst: 50, refillMs: 200 },
   schemes: ['gotify'],
   fromUrl,
-  create: (name, settings) => new GotifyNotifier(name, settings),
+  async create(name, settings) {
+    const { GotifyNotifier } = await import('./notifier.ts')
+    return new GotifyNotifier(name, settings)
+  },
 } satisfies ChannelDriver<GotifySettings>
 
 function fromUrl(url: URL): FromUrl<GotifySettings> {
-  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected is ${FORM}` }) as const
+  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${FORM}` }) as const
   const segments = url.pathname.split('/').filter((segment) => segment !== '')
   const token = decoded(segments.at(-1) ?? '')
-  const options = optionsOf(url, NAMES, OURS)
+  const options = optionsOf(url, NAMES, IGNORED)
   if (url.host === '') return wrong('the host is missing')
-  if (url.username !== '' || url.password !== '') return wrong('nothing stands before the host')
+  if (url.username !== '' || url.password !== '') return wrong('no user or password may come before the host')
   if (token === undefined || !/^[\x21-\x7e]{1,200}$/.test(token))
     return wrong('the last part of the path has to be the token')
   if (options === undefined) return wrong('only disabletls and insecureskipverify are known after the question mark')

@@ -7,8 +7,8 @@ import type { SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never, refusalOf } from '../testing/faults.ts'
 import { hostileMessage, missingIn } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
+import type { GotifySettings } from './driver.ts'
 import { gotifyDriver } from './driver.ts'
-import type { GotifySettings } from './settings.ts'
 
 const TOKEN = 'AzyoeNS.D4iJLVa'
 const open: ChannelServer[] = []
@@ -21,7 +21,7 @@ async function lab(options: GotifyOptions = {}, own: Partial<GotifySettings> = {
   const server = await ChannelServer.open(manners)
   open.push(server)
   const settings = { server: `${server.url}${options.path ?? ''}`, token: new Disclosed(TOKEN), timeout: 5_000, ...own }
-  const notifier = gotifyDriver.create('gotify', settings)
+  const notifier = await gotifyDriver.create('gotify', settings)
   return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
 }
 
@@ -113,8 +113,8 @@ describe('several messages', () => {
     expect(manners.messages).toHaveLength(1)
     expect(await send({ ...rich(many), progress: outcome.progress ?? '' })).toMatchObject({ ok: true })
     expect(manners.messages.map(({ priority }) => priority)).toEqual([8, ...manners.messages.slice(1).map(() => 2)])
-    const told = manners.messages.flatMap(({ message }) => message.match(/alert \d+\./g) ?? [])
-    expect(told).toEqual(many.alerts.map(({ summary }) => summary))
+    const sent = manners.messages.flatMap(({ message }) => message.match(/alert \d+\./g) ?? [])
+    expect(sent).toEqual(many.alerts.map(({ summary }) => summary))
   })
 })
 

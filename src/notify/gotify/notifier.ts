@@ -1,16 +1,17 @@
 import { SecretMissing } from '../../config/secret.ts'
+import { parseJsonObject } from '../../core/json.ts'
 import { type HttpAnswer, type HttpCall, httpCall } from '../../http-client/call.ts'
 import type { Message, Notifier, ReadBack, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { webAddress } from '../links.ts'
-import { fewWords, finalIfPlain, objectIn, refused, refusedBy, unanswered, withSecrets } from '../outcome.ts'
+import { fewWords, finalIfPlain, refused, refusedBy, unanswered, withSecrets } from '../outcome.ts'
 import type { Posted } from '../parts.ts'
 import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
-import type { GotifySettings } from './settings.ts'
+import type { GotifySettings } from './driver.ts'
 
 /** Gotify documents no limit; a MySQL behind it takes 65,535 bytes of text, and nobody reads more than this on a phone. */
-const LIMITS: TextLimits = { titleMost: 180, textMost: 12_000, size: (text) => text.length }
-const PLAIN_LIMITS: TextLimits = { ...LIMITS, textMost: 1000 }
+const LIMITS: TextLimits = { maxTitle: 180, maxText: 12_000, size: (text) => text.length }
+const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
 
 /** An application on a Gotify server. Source: gotify.net/api-docs and gotify.net/docs/msgextras. */
 export class GotifyNotifier implements Notifier {
@@ -46,14 +47,14 @@ export class GotifyNotifier implements Notifier {
 
   async #look(ref: string, signal: AbortSignal): Promise<ReadBack> {
     const id = Number(ref)
-    if (!Number.isSafeInteger(id)) return { ok: false, sentence: 'it is not known what to look for' }
+    if (!Number.isSafeInteger(id)) return { ok: false, sentence: 'the message has no usable id' }
     try {
       const token = this.#settings.clientToken?.reveal() ?? ''
       // Gotify answers the newest of those with a smaller id.
       const answer = await this.#call(`/message?limit=1&since=${id + 1}`, token, signal)
       if (!answer.ok) return { ok: false, sentence: answer.sentence }
       if (answer.status !== 200) return { ok: false, sentence: refusedBy(answer, wordsOf(answer, token)).sentence }
-      const { messages } = objectIn(answer.text)
+      const { messages } = parseJsonObject(answer.text) ?? {}
       if (!Array.isArray(messages)) return { ok: false, sentence: 'its answer lists no messages' }
       return { ok: true, found: messages.some((one: { id?: unknown } | null) => one?.id === id) }
     } catch (error) {
@@ -77,12 +78,12 @@ export class GotifyNotifier implements Notifier {
 
 function bodyOf(message: Message, part: TextPart, plain: boolean): object {
   const { title, text } = part
-  const least = { title, message: text, priority: priorityOf(message, part) }
-  if (plain) return least
+  const basic = { title, message: text, priority: priorityOf(message, part) }
+  if (plain) return basic
   const links = part.alerts.flatMap(({ link, runbookUrl }) => [webAddress(link), webAddress(runbookUrl)])
   const url = links.find((link) => link !== undefined)
   return {
-    ...least,
+    ...basic,
     extras: {
       // Clients show Markdown and what it holds only where this says so; an application's default may.
       'client::display': { contentType: 'text/plain' },
@@ -100,7 +101,7 @@ function priorityOf({ kind, status, severity }: Message, { first }: TextPart): n
 
 function postedBy(answer: HttpAnswer, token: string, plain: boolean): Posted {
   if (answer.status !== 200) return finalIfPlain(refusedBy(answer, wordsOf(answer, token)), plain)
-  const { id } = objectIn(answer.text)
+  const { id } = parseJsonObject(answer.text) ?? {}
   if (typeof id === 'number') return { ok: true, id: String(id) }
   return refused('malformed-answer', 'later', 'its answer names no message: is this a Gotify server?', {
     mayHaveArrived: true,
@@ -108,7 +109,7 @@ function postedBy(answer: HttpAnswer, token: string, plain: boolean): Posted {
 }
 
 function wordsOf({ text }: HttpAnswer, token: string): string {
-  const { error, errorDescription } = objectIn(text)
+  const { error, errorDescription } = parseJsonObject(text) ?? {}
   const words = [error, errorDescription].filter((word) => typeof word === 'string').join(', ')
   return fewWords(words, [token])
 }

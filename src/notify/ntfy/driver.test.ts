@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
 import { Disclosed } from '../../config/secret.ts'
+import type { NtfySettings } from './driver.ts'
 import { ntfyDriver } from './driver.ts'
-import type { NtfySettings } from './settings.ts'
 
 const { schema } = ntfyDriver
 const fromUrl = (text: string) => ntfyDriver.fromUrl(new URL(text))

@@ -1,9 +1,39 @@
+import { z } from 'zod'
 import { Disclosed } from '../../config/secret.ts'
-import { decoded } from '../addresses.ts'
-import type { ChannelDriver, FromUrl } from '../driver.ts'
+import { duration, secret } from '../../config/values.ts'
+import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import { pinning } from '../../tls/pinning.ts'
+import { decoded, serverAddress } from '../addresses.ts'
 import { type Options, optionsOf } from '../short-url.ts'
-import { NtfyNotifier } from './notifier.ts'
-import { type NtfySettings, schema, TOPIC } from './settings.ts'
+
+export const TOPIC = /^[-_A-Za-z0-9]{1,64}$/
+
+export const schema = z
+  .strictObject({
+    server: serverAddress().prefault('https://ntfy.sh').describe('The ntfy server.'),
+    topic: z
+      .union([z.string().regex(TOPIC, 'a topic has 1 to 64 letters, digits, dashes and underscores'), secret('token')])
+      .describe('The topic. On a public server whoever knows it can read it: give it as a secret there.'),
+    token: secret('token').optional().describe('Access token, where the server asks for one.'),
+    username: z.string().min(1).optional().describe('User name in place of a token; with `password`.'),
+    password: secret().optional().describe('Password of the user.'),
+    tls: pinning().optional(),
+    timeout: duration(100, 60_000).prefault('10s').describe('Longest wait for the answer to one message.'),
+  })
+  .refine(({ username, password }) => (username === undefined) === (password === undefined), {
+    error: 'username and password belong together',
+    path: ['username'],
+  })
+  .refine(({ token, username }) => token === undefined || username === undefined, {
+    error: 'either token or username and password',
+    path: ['token'],
+  })
+
+export type NtfySettings = SettingsOf<typeof schema> & {
+  /** Fields of every message; only a short URL sets them. */
+  readonly also?: Readonly<Record<string, string>>
+}
 
 const FORM = 'ntfy://HOST/TOPIC, with USER:PASSWORD@ before the host or ?token=TOKEN, and ?scheme=http without TLS'
 
@@ -17,7 +47,7 @@ const NAMES = {
   email: 'email',
 }
 /** `delay` is not among them: an alert that waits on purpose is none. */
-const OURS = ['title', 'tags', 'priority', 'actions', 'click', 'attach', 'filename', 'icon', 'markdown']
+const IGNORED = ['title', 'tags', 'priority', 'actions', 'click', 'attach', 'filename', 'icon', 'markdown']
 
 /** ntfy.sh or a server of your own. */
 export const ntfyDriver = {
@@ -27,16 +57,19 @@ export const ntfyDriver = {
   rate: { burst: 50, refillMs: 5000 },
   schemes: ['ntfy'],
   fromUrl,
-  create: (name, settings) => new NtfyNotifier(name, settings),
+  async create(name, settings) {
+    const { NtfyNotifier } = await import('./notifier.ts')
+    return new NtfyNotifier(name, settings)
+  },
 } satisfies ChannelDriver<NtfySettings>
 
 function fromUrl(url: URL): FromUrl<NtfySettings> {
-  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected is ${FORM}` }) as const
+  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${FORM}` }) as const
   const [username, password] = [decoded(url.username), decoded(url.password)]
   const topic = decoded(url.pathname.replace(/^\/|\/$/g, ''))
-  const options = optionsOf(url, NAMES, OURS)
+  const options = optionsOf(url, NAMES, IGNORED)
   if (url.host === '') return wrong('the host is missing')
-  if (topic === undefined || !TOPIC.test(topic)) return wrong('after the host one topic has to stand')
+  if (topic === undefined || !TOPIC.test(topic)) return wrong('exactly one topic must follow the host')
   if (options === undefined) {
     return wrong('only scheme, token, disabletls, disabletlsverification, cache, firebase and email may follow the ?')
   }
@@ -44,8 +77,7 @@ function fromUrl(url: URL): FromUrl<NtfySettings> {
   const scheme = isPlain === true ? 'http' : (options.get('scheme') ?? 'https')
   if (scheme !== 'https' && scheme !== 'http') return wrong('scheme is http or https')
   if (isPlain === undefined || trustsAnybody === undefined) return wrong('disabletls... is yes or no')
-  if (username === undefined || password === undefined)
-    return wrong('user or password are not written as a URL has them')
+  if (username === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
   if (username !== '' && password === '') return wrong('the password is missing')
   // As other programs write it, a password alone is a token.
   const bearer = options.get('token') ?? (username === '' && password !== '' ? password : undefined)

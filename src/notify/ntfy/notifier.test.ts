@@ -11,8 +11,8 @@ import type { SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never, refusalOf } from '../testing/faults.ts'
 import { hostileMessage, missingIn } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
+import type { NtfySettings } from './driver.ts'
 import { ntfyDriver } from './driver.ts'
-import type { NtfySettings } from './settings.ts'
 
 const TOPIC = 'watchdog-s3cretT0pic'
 const open: ChannelServer[] = []
@@ -30,7 +30,7 @@ async function lab(options: NtfyOptions = {}, own: Partial<NtfySettings> = {}) {
   const server = await ChannelServer.open(manners)
   open.push(server)
   const settings = { server: server.url, topic: new Disclosed(TOPIC), timeout: 5_000, ...own }
-  const notifier = ntfyDriver.create('phone', settings)
+  const notifier = await ntfyDriver.create('phone', settings)
   return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
 }
 
@@ -130,7 +130,7 @@ describe('a message', () => {
     const { manners, send } = await lab()
     const alerts = [sampleAlert({ link: 'intent://evil', runbookUrl: 'javascript:alert(1)' })]
     await send(plainOrNot(sampleMessage({ alerts })))
-    expect(manners.messages[0]).not.toHaveProperty('click')
+    expect(manners.messages[0]?.click).toBeUndefined()
     expect(manners.messages[0]).not.toHaveProperty('actions')
     expect(manners.messages[0]?.message).toContain('Runbook: javascript:alert(1)')
   })
@@ -149,7 +149,7 @@ describe('a message', () => {
   it('in its plain form has nothing but text', async () => {
     const { manners, send } = await lab()
     await send(plainOrNot(sampleMessage(), true))
-    expect(Object.keys(manners.messages[0] ?? {}).sort()).toEqual(
+    expect(Object.keys(JSON.parse(JSON.stringify(manners.messages[0]))).sort()).toEqual(
       ['event', 'id', 'message', 'priority', 'time', 'title', 'topic'].sort(),
     )
   })
@@ -160,9 +160,9 @@ describe('a message', () => {
       fc.asyncProperty(hostileMessage, fc.boolean(), async (message, plain) => {
         manners.messages.length = 0
         expect(await send({ message, plain })).toMatchObject({ ok: true })
-        const told = manners.messages.map(({ message }) => message)
-        expect(missingIn(told, message)).toEqual([])
-        expect(new Set(manners.messages.map(({ sequence_id, id }) => sequence_id ?? id)).size).toBe(told.length)
+        const sent = manners.messages.map(({ message }) => message)
+        expect(missingIn(sent, message)).toEqual([])
+        expect(new Set(manners.messages.map(({ sequence_id, id }) => sequence_id ?? id)).size).toBe(sent.length)
       }),
       { numRuns: 60 },
     )
@@ -208,8 +208,8 @@ describe('several messages', () => {
     }
     expect(waits.length).toBeGreaterThan(0)
     expect(new Set(waits)).toEqual(new Set([5000]))
-    const told = manners.messages.flatMap(({ message }) => message.match(/alert \d+\./g) ?? [])
-    expect(told).toEqual(many.alerts.map(({ summary }) => summary))
+    const sent = manners.messages.flatMap(({ message }) => message.match(/alert \d+\./g) ?? [])
+    expect(sent).toEqual(many.alerts.map(({ summary }) => summary))
   })
 
   it('are shown once where an answer was lost on the way', async () => {

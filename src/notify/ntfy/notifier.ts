@@ -1,12 +1,16 @@
+import { createHash } from 'node:crypto'
 import { SecretMissing } from '../../config/secret.ts'
 import { fullBucket, takeOne, untilFreeMs } from '../../core/alerts/delivery/rate.ts'
+import { parseJsonObject } from '../../core/json.ts'
 import { type HttpAnswer, httpCall } from '../../http-client/call.ts'
-import type { Notifier, ReadBack, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { fewWords, finalIfPlain, objectIn, refused, refusedBy, unanswered, withSecrets } from '../outcome.ts'
+import type { Message, Notifier, ReadBack, SendOutcome, SendRequest } from '../../ports/notifier.ts'
+import { webAddress } from '../links.ts'
+import { fewWords, finalIfPlain, refused, refusedBy, unanswered, withSecrets } from '../outcome.ts'
 import type { Posted } from '../parts.ts'
 import { sendText } from '../send-text.ts'
-import { LIMITS, PLAIN_LIMITS, publication, withTitleAsIs } from './publication.ts'
-import type { NtfySettings } from './settings.ts'
+import type { TextLimits, TextPart } from '../text-parts.ts'
+import { cut, oneLine } from '../wording.ts'
+import type { NtfySettings } from './driver.ts'
 
 /** What a visitor has to wait for its next request, once it has used up its burst. */
 const REFILL_MS = 5_000
@@ -88,7 +92,7 @@ export class NtfyNotifier implements Notifier {
   /** Needs the right to read the topic. A server that keeps no messages never finds one. */
   async readBack(ref: string, signal: AbortSignal): Promise<ReadBack> {
     const [, id, time] = /^([A-Za-z0-9]+) (\d+)(?: [A-Za-z0-9]+)?$/.exec(ref) ?? []
-    if (id === undefined || time === undefined) return { ok: false, sentence: 'it is not known what to look for' }
+    if (id === undefined || time === undefined) return { ok: false, sentence: 'the message has no usable id' }
     try {
       const access = this.#access()
       const { topic, secrets } = access
@@ -96,7 +100,7 @@ export class NtfyNotifier implements Notifier {
       const answer = await this.#call(`/${topic}/json?poll=1&since=${time}&id=${id}`, access, signal)
       if (!answer.ok) return { ok: false, sentence: answer.sentence }
       if (answer.status !== 200) return { ok: false, sentence: refusedBy(answer, wordsOf(answer, secrets)).sentence }
-      const ids = answer.text.split('\n').flatMap((line) => (line.trim() === '' ? [] : [objectIn(line).id]))
+      const ids = answer.text.split('\n').flatMap((line) => (line.trim() === '' ? [] : [parseJsonObject(line)?.id]))
       if (ids.includes(undefined)) return { ok: false, sentence: 'its answer lists no messages' }
       return { ok: true, found: ids.includes(id) }
     } catch (error) {
@@ -126,7 +130,7 @@ export class NtfyNotifier implements Notifier {
 }
 
 function postedBy(answer: HttpAnswer, { secrets }: Access, plain: boolean): Posted {
-  const { id, time, code, sequence_id: sequence } = objectIn(answer.text)
+  const { id, time, code, sequence_id: sequence } = parseJsonObject(answer.text) ?? {}
   if (answer.status === 200) {
     if (typeof id === 'string' && /^[A-Za-z0-9]{1,64}$/.test(id)) {
       // A server that knows sequences says that of this one.
@@ -143,6 +147,83 @@ function postedBy(answer: HttpAnswer, { secrets }: Access, plain: boolean): Post
 }
 
 function wordsOf({ text }: HttpAnswer, secrets: readonly string[]): string {
-  const { error } = objectIn(text)
+  const { error } = parseJsonObject(text) ?? {}
   return typeof error === 'string' ? fewWords(error, secrets) : ''
+}
+
+const ACTIONS_MAX = 3
+
+/**
+ * From ntfy's documentation: a message of more than 4096 bytes becomes an attachment, and the JSON around it may have
+ * twice that. Counted in JSON, so that a message full of quotes leaves room for the rest. A title has no documented
+ * limit; some servers have one.
+ */
+const LIMITS: TextLimits = {
+  maxTitle: 250,
+  maxText: 4096,
+  size: (text) => Buffer.byteLength(JSON.stringify(text)) - 2,
+}
+
+/** Where the server takes less than usual (`message-size-limit`), or refused the form. */
+const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
+
+/** The JSON that is posted to the server's root. Text stays text there: Markdown is only what says that it is. */
+function publication(
+  message: Message,
+  part: TextPart,
+  { topic, also, plain }: { readonly topic: string; readonly also?: NtfySettings['also']; readonly plain: boolean },
+): object {
+  const { title, text } = part
+  const basic = { ...also, topic, title, message: text, priority: priorityOf(message, part) }
+  if (plain) return basic
+  const click = linkOf(part)
+  const actions = runbooksOf(part)
+  return {
+    ...basic,
+    tags: [message.status, `severity-${message.severity}`, ...(message.kind === 'alerts' ? [] : [message.kind])],
+    click,
+    ...(actions.length === 0 ? {} : { actions }),
+    sequence_id: sequenceOf(message, part),
+  }
+}
+
+/** 1 to 5. Only the first of several parts makes a noise. */
+function priorityOf({ kind, status, severity }: Message, { first }: TextPart): number {
+  if (first > 0 || kind === 'drill') return 2
+  const loud = { info: 2, warning: 3, critical: 4, emergency: 5 }[severity]
+  return status === 'resolved' ? Math.min(loud, 3) : loud
+}
+
+/**
+ * A message that is sent again because its answer was lost replaces the first on the phone (from ntfy 2.16 on; older
+ * ones ignore it). At most 64 letters and digits.
+ */
+function sequenceOf({ key }: Message, { first }: TextPart): string {
+  return createHash('sha256').update(`${key} ${first}`).digest('hex').slice(0, 32)
+}
+
+/** ntfy decodes encoded words of mail headers in a title, wherever it comes from. Done before its length is counted. */
+function withTitleAsIs(message: Message): Message {
+  return { ...message, title: message.title.replaceAll('=?', '= ?') }
+}
+
+function linkOf({ alerts }: TextPart): string | undefined {
+  for (const { link, runbookUrl } of alerts) {
+    const found = webAddress(link) ?? webAddress(runbookUrl)
+    if (found !== undefined) return found
+  }
+  return undefined
+}
+
+function runbooksOf({ alerts }: TextPart): object[] {
+  const found = new Map<string, string>()
+  for (const { runbookUrl, labels } of alerts) {
+    const url = webAddress(runbookUrl)
+    if (url !== undefined && !found.has(url)) found.set(url, oneLine(labels.alertname ?? ''))
+  }
+  return [...found].slice(0, ACTIONS_MAX).map(([url, name]) => ({
+    action: 'view',
+    label: found.size === 1 || name === '' ? 'Runbook' : cut(`Runbook ${name}`, 40),
+    url,
+  }))
 }

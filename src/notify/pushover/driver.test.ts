@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
+import type { PushoverSettings } from './driver.ts'
 import { pushoverDriver } from './driver.ts'
-import type { PushoverSettings } from './settings.ts'
 
 const { schema } = pushoverDriver
 const keys = { token: { env: 'T' }, user: { env: 'U' } }

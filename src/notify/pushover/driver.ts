@@ -1,9 +1,39 @@
+import { z } from 'zod'
 import { Disclosed } from '../../config/secret.ts'
-import { decoded } from '../addresses.ts'
-import type { ChannelDriver, FromUrl } from '../driver.ts'
+import { duration, secret } from '../../config/values.ts'
+import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import { decoded, serverAddress } from '../addresses.ts'
 import { optionsOf } from '../short-url.ts'
-import { PushoverNotifier } from './notifier.ts'
-import { DEVICES, type PushoverSettings, schema } from './settings.ts'
+
+const DEVICES = /^[A-Za-z0-9_-]{1,25}(?:,[A-Za-z0-9_-]{1,25})*$/
+
+export const schema = z.strictObject({
+  token: secret('token').describe('Token of your application in Pushover.'),
+  user: secret('token').describe('Key of the user or group to notify.'),
+  device: z
+    .string()
+    .regex(DEVICES, 'names of devices, separated by commas, are expected')
+    .optional()
+    .describe('Only to these devices of the user, separated by commas. Default: to all.'),
+  sound: z
+    .string()
+    .regex(/^[A-Za-z0-9_-]{1,30}$/, 'the name of a sound is expected')
+    .optional()
+    .describe('Sound in place of the one that the user has chosen.'),
+  untilAcknowledged: z
+    .enum(['never', 'emergency', 'critical'])
+    .prefault('emergency')
+    .describe(
+      'The lowest severity at which Pushover repeats a message until it is acknowledged on a phone (its priority 2). Below it critical alerts have priority 1, which breaks the quiet hours of the phone.',
+    ),
+  repeatEvery: duration(30_000, 10_800_000).prefault('1m').describe('How often such a message is repeated.'),
+  repeatFor: duration(30_000, 10_800_000).prefault('1h').describe('For how long it is repeated.'),
+  apiUrl: serverAddress().prefault('https://api.pushover.net').describe('Where the API lives.'),
+  timeout: duration(100, 60_000).prefault('10s').describe('Longest wait for the answer to one message.'),
+})
+
+export type PushoverSettings = SettingsOf<typeof schema>
 
 const FORM = 'pushover://shoutrrr:TOKEN@USER, with ?devices=ONE,OTHER for some of the devices only'
 const KEY = /^[A-Za-z0-9]{1,64}$/
@@ -16,11 +46,14 @@ export const pushoverDriver = {
   rate: { burst: 20, refillMs: 2000 },
   schemes: ['pushover'],
   fromUrl,
-  create: (name, settings) => new PushoverNotifier(name, settings),
+  async create(name, settings) {
+    const { PushoverNotifier } = await import('./notifier.ts')
+    return new PushoverNotifier(name, settings)
+  },
 } satisfies ChannelDriver<PushoverSettings>
 
 function fromUrl(url: URL): FromUrl<PushoverSettings> {
-  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected is ${FORM}` }) as const
+  const wrong = (why: string) => ({ ok: false, sentence: `${why}; expected ${FORM}` }) as const
   const token = decoded(url.password)
   const options = optionsOf(url, { devices: 'device' }, ['priority', 'title'])
   if (token === undefined || !KEY.test(token)) return wrong('the token of the application is missing')

@@ -7,8 +7,8 @@ import type { Message, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never, refusalOf } from '../testing/faults.ts'
 import { hostileMessage, missingIn } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
+import type { PushoverSettings } from './driver.ts'
 import { pushoverDriver } from './driver.ts'
-import type { PushoverSettings } from './settings.ts'
 
 const TOKEN = 'azGDORePK8gMaC0QOYAMyEEuzJnyUi'
 const USER = 'uQiRzpo4DXghDmr9QzzfQu27cmVRsG'
@@ -31,7 +31,7 @@ async function lab(options: PushoverOptions = {}, own: Partial<PushoverSettings>
     timeout: 5_000,
     ...own,
   }
-  const notifier = pushoverDriver.create('pager', settings)
+  const notifier = await pushoverDriver.create('pager', settings)
   return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
 }
 
@@ -191,8 +191,8 @@ describe('several messages', () => {
       '2',
       ...manners.messages.slice(1).map(() => '-1'),
     ])
-    const told = manners.messages.flatMap(({ message = '' }) => message.match(/alert \d+\./g) ?? [])
-    expect(told).toEqual(many.alerts.map(({ summary }) => summary))
+    const sent = manners.messages.flatMap(({ message = '' }) => message.match(/alert \d+\./g) ?? [])
+    expect(sent).toEqual(many.alerts.map(({ summary }) => summary))
   })
 })
 

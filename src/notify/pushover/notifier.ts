@@ -1,10 +1,13 @@
+import { createHash } from 'node:crypto'
+import { parseJsonObject } from '../../core/json.ts'
 import { type HttpAnswer, httpCall } from '../../http-client/call.ts'
-import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { fewWords, finalIfPlain, objectIn, refused, refusedBy, unanswered, withSecrets } from '../outcome.ts'
+import type { Message, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
+import { webAddress } from '../links.ts'
+import { fewWords, finalIfPlain, refused, refusedBy, unanswered, withSecrets } from '../outcome.ts'
 import { type Posted, readProgress } from '../parts.ts'
 import { sendText } from '../send-text.ts'
-import { formOf, LIMITS, tagOf } from './form.ts'
-import type { PushoverSettings } from './settings.ts'
+import type { TextLimits, TextPart } from '../text-parts.ts'
+import type { PushoverSettings } from './driver.ts'
 
 /** After a failure of theirs, as the documentation asks. */
 const PAUSE_MS = 5_000
@@ -81,7 +84,7 @@ export class PushoverNotifier implements Notifier {
 }
 
 function postedBy(answer: HttpAnswer, secrets: readonly string[], plain: boolean): Posted {
-  const { status: said, request, receipt, token, user, errors } = objectIn(answer.text)
+  const { status: said, request, receipt, token, user, errors } = parseJsonObject(answer.text) ?? {}
   if (answer.status === 200 && said === 1) return { ok: true, id: String(receipt ?? request) }
   const words = fewWords(Array.isArray(errors) ? errors.map(String).join(', ') : '', secrets)
   const sentence = words === '' ? `it answered ${answer.status}` : `it answered ${answer.status}: ${words}`
@@ -104,4 +107,62 @@ function waitOf({ headers, retryAfterMs }: HttpAnswer): number {
   const resetMs = Number(headers['x-limit-app-reset']) * 1000
   if (!Number.isFinite(resetMs)) return PAUSE_MS
   return Math.min(Math.max(PAUSE_MS, resetMs - Date.now()), QUOTA_WAIT_MS)
+}
+
+/** Documented in characters; counted in UTF-16 units, which are never fewer. */
+const LIMITS: TextLimits = { maxTitle: 250, maxText: 1024, size: (text) => text.length }
+
+/**
+ * What is posted as a form, without token and user. The plain form has nothing that Pushover could refuse but the text:
+ * an unknown device or sound must not keep an alert back. HTML shows as text, since `html` is not set.
+ */
+function formOf(
+  message: Message,
+  part: TextPart,
+  settings: PushoverSettings,
+  plain: boolean,
+): Readonly<Record<string, string>> {
+  const { title, text } = part
+  const priority = priorityOf(message, part, settings)
+  const { repeatEvery, repeatFor, device, sound } = settings
+  const basic = { title, message: text, priority: String(priority) }
+  const repeat = {
+    retry: String(Math.ceil(repeatEvery / 1000)),
+    expire: String(Math.ceil(repeatFor / 1000)),
+    tags: tagOf(message),
+  }
+  const form = priority === 2 ? { ...basic, ...repeat } : basic
+  if (plain) return form
+  return {
+    ...form,
+    ...linkOf(part),
+    ...(device === undefined ? {} : { device }),
+    ...(sound === undefined ? {} : { sound }),
+  }
+}
+
+/** By which the repeats of a message can be ended, also those of a try whose answer was lost. */
+function tagOf({ key }: Pick<Message, 'key'>): string {
+  return createHash('sha256').update(key).digest('hex').slice(0, 32)
+}
+
+/** -2 to 2. Of several parts only the first makes a noise, or has to be acknowledged. */
+function priorityOf({ kind, status, severity }: Message, { first }: TextPart, settings: PushoverSettings): number {
+  if (first > 0 || kind === 'drill') return -1
+  if (status === 'resolved') return severity === 'info' ? -1 : 0
+  if (status === 'firing' && kind !== 'test') {
+    if (severity === 'emergency' && settings.untilAcknowledged !== 'never') return 2
+    if (severity === 'critical' && settings.untilAcknowledged === 'critical') return 2
+  }
+  return { info: -1, warning: 0, critical: 1, emergency: 1 }[severity]
+}
+
+function linkOf({ alerts }: TextPart): Readonly<Record<string, string>> {
+  for (const { link, runbookUrl } of alerts) {
+    const page = webAddress(link)
+    if (page !== undefined) return { url: page, url_title: 'Open' }
+    const runbook = webAddress(runbookUrl)
+    if (runbook !== undefined) return { url: runbook, url_title: 'Runbook' }
+  }
+  return {}
 }

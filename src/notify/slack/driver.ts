@@ -1,15 +1,67 @@
-import type { ChannelDriver } from '../driver.ts'
-import { fromUrl } from './from-url.ts'
-import { SlackNotifier } from './notifier.ts'
-import { type SlackSettings, schema } from './settings.ts'
+import { z } from 'zod'
+import { Disclosed } from '../../config/secret.ts'
+import { duration, secret } from '../../config/values.ts'
+import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import { optionsOf } from '../short-url.ts'
+
+const THREAD_EXPECTED = 'the time stamp of a message is expected, digits in quotes such as "1503435956.000247"'
+const MENTION_EXPECTED = 'channel, here, user:ID or group:ID is expected, with the id of a member or a user group'
+
+/** The keys of a `slack` channel. */
+export const schema = z.strictObject({
+  webhook: secret('token').describe(
+    'URL of the incoming webhook, such as Slack shows it for an app. A secret as a whole: whoever has it can post.',
+  ),
+  mention: z
+    .array(
+      z.string({ error: MENTION_EXPECTED }).regex(/^(?:channel|here|(?:user|group):[A-Z0-9]{5,20})$/, MENTION_EXPECTED),
+    )
+    .max(10)
+    .default([])
+    .describe(
+      'Who is notified when something fires: `user:ID`, `group:ID`, `channel`, `here`. Nobody by default, whatever an alert holds.',
+    ),
+  thread: z
+    .string({ error: THREAD_EXPECTED })
+    .regex(/^\d{1,12}\.\d{1,9}$/, THREAD_EXPECTED)
+    .optional()
+    .describe("Time stamp (`ts`) of a message of the webhook's channel: everything is posted as an answer to it."),
+  timeout: duration(100).default(10_000).describe('How long one call may take.'),
+})
+
+export type SlackSettings = SettingsOf<typeof schema>
 
 /** A channel of Slack, through an incoming webhook. */
-export const slackDriver: ChannelDriver<SlackSettings> = {
+export const slackDriver = {
   type: 'slack',
   schema,
   // One a second, and short bursts: https://docs.slack.dev/apis/web-api/rate-limits
   rate: { burst: 3, refillMs: 1000 },
   schemes: ['slack'],
   fromUrl,
-  create: (name, settings) => new SlackNotifier(name, settings),
+  async create(name, settings) {
+    const { SlackNotifier } = await import('./notifier.ts')
+    return new SlackNotifier(name, settings)
+  },
+} satisfies ChannelDriver<SlackSettings>
+
+/** Name and picture belong to the webhook: it has those of its app. */
+const IGNORED = ['botname', 'username', 'icon', 'icon_emoji', 'icon_url', 'color', 'title']
+
+/** `slack://hook:T-B-X@webhook`, as shoutrrr writes it, or `slack://NAME@T/B/X`: the three parts of a webhook's URL. */
+export function fromUrl(url: URL): FromUrl<SlackSettings> {
+  const { username, password, hostname, pathname } = url
+  const isHook = username === 'hook' && hostname === 'webhook'
+  const parts = isHook ? password.split(/[-,/]/) : [hostname, ...pathname.split('/').slice(1)]
+  if ((!isHook && password !== '') || parts.length !== 3 || parts.some((part) => !/^[A-Za-z0-9]+$/.test(part))) {
+    const sentence = 'slack://hook:T-B-X@webhook is expected, with the three parts of the URL of an incoming webhook'
+    return { ok: false, sentence }
+  }
+  const options = optionsOf(url, { thread_ts: 'thread' }, IGNORED)
+  if (options === undefined) return { ok: false, sentence: 'only thread_ts may follow the ?' }
+  const parsed = schema.omit({ webhook: true }).safeParse({ thread: options.get('thread') })
+  if (!parsed.success) return { ok: false, sentence: `thread_ts: ${parsed.error.issues[0]?.message}` }
+  const webhook = new Disclosed(`https://hooks.slack.com/services/${parts.join('/')}`)
+  return { ok: true, settings: { ...parsed.data, webhook } }
 }

@@ -30,7 +30,7 @@ describe('the posts of a message', () => {
   it('are few, also where alerts are many and long', () => {
     const runbookUrl = `https://example.org/?${'a&'.repeat(150)}`
     const alert = sampleAlert({ description: '<&>'.repeat(10_000), runbookUrl, link: runbookUrl })
-    for (const [count, most] of [
+    for (const [count, max] of [
       [1, 1],
       [10, 6],
       [100, 30],
@@ -39,7 +39,7 @@ describe('the posts of a message', () => {
       const message = sampleMessage({ alerts: Array.from({ length: count }, () => alert) })
       const parts = [...partsFrom(0, { message, plain: false, mention: [] })]
       for (const { body } of parts) expect(refusalOf(body)).toBeUndefined()
-      expect(parts.length).toBeLessThanOrEqual(most)
+      expect(parts.length).toBeLessThanOrEqual(max)
     }
   })
 

@@ -1,10 +1,8 @@
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
-import { longestBeginning } from '../fit.ts'
+import { type Escape, longestBeginning } from '../fit.ts'
 import { linesWithoutLinks, links } from '../links.ts'
 import { type Part, packed, share, written } from '../parts.ts'
 import { alertLines, isAllInTitle, mark, oneLine, titleLine } from '../wording.ts'
-import { type Block, DIVIDER, header, linkRow, markup, section, sizeOf } from './blocks.ts'
-import { asText } from './text.ts'
 
 /** Of 50 blocks that a message may have: three for each alert, and the head. */
 const MAX_ALERTS = 15
@@ -23,7 +21,7 @@ export type Post = { readonly text: string; readonly mrkdwn: false; readonly blo
 export type Layout = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
 
 /**
- * The posts that tell the alerts from the one numbered `from` on. A long alert is cut, and the more so the more of them
+ * The posts that hold the alerts from the one numbered `from` on. A long alert is cut, and the more so the more of them
  * there are; none is left out. The same alerts come in the same posts wherever it begins.
  */
 export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
@@ -32,8 +30,8 @@ export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
 
 function* richParts(from: number, layout: Layout): Generator<Part<Post>> {
   const { message } = layout
-  const most = share(message.alerts.length, { total: 40_000, least: 400, most: MAX_OF_AN_ALERT })
-  const bodies = written(message.alerts.slice(from), (alert) => blocksOf(alert, message, most))
+  const max = share(message.alerts.length, { total: 40_000, min: 400, max: MAX_OF_AN_ALERT })
+  const bodies = written(message.alerts.slice(from), (alert) => blocksOf(alert, message, max))
   const text = longestBeginning(titleLine(message), MAX_TITLE, asText)
   let isFirst = from === 0
   for (const group of packed(bodies, { count: MAX_ALERTS, size: MAX_IN_BLOCKS, sizeOf })) {
@@ -54,13 +52,13 @@ function headOf({ message, mention }: Layout, isFirst: boolean): Block[] {
   ]
 }
 
-/** One alert in at most `most` characters. Links that would leave too little for words stay text. */
-function blocksOf(alert: MessageAlert, message: Message, most: number): Block[] {
+/** One alert in at most `max` characters. Links that would leave too little for words stay text. */
+function blocksOf(alert: MessageAlert, message: Message, max: number): Block[] {
   const head = isAllInTitle(message) ? [] : [oneLine(`${mark(alert)} ${alert.summary}`)]
   const found = links(alert)
   const row = found.length === 0 ? [] : [linkRow(found)]
-  if (sizeOf(row) > most / 3) return [section([...head, ...alertLines(alert, message)].join('\n'), most)]
-  return [section([...head, ...linesWithoutLinks(alert, message)].join('\n'), most - sizeOf(row)), ...row]
+  if (sizeOf(row) > max / 3) return [section([...head, ...alertLines(alert, message)].join('\n'), max)]
+  return [section([...head, ...linesWithoutLinks(alert, message)].join('\n'), max - sizeOf(row)), ...row]
 }
 
 function* plainParts(from: number, { message, mention }: Layout): Generator<Part<Post>> {
@@ -69,10 +67,10 @@ function* plainParts(from: number, { message, mention }: Layout): Generator<Part
   const first = [mentions(message, mention), title, late].filter((line) => line !== '').join('\n')
   const next = `${title} (continued)`
   const room = MAX_PLAIN - Math.max(first.length, next.length)
-  const most = share(message.alerts.length, { total: 20_000, least: 400, most: room - 2 })
+  const max = share(message.alerts.length, { total: 20_000, min: 400, max: room - 2 })
   const texts = written(message.alerts.slice(from), (alert) => {
     const head = isAllInTitle(message) ? [] : [oneLine(`${mark(alert)} ${alert.summary}`)]
-    return longestBeginning([...head, ...alertLines(alert, message)].join('\n'), most, asText)
+    return longestBeginning([...head, ...alertLines(alert, message)].join('\n'), max, asText)
   })
   let head = from === 0 ? first : next
   for (const group of packed(texts, { count: MAX_PLAIN, size: room, sizeOf: (text) => text.length + 2 })) {
@@ -91,3 +89,58 @@ function pingOf(mention: string): string {
   if (id === undefined) return `<!${kind}>`
   return kind === 'user' ? `<@${id}>` : `<!subteam^${id}>`
 }
+
+/** No markup: `*`, `_` and `:fire:` stay what they are. */
+type PlainText = { readonly type: 'plain_text'; readonly text: string; readonly emoji: false }
+/** `verbatim`: nothing in it becomes a link or a mention by itself. */
+type Markup = { readonly type: 'mrkdwn'; readonly text: string; readonly verbatim: true }
+
+/** The few kinds of https://docs.slack.dev/reference/block-kit/blocks that are used. */
+type Block =
+  | { readonly type: 'header'; readonly text: PlainText }
+  | { readonly type: 'section'; readonly text: PlainText | Markup }
+  | { readonly type: 'context'; readonly elements: readonly Markup[] }
+  | { readonly type: 'divider' }
+
+const MAX_HEADER = 150
+const DIVIDER: Block = { type: 'divider' }
+
+export function header(text: string, ending = ''): Block {
+  const beginning = longestBeginning(text, MAX_HEADER - ending.length, asText)
+  return { type: 'header', text: { type: 'plain_text', text: `${beginning}${ending}`, emoji: false } }
+}
+
+/** Text from outside, of at most 3000 characters. */
+export function section(text: string, max: number): Block {
+  return { type: 'section', text: { type: 'plain_text', text: longestBeginning(text, max, asText), emoji: false } }
+}
+
+/** Markup that the watchdog wrote itself. */
+export function markup(text: string): Block {
+  return { type: 'section', text: { type: 'mrkdwn', text, verbatim: true } }
+}
+
+function linkRow(links: readonly { readonly word: string; readonly address: string }[]): Block {
+  const elements = links.map(({ word, address }) => {
+    // `&` is the only one of the characters to be escaped that is in an address.
+    return { type: 'mrkdwn', text: `<${address.replaceAll('&', '&amp;')}|${word}>`, verbatim: true } as const
+  })
+  return { type: 'context', elements }
+}
+
+/** How many characters of text are in it. */
+function sizeOf(blocks: readonly Block[]): number {
+  return blocks.reduce((sum, block) => {
+    if (block.type === 'divider') return sum
+    const texts = block.type === 'context' ? block.elements : [block.text]
+    return texts.reduce((size, { text }) => size + text.length, sum)
+  }, 0)
+}
+
+const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' }
+
+/**
+ * Text from outside: Slack reads a control sequence, such as a mention or a link, only between `<` and `>`.
+ * https://docs.slack.dev/messaging/formatting-message-text#escaping
+ */
+const asText: Escape = (character) => ENTITIES[character] ?? character

@@ -7,8 +7,8 @@ import type { SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never } from '../testing/faults.ts'
 import { numberedMessage, tokenOf, tokensIn } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
+import { schema } from './driver.ts'
 import { SlackNotifier } from './notifier.ts'
-import { schema } from './settings.ts'
 
 const open: ChannelServer[] = []
 afterEach(() => Promise.all(open.splice(0).map((server) => server.stop())))
@@ -121,14 +121,14 @@ describe('a service in trouble', () => {
     ['channel_is_archived', 'not-found'],
     ['action_prohibited', 'credentials-refused'],
     ['no_team', 'not-found'],
-  ] as const)('%s is for good', async (gone, code) => {
+  ] as const)('%s is permanent', async (gone, code) => {
     const { send } = await bench({ gone })
     const refusal = refusalIn(await send())
     expect(refusal).toMatchObject({ code, advice: 'never' })
     expect(refusal.sentence).toContain(gone)
   })
 
-  it('a webhook that was taken away is for good', async () => {
+  it('a webhook that was taken away is permanent', async () => {
     const { server } = await bench()
     const webhook = new Disclosed(`${server.url}/services/T12345678/B12345678/hunter2hunter2old`)
     const outcome = await new SlackNotifier('ops', { webhook, mention: [], timeout: 5000 }).send(
@@ -142,7 +142,7 @@ describe('a service in trouble', () => {
     })
   })
 
-  it('whatever it repeats of the address is not told', async () => {
+  it('whatever it repeats of the address is not shown', async () => {
     const { manners, send } = await bench()
     manners.reply = ({ path }) => ({ status: 400, body: `bad request to ${path} with ${path.slice(-23)}` })
     expect(refusalIn(await send()).sentence).toBe('it answered 400: bad request to *** with ***')
@@ -200,7 +200,7 @@ describe('a message of several posts', () => {
     expect(tokensIn(manners.messages.map(({ shown }) => shown))).toEqual(long.alerts.map((_, nth) => tokenOf(nth)))
   })
 
-  it('that is all told is not told again', async () => {
+  it('that is all sent is not sent again', async () => {
     const { server, send } = await bench()
     const progress = JSON.stringify({ alerts: 7, ids: ['ok', 'ok', 'ok'] })
     expect(await send({ message: long, progress })).toEqual({ ok: true })

@@ -1,9 +1,9 @@
 import { httpCall } from '../../http-client/call.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { fewWords, finalIfPlain, refused, refusedBy, unanswered, withSecrets } from '../outcome.ts'
-import { isAllTold, type Posted, readProgress, sendParts, stoppedAt } from '../parts.ts'
+import { isAllSent, type Posted, readProgress, sendParts, stoppedAt } from '../parts.ts'
+import type { SlackSettings } from './driver.ts'
 import { type Post, partsFrom } from './layout.ts'
-import type { SlackSettings } from './settings.ts'
 
 /** A channel of Slack, through an incoming webhook. What is posted cannot be found or changed by it. */
 export class SlackNotifier implements Notifier {
@@ -25,8 +25,8 @@ export class SlackNotifier implements Notifier {
         return refused('rejected', 'later', 'the webhook is not of the form https://hooks.slack.com/services/T/B/X')
       }
       const before = readProgress(progress)
-      const told = isAllTold(before, message.alerts.length)
-      const parts = told ? [] : partsFrom(before.alerts, { message, plain, mention })
+      const isSent = isAllSent(before, message.alerts.length)
+      const parts = isSent ? [] : partsFrom(before.alerts, { message, plain, mention })
       const way = { withinMs: timeout, signal, now: () => performance.now() }
       const end = await sendParts(parts, before, (post) => this.#post(url, post, signal), way)
       return end.stopped === undefined ? { ok: true } : stoppedAt(finalIfPlain(end.stopped, plain), end.progress)
@@ -49,7 +49,7 @@ export class SlackNotifier implements Notifier {
     const words = fewWords(answer.text, [url.pathname, ...url.pathname.split('/').filter((part) => part.length > 7)])
     if (answer.status !== 200) return refusedBy(answer, words)
     if (answer.text.trim() === 'ok') return { ok: true, id: 'ok' }
-    const sentence = 'it answered 200, but not with ok: something else than Slack answers there'
+    const sentence = 'it answered 200, but not with ok: something other than Slack answers there'
     return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })
   }
 }

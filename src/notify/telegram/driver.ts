@@ -1,15 +1,66 @@
-import type { ChannelDriver } from '../driver.ts'
-import { fromUrl } from './from-url.ts'
-import { TelegramNotifier } from './notifier.ts'
-import { schema, type TelegramSettings } from './settings.ts'
+import { z } from 'zod'
+import { Disclosed } from '../../config/secret.ts'
+import { duration, secret } from '../../config/values.ts'
+import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import { optionsOf } from '../short-url.ts'
+
+const CHAT_EXPECTED =
+  'the id of a chat such as -1001234567890 or the name of a channel such as @my_alerts is expected, with :THREAD where it is a topic'
+const CHAT = /^(?:-?\d{1,16}|@[A-Za-z]\w{3,31})(?::\d{1,10})?$/
+
+const chat = () => z.union([z.int().transform(String), z.string().regex(CHAT, CHAT_EXPECTED)], { error: CHAT_EXPECTED })
+
+/** The keys of a `telegram` channel. */
+export const schema = z.strictObject({
+  token: secret('token').describe('Token of the bot, as BotFather gave it.'),
+  chats: z
+    .union([chat().transform((one) => [one]), z.array(chat()).min(1).max(20)], { error: CHAT_EXPECTED })
+    .describe(
+      'The chat to send to, or a list of them: the id of a person, group or channel, or `@name` of a public channel. `ID:THREAD` is a topic of a group.',
+    ),
+  threadId: z.int().min(1).optional().describe('The topic to send to in every chat that names none of its own.'),
+  silent: z.boolean().default(false).describe('Messages make no sound.'),
+  apiUrl: z
+    .url({ protocol: /^https?$/, error: 'an address of http or https is expected' })
+    .refine((address) => !/[?#]|^\w+:\/\/[^/]*@/.test(address), 'an address without user, ? and # is expected')
+    .default('https://api.telegram.org')
+    .describe('Address of the Bot API, for a server of your own.'),
+  timeout: duration(100).default(10_000).describe('How long one call may take.'),
+})
+
+export type TelegramSettings = SettingsOf<typeof schema>
 
 /** Chats of Telegram, through a bot. */
-export const telegramDriver: ChannelDriver<TelegramSettings> = {
+export const telegramDriver = {
   type: 'telegram',
   schema,
   // One a second in a chat, and 20 a minute in a group: https://core.telegram.org/bots/faq#my-bot-is-hitting-limits-how-do-i-avoid-this
   rate: { burst: 5, refillMs: 3000 },
   schemes: ['telegram'],
   fromUrl,
-  create: (name, settings) => new TelegramNotifier(name, settings),
+  async create(name, settings) {
+    const { TelegramNotifier } = await import('./notifier.ts')
+    return new TelegramNotifier(name, settings)
+  },
+} satisfies ChannelDriver<TelegramSettings>
+
+const NAMES = { chats: 'chats', channels: 'chats', notification: 'notification' }
+const IGNORED = ['preview', 'parsemode', 'title']
+
+/** `telegram://TOKEN@telegram?chats=ID,ID:THREAD,@name`, as shoutrrr writes it; `notification=no` is silent. */
+export function fromUrl(url: URL): FromUrl<TelegramSettings> {
+  const { username, password, hostname } = url
+  if (hostname !== 'telegram' || !/^\d+$/.test(username) || !/^[\w-]+$/.test(password)) {
+    return { ok: false, sentence: 'telegram://TOKEN@telegram?chats=ID is expected, with the token of the bot' }
+  }
+  const options = optionsOf(url, NAMES, IGNORED)
+  const chats = (options?.get('chats') ?? '').split(',').filter((chat) => chat !== '')
+  if (options === undefined || url.search === '') {
+    return { ok: false, sentence: 'only chats and notification may follow the ?' }
+  }
+  const silent = options.isYes('notification', true) === false
+  const parsed = schema.omit({ token: true }).safeParse({ chats, silent })
+  if (!parsed.success) return { ok: false, sentence: `chats: ${parsed.error.issues[0]?.message}` }
+  return { ok: true, settings: { ...parsed.data, token: new Disclosed(`${username}:${password}`) } }
 }

@@ -15,7 +15,7 @@ function shownBy({ text, parse_mode }: Post): string {
 }
 
 describe('the posts of a message', () => {
-  it('keep the limit, tell of every alert in order, and are the same wherever they begin', () => {
+  it('keep the limit, hold every alert in order, and are the same wherever they begin', () => {
     fc.assert(
       fc.property(numberedMessage, fc.boolean(), (message, plain) => {
         const parts = [...partsFrom(0, message, plain)]

@@ -7,8 +7,8 @@ import type { SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never } from '../testing/faults.ts'
 import { numberedMessage, tokenOf, tokensIn } from '../testing/numbered-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
+import { schema } from './driver.ts'
 import { TelegramNotifier } from './notifier.ts'
-import { schema } from './settings.ts'
 
 const open: ChannelServer[] = []
 afterEach(() => Promise.all(open.splice(0).map((server) => server.stop())))
@@ -152,7 +152,7 @@ describe('a service in trouble', () => {
       'rejected',
       'it answered 403: Forbidden: bot was kicked from the supergroup chat',
     ],
-  ] as const)('%s is for good', async (_, options, settings, code, sentence) => {
+  ] as const)('%s is permanent', async (_, options, settings, code, sentence) => {
     const { send } = await bench(options, settings)
     expect(refusalIn(await send())).toMatchObject({ code, sentence, advice: 'never', mayHaveArrived: false })
   })
@@ -179,7 +179,7 @@ describe('a service in trouble', () => {
     expect(refusalIn(outcome)).toMatchObject({ code: 'secret-missing', advice: 'later' })
   })
 
-  it('what it repeats of the token is not told', async () => {
+  it('what it repeats of the token is not shown', async () => {
     const { manners, send } = await bench()
     manners.reply = ({ path }) => ({ status: 400, body: `no ${path} and no hunter2-bot` })
     expect(refusalIn(await send()).sentence).toBe('it answered 400: no /bot***/sendMessage and no ***')
@@ -293,7 +293,7 @@ describe('an edit', () => {
     ])
   })
 
-  it('of a message that is gone is sent anew', async () => {
+  it('of a message that is gone is sent as a new message', async () => {
     const { manners, send } = await bench({}, { chats: [A, B] })
     const ref = refIn(await send())
     manners.takeAway(101)
@@ -307,7 +307,7 @@ describe('an edit', () => {
     'MESSAGE_EDIT_TIME_EXPIRED',
     'MESSAGE_AUTHOR_REQUIRED',
     'there is no text in the message to edit',
-  ])('that can never pass is sent anew: %s', async (description) => {
+  ])('that can never pass is sent as a new message: %s', async (description) => {
     const { manners, send } = await bench()
     const ref = refIn(await send())
     manners.fix(101, description)

@@ -1,9 +1,19 @@
+import { parseJsonObject } from '../../core/json.ts'
+import { type HttpAnswer, type HttpFailure, httpCall } from '../../http-client/call.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
-import { anewIfFinal, finalIfPlain, refused, withSecrets } from '../outcome.ts'
-import { isAllTold, NOTHING_YET, type Progress, progressIn, type Refusal, rest, sendParts } from '../parts.ts'
-import { TelegramClient } from './client.ts'
+import { fewWords, finalIfPlain, refused, refusedBy, resendIfFinal, unanswered, withSecrets } from '../outcome.ts'
+import {
+  isAllSent,
+  NOTHING_YET,
+  type Posted,
+  type Progress,
+  progressIn,
+  type Refusal,
+  rest,
+  sendParts,
+} from '../parts.ts'
+import type { TelegramSettings } from './driver.ts'
 import { type Post, partsFrom } from './layout.ts'
-import type { TelegramSettings } from './settings.ts'
 
 /** What was got through in each chat. */
 type InChats = Readonly<Record<string, Progress>>
@@ -61,7 +71,7 @@ export class TelegramNotifier implements Notifier {
     { ids: old } = NOTHING_YET,
     signal: AbortSignal,
   ): Promise<{ readonly progress: Progress; readonly stopped?: Refusal }> {
-    if (isAllTold(before, message.alerts.length)) return { progress: before }
+    if (isAllSent(before, message.alerts.length)) return { progress: before }
     const waiting = await rest((this.#restUntil.get(chat) ?? 0) - this.#now(), signal)
     if (waiting !== undefined) return { progress: before, stopped: waiting }
     const post = async (body: Post, index: number) => {
@@ -69,7 +79,7 @@ export class TelegramNotifier implements Notifier {
       if (id === undefined) return this.#client.post(chat, body, signal)
       const edited = await this.#client.edit(chat, id, body, signal)
       // A chat that is closed to the bot takes no new message either, and the other chats would get it twice.
-      return !edited.ok && edited.advice === 'never' ? edited : anewIfFinal(edited, plain)
+      return !edited.ok && edited.advice === 'never' ? edited : resendIfFinal(edited, plain)
     }
     const way = { withinMs: this.#settings.timeout, signal, now: this.#now }
     const end = await sendParts(partsFrom(before.alerts, message, plain), before, post, way)
@@ -91,11 +101,11 @@ export class TelegramNotifier implements Notifier {
     const waits = refusals.flatMap(({ refusal }) => refusal.retryAfterMs ?? [])
     const refusal = finalIfPlain(first.refusal, plain)
     const all = this.#settings.chats.length
-    const told = Object.values(reached).filter((progress) => isAllTold(progress, message.alerts.length)).length
+    const sent = Object.values(reached).filter((progress) => isAllSent(progress, message.alerts.length)).length
     return {
       ...refusal,
       sentence:
-        all === 1 ? refusal.sentence : `${told} of ${all} chats have it; chat ${first.chat}: ${refusal.sentence}`,
+        all === 1 ? refusal.sentence : `${sent} of ${all} chats have it; chat ${first.chat}: ${refusal.sentence}`,
       // A chat that wants to rest for longer is left alone all the same.
       ...(waits.length === 0 ? {} : { retryAfterMs: Math.min(...waits) }),
       mayHaveArrived: refusals.some(({ refusal: { mayHaveArrived } }) => mayHaveArrived),
@@ -110,15 +120,141 @@ function isOfService({ code, advice }: Refusal): boolean {
 
 /** Of what an earlier try answered; anything else is nothing yet. */
 function inChats(text: string | undefined): InChats {
-  try {
-    const found = Object.entries(JSON.parse(text ?? '') as Record<string, unknown>)
-    return Object.fromEntries(
-      found.flatMap(([chat, value]) => {
-        const progress = progressIn(value)
-        return progress === undefined ? [] : [[chat, progress]]
-      }),
-    )
-  } catch {
-    return {}
+  const found = Object.entries(parseJsonObject(text ?? '') ?? {})
+  return Object.fromEntries(
+    found.flatMap(([chat, value]) => {
+      const progress = progressIn(value)
+      return progress === undefined ? [] : [[chat, progress]]
+    }),
+  )
+}
+
+/** The calls of a bot. Its token is a part of every address. */
+class TelegramClient {
+  readonly #settings: TelegramSettings
+  /** Groups that became supergroups since the configuration was written: old id, new id. */
+  readonly #moved = new Map<string, string>()
+
+  constructor(settings: TelegramSettings) {
+    this.#settings = settings
   }
+
+  hasToken(): boolean {
+    return /^\d+:[\w-]+$/.test(this.#token())
+  }
+
+  async post(chat: string, post: Post, signal: AbortSignal): Promise<Posted> {
+    const { silent, threadId } = this.#settings
+    const [id = '', topic] = chat.split(':')
+    const thread = topic === undefined ? threadId : Number(topic)
+    // The general topic has the number 1, and is where a message goes that names none.
+    const options = { disable_notification: silent, message_thread_id: thread === 1 ? undefined : thread, ...quiet }
+    const token = this.#token()
+    return postedOf(await this.#toChat('sendMessage', token, id, { ...post, ...options }, signal), token)
+  }
+
+  async edit(chat: string, message: string, post: Post, signal: AbortSignal): Promise<Posted> {
+    const [id = ''] = chat.split(':')
+    const token = this.#token()
+    const body = { ...post, message_id: Number(message), ...quiet }
+    return postedOf(await this.#toChat('editMessageText', token, id, body, signal), token, message)
+  }
+
+  /** That it cannot be taken away, as after two days, is no failure of the message. */
+  async remove(chat: string, message: string, signal: AbortSignal): Promise<void> {
+    const [id = ''] = chat.split(':')
+    await this.#toChat('deleteMessage', this.#token(), id, { message_id: Number(message) }, signal)
+  }
+
+  #token(): string {
+    return this.#settings.token.reveal().trim()
+  }
+
+  async #toChat(method: string, token: string, id: string, body: object, signal: AbortSignal) {
+    const answer = await this.#call(method, token, this.#moved.get(id) ?? id, body, signal)
+    const moved = movedTo(answer)
+    if (moved === undefined) return answer
+    this.#moved.set(id, moved)
+    return this.#call(method, token, moved, body, signal)
+  }
+
+  #call(
+    method: string,
+    token: string,
+    id: string,
+    body: object,
+    signal: AbortSignal,
+  ): Promise<HttpAnswer | HttpFailure> {
+    return httpCall({
+      url: `${this.#settings.apiUrl.replace(/\/+$/, '')}/bot${token}/${method}`,
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ chat_id: id.startsWith('@') ? id : Number(id), ...body }),
+      timeoutMs: this.#settings.timeout,
+      signal,
+    })
+  }
+}
+
+/** Nobody wants the preview of a graph below each alert. */
+const quiet = { link_preview_options: { is_disabled: true } }
+
+/** The common form of answers: https://core.telegram.org/bots/api#making-requests */
+type Said = {
+  readonly ok?: unknown
+  readonly description?: unknown
+  readonly result?: { readonly message_id?: unknown } | boolean
+  readonly parameters?: { readonly retry_after?: unknown; readonly migrate_to_chat_id?: unknown }
+}
+
+const NOT_THERE =
+  /chat not found|message thread not found|group is deactivated|PEER_ID_INVALID|TOPIC_(?:CLOSED|DELETED)/i
+/** Of an edit that never passes. Words in capitals are those of Telegram's servers, which the Bot API hands on. */
+const GONE =
+  /message to edit not found|message can't be edited|no text in the message to edit|MESSAGE_(?:ID_INVALID|EDIT_TIME_EXPIRED|AUTHOR_REQUIRED)/i
+
+/** `edited`: the id of the message that was to be changed. That it says so already is a success. */
+function postedOf(answer: HttpAnswer | HttpFailure, token: string, edited?: string): Posted {
+  if (!answer.ok) return unanswered(answer)
+  const said = bodyOf(answer)
+  if (answer.status !== 200) {
+    if (edited !== undefined && /message is not modified/i.test(String(said?.description)))
+      return { ok: true, id: edited }
+    return refusalOf(answer, said, token)
+  }
+  const id = typeof said?.result === 'object' && said.ok === true ? said.result?.message_id : undefined
+  if (typeof id !== 'number') {
+    const sentence = 'it answered 200, but not with the message: something other than Telegram answers there'
+    return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })
+  }
+  return { ok: true, id: String(id) }
+}
+
+/** Where the chat has gone: a group that became a supergroup has another id. */
+export function movedTo(answer: HttpAnswer | HttpFailure): string | undefined {
+  const id = answer.ok && answer.status === 400 ? bodyOf(answer)?.parameters?.migrate_to_chat_id : undefined
+  return Number.isInteger(id) ? String(id) : undefined
+}
+
+function refusalOf(answer: HttpAnswer, said: Said | undefined, token: string): Refusal {
+  const { status } = answer
+  const secrets = [token, token.split(':')[1] ?? '']
+  const words = fewWords(typeof said?.description === 'string' ? said.description : answer.text, secrets)
+  const sentence = `it answered ${status}: ${words}`
+  if (status === 429) {
+    const seconds = said?.parameters?.retry_after
+    const askedMs =
+      typeof seconds === 'number' && seconds >= 0 && seconds <= 86_400 ? Math.ceil(seconds * 1000) : undefined
+    return refused('rate-limited', 'later', sentence, { retryAfterMs: askedMs ?? answer.retryAfterMs ?? 1000 })
+  }
+  if (status === 400 && GONE.test(words)) return refused('not-found', 'anew', sentence)
+  if (status === 400 && NOT_THERE.test(words)) return refused('not-found', 'never', sentence)
+  // Taken out of the chat or blocked there, which says nothing of other chats.
+  if (status === 403) return refused('rejected', 'never', sentence)
+  if (status === 404)
+    return refused('not-found', 'never', `${sentence}: there is no such bot, or no Bot API at its address`)
+  return refusedBy(answer, words)
+}
+
+function bodyOf({ text }: HttpAnswer): Said | undefined {
+  return parseJsonObject(text)
 }

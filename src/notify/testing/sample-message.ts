@@ -2,7 +2,7 @@ import type { Message, MessageAlert } from '../../ports/notifier.ts'
 
 const FIRED_MS = Date.UTC(2026, 2, 1, 2, 10)
 
-/** An alert of ours, as the dispatcher would hand it to a channel. */
+/** A watchdog alert, as the dispatcher would hand it to a channel. */
 export function sampleAlert(own: Partial<MessageAlert> = {}): MessageAlert {
   return {
     incident: 7,

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
 import type { Revealable } from '../../config/secret.ts'
+import type { WebhookSettings } from './driver.ts'
 import { webhookDriver } from './driver.ts'
-import type { WebhookSettings } from './settings.ts'
 
 const { schema } = webhookDriver
 
@@ -98,7 +98,7 @@ describe('a short URL', () => {
   it('without a host is refused', () => {
     expect(webhookDriver.fromUrl(new URL('generic:///s3cret'))).toEqual({
       ok: false,
-      sentence: 'the host is missing; expected is generic://HOST/PATH',
+      sentence: 'the host is missing; expected generic://HOST/PATH',
     })
   })
 })

@@ -1,7 +1,73 @@
-import type { ChannelDriver } from '../driver.ts'
-import { WebhookNotifier } from './notifier.ts'
-import { schema, type WebhookSettings } from './settings.ts'
-import { fromUrl } from './short-url.ts'
+import { z } from 'zod'
+import { Disclosed, type Revealable } from '../../config/secret.ts'
+import { duration, secret } from '../../config/values.ts'
+import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
+import type { SettingsOf } from '../../ports/settings.ts'
+import { pinning } from '../../tls/pinning.ts'
+import { wrong, yesOrNo } from '../short-url.ts'
+
+const HEADER_NAME = /^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,100}$/
+const HEADER_VALUE = /^[\t\x20-\x7e]*$/
+/** Set by ourselves or by HTTP. */
+const RESERVED =
+  /^(?:content-type|content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|user-agent|x-watchdog-.*)$/i
+
+export const schema = z
+  .strictObject({
+    url: z
+      .union([
+        z.string().refine(isWebAddress, 'an address that begins with http:// or https:// is expected'),
+        secret('token'),
+      ])
+      .describe('Where each message is posted as JSON. A secret where the address itself holds one.'),
+    token: secret('token').optional().describe('Sent as `Authorization: Bearer TOKEN`.'),
+    headers: z
+      .record(
+        z
+          .string()
+          .regex(HEADER_NAME, 'the name of a header is expected')
+          .refine((name) => !RESERVED.test(name), 'this header is set by the program itself'),
+        z.union([z.string().regex(HEADER_VALUE, 'a header is one line of plain characters'), secret('header')]),
+      )
+      .prefault({})
+      .describe('More headers.'),
+    signingSecret: secret()
+      .optional()
+      .describe(
+        'With it each message is signed: `X-Watchdog-Signature: t=SECONDS,v1=HEX`, the HMAC-SHA256 of the seconds, a dot and the body.',
+      ),
+    tls: pinning().optional(),
+    timeout: duration(100, 60_000).prefault('10s').describe('Longest wait for the answer.'),
+  })
+  .refine(({ token, headers }) => token === undefined || !Object.keys(headers).some(isAuthorization), {
+    error: 'either token or a header Authorization',
+    path: ['token'],
+  })
+
+const isAuthorization = (name: string) => name.toLowerCase() === 'authorization'
+
+function isWebAddress(text: string): boolean {
+  return /^https?:\/\//i.test(text) && URL.canParse(text)
+}
+
+const METHODS = ['POST', 'PUT', 'PATCH', 'GET'] as const
+export type Method = (typeof METHODS)[number]
+
+/** What a short URL asks of the body. */
+export type BodyForm = {
+  /** Nothing else than these fields: what shoutrrr sends with `template=json`. */
+  readonly only: boolean
+  readonly titleKey?: string | undefined
+  readonly messageKey?: string | undefined
+  /** Each may be a secret. */
+  readonly extra: Readonly<Record<string, Revealable>>
+}
+
+export type WebhookSettings = SettingsOf<typeof schema> & {
+  /** Only a short URL sets these. */
+  readonly method?: Method
+  readonly form?: BodyForm
+}
 
 /** Any program that takes JSON by HTTP. What it gets: `payloadText`; how it is signed: `signatureOf`. */
 export const webhookDriver = {
@@ -10,5 +76,97 @@ export const webhookDriver = {
   rate: { burst: 50, refillMs: 200 },
   schemes: ['generic', 'generic+https', 'generic+http'],
   fromUrl,
-  create: (name, settings) => new WebhookNotifier(name, settings),
+  async create(name, settings) {
+    const { WebhookNotifier } = await import('./notifier.ts')
+    return new WebhookNotifier(name, settings)
+  },
 } satisfies ChannelDriver<WebhookSettings>
+
+/** Options of the service itself; `__title` is a `title` of the address. */
+const OPTIONS = ['contenttype', 'disabletls', 'template', 'title', 'titlekey', 'messagekey', 'method']
+/** HTTP's own, and ours. */
+const NOT_GIVEN = /^(?:content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|x-watchdog-.*)$/i
+
+/** What stands behind the `?`, sorted. `kept` is the query of the address, spelled as it was. */
+type Query = {
+  readonly kept: readonly string[]
+  readonly headers: ReadonlyMap<string, string>
+  readonly extra: ReadonlyMap<string, string>
+  readonly options: ReadonlyMap<string, string>
+}
+
+/**
+ * `generic://HOST/PATH?QUERY` is https, `generic+http://` or `?disabletls=yes` http. As in shoutrrr `@NAME=VALUE` is a
+ * header and `$NAME=VALUE` a field of the body, neither of them a part of the address, which ends in the logs of others;
+ * all else stays as it is. Source: pkg/services/specialized/generic of nicholas-fedor/shoutrrr 0.9.1.
+ */
+export function fromUrl(url: URL): FromUrl<WebhookSettings> {
+  const { protocol, host } = url
+  if (host === '') return wrong('the host is missing; expected generic://HOST/PATH')
+  const { kept, headers, extra, options } = sorted(url.search)
+  const disableTls = yesOrNo(options.get('disabletls') ?? 'no') === true
+  const scheme = protocol === 'generic+http:' || (protocol === 'generic:' && disableTls) ? 'http' : 'https'
+  const user = url.username === '' && url.password === '' ? '' : `${url.username}:${url.password}@`
+  const address = `${scheme}://${user}${host}${url.pathname}${kept.length === 0 ? '' : `?${kept.join('&')}`}`
+  if (!URL.canParse(address)) return wrong('it is not a valid address; expected generic://HOST/PATH')
+  const method = METHODS.find((one) => one === (options.get('method') || 'POST').toUpperCase())
+  if (method === undefined) return wrong(`method is one of ${METHODS.join(', ')}`)
+  if (!/^(?:json)?$/i.test(options.get('template') ?? '')) return wrong('the only template is json')
+  const type = options.get('contenttype') || undefined
+  const all = [...(type === undefined ? [] : [['content-type', type] as const]), ...headers]
+  // Neither name nor value is repeated: a forgotten `&` makes one a part of the other.
+  if (all.some(([name, value]) => !HEADER_NAME.test(name) || NOT_GIVEN.test(name) || !HEADER_VALUE.test(value))) {
+    return wrong(
+      'a header (@NAME=VALUE) cannot be sent: it is one that HTTP or this program sets, or is not plain text',
+    )
+  }
+  const form = formOf(options, extra)
+  return {
+    ok: true,
+    settings: {
+      url: new Disclosed(address),
+      headers: Object.fromEntries(all.map(([name, value]) => [name, new Disclosed(value)])),
+      ...(method === 'POST' ? {} : { method }),
+      form,
+      timeout: 10_000,
+    },
+  }
+}
+
+function sorted(search: string): Query {
+  const kept: string[] = []
+  const headers = new Map<string, string>()
+  const extra = new Map<string, string>()
+  const options = new Map<string, string>()
+  /** The first of a name counts. */
+  const put = (where: Map<string, string>, name: string, value: string) => {
+    if (!where.has(name)) where.set(name, value)
+  }
+  for (const part of search.slice(1).split('&')) {
+    const [name = '', value = ''] = [...new URLSearchParams(part)][0] ?? []
+    if (/^@./.test(name)) put(headers, headerName(name.slice(1)), value)
+    else if (/^\$./.test(name)) put(extra, name.slice(1), value)
+    else if (OPTIONS.includes(name.toLowerCase())) put(options, name.toLowerCase(), value)
+    else if (name.startsWith('__') && OPTIONS.includes(name.slice(2).toLowerCase())) kept.push(part.replace('__', ''))
+    else if (part !== '') kept.push(part)
+  }
+  return { kept, headers, extra, options }
+}
+
+/** `acceptLanguage` is Accept-Language. What has a dash is written as a header already. */
+function headerName(name: string): string {
+  const dashed = name.includes('-') ? name : name.replace(/(?<=[a-z0-9])(?=[A-Z])/g, '-')
+  return dashed.toLowerCase()
+}
+
+function formOf(options: Query['options'], extra: Query['extra']): BodyForm | undefined {
+  const only = (options.get('template') ?? '') !== ''
+  const [titleKey, messageKey] = [options.get('titlekey') || undefined, options.get('messagekey') || undefined]
+  if (!only && titleKey === undefined && messageKey === undefined && extra.size === 0) return undefined
+  return {
+    only,
+    titleKey: titleKey ?? (only ? 'title' : undefined),
+    messageKey: messageKey ?? (only ? 'message' : undefined),
+    extra: Object.fromEntries([...extra].map(([name, value]) => [name, new Disclosed(value)])),
+  }
+}

@@ -9,8 +9,8 @@ import type { Message, SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never, refusalOf } from '../testing/faults.ts'
 import { hostileMessage } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
+import type { WebhookSettings } from './driver.ts'
 import { webhookDriver } from './driver.ts'
-import type { WebhookSettings } from './settings.ts'
 
 const open: ChannelServer[] = []
 afterEach(async () => {
@@ -22,7 +22,7 @@ async function lab(options: WebhookOptions = {}, own: (url: string) => Partial<W
   const server = await ChannelServer.open(manners)
   open.push(server)
   const settings: WebhookSettings = { url: `${server.url}/hook`, headers: {}, timeout: 5_000, ...own(server.url) }
-  const notifier = webhookDriver.create('hook', settings)
+  const notifier = await webhookDriver.create('hook', settings)
   return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
 }
 
@@ -31,7 +31,7 @@ async function byShortUrl(query: string, options: WebhookOptions = {}) {
   const { server, manners } = await lab(options)
   const made = webhookDriver.fromUrl(new URL(`${server.url.replace('http:', 'generic+http:')}/hook?${query}`))
   if (!made.ok) throw new Error(made.sentence)
-  const notifier = webhookDriver.create('hook', made.settings)
+  const notifier = await webhookDriver.create('hook', made.settings)
   return { server, manners, send: (request: SendRequest) => notifier.send(request, never) }
 }
 
@@ -160,7 +160,7 @@ describe('who sends it', () => {
     if (!outcome.ok) expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never' })
   })
 
-  it('is told by a token and by headers', async () => {
+  it('is recognised by a token and by headers', async () => {
     const { server, send } = await lab({ token: 't0ken-one' }, () => ({
       token: new Disclosed('t0ken-one'),
       headers: { 'X-Tenant': 'home', 'X-Key': new Disclosed('s3cret-key') },
@@ -204,7 +204,7 @@ describe('a receiver that does not', () => {
     expect(await send(rich())).toEqual({ ok: true })
   })
 
-  it('repeats what it was sent, and none of it is told on', async () => {
+  it('repeats what it was sent, and none of it is passed on', async () => {
     const wrongToken = await lab({ token: 'other' }, () => ({ token: new Disclosed('t0ken-one') }))
     expect(await wrongToken.send(rich())).toMatchObject({ sentence: 'it answered 401: wrong token: Bearer ***' })
     const wrongPath = await lab({}, (url) => ({ url: new Disclosed(`${url}/hooks/s3cret%20key?a=b`) }))
@@ -219,7 +219,7 @@ describe('a receiver that does not', () => {
     const reply = () => ({ status: 307, headers: { location: `${target.server.url}/hook` }, body: '' })
     const server = await ChannelServer.open({ name: 'redirect', reply, rateLimited: reply })
     open.push(server)
-    const notifier = webhookDriver.create('hook', { url: server.url, headers: {}, timeout: 5_000 })
+    const notifier = await webhookDriver.create('hook', { url: server.url, headers: {}, timeout: 5_000 })
     expect(await notifier.send(rich(), never)).toMatchObject({ code: 'rejected', advice: 'never' })
     expect(target.server.requests).toEqual([])
   })

@@ -1,12 +1,12 @@
+import { createHmac } from 'node:crypto'
 import type { Revealable } from '../../config/secret.ts'
 import { type HttpAnswer, httpCall } from '../../http-client/call.ts'
-import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
+import type { Message, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { decoded } from '../addresses.ts'
 import { fewWords, finalIfPlain, refusedBy, unanswered, withSecrets } from '../outcome.ts'
 import { payloadText } from '../payload.ts'
-import { bodyIn } from './body.ts'
-import type { WebhookSettings } from './settings.ts'
-import { signatureOf } from './signature.ts'
+import { cut, plainText, titleLine } from '../wording.ts'
+import type { BodyForm, WebhookSettings } from './driver.ts'
 
 /** Shorter parts of an address are words such as `hooks`. */
 const MIN_OF_A_SECRET = 6
@@ -90,4 +90,38 @@ function partsOf(address: string): string[] {
 function wordsOf({ text, headers }: HttpAnswer, secrets: readonly string[]): string {
   const type = String(headers['content-type'] ?? '')
   return /html/i.test(type) || text.trimStart().startsWith('<') ? '' : fewWords(text, secrets)
+}
+
+const SHORT_TEXT = 2000
+
+/**
+ * The body that a short URL asks for: our payload with further fields, or only what shoutrrr would send, for a receiver
+ * that takes nothing else. The title stands in the message as well, since such a receiver may show nothing but that.
+ */
+function bodyIn(
+  { only, titleKey, messageKey, extra }: BodyForm,
+  message: Message,
+  plain: boolean,
+  revealed: (value: Revealable) => string,
+): string {
+  const title = titleLine(message)
+  const text = `${title}\n${plainText(message)}`.toWellFormed()
+  const fields = [
+    ...(titleKey === undefined ? [] : [[titleKey, title]]),
+    ...(messageKey === undefined ? [] : [[messageKey, plain ? cut(text, SHORT_TEXT) : text]]),
+    ...Object.entries(extra).map(([name, value]) => [name, revealed(value)]),
+  ]
+  const payload = only ? {} : (JSON.parse(payloadText(message, plain)) as object)
+  return JSON.stringify(Object.fromEntries([...Object.entries(payload), ...fields]))
+}
+
+/**
+ * The value of `X-Watchdog-Signature`: `t=SECONDS,v1=HEX`, where HEX is the HMAC-SHA256 of `SECONDS.BODY` under the
+ * secret. A receiver computes it over the bytes that it got, compares in constant time, and refuses what is older than a
+ * few minutes, so that nobody can play a message back. Each try is signed again.
+ */
+export function signatureOf(body: string, secret: string, nowMs: number): string {
+  const seconds = Math.floor(nowMs / 1000)
+  const hex = createHmac('sha256', secret).update(`${seconds}.${body}`).digest('hex')
+  return `t=${seconds},v1=${hex}`
 }

@@ -1,9 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { DeviceError, DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
+import {
+  type DeviceError,
+  type DeviceIdentity,
+  deviceFailure,
+  type Outcome,
+  type OutletReading,
+  type PowerDevice,
+} from '../../ports/power-device.ts'
 import { commandIdentity } from '../../process/configured-words.ts'
-import { identityOf, readingOf } from './answer.ts'
-import { isList, runCommand } from './run.ts'
-import type { CommandSettings } from './settings.ts'
+import type { CommandSettings } from './driver.ts'
+import { runCommand } from './run.ts'
 
 const VERIFY_PAUSE_MS = 500
 
@@ -22,19 +28,19 @@ export class CommandDevice implements PowerDevice {
   /** The identity that identify prints; else the configured one; else its program and a hash of the status command. */
   async identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>> {
     const { command, id } = this.#settings
-    const status = isList(command) ? command : command.status
+    const status = Array.isArray(command) ? command : command.status
     this.#identity ??= id ?? commandIdentity(status)
     let deviceId = this.#identity
-    if (!isList(command) && command.identify !== undefined) {
+    if (!Array.isArray(command) && command.identify !== undefined) {
       const run = await runCommand(this.name, this.#settings, 'identify', '', signal)
-      if ('error' in run) return failure(run.error)
-      const told = identityOf(run.stdout)
-      if (told === undefined) return malformed('the identify command did not print one line')
-      if (id !== undefined && told !== id) {
-        const sentence = `the identify command tells ${told}, configured is ${id}`
-        return failure({ code: 'identity-mismatch', sentence, mayHaveLanded: false })
+      if ('error' in run) return deviceFailure(run.error)
+      const printed = identityOf(run.stdout)
+      if (printed === undefined) return malformed('the identify command did not print one line')
+      if (id !== undefined && printed !== id) {
+        const sentence = `the identify command printed ${printed}, but ${id} is configured`
+        return deviceFailure({ code: 'identity-mismatch', sentence, mayHaveLanded: false })
       }
-      deviceId = told
+      deviceId = printed
     }
     const outlets = await this.readAll(signal)
     if (!outlets.ok) return outlets
@@ -53,9 +59,9 @@ export class CommandDevice implements PowerDevice {
 
   async read(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
     const unknown = this.#unknownOutlet(outlet)
-    if (unknown) return failure(unknown)
+    if (unknown) return deviceFailure(unknown)
     const run = await runCommand(this.name, this.#settings, 'status', outlet, signal)
-    if ('error' in run) return failure(run.error)
+    if ('error' in run) return deviceFailure(run.error)
     const reading = readingOf(run.stdout, outlet)
     return reading ? { ok: true, value: reading } : malformed('the status command printed neither on nor off')
   }
@@ -74,16 +80,16 @@ export class CommandDevice implements PowerDevice {
 
   async #turn(wanted: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
     const unknown = this.#unknownOutlet(outlet)
-    if (unknown) return failure(unknown)
+    if (unknown) return deviceFailure(unknown)
     const run = await runCommand(this.name, this.#settings, wanted, outlet, signal)
-    if ('error' in run) return failure(run.error)
+    if ('error' in run) return deviceFailure(run.error)
     const endMs = performance.now() + this.#settings.verifyWithin
     while (true) {
       const reading = await this.read(outlet, signal)
-      if (!reading.ok) return failure({ ...reading.error, mayHaveLanded: true })
+      if (!reading.ok) return deviceFailure({ ...reading.error, mayHaveLanded: true })
       if (reading.value.state === wanted) return reading
-      if (performance.now() + VERIFY_PAUSE_MS > endMs) return failure(unchanged(wanted, reading.value.state))
-      // An abort in the pause is told by the next run, which it keeps from starting.
+      if (performance.now() + VERIFY_PAUSE_MS > endMs) return deviceFailure(unchanged(wanted, reading.value.state))
+      // An abort in the pause is reported by the next run, which it keeps from starting.
       await sleep(VERIFY_PAUSE_MS, undefined, { signal }).catch(() => {})
     }
   }
@@ -105,10 +111,23 @@ function unchanged(wanted: 'on' | 'off', state: OutletReading['state']): DeviceE
   return { code: 'refused', sentence, mayHaveLanded: true }
 }
 
-function malformed(sentence: string): { readonly ok: false; readonly error: DeviceError } {
-  return failure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
+function malformed(sentence: string): Outcome<never> {
+  return deviceFailure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
 }
 
-function failure(error: DeviceError): { readonly ok: false; readonly error: DeviceError } {
-  return { ok: false, error }
+/** `on`, `off` or `unknown`, with the watts behind it where there is a meter: `on 61.5`, also `on 61.5 W`. */
+const STATUS = /^(on|off|unknown)(?:\s+(\d{1,6}(?:\.\d+)?)(?:\s*W)?)?$/i
+
+/** What a status command printed; undefined where that is anything but one line of the expected form. */
+function readingOf(stdout: string, outlet: string): OutletReading | undefined {
+  const match = STATUS.exec(stdout.trim())
+  if (!match?.[1]) return undefined
+  const state = match[1].toLowerCase() as OutletReading['state']
+  return match[2] === undefined ? { outlet, state } : { outlet, state, watts: Number(match[2]) }
+}
+
+/** What an identify command printed; undefined where that is anything but one line. */
+function identityOf(stdout: string): string | undefined {
+  const line = stdout.trim()
+  return /^[\x20-\x7e\u00a0-\uffff]{1,200}$/.test(line) ? line : undefined
 }

@@ -1,6 +1,62 @@
+import { z } from 'zod'
+import { duration, secret } from '../../config/values.ts'
 import type { PowerDriver } from '../../ports/power-device.ts'
-import { CommandDevice } from './device.ts'
-import { type CommandSettings, schema } from './settings.ts'
+
+const NO_NUL = /^[^\0]*$/
+const PROGRAM = /^(?:\/[^\0]+|[^/\0\s][^/\0]*)$/
+
+const argv = () =>
+  z
+    .array(z.string().regex(NO_NUL))
+    .min(1, 'the program and its arguments are expected, such as [/usr/local/bin/outlet, --quiet]')
+    .refine((words) => PROGRAM.test(words[0] ?? ''), 'the program is expected as a full path or as a name in the PATH')
+
+const oneLine = () => z.string().regex(/^[^\r\n\0]+$/, 'one line of text is expected')
+
+/** The `command` part of a power device in the configuration. Labels and limits of outlets are not the driver's. */
+export const schema = z.strictObject({
+  command: z
+    .union([argv(), z.strictObject({ status: argv(), off: argv(), on: argv(), identify: argv().optional() })], {
+      error: 'a program with its arguments is expected, or one for each of status, off and on',
+    })
+    .describe(
+      'Your own program, as a list of program and arguments (no shell). One list: it is run with the action (status, off or on) and ' +
+        'the outlet as its last two arguments. Or a list for each of status, off, on and, if you like, identify: these are ' +
+        'run as they stand, with {outlet} in an argument replaced. Always in the environment: WATCHDOG_ACTION, WATCHDOG_OUTLET ' +
+        'and WATCHDOG_DEVICE. Exit code 0 is success; 69 means that the device is not responding, 77 that it refuses the ' +
+        'credentials. status prints one line: on or off, with the watts behind it where there is a meter (on 61.5). It is ' +
+        'required, because an order that was acknowledged is not one that was carried out. identify prints one line, the ' +
+        'identity of the device.',
+    ),
+  outletNames: z
+    .array(oneLine())
+    .min(1)
+    .refine((names) => new Set(names).size === names.length, 'an outlet is listed twice')
+    .optional()
+    .describe('The outlets that the program serves. Leave out where it switches one thing: its outlet is then empty.'),
+  env: z
+    .record(
+      z
+        .string()
+        .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'the name of a variable is expected')
+        .refine((name) => !name.startsWith('WATCHDOG_'), 'variables named WATCHDOG_... are set by the watchdog'),
+      z.union([z.string().regex(NO_NUL), secret()]),
+    )
+    .default({})
+    .describe(
+      'Variables for the program, for instance its password as a secret. From the watchdog it inherits PATH, HOME and TZ.',
+    ),
+  id: oneLine()
+    .max(200)
+    .optional()
+    .describe('The identity to pin. Where identify is given too, its answer must be this one.'),
+  timeout: duration(100).default(30_000).describe('How long one run of the program may take before it is ended.'),
+  verifyWithin: duration()
+    .default(10_000)
+    .describe('How long after OFF or ON status is asked again until it reports the wanted state.'),
+})
+
+export type CommandSettings = z.output<typeof schema>
 
 /** For the end of a run whose time is up: SIGTERM, then SIGKILL, then its last words. */
 const MARGIN_MS = 3000
@@ -9,7 +65,15 @@ const MARGIN_MS = 3000
 export const commandDriver = {
   driver: 'command',
   schema,
+  addressing: ({ outletNames }) => {
+    if (!Array.isArray(outletNames)) return { outlet: 'none' }
+    return { outlet: 'required', names: outletNames.filter((name) => typeof name === 'string') }
+  },
+  endpoint: ({ command }) => JSON.stringify(command),
   // The order, the time to verify, and a last look at the status that began just before that was over.
   slowestCommandMs: (settings) => 2 * (settings.timeout + MARGIN_MS) + settings.verifyWithin,
-  create: (name, settings) => new CommandDevice(name, settings),
-} satisfies PowerDriver<CommandSettings> & { readonly schema: typeof schema }
+  async create(name, settings) {
+    const { CommandDevice } = await import('./device.ts')
+    return new CommandDevice(name, settings)
+  },
+} satisfies PowerDriver<CommandSettings>

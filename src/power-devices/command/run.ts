@@ -3,7 +3,7 @@ import type { DeviceError, DeviceErrorCode } from '../../ports/power-device.ts'
 import { secretWords } from '../../process/configured-words.ts'
 import { lastWords } from '../../process/last-words.ts'
 import { type ChildOutcome, runChild } from '../../process/run-child.ts'
-import type { Argv, CommandSettings } from './settings.ts'
+import type { CommandSettings } from './driver.ts'
 
 export type CommandAction = 'status' | 'off' | 'on' | 'identify'
 
@@ -13,7 +13,7 @@ export type CommandRun = { readonly stdout: string } | { readonly error: DeviceE
 const MAX_OUTPUT_BYTES = 64 * 1024
 const KILL_GRACE_MS = 1000
 
-/** From sysexits.h, for scripts that care to tell: EX_UNAVAILABLE and EX_NOPERM. */
+/** From sysexits.h, for scripts that use them: EX_UNAVAILABLE and EX_NOPERM. */
 const BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = { 69: 'unreachable', 77: 'credentials-refused' }
 
 /** Runs the program for one action. An order that was started may have landed, whatever came of it. */
@@ -50,19 +50,14 @@ export async function runCommand(
   return judge(outcome, action, [...secrets, ...secretWords(configuredFor(settings.command, action).slice(1))])
 }
 
-function argvOf(command: CommandSettings['command'], action: CommandAction, outlet: string): Argv {
-  if (isList(command)) return [...command, action, outlet]
+function argvOf(command: CommandSettings['command'], action: CommandAction, outlet: string): readonly string[] {
+  if (Array.isArray(command)) return [...command, action, outlet]
   const [program = '', ...args] = configuredFor(command, action)
   return [program, ...args.map((argument) => argument.replaceAll('{outlet}', () => outlet))]
 }
 
-const configuredFor = (command: CommandSettings['command'], action: CommandAction): Argv =>
-  isList(command) ? command : (command[action] ?? [])
-
-/** `Array.isArray` does not narrow a readonly array. */
-export function isList(command: CommandSettings['command']): command is Argv {
-  return Array.isArray(command)
-}
+const configuredFor = (command: CommandSettings['command'], action: CommandAction): readonly string[] =>
+  Array.isArray(command) ? command : (command[action] ?? [])
 
 function judge(outcome: ChildOutcome, action: CommandAction, secrets: readonly string[]): CommandRun {
   const { end } = outcome

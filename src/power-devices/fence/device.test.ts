@@ -3,8 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Outcome } from '../../ports/power-device.ts'
-import { fenceDriver } from './driver.ts'
-import { schema } from './settings.ts'
+import { fenceDriver, schema } from './driver.ts'
 
 const SECRET = `hunter2 'of' \\ "the" day`
 const never = new AbortController().signal
@@ -55,7 +54,7 @@ function errorOf(outcome: Outcome<unknown>) {
 describe('an agent that works', () => {
   test('switches off and on, and each is read back', async () => {
     fakeAgent(HONEST)
-    const bmc = device()
+    const bmc = await device()
     expect(await bmc.read('', never)).toEqual({ ok: true, value: { outlet: '', state: 'on' } })
     expect(await bmc.turnOff('', never)).toEqual({ ok: true, value: { outlet: '', state: 'off' } })
     expect(await bmc.read('', never)).toEqual({ ok: true, value: { outlet: '', state: 'off' } })
@@ -66,7 +65,7 @@ describe('an agent that works', () => {
 
   test('gets its options on standard input, and the secret nowhere else', async () => {
     fakeAgent(HONEST)
-    await device({ lanplus: true, verbose: false, cipher: 3, note: ' spaced ', quoted: '"q"' }).read('7', never)
+    await (await device({ lanplus: true, verbose: false, cipher: 3, note: ' spaced ', quoted: '"q"' })).read('7', never)
     expect(readFileSync(join(dir, 'input'), 'utf8')).toBe(
       `action=status\nip=127.0.0.1\npassword=${SECRET}\nlanplus=1\nverbose=0\ncipher=3\nnote=" spaced "\nquoted=""q""\nplug=7\n`,
     )
@@ -74,16 +73,16 @@ describe('an agent that works', () => {
     expect(readFileSync(join(dir, 'env'), 'utf8')).not.toContain('hunter2')
   })
 
-  test('is told the outlet by another option where it wants that', async () => {
+  test('is given the outlet by another option where it wants that', async () => {
     fakeAgent(HONEST)
-    await device({ nodename: 'pve9' }, { plugOption: 'nodename' }).read('pve1', never)
+    await (await device({ nodename: 'pve9' }, { plugOption: 'nodename' })).read('pve1', never)
     expect(readFileSync(join(dir, 'input'), 'utf8')).toMatch(/^nodename=pve1$/m)
     expect(readFileSync(join(dir, 'input'), 'utf8')).not.toContain('pve9')
   })
 
   test('of one outlet is known by its name and address', async () => {
     fakeAgent(HONEST)
-    expect(await device({ ipport: 6230 }).identify(never)).toEqual({
+    expect(await (await device({ ipport: 6230 })).identify(never)).toEqual({
       ok: true,
       value: {
         deviceId: 'fence_fake ip=127.0.0.1 ipport=6230',
@@ -96,19 +95,19 @@ describe('an agent that works', () => {
 
   test('is known by no login and no token in its address', async () => {
     fakeAgent(HONEST)
-    const found = await device({ ip: 'https://admin:hunter2@127.0.0.1/pdu?key=hunter2' }).identify(never)
+    const found = await (await device({ ip: 'https://admin:hunter2@127.0.0.1/pdu?key=hunter2' })).identify(never)
     expect(found).toMatchObject({ value: { deviceId: 'fence_fake ip=https://127.0.0.1/pdu' } })
   })
 
   test('that prints a password which stands in the configuration as it is: it is not shown', async () => {
     fakeAgent(`echo "ERROR: login with $(sed -n s/^passwd=//p $dir/input) refused" >&2; exit 3`)
-    const read = await device({ passwd: 'open sesame' }).read('', never)
+    const read = await (await device({ passwd: 'open sesame' })).read('', never)
     expect(read).toMatchObject({ error: { sentence: expect.stringContaining('login with *** refused') } })
   })
 
   test('of many outlets lists them with their state', async () => {
     fakeAgent(`case $action in list-status) printf '1,pve1,ON\\n2,nas, left,OFF\\n3,,UNKNOWN\\n';; esac`)
-    expect(await device().readAll(never)).toEqual({
+    expect(await (await device()).readAll(never)).toEqual({
       ok: true,
       value: [
         { outlet: '1', alias: 'pve1', state: 'on' },
@@ -120,7 +119,7 @@ describe('an agent that works', () => {
 
   test('that knows only `list` is asked that', async () => {
     fakeAgent(`case $action in list) printf '1,pve1\\n';; *) usage "Failed: Unrecognised action '$action'";; esac`)
-    expect(await device().readAll(never)).toEqual({
+    expect(await (await device()).readAll(never)).toEqual({
       ok: true,
       value: [{ outlet: '1', alias: 'pve1', state: 'unknown' }],
     })
@@ -129,14 +128,17 @@ describe('an agent that works', () => {
   test('that cannot list and wants an outlet is identified by `monitor`', async () => {
     fakeAgent(`case $action in monitor) exit 0;; status) usage 'Failed: You have to enter plug number';;
       *) usage "Failed: Unrecognised action '$action'";; esac`)
-    expect(await device().identify(never)).toMatchObject({ ok: true, value: { model: 'fence_fake', outlets: [] } })
+    expect(await (await device()).identify(never)).toMatchObject({
+      ok: true,
+      value: { model: 'fence_fake', outlets: [] },
+    })
   })
 })
 
 describe('an agent that lies', () => {
   test('reports success while the status stays', async () => {
     fakeAgent(`case $action in status) status;; *) echo Success;; esac`)
-    expect(errorOf(await device().turnOff('', never))).toEqual({
+    expect(errorOf(await (await device()).turnOff('', never))).toEqual({
       code: 'refused',
       sentence: 'fence_fake (off) reported success, but its status is still ON',
       mayHaveLanded: true,
@@ -145,12 +147,18 @@ describe('an agent that lies', () => {
 
   test('switches, and then its status fails', async () => {
     fakeAgent(`case $action in status) exit 4;; *) echo Success;; esac`)
-    expect(errorOf(await device().turnOn('', never))).toMatchObject({ code: 'unreachable', mayHaveLanded: true })
+    expect(errorOf(await (await device()).turnOn('', never))).toMatchObject({
+      code: 'unreachable',
+      mayHaveLanded: true,
+    })
   })
 
   test('ends with 0 and says OFF', async () => {
     fakeAgent(`echo 'Status: OFF'`)
-    expect(errorOf(await device().read('', never))).toMatchObject({ code: 'malformed-answer', mayHaveLanded: false })
+    expect(errorOf(await (await device()).read('', never))).toMatchObject({
+      code: 'malformed-answer',
+      mayHaveLanded: false,
+    })
   })
 
   test.each([
@@ -158,17 +166,17 @@ describe('an agent that lies', () => {
     ['a shell', `echo "Invalid option -- x" >&2; exit 2`],
   ])('ends with 2 over its arguments, as %s does: that is no OFF', async (_, body) => {
     fakeAgent(body)
-    expect(errorOf(await device().read('', never))).toMatchObject({ code: 'refused', mayHaveLanded: false })
+    expect(errorOf(await (await device()).read('', never))).toMatchObject({ code: 'refused', mayHaveLanded: false })
   })
 
   test('ends with 2 without a word: that is OFF', async () => {
     fakeAgent('exit 2')
-    expect(await device().read('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
+    expect(await (await device()).read('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
   test('does not know the option for the outlet, and would switch another', async () => {
     fakeAgent(`echo "WARNING:root:Parse error: Ignoring unknown option 'plug=3'" >&2; ${HONEST}`)
-    expect(errorOf(await device().turnOff('3', never))).toMatchObject({
+    expect(errorOf(await (await device()).turnOff('3', never))).toMatchObject({
       code: 'refused',
       sentence: expect.stringContaining('set plugOption'),
       mayHaveLanded: true,
@@ -190,14 +198,14 @@ describe('an agent that fails', () => {
     [99, 'something else', 'agent-failed', true],
   ])('exit code %i and "%s" are %s', async (exitCode, message, code, mayHaveLanded) => {
     fakeAgent(`printf '%s\\n' "2026-01-02 03:04:05,678 ERROR: ${message}" >&2; exit ${exitCode}`)
-    expect(errorOf(await device().turnOff('', never))).toMatchObject({ code, mayHaveLanded })
-    expect(errorOf(await device().read('', never))).toMatchObject({ code, mayHaveLanded: false })
+    expect(errorOf(await (await device()).turnOff('', never))).toMatchObject({ code, mayHaveLanded })
+    expect(errorOf(await (await device()).read('', never))).toMatchObject({ code, mayHaveLanded: false })
   })
 
   test('is quoted with the line that matters', async () => {
     fakeAgent(`echo "x.py:5: DeprecationWarning: 'pipes' is deprecated" >&2; echo '  from pipes import quote' >&2
       usage 'Failed: You have to enter fence address'`)
-    expect(errorOf(await device().read('', never)).sentence).toBe(
+    expect(errorOf(await (await device()).read('', never)).sentence).toBe(
       'fence_fake (status) failed with exit code 1: Failed: You have to enter fence address',
     )
   })
@@ -206,18 +214,18 @@ describe('an agent that fails', () => {
     fakeAgent(
       `printf "ERROR: Unable to run ipmitool -P %s and %s\\n" "$(password)" "$(printf %s "$(password)" | base64 -w0)" >&2; exit 1`,
     )
-    const { sentence } = errorOf(await device().read('', never))
+    const { sentence } = errorOf(await (await device()).read('', never))
     expect(sentence).toBe('fence_fake (status) failed with exit code 1: Unable to run ipmitool -P *** and ***')
   })
 
   test('and repeats an option that it does not know: its value is not shown', async () => {
     fakeAgent(`echo "ERROR: Parse error: Ignoring unknown option 'pasword=typed-in-clear'" >&2; exit 1`)
-    expect(errorOf(await device().read('', never)).sentence).not.toContain('typed-in-clear')
+    expect(errorOf(await (await device()).read('', never)).sentence).not.toContain('typed-in-clear')
   })
 
   test('prints garbage without end', async () => {
     fakeAgent(`head -c 3000000 /dev/urandom >&2; printf '\\033[2J' ; exit 1`)
-    const { code, sentence } = errorOf(await device().read('', never))
+    const { code, sentence } = errorOf(await (await device()).read('', never))
     expect(code).toBe('agent-failed')
     expect(sentence.length).toBeLessThan(400)
     // biome-ignore lint/suspicious/noControlCharactersInRegex: that is what must not be there
@@ -226,7 +234,7 @@ describe('an agent that fails', () => {
 
   test('hangs: it is ended, and its order may have landed', async () => {
     fakeAgent(`case $action in off) printf off > $dir/state; sleep 600;; *) status;; esac`)
-    const bmc = device({}, { timeout: '1s' })
+    const bmc = await device({}, { timeout: '1s' })
     expect(errorOf(await bmc.turnOff('', never))).toMatchObject({ code: 'timeout', mayHaveLanded: true })
     expect(await bmc.read('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
   })
@@ -234,15 +242,15 @@ describe('an agent that fails', () => {
   test('is ended by an abort', async () => {
     fakeAgent(`case $action in off) printf x > $dir/started; sleep 600;; esac`)
     const controller = new AbortController()
-    const ending = device().turnOff('', controller.signal)
+    const ending = (await device()).turnOff('', controller.signal)
     while (!existsSync(join(dir, 'started'))) await new Promise((resolve) => setTimeout(resolve, 10))
     controller.abort()
     expect(errorOf(await ending)).toMatchObject({ code: 'aborted', mayHaveLanded: true })
-    expect(errorOf(await device().turnOff('', AbortSignal.abort()))).toMatchObject({ mayHaveLanded: false })
+    expect(errorOf(await (await device()).turnOff('', AbortSignal.abort()))).toMatchObject({ mayHaveLanded: false })
   })
 
   test('is not installed: the package is named', async () => {
-    const missing = fenceDriver.create('bmc', schema.parse({ agent: 'fence_apc_snmp_x' }))
+    const missing = await fenceDriver.create('bmc', schema.parse({ agent: 'fence_apc_snmp_x' }))
     expect(errorOf(await missing.turnOff('1', never))).toEqual({
       code: 'agent-failed',
       sentence:
@@ -254,13 +262,16 @@ describe('an agent that fails', () => {
   test('may not be run', async () => {
     fakeAgent(HONEST)
     chmodSync(agent, 0o644)
-    expect(errorOf(await device().turnOff('', never))).toMatchObject({ code: 'agent-failed', mayHaveLanded: false })
+    expect(errorOf(await (await device()).turnOff('', never))).toMatchObject({
+      code: 'agent-failed',
+      mayHaveLanded: false,
+    })
   })
 
   test('has no secret to be given', async () => {
     fakeAgent(HONEST)
     rmSync(join(dir, 'password'))
-    const error = errorOf(await device().turnOff('', never))
+    const error = errorOf(await (await device()).turnOff('', never))
     expect(error).toMatchObject({ code: 'refused', mayHaveLanded: false })
     expect(error.sentence).toContain(`${dir}/password cannot be read (ENOENT)`)
   })
@@ -268,7 +279,7 @@ describe('an agent that fails', () => {
   test('has a secret of two lines, which would be a second option', async () => {
     fakeAgent(HONEST)
     writeFileSync(join(dir, 'password'), 'hunter2\naction=reboot\n')
-    expect(errorOf(await device().turnOff('', never)).sentence).toBe(
+    expect(errorOf(await (await device()).turnOff('', never)).sentence).toBe(
       'fence_fake was not run: the option password must be one line of text',
     )
     expect(existsSync(join(dir, 'input'))).toBe(false)
@@ -290,7 +301,7 @@ describe('the configuration', () => {
     expect(result.error?.issues[0]?.path.join('.')).toBe(path)
   })
 
-  test('tells how long an order and its verification take at most', () => {
+  test('reports how long an order and its verification take at most', () => {
     expect(fenceDriver.slowestCommandMs(schema.parse({ agent: 'fence_ipmilan' }))).toBeGreaterThan(120_000)
   })
 })

@@ -1,17 +1,22 @@
 import { basename } from 'node:path'
-import type { DeviceError, DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
+import {
+  type DeviceError,
+  type DeviceIdentity,
+  deviceFailure,
+  type Outcome,
+  type OutletReading,
+  type PowerDevice,
+} from '../../ports/power-device.ts'
 import { publicAddress } from '../../process/configured-words.ts'
 import { runChild } from '../../process/run-child.ts'
+import type { FenceSettings } from './driver.ts'
 import { type AgentAction, agentInput } from './input.ts'
-import { type AgentRun, agentError } from './outcome.ts'
-import { unknownOptions } from './output.ts'
-import { outletsOf, stateOf } from './readings.ts'
-import type { FenceSettings } from './settings.ts'
+import { type AgentRun, agentError, outletsOf, stateOf, unknownOptions } from './output.ts'
 
 const MAX_OUTPUT_BYTES = 256 * 1024
 const KILL_GRACE_MS = 1000
 
-/** The options by which agents are told what they talk to, and which of it. */
+/** The options by which agents learn what they talk to, and which of it. */
 const ADDRESS_OPTIONS = ['ip', 'ipaddr', 'address', 'hostname', 'devices', 'device', 'ipport', 'port', 'plug'] as const
 
 /**
@@ -29,7 +34,7 @@ export class FenceDevice implements PowerDevice {
   }
 
   /**
-   * Agents tell no device id. The agent and the address that it is pointed at stand for one: so a changed address is
+   * Agents report no device id. The agent and the address that it is pointed at stand for one: so a changed address is
    * noticed, but not another device behind the same address.
    */
   async identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>> {
@@ -41,11 +46,11 @@ export class FenceDevice implements PowerDevice {
     const model = basename(agent)
     const found = await this.readAll(signal)
     if (!found.ok) {
-      // An agent that cannot list, and whose status wants an outlet, still tells by `monitor` whether the device is there.
+      // An agent that cannot list, and whose status wants an outlet, still shows by `monitor` whether the device is there.
       if (found.error.code !== 'refused') return found
       const monitor = await this.#run('monitor', '', signal)
-      if ('error' in monitor) return failure(monitor.error)
-      if (!succeeded(monitor)) return failure(agentError(monitor))
+      if ('error' in monitor) return deviceFailure(monitor.error)
+      if (!succeeded(monitor)) return deviceFailure(agentError(monitor))
     }
     const deviceId = [model, ...address].join(' ')
     return { ok: true, value: { deviceId, model, transport: 'fence agent', outlets: found.ok ? found.value : [] } }
@@ -55,12 +60,12 @@ export class FenceDevice implements PowerDevice {
   async readAll(signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>> {
     for (const action of ['list-status', 'list'] as const) {
       const run = await this.#run(action, '', signal)
-      if ('error' in run) return failure(run.error)
+      if ('error' in run) return deviceFailure(run.error)
       if (!succeeded(run)) {
         const error = agentError(run)
         // Older agents do not know `list-status`, some not even `list`.
         if (error.code === 'refused') continue
-        return failure(error)
+        return deviceFailure(error)
       }
       const outlets = outletsOf(run.outcome.stdout)
       if (outlets.length > 0) return { ok: true, value: outlets }
@@ -72,12 +77,12 @@ export class FenceDevice implements PowerDevice {
 
   async read(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
     const run = await this.#run('status', outlet, signal)
-    if ('error' in run) return failure(run.error)
+    if ('error' in run) return deviceFailure(run.error)
     const state = stateOf(run.outcome)
     if (state !== undefined) return { ok: true, value: { outlet, state } }
-    if (!succeeded(run)) return failure(agentError(run))
-    const sentence = `${basename(run.agent)} (status) contradicts itself: exit code 0 means ON, its words say OFF`
-    return failure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
+    if (!succeeded(run)) return deviceFailure(agentError(run))
+    const sentence = `${basename(run.agent)} (status) contradicts itself: exit code 0 means ON, its output says OFF`
+    return deviceFailure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
   }
 
   turnOff(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
@@ -94,13 +99,13 @@ export class FenceDevice implements PowerDevice {
 
   async #turn(wanted: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
     const run = await this.#run(wanted, outlet, signal)
-    if ('error' in run) return failure(run.error)
-    if (!succeeded(run)) return failure(agentError(run))
+    if ('error' in run) return deviceFailure(run.error)
+    if (!succeeded(run)) return deviceFailure(agentError(run))
     const reading = await this.read(outlet, signal)
-    if (!reading.ok) return failure({ ...reading.error, mayHaveLanded: true })
+    if (!reading.ok) return deviceFailure({ ...reading.error, mayHaveLanded: true })
     if (reading.value.state === wanted) return reading
     const said = `${basename(run.agent)} (${wanted}) reported success`
-    return failure({
+    return deviceFailure({
       code: 'refused',
       sentence: `${said}, but its status is still ${reading.value.state.toUpperCase()}`,
       mayHaveLanded: true,
@@ -128,7 +133,7 @@ export class FenceDevice implements PowerDevice {
     })
     const switches = action === 'on' || action === 'off'
     if (outlet !== '' && unknownOptions(outcome.stderr).includes(plugOption)) {
-      const sentence = `${basename(agent)} does not know the option ${plugOption}, so it cannot be told which outlet: set plugOption`
+      const sentence = `${basename(agent)} does not know the option ${plugOption}, so no outlet can be selected: set plugOption`
       return { error: { code: 'refused', sentence, mayHaveLanded: switches } }
     }
     return { agent, action, outcome, secrets: input.secrets, switches }
@@ -138,8 +143,4 @@ export class FenceDevice implements PowerDevice {
 function succeeded(run: AgentRun): boolean {
   const { end, timedOut, aborted } = run.outcome
   return end.kind === 'exited' && end.exitCode === 0 && !timedOut && !aborted
-}
-
-function failure(error: DeviceError): { readonly ok: false; readonly error: DeviceError } {
-  return { ok: false, error }
 }

@@ -1,6 +1,50 @@
+import { z } from 'zod'
+import { duration, secret } from '../../config/values.ts'
 import type { PowerDriver } from '../../ports/power-device.ts'
-import { FenceDevice } from './device.ts'
-import { type FenceSettings, schema } from './settings.ts'
+
+const ONE_LINE = /^[^\r\n\0]*$/
+const OPTION_NAME = /^[a-z][a-z0-9_-]*$/i
+
+/** The `fence` part of a power device in the configuration. Labels and limits of outlets are not the driver's. */
+export const schema = z.strictObject({
+  agent: z
+    .string()
+    .regex(
+      /^(?:fence_[a-z0-9_]+|\/[^\r\n\0]+)$/,
+      'the name of an agent such as fence_ipmilan, or its full path, is expected',
+    )
+    .describe(
+      'The ClusterLabs fence agent to run: a name such as fence_ipmilan (looked up in PATH, /usr/sbin and /sbin), or a full path.',
+    ),
+  options: z
+    .record(
+      z
+        .string()
+        .regex(OPTION_NAME, 'a name such as ip, username or lanplus is expected')
+        .refine((name) => !['action', 'option'].includes(name), 'the action is set by the watchdog'),
+      z.union([z.string().regex(ONE_LINE, 'one line of text is expected'), z.number(), z.boolean(), secret()]),
+    )
+    .default({})
+    .describe(
+      'Options of the agent, by the names that `man AGENT` gives under "stdin parameters", such as ip, username, password, lanplus. ' +
+        'A password is given as a secret; it reaches the agent by its standard input only.',
+    ),
+  plugOption: z
+    .string()
+    .regex(OPTION_NAME)
+    .default('plug')
+    .describe(
+      'The option that passes the outlet to the agent. Left out of the call where the outlet is empty (a BMC).',
+    ),
+  timeout: duration(1000)
+    .default(60_000)
+    .describe(
+      'How long one run of the agent may take; OFF and ON are two runs each, the order and the verification. ' +
+        "Longer than the agent's own power_timeout, or it is ended before it can give up by itself.",
+    ),
+})
+
+export type FenceSettings = z.output<typeof schema>
 
 /** For the end of a run whose time is up: SIGTERM, then SIGKILL, then its last words. */
 const MARGIN_MS = 3000
@@ -9,6 +53,13 @@ const MARGIN_MS = 3000
 export const fenceDriver = {
   driver: 'fence',
   schema,
+  // A BMC is one switch, a strip has plugs: only the agent knows which it is.
+  addressing: () => ({ outlet: 'optional' }),
+  // Agents call the address of their device `ip`, older ones `ipaddr`.
+  endpoint: ({ agent, options }) => `${agent} ${options.ip ?? options.ipaddr ?? ''}`.trim(),
   slowestCommandMs: (settings) => 2 * (settings.timeout + MARGIN_MS),
-  create: (name, settings) => new FenceDevice(name, settings),
-} satisfies PowerDriver<FenceSettings> & { readonly schema: typeof schema }
+  async create(name, settings) {
+    const { FenceDevice } = await import('./device.ts')
+    return new FenceDevice(name, settings)
+  },
+} satisfies PowerDriver<FenceSettings>

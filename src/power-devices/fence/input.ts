@@ -1,6 +1,6 @@
 import { Secret, SecretMissing } from '../../config/secret.ts'
 import { secretWords } from '../../process/configured-words.ts'
-import type { FenceSettings } from './settings.ts'
+import type { FenceSettings } from './driver.ts'
 
 export type AgentAction = 'on' | 'off' | 'status' | 'monitor' | 'list' | 'list-status'
 

@@ -1,7 +1,8 @@
 import { createSocket, type RemoteInfo } from 'node:dgram'
 import { z } from 'zod'
+import { parseJsonObject } from '../../core/json.ts'
 import type { Outcome } from '../../ports/power-device.ts'
-import { parseObject, tame } from './iot-answer.ts'
+import { tame } from './iot-answer.ts'
 import { sysinfoMessage } from './iot-message.ts'
 import { xorDecrypt, xorEncrypt } from './xor-cipher.ts'
 
@@ -32,11 +33,11 @@ export type BroadcastOptions = {
 export type FoundKasa = {
   readonly address: string
   readonly model: string
-  /** Missing where only the newer discovery answered: it tells neither. Its `device_id` is a hash, another value. */
+  /** Missing where only the newer discovery answered: it has neither. Its `device_id` is a hash, another value. */
   readonly alias?: string
   readonly deviceId?: string
   readonly via: 'legacy' | 'v2'
-  /** TCP port for KLAP, as the newer discovery tells it. */
+  /** TCP port for KLAP, as the newer discovery reports it. */
   readonly port?: number
 }
 
@@ -63,7 +64,7 @@ const answerV2 = z.looseObject({
 
 /** Reads an answer of the legacy discovery: get_sysinfo, obfuscated. Undefined for anything else. */
 export function readLegacyAnswer(datagram: Uint8Array, address: string): FoundKasa | undefined {
-  const parsed = legacyAnswer.safeParse(parseObject(xorDecrypt(datagram)))
+  const parsed = legacyAnswer.safeParse(parseJsonObject(xorDecrypt(datagram)))
   if (!parsed.success) return undefined
   const { deviceId, model, alias } = parsed.data.system.get_sysinfo
   const named = alias === undefined || tame(alias) === '' ? {} : { alias: tame(alias) }
@@ -72,14 +73,14 @@ export function readLegacyAnswer(datagram: Uint8Array, address: string): FoundKa
 
 /** Reads an answer of the newer discovery. Devices of the Tapo family answer it too: they are left out. */
 export function readAnswerV2(datagram: Buffer, address: string): FoundKasa | undefined {
-  const parsed = answerV2.safeParse(parseObject(datagram.subarray(HEADER_BYTES_V2).toString('utf8')))
+  const parsed = answerV2.safeParse(parseJsonObject(datagram.subarray(HEADER_BYTES_V2).toString('utf8')))
   if (!parsed.success || !parsed.data.result.device_type.startsWith('IOT.')) return undefined
   const { device_model: model, mgt_encrypt_schm: scheme } = parsed.data.result
   const port = scheme?.http_port === undefined ? {} : { port: scheme.http_port }
   return { address, model: tame(model), via: 'v2', ...port }
 }
 
-/** What two answers of one device tell together; the legacy one tells more. */
+/** What two answers of one device say together; the legacy one says more. */
 function merge(before: FoundKasa | undefined, now: FoundKasa): FoundKasa {
   return now.via === 'legacy' ? { ...before, ...now } : { ...now, ...before }
 }
@@ -110,7 +111,7 @@ export async function broadcastDiscover(options: BroadcastOptions): Promise<Outc
   const onAbort = () => over.resolve(undefined)
   if (signal?.aborted) onAbort()
   signal?.addEventListener('abort', onAbort, { once: true })
-  socket.bind({ port: 0, ...(address === undefined ? {} : { address }) }, () => {
+  socket.bind({ port: 0, address }, () => {
     socket.setBroadcast(true)
     ask()
     for (let round = 1; round < ROUNDS; round += 1) timers.push(setTimeout(ask, (waitMs * round) / (2 * ROUNDS)))

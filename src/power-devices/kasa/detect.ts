@@ -1,3 +1,4 @@
+import { parseJsonObject } from '../../core/json.ts'
 import {
   always,
   type Cause,
@@ -7,12 +8,12 @@ import {
   type Transport,
   type TransportLabel,
 } from './exchange.ts'
-import { type JsonObject, parseObject } from './iot-answer.ts'
+import type { JsonObject } from './iot-answer.ts'
 
 export type Answered = { readonly ok: true; readonly reply: JsonObject; readonly via: TransportLabel }
 
 /** What says more about the device comes first: a closed second port must not hide why the first one failed. */
-const TELLING: readonly Cause[] = [
+const BY_RELEVANCE: readonly Cause[] = [
   'aborted',
   'late',
   'mismatch',
@@ -79,7 +80,7 @@ async function exchangeJson(
 ): Promise<Answered | ExchangeFailure> {
   const result = await transport.exchange(question, signal, mayLeave)
   if (!result.ok) return result
-  const reply = parseObject(result.text)
+  const reply = parseJsonObject(result.text)
   if (reply !== undefined) return { ok: true, reply, via: result.via }
   transport.forget()
   return { ok: false, cause: 'garbage', what: 'its reply is not a JSON object', sent: true, stage: 'request' }
@@ -94,10 +95,10 @@ function castsDoubt(transport: Transport, failure: ExchangeFailure): boolean {
   return failure.stage !== 'request' || transport.kind === 'legacy'
 }
 
-/** Both failures in one, the more telling first. */
+/** Both failures in one, the more informative first. */
 function combine(before: ExchangeFailure | undefined, now: ExchangeFailure): ExchangeFailure {
   if (before === undefined) return now
-  const nowTells = TELLING.indexOf(now.cause) < TELLING.indexOf(before.cause)
-  const [first, second] = nowTells ? [now, before] : [before, now]
+  const nowSaysMore = BY_RELEVANCE.indexOf(now.cause) < BY_RELEVANCE.indexOf(before.cause)
+  const [first, second] = nowSaysMore ? [now, before] : [before, now]
   return { ...first, what: `${first.what}; ${second.what}`, sent: before.sent || now.sent }
 }

@@ -22,7 +22,7 @@ describe('giving up', () => {
 
   test('in the middle of a look: nothing landed', async () => {
     const controller = new AbortController()
-    bench.device.always('request', 'silent')
+    bench.device.always('request', 'no-reply')
     bench.device.answer = () => {
       controller.abort()
       return undefined
@@ -36,7 +36,7 @@ describe('giving up', () => {
 
   test('in the middle of an OFF: it may have landed', async () => {
     const controller = new AbortController()
-    bench.device.script('request', 'well', 'silent')
+    bench.device.script('request', 'ok', 'no-reply')
     bench.device.answer = (message) => {
       if (JSON.stringify(message).includes('set_relay_state')) controller.abort()
       return undefined
@@ -59,7 +59,7 @@ describe('giving up', () => {
     const client = connect(bench)
     const first = new AbortController()
     const arrived = Promise.withResolvers<void>()
-    bench.device.script('request', 'silent')
+    bench.device.script('request', 'no-reply')
     bench.device.answer = () => {
       arrived.resolve()
       return undefined
@@ -77,7 +77,7 @@ describe('giving up', () => {
   })
 
   test('closing ends what is in flight', async () => {
-    bench.device.always('request', 'silent')
+    bench.device.always('request', 'no-reply')
     const client = connect(bench)
     const stuck = client.identify(signal())
     await client.close()
@@ -123,7 +123,7 @@ describe('the timer inside the device', () => {
   test('a rule whose answer was lost does not stand in its own way', async () => {
     const rules: Rules = new Map()
     withTimers(rules)
-    bench.device.script('request', 'well', 'well', 'hang-up')
+    bench.device.script('request', 'ok', 'ok', 'hang-up')
     expect(await connect(bench).arm('1', 660, signal())).toMatchObject({ ok: true })
     expect(rules.size).toBe(1)
   })

@@ -52,7 +52,7 @@ describe('sessions', () => {
   test.each(['garbage', 'hang-up', 'cut', 'flood', 'wrong-signature', 'not-json'] as const)(
     'a reply that is bad (%s) is asked for again in a new session',
     async (deed) => {
-      bench.device.script('request', 'well', deed)
+      bench.device.script('request', 'ok', deed)
       expect(await connect(bench).turnOff('1', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
       expect(bench.device.states).toEqual([1, 0, 1, 1, 1, 1])
       expect(bench.device.handshakes).toBe(2)
@@ -82,7 +82,7 @@ describe('sessions', () => {
   })
 
   test('a doubtful try is not forgotten when the next one is refused', async () => {
-    bench.device.script('request', 'well', 'hang-up')
+    bench.device.script('request', 'ok', 'hang-up')
     let asked = 0
     bench.device.answer = (message) => {
       if (!JSON.stringify(message).includes('set_relay_state')) return undefined
@@ -95,7 +95,7 @@ describe('sessions', () => {
 
 describe('slow answers', () => {
   test('to an OFF: three tries, a second apart, and it may have landed', async () => {
-    bench.device.script('request', 'well', 'silent', 'silent', 'silent')
+    bench.device.script('request', 'ok', 'no-reply', 'no-reply', 'no-reply')
     const error = failure(await connect(bench, { timeout: 400 }).turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: true })
     expect(error.sentence).toContain('within 400ms')
@@ -104,19 +104,19 @@ describe('slow answers', () => {
   })
 
   test('to a look: nothing landed', async () => {
-    bench.device.always('request', 'silent')
+    bench.device.always('request', 'no-reply')
     const error = failure(await connect(bench, { timeout: 400 }).turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: false })
     expect(relayMessages(bench)).toEqual([])
   })
 
   test('to a handshake', async () => {
-    bench.device.always('handshake1', 'silent')
+    bench.device.always('handshake1', 'no-reply')
     expect(failure(await connect(bench, { timeout: 400 }).identify(signal()))).toMatchObject({ code: 'timeout' })
   })
 
-  test('once, then well', async () => {
-    bench.device.script('request', 'well', 'silent')
+  test('once, then accepted', async () => {
+    bench.device.script('request', 'ok', 'no-reply')
     expect(await connect(bench, { timeout: 400 }).turnOff('1', signal())).toMatchObject({
       ok: true,
       value: { state: 'off' },
@@ -141,8 +141,8 @@ describe('credentials', () => {
   })
 
   test('a throttled handshake in the middle of an OFF keeps its doubt', async () => {
-    bench.device.script('request', 'well', 'hang-up')
-    bench.device.script('handshake1', 'well', 'mismatch', 'mismatch', 'mismatch', 'mismatch')
+    bench.device.script('request', 'ok', 'hang-up')
+    bench.device.script('handshake1', 'ok', 'mismatch', 'mismatch', 'mismatch', 'mismatch')
     const error = failure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'credentials-refused', mayHaveLanded: true })
   })
@@ -198,13 +198,13 @@ describe('which protocol it speaks', () => {
 
   test('a session that fails is no reason to speak legacy', async () => {
     await bench.device.openLegacy()
-    bench.device.script('request', 'well', 'hang-up', 'garbage')
+    bench.device.script('request', 'ok', 'hang-up', 'garbage')
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
     expect(bench.device.legacyAsked).toBe(0)
   })
 
-  test('a KLAP port that is silent gives way to legacy at the next try', async () => {
-    bench.device.always('handshake1', 'silent')
+  test('a KLAP port that is not responding gives way to legacy at the next try', async () => {
+    bench.device.always('handshake1', 'no-reply')
     await bench.device.openLegacy()
     expect(await connect(bench, { timeout: 400 }).identify(signal())).toMatchObject({
       value: { transport: 'legacy-xor' },
@@ -215,7 +215,7 @@ describe('which protocol it speaks', () => {
     'a bad legacy answer (%s) is asked for again',
     async (deed) => {
       await bench.device.openLegacy()
-      bench.device.script('legacy', 'well', deed)
+      bench.device.script('legacy', 'ok', deed)
       const client = connect(bench, { transport: 'legacy' })
       expect(await client.turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
       expect(bench.slept).toEqual([250])
@@ -232,7 +232,7 @@ describe('which protocol it speaks', () => {
 
   test('a legacy OFF without an answer may have landed', async () => {
     await bench.device.openLegacy()
-    bench.device.script('legacy', 'well', 'silent', 'silent', 'silent')
+    bench.device.script('legacy', 'ok', 'no-reply', 'no-reply', 'no-reply')
     const error = failure(await connect(bench, { transport: 'legacy', timeout: 400 }).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: true })
   })

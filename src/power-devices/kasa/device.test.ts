@@ -18,7 +18,7 @@ describe('reading', () => {
     expect(outcome.ok && outcome.value.outlets[4]).toEqual({ outlet: '4', state: 'on', alias: 'socket 4' })
   })
 
-  test('KLAP v1 is told from the same handshake', async () => {
+  test('KLAP v1 is recognised from the same handshake', async () => {
     bench.device.version = 'v1'
     expect(await connect(bench).identify(signal())).toMatchObject({ ok: true, value: { transport: 'klap-v1' } })
     expect(bench.device.handshakes).toBe(1)
@@ -81,7 +81,7 @@ describe('reading', () => {
     expect(bench.device.asked).toHaveLength(2)
   })
 
-  test('an answer that makes no sense is told as such', async () => {
+  test('an answer that makes no sense is reported as such', async () => {
     bench.device.sysinfo = () => ({ model: 'HS300(US)' })
     const error = failure(await connect(bench).readAll(signal()))
     expect(error).toMatchObject({ code: 'malformed-answer', mayHaveLanded: false })
@@ -136,12 +136,12 @@ describe('switching', () => {
       bench.device.always('request', 'hang-up')
       return { system: { set_relay_state: { err_code: 0 } } }
     }
-    bench.device.script('request', 'well', 'well')
+    bench.device.script('request', 'ok', 'ok')
     const error = failure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'unreachable', mayHaveLanded: true })
   })
 
-  test('another device that answers the reading back is told', async () => {
+  test('another device that answers the reading back is reported', async () => {
     let seen = 0
     bench.device.sysinfo = () => {
       seen += 1
@@ -198,9 +198,9 @@ describe('a plug', () => {
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
-  test('that has become a strip between two tries is never told to switch without context', async () => {
+  test('that has become a strip between two tries is never ordered to switch without context', async () => {
     bench.device.sysinfo = plug
-    bench.device.script('request', 'well', { status: 403 })
+    bench.device.script('request', 'ok', { status: 403 })
     bench.device.answer = (message) => {
       if (JSON.stringify(message).includes('set_relay_state')) bench.device.sysinfo = () => bench.device.stripSysinfo()
       return undefined
@@ -214,16 +214,16 @@ describe('a plug', () => {
     expect(bench.device.states).toEqual([0, 1, 1, 1, 1, 1])
   })
 
-  test('whose handshake fits once and not the next time is not told to have other credentials', async () => {
+  test('whose handshake fits once and not the next time is not reported to have other credentials', async () => {
     bench.device.sysinfo = plug
     bench.device.always('request', 'ends-session')
-    bench.device.script('handshake1', 'well', 'well', 'mismatch', 'well', 'mismatch')
+    bench.device.script('handshake1', 'ok', 'ok', 'mismatch', 'ok', 'mismatch')
     expect(failure(await connect(bench).turnOff('0', signal()))).toMatchObject({ code: 'refused', mayHaveLanded: true })
   })
 
   test('that does not answer leaves a doubt, after as many looks as tries', async () => {
     bench.device.sysinfo = plug
-    bench.device.script('request', 'well', 'hang-up', 'well', 'hang-up', 'well', 'hang-up')
+    bench.device.script('request', 'ok', 'hang-up', 'ok', 'hang-up', 'ok', 'hang-up')
     expect(failure(await connect(bench).turnOff('0', signal()))).toMatchObject({
       code: 'unreachable',
       mayHaveLanded: true,

@@ -8,17 +8,17 @@ import {
   type OutletReading,
   type PowerDevice,
 } from '../../ports/power-device.ts'
-import { startDeadline } from './deadline.ts'
+import { BACKOFF_AFTER_TIMEOUT_MS, callBudgetMs, MAX_TRIES } from './budget.ts'
 import { TransportDetector } from './detect.ts'
 import { armTimer, disarmTimer } from './device-timer.ts'
+import type { KasaSettings } from './driver.ts'
 import { always, type MayLeave, type Transport, type TransportLabel } from './exchange.ts'
 import { parseWatts } from './iot-answer.ts'
 import { meterMessage, relayMessage, sysinfoMessage } from './iot-message.ts'
 import { type Outlet, parseSysinfo, type Sysinfo } from './iot-sysinfo.ts'
 import { KlapTransport } from './klap-session.ts'
-import { BACKOFF_AFTER_TIMEOUT_MS, MAX_TRIES, type QueryFailure, QueryLine } from './query.ts'
+import { type QueryFailure, QueryLine } from './query.ts'
 import { type KasaRuntime, realRuntime } from './runtime.ts'
-import type { KasaSettings } from './settings.ts'
 import { XorTransport } from './xor-transport.ts'
 
 /** A meter that does not answer must not hold up the readings of the others for long. */
@@ -26,10 +26,6 @@ const METER_TRIES = 2
 
 /** For so long an OFF may go to the child that the last look found, so that it leaves at once. */
 const SEEN_FRESH_MS = 60_000
-
-/** Looking, switching and reading back, each with all its tries: no call lasts longer. */
-export const callBudgetMs = (settings: KasaSettings): number =>
-  3 * (MAX_TRIES * settings.timeout + (MAX_TRIES - 1) * BACKOFF_AFTER_TIMEOUT_MS)
 
 function transportsOf(settings: KasaSettings, runtime: KasaRuntime): Transport[] {
   const { address, timeout: timeoutMs } = settings
@@ -276,5 +272,36 @@ export class KasaDevice implements PowerDevice {
       if (final || attempt >= MAX_TRIES) return { ...sent, mayHaveLanded }
       await this.#runtime.sleep(BACKOFF_AFTER_TIMEOUT_MS, signal)
     }
+  }
+}
+
+/** A signal of one call: aborts with any of its sources, or when the call's time is up. */
+export type Deadline = {
+  readonly signal: AbortSignal
+  /** Whether the time was up before anyone gave up. */
+  expired(): boolean
+  /** Ends the call: no timer and no listener stays behind. */
+  end(): void
+}
+
+function startDeadline(ms: number, sources: readonly AbortSignal[]): Deadline {
+  const controller = new AbortController()
+  let expired = false
+  const onAbort = () => controller.abort()
+  const timer = setTimeout(() => {
+    expired = !controller.signal.aborted
+    controller.abort()
+  }, ms)
+  for (const source of sources) {
+    if (source.aborted) controller.abort()
+    else source.addEventListener('abort', onAbort, { once: true })
+  }
+  return {
+    signal: controller.signal,
+    expired: () => expired,
+    end: () => {
+      clearTimeout(timer)
+      for (const source of sources) source.removeEventListener('abort', onAbort)
+    },
   }
 }

@@ -28,7 +28,7 @@ describe('one address', () => {
   })
   afterEach(() => device.stop())
 
-  test('tells what is there', async () => {
+  test('reports what is there', async () => {
     const options = { port: device.httpPort, legacyPort: device.legacyPort }
     expect(await discoverKasa('127.0.0.1', options)).toMatchObject({
       ok: true,
@@ -36,7 +36,7 @@ describe('one address', () => {
     })
   })
 
-  test('tells that nothing is there', async () => {
+  test('reports that nothing is there', async () => {
     await device.closeKlap()
     const options = { port: device.httpPort, legacyPort: device.legacyPort }
     expect(await discoverKasa('127.0.0.1', options)).toMatchObject({ ok: false, error: { code: 'unreachable' } })

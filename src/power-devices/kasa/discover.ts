@@ -1,6 +1,6 @@
 import type { DeviceIdentity, Outcome } from '../../ports/power-device.ts'
 import { KasaDevice } from './device.ts'
-import type { KasaSettings } from './settings.ts'
+import type { KasaSettings } from './driver.ts'
 
 export type DiscoverOptions = Partial<Omit<KasaSettings, 'address'>> & { readonly signal?: AbortSignal }
 

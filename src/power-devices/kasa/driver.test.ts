@@ -6,11 +6,11 @@ import { kasaDriver } from './driver.ts'
 const { schema } = kasaDriver
 
 describe('settings', () => {
-  test('an address is enough', () => {
+  test('an address is enough', async () => {
     const settings = schema.parse({ address: '192.168.1.205' })
     expect(settings).toEqual({ address: '192.168.1.205', port: 80, legacyPort: 9999, timeout: 5000, transport: 'auto' })
     expect(kasaDriver.slowestCommandMs(settings)).toBe(52_000)
-    expect(kasaDriver.create('strip', settings)).toMatchObject({ name: 'strip', driver: 'kasa' })
+    expect(await kasaDriver.create('strip', settings)).toMatchObject({ name: 'strip', driver: 'kasa' })
   })
 
   test('an account, its password always a secret', () => {

@@ -1,6 +1,50 @@
+import { isIP } from 'node:net'
+import { z } from 'zod'
+import { duration, port, secret } from '../../config/values.ts'
 import type { PowerDriver } from '../../ports/power-device.ts'
-import { callBudgetMs, KasaDevice } from './device.ts'
-import { type KasaSettings, schema } from './settings.ts'
+import { callBudgetMs } from './budget.ts'
+
+const HOST_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?$/
+
+/** The `kasa` part of a power device in the configuration. Labels and limits of outlets are not the driver's. */
+export const schema = z
+  .strictObject({
+    address: z
+      .string()
+      .refine(
+        (text) => isIP(text) !== 0 || HOST_NAME.test(text),
+        'a host name or an IP address is expected, without port',
+      )
+      .describe('Host name or IP address of the strip or plug. A fixed address (a DHCP reservation) is advisable.'),
+    port: port().default(80).describe('TCP port of the encrypted KLAP protocol over HTTP.'),
+    legacyPort: port()
+      .default(9999)
+      .describe('TCP port of the legacy XOR protocol, open with old firmware or with "Third-Party Compatibility" on.'),
+    username: z
+      .union([z.string().min(1), secret()])
+      .optional()
+      .describe(
+        'E-mail address of the TP-Link account that the device is bound to, exactly as typed there: capitals count. May be a secret.',
+      ),
+    password: secret()
+      .optional()
+      .describe('Password of that account. Leave both out for a device that was never bound to an account.'),
+    timeout: duration(100)
+      .default(5000)
+      .describe('How long to wait for each answer of the device before the try counts as lost.'),
+    transport: z
+      .enum(['auto', 'klap', 'legacy'])
+      .default('auto')
+      .describe(
+        'The protocol to speak. auto tries KLAP first, then legacy, and looks again when the device has changed its protocol.',
+      ),
+  })
+  .refine((settings) => (settings.username === undefined) === (settings.password === undefined), {
+    error: 'username and password belong together: give both, or neither',
+    path: ['password'],
+  })
+
+export type KasaSettings = z.output<typeof schema>
 
 /** What an aborted call still needs to end, and a busy event loop to notice. */
 const MARGIN_MS = 1000
@@ -9,6 +53,11 @@ const MARGIN_MS = 1000
 export const kasaDriver = {
   driver: 'kasa',
   schema,
+  addressing: () => ({ outlet: 'required' }),
+  endpoint: ({ address }) => address,
   slowestCommandMs: (settings) => callBudgetMs(settings) + MARGIN_MS,
-  create: (name, settings) => new KasaDevice(name, settings),
-} satisfies PowerDriver<KasaSettings> & { readonly schema: typeof schema }
+  async create(name, settings) {
+    const { KasaDevice } = await import('./device.ts')
+    return new KasaDevice(name, settings)
+  },
+} satisfies PowerDriver<KasaSettings>

@@ -26,16 +26,6 @@ export function tame(text: string): string {
   return [...line].slice(0, MAX_TEXT_CHARACTERS).join('')
 }
 
-/** The JSON object in a reply, or undefined where it is none: a sign of a wrong key or of another protocol. */
-export function parseObject(text: string): JsonObject | undefined {
-  try {
-    const value: unknown = JSON.parse(text)
-    return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as JsonObject) : undefined
-  } catch {
-    return undefined
-  }
-}
-
 /** The part of a reply that answers `message`: the method's object, or the nearest error above it. */
 export function answerTo(message: Message, reply: JsonObject): IotAnswer {
   const module = record.safeParse(reply[message.module]).data
@@ -67,7 +57,7 @@ const rules = z.looseObject({
   rule_list: z.array(z.looseObject({ enable: z.number().optional(), act: z.number().optional() })),
 })
 
-/** Whether the answer of `count_down.get_rules` holds a live rule that turns on; undefined where it does not tell. */
+/** Whether the answer of `count_down.get_rules` holds a live rule that turns on; undefined where it does not say. */
 export function holdsTurnOnRule(answer: JsonObject): boolean | undefined {
   const list = rules.safeParse(answer).data?.rule_list
   return list?.some((rule) => rule.enable !== 0 && rule.act === 1)

@@ -44,7 +44,7 @@ function message(
   changes: boolean,
 ): Message {
   const body = { [module]: { [method]: parameters } }
-  // One child a command: with several, hardware 2.0 switches only the first and answers that all is well.
+  // One child a command: with several, hardware 2.0 switches only the first and reports success.
   const addressed = typeof target === 'object' && target.kind === 'child'
   const whole = addressed ? { context: { child_ids: [target.childId] }, ...body } : body
   return { text: JSON.stringify(whole), module, method, changes } as Message

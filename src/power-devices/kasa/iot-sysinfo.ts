@@ -3,7 +3,7 @@ import type { OutletReading } from '../../ports/power-device.ts'
 import { tame } from './iot-answer.ts'
 import { childTarget, isChildId, type Target } from './iot-message.ts'
 
-/** An outlet as the device tells it, with the address for commands to it. */
+/** An outlet as the device reports it, with the address for commands to it. */
 export type Outlet = {
   readonly outlet: string
   readonly state: OutletReading['state']

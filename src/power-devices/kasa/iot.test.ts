@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { answerTo, holdsTurnOnRule, parseObject, parseWatts, tame } from './iot-answer.ts'
+import { parseJsonObject } from '../../core/json.ts'
+import { answerTo, holdsTurnOnRule, parseWatts, tame } from './iot-answer.ts'
 import { addTimerMessage, childTarget, meterMessage, relayMessage, sysinfoMessage } from './iot-message.ts'
 import { parseSysinfo } from './iot-sysinfo.ts'
 
@@ -155,8 +156,8 @@ describe('answers', () => {
   })
 
   test('only objects are replies', () => {
-    expect(parseObject('{"a":1}')).toEqual({ a: 1 })
-    for (const text of ['', '[]', 'null', '"x"', '{"a":', '\u0000']) expect(parseObject(text)).toBeUndefined()
+    expect(parseJsonObject('{"a":1}')).toEqual({ a: 1 })
+    for (const text of ['', '[]', 'null', '"x"', '{"a":', '\u0000']) expect(parseJsonObject(text)).toBeUndefined()
   })
 
   test('text from a device cannot reach into a terminal', () => {

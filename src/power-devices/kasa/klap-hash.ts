@@ -61,7 +61,7 @@ export function credentialsToTry(configured: Configured): { list: readonly Crede
 }
 
 /**
- * Which account and which version of the hashes the device uses: told offline, by trying all against its proof, so
+ * Which account and which version of the hashes the device uses: found offline, by trying all against its proof, so
  * that a wrong guess costs no handshake.
  */
 export function matchProof(

@@ -25,7 +25,7 @@ function headersFor({ address, port }: Endpoint, body: Buffer, cookie: string | 
 }
 
 /**
- * POSTs `body` and reads the whole reply within the endpoint's timeout. `connected` tells whether bytes of the body may
+ * POSTs `body` and reads the whole reply within the endpoint's timeout. `connected` says whether bytes of the body may
  * have reached the device. Never rejects.
  */
 export function post(

@@ -19,7 +19,7 @@ type Session = {
   used: boolean
 }
 
-/** The failures by which firmware tells that it has dropped a session. */
+/** The failures by which firmware shows that it has dropped a session. */
 const DROPPED: readonly Cause[] = ['session-lost', 'garbage', 'disconnected']
 /** One may be the phone app's doing; by then it is firmware that drops each session after one request. */
 const DROPS_ON_PURPOSE = 2

@@ -59,7 +59,7 @@ describe.each(['v1', 'v2'] as const)('KLAP %s, known answers', (version) => {
     expect(decrypt(keys, seq, body)).toEqual({ ok: true, text: question })
   })
 
-  test('the version is told from the proof', () => {
+  test('the version is recognised from the proof', () => {
     const others = [{ username: 'a', password: 'b' }, account]
     expect(matchProof(Buffer.from(known.proof, 'hex'), local, remote, others)).toEqual({ version, auth })
     expect(matchProof(Buffer.alloc(32), local, remote, others)).toBeUndefined()

@@ -47,7 +47,7 @@ describe('a slow strip (handshake 4 s, answers 1 s)', () => {
     expect(await client.turnOff('1', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
-  test('that was not is told no OFF: it would come too late', async () => {
+  test('that was not is sent no OFF: it would come too late', async () => {
     takesItsTime(4000, 1000)
     const error = failure(await connect(bench).turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: false })

@@ -1,4 +1,5 @@
 import type { DeviceErrorCode } from '../../ports/power-device.ts'
+import { BACKOFF_AFTER_TIMEOUT_MS, MAX_TRIES } from './budget.ts'
 import type { Answered, TransportDetector } from './detect.ts'
 import { always, type Cause, type ExchangeFailure, type MayLeave, type TransportLabel } from './exchange.ts'
 import { answerTo, type JsonObject } from './iot-answer.ts'
@@ -6,9 +7,6 @@ import type { Message } from './iot-message.ts'
 import type { KasaRuntime } from './runtime.ts'
 import { Turn } from './turn.ts'
 
-/** The usual limits of clients of these devices. */
-export const MAX_TRIES = 3
-export const BACKOFF_AFTER_TIMEOUT_MS = 1000
 const GAP_AFTER_DISCONNECT_MS = 250
 
 /** Handshakes in quick succession are throttled in a way that looks like a wrong password: one proves nothing. */
@@ -104,7 +102,7 @@ export class QueryLine {
     const release = await this.#turn.take(signal)
     if (release === 'aborted') return { ok: false, code: 'aborted', what: 'given up', mayHaveLanded: false }
     if (release === 'crowded') {
-      return { ok: false, code: 'refused', what: 'too many questions wait for it already', mayHaveLanded: false }
+      return { ok: false, code: 'refused', what: 'too many requests are already waiting for it', mayHaveLanded: false }
     }
     try {
       return await ask()

@@ -2,8 +2,8 @@ import { afterEach, beforeEach, expect } from 'vitest'
 import { Secret } from '../../../config/secret.ts'
 import type { Outcome } from '../../../ports/power-device.ts'
 import { KasaDevice } from '../device.ts'
+import type { KasaSettings } from '../driver.ts'
 import { realRuntime } from '../runtime.ts'
-import type { KasaSettings } from '../settings.ts'
 import { ScriptedDevice } from './scripted-device.ts'
 
 export const PASSWORD = 'sesame-open'
@@ -75,6 +75,6 @@ export function failure<T>(outcome: Outcome<T>) {
 export const relayMessages = ({ device }: DeviceBench) =>
   device.asked.filter((message) => JSON.stringify(message).includes('set_relay_state')) as { context?: object }[]
 
-/** The one thing that must never happen: a strip told to switch without saying which outlet. */
+/** The one thing that must never happen: a strip ordered to switch without saying which outlet. */
 export const withoutContext = (bench: DeviceBench) =>
   relayMessages(bench).filter(({ context }) => context === undefined)

@@ -12,9 +12,9 @@ import { readFrame, xorFrame } from '../xor-cipher.ts'
 
 export type Stage = 'handshake1' | 'handshake2' | 'request' | 'legacy'
 
-/** What the device does with one message of a stage, instead of answering it well. Requests are obeyed all the same. */
+/** What the device does with one message of a stage, instead of answering it properly. Requests are obeyed all the same. */
 export type Misdeed =
-  | 'silent'
+  | 'no-reply'
   | 'hang-up'
   | 'garbage'
   | 'cut'
@@ -45,7 +45,7 @@ export class ScriptedDevice {
   legacyPort = 0
   handshakes = 0
   legacyAsked = 0
-  readonly #script = new Map<Stage, (Misdeed | 'well')[]>()
+  readonly #script = new Map<Stage, (Misdeed | 'ok')[]>()
   readonly #always = new Map<Stage, Misdeed>()
   readonly #sockets = new Set<Socket>()
   #http: HttpServer | undefined
@@ -61,7 +61,7 @@ export class ScriptedDevice {
   }
 
   /** The next messages of a stage are treated so, one after the other. */
-  script(stage: Stage, ...deeds: (Misdeed | 'well')[]): void {
+  script(stage: Stage, ...deeds: (Misdeed | 'ok')[]): void {
     this.#script.set(stage, [...(this.#script.get(stage) ?? []), ...deeds])
   }
 
@@ -118,8 +118,8 @@ export class ScriptedDevice {
     await new Promise((resolve) => server?.close(resolve))
   }
 
-  #deedFor(stage: Stage): Misdeed | 'well' {
-    return this.#script.get(stage)?.shift() ?? this.#always.get(stage) ?? 'well'
+  #deedFor(stage: Stage): Misdeed | 'ok' {
+    return this.#script.get(stage)?.shift() ?? this.#always.get(stage) ?? 'ok'
   }
 
   async #onHttp(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -134,7 +134,7 @@ export class ScriptedDevice {
     else this.#request(body, path, request, response, deed)
   }
 
-  #handshake1(local: Buffer, response: ServerResponse, deed: Misdeed | 'well'): void {
+  #handshake1(local: Buffer, response: ServerResponse, deed: Misdeed | 'ok'): void {
     this.handshakes += 1
     const remote = randomBytes(16)
     const auth = authHash(this.version, this.credentials)
@@ -145,19 +145,13 @@ export class ScriptedDevice {
     this.#reply(response, deed, Buffer.concat([remote, proof]))
   }
 
-  #handshake2(body: Buffer, response: ServerResponse, deed: Misdeed | 'well'): void {
+  #handshake2(body: Buffer, response: ServerResponse, deed: Misdeed | 'ok'): void {
     const session = this.#session
     const known = session !== undefined && clientProof(this.version, session.local, session.remote, session.auth)
     this.#reply(response, known !== false && body.equals(known) ? deed : { status: 403 }, Buffer.alloc(0))
   }
 
-  #request(
-    body: Buffer,
-    path: string,
-    request: IncomingMessage,
-    response: ServerResponse,
-    deed: Misdeed | 'well',
-  ): void {
+  #request(body: Buffer, path: string, request: IncomingMessage, response: ServerResponse, deed: Misdeed | 'ok'): void {
     const seq = Number(/seq=(-?\d+)$/.exec(path)?.[1])
     const session = this.#session
     const known = session !== undefined && request.headers.cookie === session.cookie
@@ -173,7 +167,7 @@ export class ScriptedDevice {
     this.#reply(response, deed, sealed)
   }
 
-  #reply(response: ServerResponse, deed: Misdeed | 'well', body: Buffer): void {
+  #reply(response: ServerResponse, deed: Misdeed | 'ok', body: Buffer): void {
     const socket = response.socket as Socket
     if (typeof deed === 'object') response.writeHead(deed.status).end()
     else if (deed === 'hang-up') socket.destroy()
@@ -188,7 +182,7 @@ export class ScriptedDevice {
         body,
       ])
       socket.write(Buffer.concat([whole, whole]))
-    } else if (deed !== 'silent') response.writeHead(200, { 'Content-Length': body.length }).end(body)
+    } else if (deed !== 'no-reply') response.writeHead(200, { 'Content-Length': body.length }).end(body)
   }
 
   #onLegacy(socket: Socket): void {
@@ -200,7 +194,7 @@ export class ScriptedDevice {
       this.legacyAsked += 1
       const deed = this.#deedFor('legacy')
       const reply = xorFrame(this.#obey(frame.text))
-      if (deed === 'silent') return
+      if (deed === 'no-reply') return
       if (deed === 'hang-up') socket.destroy()
       else if (deed === 'garbage') socket.end(Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'))
       else if (deed === 'cut') socket.end(reply.subarray(0, reply.length >> 1))

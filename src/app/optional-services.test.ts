@@ -1,0 +1,77 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import type { Configuration } from '../config/configuration.ts'
+import { keyOf } from '../core/node-watchdog/types.ts'
+import type { Input, State } from '../core/state/types.ts'
+import { openStore } from '../store/open.ts'
+import { OptionalServices } from './optional-services.ts'
+import { SystemClock } from './system-clock.ts'
+
+const NO_CLUSTER = { proxmox: [], hosts: [] } as unknown as Configuration
+const clock = new SystemClock()
+
+function servicesWith(alerts: object = {}) {
+  const directory = mkdtempSync(join(tmpdir(), 'watchdog-services-'))
+  const opened = openStore({ directory, now: () => clock.now() })
+  if (!opened.ok) throw new Error(opened.sentence)
+  const { store } = opened
+  const inputs: Input[] = []
+  const services = new OptionalServices(
+    {
+      clock,
+      tails: store.tails,
+      store: store.alerts,
+      alerting: () => expect.unreachable(),
+      feed: (input) => inputs.push(input),
+      state: () => ({ alerts, feeds: {} }) as State,
+      eventsSince: () => [],
+      log: () => {},
+    },
+    NO_CLUSTER,
+  )
+  onTestFinished(async () => {
+    await services.stop()
+    store.close()
+    rmSync(directory, { recursive: true })
+  })
+  return { services, store, inputs, start: () => services.prepare(NO_CLUSTER).then((use) => use()) }
+}
+
+test('without a cluster nothing runs, and no node is known', async () => {
+  const { services, inputs, start } = servicesWith()
+  await start()
+  expect(inputs).toEqual([])
+  expect(await services.proxmox.reboots('pve1')).toMatchObject({ code: 'no-such-node' })
+})
+
+test('an alert of a cluster that is no longer configured resolves', async () => {
+  const alert = { name: 'PveQuorumLost', subject: 'main' }
+  const { inputs, start } = servicesWith({ key: { ...alert, state: 'firing', raised: { holds: true } } })
+  await start()
+  expect(inputs).toContainEqual(expect.objectContaining({ ...alert, holds: false }))
+})
+
+test('a node left disarmed in a cluster that is no longer configured raises its alert', async () => {
+  const { store, inputs, start } = servicesWith()
+  const now = clock.now()
+  const then = { ...now, wallMs: now.wallMs - 3_600_000, monoMs: now.monoMs - 3_600_000 }
+  const row = {
+    cluster: 'main',
+    node: 'pve1',
+    goal: 'armed',
+    mode: 'freeze',
+    forGood: false,
+    haAsked: true,
+    muxTouched: false,
+    note: '',
+    madeAt: then,
+    since: then,
+  }
+  store.alerts.transact((rows) => rows.keep('node-watchdog', keyOf(row), row))
+  await start()
+  await expect
+    .poll(() => inputs)
+    .toContainEqual(expect.objectContaining({ name: 'WatchdogNodeLeftDisarmed', holds: true }))
+})

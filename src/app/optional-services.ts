@@ -1,0 +1,105 @@
+import type { Configuration } from '../config/configuration.ts'
+import { CLUSTER_ALERTS } from '../core/alerts/own/cluster-table.ts'
+import type { Finding } from '../core/audit/types.ts'
+import { failure } from '../core/result.ts'
+import type { ClusterService, ClusterServiceParts } from './proxmox/cluster-service.ts'
+import type { UpsService } from './ups/ups-service.ts'
+
+type Parts = Omit<ClusterServiceParts, 'configuration'>
+type Proxmox = Pick<ClusterService, 'clusters' | 'shells' | 'hostOf' | 'nodeWatchdogs' | 'reboots' | 'stop'>
+type Ups = Pick<UpsService, 'actions' | 'desk' | 'use' | 'close'>
+
+const NO_PROXMOX: Proxmox = {
+  clusters: () => [],
+  shells: () => [],
+  hostOf: () => undefined,
+  nodeWatchdogs: () => undefined,
+  reboots: async () => failure('no-such-node', 'No Proxmox cluster is configured.'),
+  stop: async () => {},
+}
+
+const NO_UPS: Ups = {
+  actions: { run: async () => ({ outcome: 'failed', code: 'not-configured', sentence: 'No UPS is configured.' }) },
+  desk: undefined,
+  use: async () => {},
+  close: async () => {},
+}
+
+/**
+ * The Proxmox and UPS services. Each is imported once a configuration needs it, and stays from then on, so that it can
+ * finish what it started. Until then a stand-in answers that there is nothing.
+ */
+export class OptionalServices {
+  readonly #parts: Parts
+  #configuration: Configuration
+  #proxmox: ClusterService | undefined
+  #ups = NO_UPS
+
+  constructor(parts: Parts, configuration: Configuration) {
+    this.#parts = parts
+    this.#configuration = configuration
+  }
+
+  get proxmox(): Proxmox {
+    return this.#proxmox ?? NO_PROXMOX
+  }
+
+  get ups(): Ups {
+    return this.#ups
+  }
+
+  /** Imports what the configuration needs and starts nothing. Answers the function that puts it into effect. */
+  async prepare(configuration: Configuration): Promise<() => Promise<void>> {
+    const [proxmox, ups] = await Promise.all([
+      this.#proxmox ?? (this.#needsProxmox(configuration) ? this.#createProxmox(configuration) : undefined),
+      this.#ups === NO_UPS && configuration.ups !== undefined ? this.#createUps() : this.#ups,
+    ])
+    return async () => {
+      const running = this.#proxmox
+      this.#configuration = configuration
+      this.#proxmox = proxmox
+      this.#ups = ups
+      if (running === undefined) await proxmox?.start()
+      else await running.reconfigure(configuration)
+      await ups.use(configuration.ups)
+    }
+  }
+
+  /** Without a cluster the audit still covers the watchdog's own alert path; a service that is not started does that. */
+  async audit(): Promise<readonly Finding[]> {
+    const service = this.#proxmox ?? (await this.#createProxmox(this.#configuration))
+    return service.audit()
+  }
+
+  async stop(): Promise<void> {
+    await this.ups.close()
+    await this.proxmox.stop()
+  }
+
+  /** A cluster that was removed may have left alerts to resolve, or a node watchdog that is still disarmed. */
+  #needsProxmox({ proxmox, netconsole }: Configuration): boolean {
+    if (proxmox.length > 0 || netconsole !== undefined) return true
+    const { state, store } = this.#parts
+    if (Object.values(state().alerts).some(({ name }) => Object.hasOwn(CLUSTER_ALERTS, name))) return true
+    const disarms = store.transact((rows) => rows.kept('node-watchdog'))
+    return disarms.ok && disarms.value.length > 0
+  }
+
+  async #createProxmox(configuration: Configuration): Promise<ClusterService> {
+    const { ClusterService } = await import('./proxmox/cluster-service.ts')
+    return new ClusterService({ ...this.#parts, configuration })
+  }
+
+  async #createUps(): Promise<Ups> {
+    const { UpsService } = await import('./ups/ups-service.ts')
+    const { clock, feed, state } = this.#parts
+    return new UpsService({
+      clock,
+      feed,
+      state,
+      watches: () => this.proxmox.clusters(),
+      shells: () => this.proxmox.shells(),
+      hostOf: (cluster, node) => this.proxmox.hostOf(cluster, node),
+    })
+  }
+}

@@ -1,0 +1,165 @@
+import type { EventCode } from '../core/codes.ts'
+import { outletKey } from '../core/power/types.ts'
+import type { FoundBreadcrumb, Input, State } from '../core/state/types.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { Breadcrumb } from '../ports/journal.ts'
+import type { MarkFolder } from '../store/breadcrumbs.ts'
+
+/** So many are read and paid with the start itself. A cluster of 50 hosts with two supplies each leaves fewer. */
+const MAX_AT_START = 100
+/** Then they are read and paid in parts, between which the rounds and everything else have their turn. */
+const READ_AT_ONCE = 50
+const PAID_AT_ONCE = 20
+/** Power operations for found breadcrumbs that may be under way before the next are begun. */
+const MAX_UNDER_WAY = 100
+const PAUSE_MS = 250
+/** Outlets that never answer do not keep the others waiting for longer. */
+const STALLED_MS = 30_000
+const MAX_NAMED = 8
+
+type Parts = {
+  readonly breadcrumbs: MarkFolder
+  readonly clock: Clock
+  readonly state: () => State
+  readonly feed: (input: Input) => void
+  readonly note: (code: EventCode, sentence: string) => void
+}
+
+type Begun = {
+  readonly breadcrumbs: readonly FoundBreadcrumb[]
+  readonly unreadMarks?: { readonly lastId: number }
+}
+
+type Waiting = {
+  readonly name: string
+  readonly device: string
+  readonly isKnown: boolean
+  readonly offAtWallMs: number
+}
+
+/** What an earlier process turned off and did not turn on again: every outlet gets its ON, however many there are. */
+export class OwedBreadcrumbs {
+  readonly #parts: Parts
+  readonly #closing = new AbortController()
+  /** The next to be paid is the last. */
+  #waiting: Waiting[] = []
+  /** How many wait of each device; missing while not all breadcrumbs have been read. */
+  #devices: Map<string, number> | undefined = new Map()
+  #unread: readonly string[] = []
+  #unreadable: readonly string[] = []
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  /** What goes with the start. Where there are too many for that, none does, and `run` pays them. */
+  begin(): Begun {
+    const { breadcrumbs } = this.#parts
+    const names = breadcrumbs.names()
+    if (names.length > MAX_AT_START) {
+      this.#unread = names
+      this.#devices = undefined
+      return { breadcrumbs: [], unreadMarks: { lastId: breadcrumbs.lastId(names) } }
+    }
+    const { marks: found, unreadable } = breadcrumbs.list()
+    this.#unreadable = unreadable
+    return { breadcrumbs: found.toSorted((a, b) => a.offAtWallMs - b.offAtWallMs).map(foundBreadcrumb) }
+  }
+
+  /** Whether an outlet of this device may be off because of us without a power operation that says so. */
+  concerns(device: string): boolean {
+    return this.#devices === undefined || (this.#devices.get(device) ?? 0) > 0
+  }
+
+  get left(): number {
+    return this.#waiting.length + this.#unread.length
+  }
+
+  async run(): Promise<void> {
+    if (this.#unread.length === 0) return this.#reportUnpayable(this.#unreadable, [])
+    await this.#readAll()
+    const { signal } = this.#closing
+    let stalledMs = 0
+    while (this.#waiting.length > 0 && !signal.aborted) {
+      if (this.#underWay() < MAX_UNDER_WAY || stalledMs >= STALLED_MS) {
+        stalledMs = 0
+        this.#payNext()
+      } else stalledMs += PAUSE_MS
+      await this.#parts.clock.sleep(PAUSE_MS, signal)
+    }
+  }
+
+  close(): void {
+    this.#closing.abort()
+  }
+
+  /** Outlets of the configuration come first, of them and of the others the oldest. */
+  async #readAll(): Promise<void> {
+    const { breadcrumbs, clock, state } = this.#parts
+    const { devices } = state().policy
+    const configured = new Set(devices.map(({ name }) => name))
+    const outlets = new Set(devices.flatMap(({ name, outlets }) => outlets.map(({ outlet }) => keyOf(name, outlet))))
+    const waiting: Waiting[] = []
+    const unreadable: string[] = []
+    const orphans: string[] = []
+    for (const [index, name] of this.#unread.entries()) {
+      if (index % READ_AT_ONCE === 0) await clock.sleep(0, this.#closing.signal)
+      if (this.#closing.signal.aborted) return
+      const breadcrumb = breadcrumbs.read(name)
+      if (breadcrumb === undefined) unreadable.push(name)
+      else if (!configured.has(breadcrumb.device)) orphans.push(keyOf(breadcrumb.device, breadcrumb.outlet))
+      else {
+        const { device, outlet, offAtWallMs } = breadcrumb
+        waiting.push({ name, device, offAtWallMs, isKnown: outlets.has(keyOf(device, outlet)) })
+      }
+    }
+    waiting.sort((a, b) => Number(a.isKnown) - Number(b.isKnown) || b.offAtWallMs - a.offAtWallMs)
+    this.#waiting = waiting
+    this.#unread = []
+    this.#devices = new Map()
+    for (const { device } of waiting) this.#devices.set(device, (this.#devices.get(device) ?? 0) + 1)
+    this.#parts.feed({ kind: 'marks-found', breadcrumbs: [] })
+    this.#reportUnpayable(unreadable, orphans)
+  }
+
+  #payNext(): void {
+    const next = this.#waiting.splice(-PAID_AT_ONCE).reverse()
+    const found = next.flatMap(({ name }) => this.#parts.breadcrumbs.read(name) ?? [])
+    this.#parts.feed({ kind: 'marks-found', breadcrumbs: found.map(foundBreadcrumb) })
+    for (const { device } of next) this.#devices?.set(device, (this.#devices.get(device) ?? 1) - 1)
+  }
+
+  #underWay(): number {
+    return Object.values(this.#parts.state().intents).filter(({ claim: request }) =>
+      request.id.startsWith('breadcrumb:'),
+    ).length
+  }
+
+  #reportUnpayable(unreadable: readonly string[], orphans: readonly string[]): void {
+    const sentences: string[] = []
+    if (unreadable.length > 0) {
+      const count = unreadable.length === 1 ? '1 breadcrumb' : `${unreadable.length} breadcrumbs`
+      sentences.push(
+        `${count} cannot be read: ${few(unreadable)}. An outlet that the watchdog turned off may still be off. Check that everything that should be on is on, then remove what cannot be read from ${this.#parts.breadcrumbs.folder}.`,
+      )
+    }
+    if (orphans.length > 0) {
+      const count = orphans.length === 1 ? '1 outlet' : `${orphans.length} outlets`
+      sentences.push(
+        `The watchdog turned off ${count} whose device is no longer configured: ${few(orphans)}. Restore power by hand, then remove the matching breadcrumbs from ${this.#parts.breadcrumbs.folder}.`,
+      )
+    }
+    if (sentences.length > 0) this.#parts.note('breadcrumb-orphaned', sentences.join(' '))
+  }
+}
+
+const keyOf = (device: string, outlet: string) => outletKey({ device, outlet })
+
+function few(names: readonly string[]): string {
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : ''
+  return `${names.slice(0, MAX_NAMED).join(', ')}${more}`
+}
+
+function foundBreadcrumb({ offAtWallMs, bootId, offAtMonoMs, ...breadcrumb }: Breadcrumb): FoundBreadcrumb {
+  return { ...breadcrumb, offAt: { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } }
+}

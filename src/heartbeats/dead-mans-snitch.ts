@@ -1,0 +1,78 @@
+import { z } from 'zod'
+import { secret } from '../config/values.ts'
+import type { BeatOutcome, HeartbeatDriver, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
+import type { SettingsOf } from '../ports/settings.ts'
+import {
+  addressOf,
+  below,
+  type Call,
+  callKeys,
+  loadHttpCall,
+  missed,
+  outcomeOf,
+  unanswered,
+  withSecrets,
+} from './call.ts'
+import { cutBytes, reportLine } from './report-text.ts'
+
+/** The `dead-mans-snitch` part of a heartbeat in the configuration. */
+export const schema = z.strictObject({
+  token: secret('token').describe(
+    'The token of the snitch: the part after the last slash of its check-in URL. Whoever has it can report the watchdog as healthy.',
+  ),
+  base: z
+    .url({ protocol: /^https?$/, error: 'the address of a server is expected, such as https://nosnch.in' })
+    .prefault('https://nosnch.in')
+    .describe('Where snitches check in.'),
+  ...callKeys(),
+})
+
+type DeadMansSnitchSettings = SettingsOf<typeof schema>
+
+export const deadMansSnitchDriver = {
+  type: 'dead-mans-snitch',
+  schema,
+  create: async (name, settings) => new DeadMansSnitch(name, settings, await loadHttpCall()),
+} satisfies HeartbeatDriver<DeadMansSnitchSettings>
+
+/** Longer messages are cut there. */
+const MAX_MESSAGE_BYTES = 256
+
+/**
+ * A check-in with Dead Man's Snitch: `GET <base>/<token>?m=<message>&s=<exit status>`. An `s` of 0 is a success, any
+ * other one an error that it reports at once (plans with error notices).
+ */
+class DeadMansSnitch implements HeartbeatSender {
+  readonly name: string
+  readonly type = 'dead-mans-snitch'
+  readonly #settings: DeadMansSnitchSettings
+  readonly #call: Call
+
+  constructor(name: string, settings: DeadMansSnitchSettings, call: Call) {
+    this.name = name
+    this.#settings = settings
+    this.#call = call
+  }
+
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+    return withSecrets(async () => {
+      const { base, token, timeout, tls } = this.#settings
+      const server = addressOf(base)
+      if (server === undefined) return missed('bad-address', 'its address does not begin with https:// or http://')
+      const url = below(server, token.reveal())
+      url.searchParams.set('m', cutBytes(reportLine(report), MAX_MESSAGE_BYTES))
+      url.searchParams.set('s', report.well ? '0' : '1')
+      const answer = await this.#call({
+        url: url.href,
+        timeoutMs: timeout,
+        signal,
+        tls,
+      })
+      if (!answer.ok) return unanswered(answer)
+      if (answer.status === 404) {
+        return missed('not-found', "Dead Man's Snitch has no snitch with this token (404): copy it again")
+      }
+      return outcomeOf(answer)
+    })
+  }
+}

@@ -1,0 +1,161 @@
+import { z } from 'zod'
+import { secret } from '../config/values.ts'
+import type { HttpAnswer } from '../http-client/call.ts'
+import type { BeatOutcome, HeartbeatDriver, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
+import type { SettingsOf } from '../ports/settings.ts'
+import {
+  addressOf,
+  below,
+  type Call,
+  callKeys,
+  loadHttpCall,
+  missed,
+  NO_ADDRESS,
+  outcomeOf,
+  TAKEN,
+  unanswered,
+  withSecrets,
+} from './call.ts'
+import { cutBytes, reportText } from './report-text.ts'
+
+/** The `healthchecks` part of a heartbeat in the configuration. */
+export const schema = z
+  .strictObject({
+    url: secret('token')
+      .optional()
+      .describe(
+        'The ping URL of the check, as Healthchecks shows it: by uuid, or by ping key and slug. A secret: whoever has it can report the watchdog as healthy.',
+      ),
+    pingKey: secret('token').optional().describe('In place of `url`: the ping key of the project.'),
+    slug: z
+      .string()
+      .regex(/^[a-z0-9_-]{1,100}$/, 'a slug of a-z, 0-9, hyphens and underscores is expected')
+      .optional()
+      .describe('With `pingKey`: the slug of the check.'),
+    base: z
+      .url({ protocol: /^https?$/, error: 'the address of a server is expected, such as https://hc-ping.com' })
+      .prefault('https://hc-ping.com')
+      .describe('With `pingKey`: where pings go. Of a server of your own: `https://HOST/ping`.'),
+    create: z
+      .boolean()
+      .default(false)
+      .describe('With a slug: have the check made by its first ping (`?create=1`) where there is none.'),
+    ...callKeys(),
+  })
+  .refine(({ url, pingKey, slug }) => (url === undefined) !== (pingKey === undefined && slug === undefined), {
+    path: ['url'],
+    error: 'a ping URL is expected, or a ping key with a slug, and not both',
+  })
+  .refine(({ pingKey, slug }) => (pingKey === undefined) === (slug === undefined), {
+    path: ['slug'],
+    error: 'a ping key and a slug belong together',
+  })
+
+type HealthchecksSettings = SettingsOf<typeof schema>
+
+/** Healthchecks, hosted or a server of your own. */
+export const healthchecksDriver = {
+  type: 'healthchecks',
+  schema,
+  create: async (name, settings) => new Healthchecks(name, settings, await loadHttpCall()),
+} satisfies HeartbeatDriver<HealthchecksSettings>
+
+/** What a server stores of a body if it does not say otherwise (`PING_BODY_LIMIT`); hc-ping.com takes 100 kB. */
+const USUAL_BODY_LIMIT = 10_000
+const MAX_BODY_LIMIT = 100_000
+const MAX_ANSWER = 200
+
+/**
+ * Healthchecks' pinging API (https://healthchecks.io/docs/http_api/): success is the bare address, `/start` and `/fail`
+ * stand behind it. What was started goes down after its grace time unless it is ended, whatever else is pinged. So no call
+ * has a run id (`rid`): any end ends what any watchdog process has started, also one that was killed before it could
+ * (`Check.ping` and `Check.get_status` in hc/api/models.py of healthchecks 4.3).
+ */
+export class Healthchecks implements HeartbeatSender {
+  readonly name: string
+  readonly type = 'healthchecks'
+  readonly #settings: HealthchecksSettings
+  readonly #call: Call
+  #bodyLimit = USUAL_BODY_LIMIT
+
+  constructor(name: string, settings: HealthchecksSettings, call: Call) {
+    this.name = name
+    this.#settings = settings
+    this.#call = call
+  }
+
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+    return this.#ping(report.well ? [] : ['fail'], reportText(report), signal)
+  }
+
+  start(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+    return this.#ping(['start'], `${report.sender}: started`, signal)
+  }
+
+  #ping(action: readonly string[], body: string, signal: AbortSignal): Promise<BeatOutcome> {
+    return withSecrets(async () => {
+      const check = this.#address()
+      if (check === undefined) return missed('bad-address', NO_ADDRESS)
+      const url = below(check, ...action)
+      const answer = await this.#call({
+        url: url.href,
+        body: cutBytes(body, this.#bodyLimit),
+        headers: { 'content-type': 'text/plain; charset=utf-8' },
+        timeoutMs: this.#settings.timeout,
+        signal,
+        tls: this.#settings.tls,
+      })
+      if (!answer.ok) return unanswered(answer)
+      this.#learnLimit(answer)
+      return this.#outcome(answer)
+    })
+  }
+
+  #address(): URL | undefined {
+    const { url, pingKey, slug = '', base, create } = this.#settings
+    const address = addressOf(url?.reveal() ?? base)
+    if (address === undefined) return undefined
+    const check = pingKey === undefined ? address : below(address, pingKey.reveal(), slug)
+    if (create) check.searchParams.set('create', '1')
+    return check
+  }
+
+  #learnLimit({ headers }: HttpAnswer): void {
+    const limit = Number(headers['ping-body-limit'])
+    if (Number.isInteger(limit) && limit >= 0) this.#bodyLimit = Math.min(limit, MAX_BODY_LIMIT)
+  }
+
+  #outcome(answer: HttpAnswer): BeatOutcome {
+    const { status, text, retryAfterMs } = answer
+    // Older servers say these with 200: `OK (not found)`, `OK (rate limited)`. The ping did not count then.
+    const words = status === 200 ? text.slice(0, 100) : ''
+    if (status === 404 || /\(not found\)/i.test(words)) return missed('not-found', this.#unknown(status))
+    if (status === 429 || /\(rate limited\)/i.test(words)) {
+      return missed('rate-limited', 'Healthchecks takes at most 5 pings of a check a minute', retryAfterMs)
+    }
+    if (status === 409) {
+      return missed(
+        'ambiguous',
+        'several checks of the project have this slug (409), and none was pinged: give one of them another slug, or use the URL with its uuid',
+      )
+    }
+    if (status === 400) {
+      return missed('rejected', 'Healthchecks does not recognise the address as a check (400): copy its ping URL again')
+    }
+    // A login page or a proxy's greeting is no ping: the answers are a word or two of plain text.
+    if (status >= 200 && status < 300 && (text.length > MAX_ANSWER || text.includes('<'))) {
+      return missed('malformed-answer', `it answered ${status}, but not as Healthchecks does: is this its ping URL?`)
+    }
+    return status === 201 ? TAKEN : outcomeOf(answer)
+  }
+
+  #unknown(status: number): string {
+    const what =
+      this.#settings.slug === undefined ? 'no check with this address' : 'no check with this ping key and slug'
+    const remedy =
+      this.#settings.slug === undefined || this.#settings.create
+        ? 'copy its ping URL again'
+        : 'make one, or set `create: true`'
+    return `Healthchecks has ${what} (${status}): ${remedy}`
+  }
+}

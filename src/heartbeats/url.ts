@@ -1,0 +1,85 @@
+import { z } from 'zod'
+import { secret } from '../config/values.ts'
+import type { BeatOutcome, HeartbeatDriver, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
+import type { SettingsOf } from '../ports/settings.ts'
+import {
+  addressOf,
+  type Call,
+  callKeys,
+  loadHttpCall,
+  missed,
+  NO_ADDRESS,
+  outcomeOf,
+  unanswered,
+  withSecrets,
+} from './call.ts'
+import { cutBytes, reportText } from './report-text.ts'
+
+/** The `url` part of a heartbeat in the configuration. */
+export const schema = z.strictObject({
+  url: secret('token').describe(
+    'Called while the watchdog is healthy, and only then. A secret: whoever has it can report the watchdog as healthy.',
+  ),
+  failUrl: secret('token')
+    .optional()
+    .describe(
+      'Called instead when something is wrong. Without it nothing is called then, and the missing call raises the alarm.',
+    ),
+  method: z
+    .enum(['GET', 'POST', 'PUT', 'HEAD'])
+    .default('GET')
+    .describe(
+      'How it is called. POST and PUT carry a few lines of text: that the watchdog is healthy, or what is wrong.',
+    ),
+  token: secret('token').optional().describe('Sent as `Authorization: Bearer ...`, where the service wants that.'),
+  ...callKeys(),
+})
+
+type UrlSettings = SettingsOf<typeof schema>
+
+/** Any address. */
+export const urlDriver = {
+  type: 'url',
+  schema,
+  create: async (name, settings) => new UrlHeartbeat(name, settings, await loadHttpCall()),
+} satisfies HeartbeatDriver<UrlSettings>
+
+const MAX_BODY_BYTES = 10_000
+
+/** Whatever notices that an address is called no more. Any answer from 200 to 299 is its word that it heard us. */
+class UrlHeartbeat implements HeartbeatSender {
+  readonly name: string
+  readonly type = 'url'
+  readonly #settings: UrlSettings
+  readonly #call: Call
+
+  constructor(name: string, settings: UrlSettings, call: Call) {
+    this.name = name
+    this.#settings = settings
+    this.#call = call
+  }
+
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+    const { url, failUrl, method, token, timeout, tls } = this.#settings
+    const secret = report.well ? url : failUrl
+    if (secret === undefined) return Promise.resolve({ ok: true, silent: true })
+    return withSecrets(async () => {
+      const address = addressOf(secret.reveal())
+      if (address === undefined) return missed('bad-address', NO_ADDRESS)
+      const hasBody = method === 'POST' || method === 'PUT'
+      const answer = await this.#call({
+        url: address.href,
+        method,
+        headers: {
+          ...(hasBody ? { 'content-type': 'text/plain; charset=utf-8' } : {}),
+          ...(token === undefined ? {} : { authorization: `Bearer ${token.reveal()}` }),
+        },
+        ...(hasBody ? { body: cutBytes(reportText(report), MAX_BODY_BYTES) } : {}),
+        timeoutMs: timeout,
+        signal,
+        tls,
+      })
+      return answer.ok ? outcomeOf(answer) : unanswered(answer)
+    })
+  }
+}

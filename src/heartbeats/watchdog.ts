@@ -1,0 +1,92 @@
+import { z } from 'zod'
+import { entryName, secret } from '../config/values.ts'
+import type { BeatOutcome, HeartbeatDriver, HeartbeatReport, HeartbeatSender } from '../ports/heartbeat.ts'
+import type { SettingsOf } from '../ports/settings.ts'
+import {
+  addressOf,
+  below,
+  type Call,
+  callKeys,
+  loadHttpCall,
+  missed,
+  outcomeOf,
+  unanswered,
+  withSecrets,
+} from './call.ts'
+import { cutBytes } from './report-text.ts'
+
+const ADDRESS_EXPECTED =
+  'the address of the other watchdog is expected, such as https://watch.example.org:8000, without credentials, query or fragment'
+
+/** The `watchdog` part of a heartbeat in the configuration. */
+export const schema = z.strictObject({
+  url: z
+    .url({ protocol: /^https?$/, error: ADDRESS_EXPECTED })
+    .refine((text) => {
+      const url = URL.parse(text)
+      return url !== null && url.username === '' && url.password === '' && url.search === '' && url.hash === ''
+    }, ADDRESS_EXPECTED)
+    .describe('The HTTP address of the other watchdog. Behind a proxy, include the path.'),
+  expectedAs: entryName().describe(
+    'The name under which it expects this watchdog: that of its entry in `deadman.expect`.',
+  ),
+  token: secret('token').describe('The token of that entry there, or of its `hooks`.'),
+  ...callKeys(),
+})
+
+type WatchdogSettings = SettingsOf<typeof schema>
+
+/** Another proxmox-watchdog, elsewhere. */
+export const watchdogDriver = {
+  type: 'watchdog',
+  schema,
+  create: async (name, settings) => new WatchdogHeartbeat(name, settings, await loadHttpCall()),
+} satisfies HeartbeatDriver<WatchdogSettings>
+
+const MAX_REASONS = 20
+const MAX_REASON_BYTES = 500
+
+/**
+ * Another proxmox-watchdog that expects us: `POST /heartbeats/<name>` with `{ status: "well" | "ill", reasons, sender }`
+ * and a bearer token.
+ */
+class WatchdogHeartbeat implements HeartbeatSender {
+  readonly name: string
+  readonly type = 'watchdog'
+  readonly #settings: WatchdogSettings
+  readonly #call: Call
+
+  constructor(name: string, settings: WatchdogSettings, call: Call) {
+    this.name = name
+    this.#settings = settings
+    this.#call = call
+  }
+
+  beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome> {
+    return withSecrets(async () => {
+      const { url, expectedAs, token, timeout, tls } = this.#settings
+      const server = addressOf(url)
+      if (server === undefined) return missed('bad-address', 'its address does not begin with https:// or http://')
+      const answer = await this.#call({
+        url: below(server, 'heartbeats', expectedAs).href,
+        body: JSON.stringify({
+          status: report.well ? 'well' : 'ill',
+          reasons: report.reasons.slice(0, MAX_REASONS).map((reason) => cutBytes(reason, MAX_REASON_BYTES)),
+          sender: report.sender,
+        }),
+        headers: { 'content-type': 'application/json', authorization: `Bearer ${token.reveal()}` },
+        timeoutMs: timeout,
+        signal,
+        tls,
+      })
+      if (!answer.ok) return unanswered(answer)
+      if (answer.status === 404) {
+        return missed(
+          'not-found',
+          `the other watchdog expects no heartbeat named ${expectedAs} (404): add it to its deadman.expect`,
+        )
+      }
+      return outcomeOf(answer)
+    })
+  }
+}
