@@ -1,9 +1,7 @@
 import type { AlertPolicy, ChannelPolicy, InhibitionPolicy } from '../core/alerts/policy.ts'
 import type { AlertingConfiguration } from './alerting.ts'
-
-/** The receiver that there is where none is configured. */
-export const EVERYBODY = 'everybody'
-const ESCALATE_AFTER_MS = 300_000
+import { exactly } from './exactly.ts'
+import { receiver, route } from './schema/alerts.ts'
 
 /**
  * A dead host folds what cannot be well without it: its guests and services, by whatever label they name it. What is
@@ -17,28 +15,21 @@ const DEAD_HOST: InhibitionPolicy = {
 
 /** What deciding about alerts needs of a configuration. `channels` say what their integrations are. */
 export function toAlertPolicy(configuration: AlertingConfiguration, channels: readonly ChannelPolicy[]): AlertPolicy {
-  const { alerts, relay } = configuration
-  const everybody = {
-    name: EVERYBODY,
-    chain: channels.length === 0 ? [] : [channels.map(({ name }) => name)],
-    escalateAfterMs: ESCALATE_AFTER_MS,
-    criticalAllAtOnce: false,
-    until: 'delivered',
-  } as const
-  const receivers = alerts.receivers.length > 0 ? alerts.receivers : [everybody]
-  const rest = { matchers: [], severities: [], receivers: receivers.slice(0, 1).map(({ name }) => name), goOn: false }
-  return {
+  const { sender, drill, inhibit, disable, ...alerts } = configuration.alerts
+  const [first = everybody(channels), ...others] = alerts.receivers
+  return exactly<AlertPolicy>()({
+    ...alerts,
     channels,
-    receivers,
-    routes: [...alerts.routes, rest],
-    inhibitions: [DEAD_HOST, ...alerts.inhibit],
-    groupWaitMs: alerts.groupWaitMs,
-    groupBy: alerts.groupBy,
-    remindEveryMs: alerts.remindEveryMs,
-    expireAfterMs: alerts.expireAfterMs,
-    quietHours: alerts.quietHours,
-    relayWaitMs: relay?.waitMs,
-    disabled: alerts.disable,
-    runbookUrl: alerts.runbookUrl,
-  }
+    receivers: [first, ...others],
+    routes: [...alerts.routes, route.parse({ receivers: [first.name] })],
+    inhibitions: [DEAD_HOST, ...inhibit],
+    relayWaitMs: configuration.relay?.waitMs,
+    disabled: disable,
+  })
+}
+
+/** The receiver where none is configured: every channel at once, be they none or more than a written chain may have. */
+function everybody(channels: readonly ChannelPolicy[]) {
+  const defaults = receiver.parse({ name: 'everybody', chain: ['any'] })
+  return { ...defaults, chain: channels.length === 0 ? [] : [channels.map(({ name }) => name)] }
 }

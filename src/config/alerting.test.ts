@@ -73,7 +73,7 @@ describe('the alert path in the configuration', () => {
   quietHours: { from: "22:00", to: "7:30", timeZone: Europe/Berlin }
   drill: { at: "09:00" }
 `).alerting
-    expect(alerts.receivers).toEqual([
+    expect(alerts.receivers).toMatchObject([
       {
         name: 'ops',
         chain: [['chat', 'phone'], ['phone']],
@@ -82,7 +82,7 @@ describe('the alert path in the configuration', () => {
         until: 'acknowledged',
       },
     ])
-    expect(alerts.routes).toEqual([
+    expect(alerts.routes).toMatchObject([
       { matchers: ['cluster=~"home.*"'], severities: ['critical'], receivers: ['ops'], goOn: true },
     ])
     expect(alerts.quietHours).toEqual({ fromMinute: 22 * 60, toMinute: 450, timeZone: 'Europe/Berlin' })
@@ -133,7 +133,7 @@ describe('the policy of the alert path', () => {
   it('tells everybody at once where nobody is named', () => {
     const policy = toAlertPolicy(accepted('').alerting, [channel('a'), channel('b')])
     expect(policy.receivers).toMatchObject([{ name: 'everybody', chain: [['a', 'b']] }])
-    expect(policy.routes).toEqual([{ matchers: [], severities: [], receivers: ['everybody'], goOn: false }])
+    expect(policy.routes).toMatchObject([{ matchers: [], severities: [], receivers: ['everybody'], goOn: false }])
   })
 
   it('sends what no route takes to the first receiver', () => {

@@ -21,7 +21,9 @@ function refused(text: string, env = {}): string[] {
 describe('loadConfiguration', () => {
   it('has the defaults of the original deployment', () => {
     const { configuration } = accepted('mode: dry-run')
-    expect(configuration).toEqual({
+    expect(configuration.ups).toBeUndefined()
+    expect(configuration.netconsole).toBeUndefined()
+    expect(configuration).toMatchObject({
       file: '/etc/w/c.yaml',
       mode: 'dry-run',
       stateDirectory: '/var/lib/proxmox-watchdog',

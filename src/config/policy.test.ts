@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { toAlertPolicy } from './alert-policy.ts'
 import { loadConfiguration } from './load.ts'
 import { toPolicy } from './policy.ts'
+import { secretsOf } from './secrets-of.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
 
 const TEXT = `powerDevices:
@@ -17,12 +19,13 @@ hosts:
   - { name: b, address: 10.0.0.2 }
 `
 
-function policyOf(text: string, own: readonly string[] = []) {
+function configurationOf(text: string) {
   const loaded = loadConfiguration({ file: 'c.yaml', text, env: {} }, TEST_REGISTRIES)
   if (!loaded.ok) throw new TypeError(JSON.stringify(loaded.problems))
-  return toPolicy(loaded.configuration, own)
+  return loaded.configuration
 }
 
+const policyOf = (text: string, own: readonly string[] = []) => toPolicy(configurationOf(text), own)
 const hashOf = (text: string) => policyOf(text).hosts[0]?.mappingHash
 
 describe('toPolicy', () => {
@@ -75,4 +78,27 @@ describe('toPolicy', () => {
       policyOf(TEXT.replace('name: b,', 'name: b, runsHere: true,')).hosts.map(({ runsHere }) => runsHere),
     ).toEqual([false, true])
   })
+})
+
+it('no policy gets a secret, a login, or the settings of a driver, a probe or a channel', () => {
+  const secret = '{ env: PRIVATE }'
+  const probes = '[{ tcp: { port: 22, banner: private } }]'
+  const text = `powerDevices: [{ name: strip, driver: kasa, address: private.lan, username: private, password: ${secret} }]
+references: [{ name: gateway, address: 10.0.0.254, probes: ${probes} }]
+hosts: [{ name: a, address: 10.0.0.1, probes: ${probes}, power: [{ device: strip, outlet: 0 }] }]
+proxmox: [{ endpoints: [{ url: "https://private.lan" }], token: { id: "private@pve!a", secret: ${secret} }, ssh: { keyFile: /private } }]
+ups:
+  units: [{ name: rack, server: private.lan, upsName: private, tls: { ca: /private }, login: { username: private, password: ${secret} } }]
+  hosts: [{ host: a, units: [rack] }]
+channels: [{ name: chat, type: chat, webhook: ${secret} }]
+heartbeats: [{ name: outside, type: ping, url: ${secret} }]
+hooks: { token: ${secret} }
+relay: { token: ${secret}, peer: "http://private.lan" }
+deadman: { expect: [{ name: home, token: ${secret} }], probe: [{ name: site, address: 10.0.0.2, probes: ${probes} }] }
+`
+  const configuration = configurationOf(text)
+  const policies = [toPolicy(configuration), toAlertPolicy(configuration.alerting, [])]
+  expect(secretsOf(configuration)).toHaveLength(8)
+  expect(secretsOf(policies)).toEqual([])
+  expect(JSON.stringify(policies)).not.toMatch(/private|settings/i)
 })

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
-import type { DevicePolicy, HostPolicy, OutletPolicy, Policy } from '../core/policy.ts'
+import type { HostPolicy, OutletPolicy, Policy } from '../core/policy.ts'
 import type { DeviceRef } from '../core/power/types.ts'
-import type { Configuration, PowerDeviceConfiguration } from './configuration.ts'
+import type { Configuration, PowerDeviceConfiguration, ProbeConfiguration } from './configuration.ts'
+import { exactly } from './exactly.ts'
 import { isOwnAddress } from './own-address.ts'
 import { DEFAULT_MAX_WATTS } from './schema/power-devices.ts'
 
@@ -16,41 +17,42 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
     configuration.hosts.flatMap((host) => host.levels.flat()),
     ({ device }) => device,
   )
-  return {
+  const probeLists = new Map<string, HostPolicy['channels']>()
+  return exactly<Policy>()({
     mode: configuration.mode,
-    intervalMs: rounds.intervalMs,
-    failureThreshold: rounds.failureThreshold,
+    ...rounds,
     ...recovery,
     deviceCheckMs: configuration.deviceCheckMs,
     disabledAlerts: configuration.alerting.alerts.disable,
-    ...(configuration.ups === undefined ? {} : { ups: configuration.ups.policy }),
-    hosts: configuration.hosts.map((host): HostPolicy => {
-      return {
-        name: host.name,
-        address: host.address,
-        cluster: host.cluster,
-        channels: host.channels.map(({ name, proves }) => ({ name, proves })),
-        levels: host.levels,
-        mappingHash: mappingHash(host.levels, devices),
-        runsHere: host.runsHere || isOwnAddress(host.address, ownAddresses),
-        offHoldMs: host.offHoldMs,
-        bootGraceMs: host.bootGraceMs,
-        onWedged: host.onWedged,
-      }
+    ups: configuration.ups?.policy,
+    hosts: configuration.hosts.map((host) => ({
+      mappingHash: mappingHash(host.levels, devices),
+      ...host,
+      channels: withoutSettings(host.channels, probeLists),
+      runsHere: host.runsHere || isOwnAddress(host.address, ownAddresses),
+    })),
+    references: configuration.references.map((reference) => {
+      return { ...reference, channels: reference.channels.map(({ name }) => name) }
     }),
-    references: configuration.references.map(({ name, address, channels }) => {
-      return { name, address, channels: channels.map((channel) => channel.name) }
+    devices: powerDevices.map(({ endpoint, settings, outlets, ...device }) => {
+      return { outlets: outletsOf(outlets, refs.get(device.name) ?? []), ...device }
     }),
-    devices: powerDevices.map((device): DevicePolicy => {
-      const { name, driver, slowestCommandMs } = device
-      return { name, driver, slowestCommandMs, outlets: outletsOf(device, refs.get(name) ?? []) }
-    }),
-  }
+  })
+}
+
+/** Thousands of hosts have the same probes: they share one list. */
+function withoutSettings(probes: readonly ProbeConfiguration[], known: Map<string, HostPolicy['channels']>) {
+  const key = probes.map(({ name, proves }) => `${name} ${proves}`).join()
+  const list = known.get(key) ?? probes.map(({ name, proves }) => ({ name, proves }))
+  known.set(key, list)
+  return list
 }
 
 /** Those that are listed, and those that hosts use, which have the default limit. */
-function outletsOf(device: PowerDeviceConfiguration, refs: readonly DeviceRef[]): OutletPolicy[] {
-  const outlets = new Map<string, OutletPolicy>(device.outlets.map((outlet) => [outlet.outlet, outlet]))
+function outletsOf(listed: PowerDeviceConfiguration['outlets'], refs: readonly DeviceRef[]): OutletPolicy[] {
+  const outlets = new Map<string, OutletPolicy>(
+    listed.map((outlet) => [outlet.outlet, exactly<OutletPolicy>()(outlet)]),
+  )
   for (const ref of refs) {
     if (outlets.has(ref.outlet)) continue
     // A device that is one switch has no outlet whose watts could be limited.

@@ -1,17 +1,18 @@
-import type { Pinning } from '../tls/pinning.ts'
-import type { Secret } from './secret.ts'
+import type { ParsedFile } from './schema/configuration.ts'
 
-export type ProxmoxConfiguration = {
-  /** One of our clusters. */
-  readonly cluster: string
-  readonly endpoints: readonly { readonly url: string; readonly node?: string; readonly tls?: Pinning }[]
-  readonly auth:
-    | { readonly kind: 'token'; readonly id: string; readonly secret: Secret }
-    | { readonly kind: 'ticket'; readonly username: string; readonly password: Secret }
-  readonly tls?: Pinning
-  readonly pollMs: number
-  readonly timeoutMs: number
-  readonly journals: boolean
-  readonly startMissed: boolean
-  readonly ssh?: { readonly user: string; readonly keyFile: string; readonly port: number }
+export type ProxmoxConfiguration = Readonly<ReturnType<typeof resolveCluster>>
+
+type Cluster = ParsedFile['proxmox'][number]
+
+/** One entry of `proxmox`, together with `guests`, which applies to every cluster. */
+export function resolveCluster({ token, login, ...cluster }: Cluster, guests: ParsedFile['guests']) {
+  const endpoints = cluster.endpoints.map((endpoint) => ({ ...endpoint, url: endpoint.url.replace(/\/+$/, '') }))
+  return { ...cluster, ...guests, endpoints, auth: authOf(token, login) }
+}
+
+function authOf(token: Cluster['token'], login: Cluster['login']) {
+  if (token !== undefined) return { kind: 'token', ...token } as const
+  // The schema asks for one of the two.
+  if (login === undefined) throw new TypeError('neither a token nor a login')
+  return { kind: 'ticket', ...login } as const
 }

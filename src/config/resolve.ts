@@ -1,30 +1,26 @@
 import { dirname, resolve as resolvePath } from 'node:path'
 import type { DeviceRef } from '../core/power/types.ts'
+import { resolveAlerting } from './alerting.ts'
 import type { Finding } from './checks/finding.ts'
-import type {
-  Configuration,
-  HostConfiguration,
-  OutletConfiguration,
-  PowerDeviceConfiguration,
-  ProbeConfiguration,
-} from './configuration.ts'
-import { given } from './given.ts'
+import { upsFindings } from './checks/ups.ts'
+import type { Configuration, ProbeConfiguration } from './configuration.ts'
 import { isMap, type Path, valueAt } from './path.ts'
+import { resolveCluster } from './proxmox.ts'
 import type { Registries } from './registry.ts'
-import { resolveAlerting } from './resolve-alerting.ts'
-import { resolveProxmox } from './resolve-proxmox.ts'
-import { resolveUps, strangeUps } from './resolve-ups.ts'
 import type { ParsedFile } from './schema/configuration.ts'
+import { host as hostSchema } from './schema/hosts.ts'
+import type { ParsedDevice } from './schema/power-devices.ts'
 import type { ProbeEntry } from './schema/probes.ts'
+import { resolveUps } from './ups.ts'
 import { formatDuration } from './values.ts'
 
 /** The cluster of addresses that the dead man’s switch watches. */
-export const OUTSIDE = 'outside'
+const OUTSIDE = 'outside'
 
 export type Resolved = { readonly configuration: Configuration; readonly findings: readonly Finding[] }
 
 /**
- * From the validated file to the configuration: defaults that depend on other values, channel names, levels. The
+ * From the validated file to the configuration: defaults that depend on other values, probe names, levels. The
  * findings are what only shows once the values are known: two probes of one name, a round shorter than its probes.
  */
 export function resolveConfiguration(
@@ -33,99 +29,97 @@ export function resolveConfiguration(
   registries: Registries,
   file?: string,
 ): Resolved {
-  const { rounds, recovery } = parsed
   const watched: Watched[] = []
-  const channels = (entries: readonly ProbeEntry[], path: Path) => {
-    const resolved = entries.map((entry) => channelOf(entry, registries))
-    watched.push({ channels: resolved, path: [...path, 'probes'] })
-    return resolved
+  // A probe that is only named is the same for every host.
+  const known = new Map<ProbeEntry, ProbeConfiguration>()
+  const probesOf: ProbesOf = (entries, path) => {
+    const probes = entries.map((entry) => {
+      const probe = known.get(entry) ?? probeOf(entry, registries)
+      if (typeof entry === 'string') known.set(entry, probe)
+      return probe
+    })
+    watched.push({ probes, path: [...path, 'probes'] })
+    return probes
   }
-  const bootGraceMs = recovery.bootGrace ?? recovery.offHold
-  const configuration: Configuration = {
-    ...(file === undefined ? {} : { file }),
-    mode: parsed.mode,
-    stateDirectory: resolvePath(file === undefined ? '.' : dirname(file), parsed.stateDirectory),
-    http: parsed.http,
-    log: parsed.log,
-    history: { keepMs: parsed.history.keep },
-    rounds: { intervalMs: rounds.interval, failureThreshold: rounds.failureThreshold },
-    recovery: {
-      offHoldMs: recovery.offHold,
-      bootGraceMs,
-      startupGraceMs: recovery.startupGrace ?? rounds.interval * rounds.failureThreshold,
-      maxCyclesPerOutage: recovery.maxCyclesPerOutage,
-      maxCyclesPerDay: recovery.maxCyclesPerDay,
-      clearAfterHealthyMs: recovery.clearAfterHealthy,
-      cycleSpacingMs: recovery.cycleSpacing,
-      onWedged: recovery.onWedged,
-      heldAlertAfterMs: recovery.heldAlertAfter,
-      standbyWatts: recovery.standbyWatts,
-      stormCanaryAfterMs: recovery.stormCanaryAfter,
-    },
-    deviceCheckMs: parsed.deviceCheck,
-    references: parsed.references.map(({ name, address, probes }, index) => {
-      return { name, address, channels: channels(probes, ['references', index]) }
-    }),
-    powerDevices: parsed.powerDevices.map((device) => deviceOf(device, registries)),
-    alerting: resolveAlerting(parsed),
-    proxmox: resolveProxmox(parsed),
-    ...given({ netconsole: parsed.netconsole, ups: resolveUps(parsed) }),
-    hosts: [
-      ...parsed.hosts.map((host, index) => hostOf(host, recovery, channels(host.probes, ['hosts', index]))),
-      ...parsed.deadman.probe.map(({ name, address, probes }, index) => {
-        return outsideOf(name, address, channels(probes, ['deadman', 'probe', index]), recovery)
-      }),
-    ],
-  }
+  const configuration = configurationOf(parsed, registries, probesOf, file)
   const intervalGiven = valueAt(data, ['rounds', 'interval']) !== undefined
   const findings = [
-    ...watched.flatMap((one) => repeatedChannels(one.channels, one.path)),
-    ...strangeUps(parsed),
-    ...shortInterval(rounds.interval, slowestProbe(watched, registries), intervalGiven),
+    ...watched.flatMap(repeatedProbes),
+    ...upsFindings(parsed),
+    ...shortInterval(parsed.rounds.intervalMs, slowestProbe(watched, registries), intervalGiven),
   ]
   return { configuration, findings }
 }
 
-type Recovery = ParsedFile['recovery']
+type ProbesOf = (entries: readonly ProbeEntry[], path: Path) => readonly ProbeConfiguration[]
+
+/** Whatever is not named here passes through as the schema gives it. */
+export function configurationOf(parsed: ParsedFile, registries: Registries, probesOf: ProbesOf, file?: string) {
+  const { channels, alerts, hooks, relay, heartbeats, deadman, guests, ...sections } = parsed
+  const { rounds, recovery } = sections
+  return {
+    ...sections,
+    /** Undefined where the environment alone gave the configuration. */
+    file,
+    /** Absolute. */
+    stateDirectory: resolvePath(file === undefined ? '.' : dirname(file), parsed.stateDirectory),
+    recovery: {
+      ...recovery,
+      bootGraceMs: recovery.bootGraceMs ?? recovery.offHoldMs,
+      startupGraceMs: recovery.startupGraceMs ?? rounds.intervalMs * rounds.failureThreshold,
+    },
+    references: parsed.references.map(({ probes, ...reference }, index) => {
+      return { ...reference, channels: probesOf(probes, ['references', index]) } as const
+    }),
+    powerDevices: parsed.powerDevices.map((device) => deviceOf(device, registries)),
+    alerting: resolveAlerting(parsed),
+    proxmox: parsed.proxmox.map((cluster) => resolveCluster(cluster, guests)),
+    ups: resolveUps(parsed),
+    hosts: [
+      ...parsed.hosts.map((host, index) => hostOf(host, recovery, probesOf(host.probes, ['hosts', index]))),
+      ...outsideHosts(deadman, registries).map((host, index) => {
+        return hostOf(host, recovery, probesOf(host.probes, ['deadman', 'probe', index]))
+      }),
+    ],
+  } as const
+}
 
 function hostOf(
   host: ParsedFile['hosts'][number],
-  recovery: Recovery,
-  channels: ProbeConfiguration[],
-): HostConfiguration {
-  const offHoldMs = host.offHold ?? recovery.offHold
+  recovery: ParsedFile['recovery'],
+  resolved: readonly ProbeConfiguration[],
+) {
+  const { probes, power, fallback, offHoldMs = recovery.offHoldMs, bootGraceMs, onWedged, ...rest } = host
+  const levels = [power, fallback].filter((level) => level.length > 0).map((level) => level.map(refOf))
   return {
-    name: host.name,
-    address: host.address,
-    cluster: host.cluster,
-    channels,
-    levels: [host.power, host.fallback].filter((level) => level.length > 0).map((level) => level.map(refOf)),
-    runsHere: host.runsHere,
+    /** Its probes, under the name that they have in the policy. */
+    channels: resolved,
+    /** First choice, then fallback; empty where the host is only watched. */
+    levels: levels as readonly (readonly DeviceRef[])[],
     offHoldMs,
-    bootGraceMs: host.bootGrace ?? recovery.bootGrace ?? offHoldMs,
-    onWedged: host.onWedged ?? recovery.onWedged,
-  }
+    bootGraceMs: bootGraceMs ?? recovery.bootGraceMs ?? offHoldMs,
+    onWedged: onWedged ?? recovery.onWedged,
+    ...rest,
+  } as const
 }
 
-/** An address that is watched from outside: a host that is only watched, in a cluster of its own. */
-function outsideOf(
-  name: string,
-  address: string,
-  channels: ProbeConfiguration[],
-  recovery: Recovery,
-): HostConfiguration {
-  const { offHold: offHoldMs, onWedged } = recovery
-  const bootGraceMs = recovery.bootGrace ?? offHoldMs
-  return { name, address, cluster: OUTSIDE, channels, levels: [], runsHere: false, offHoldMs, bootGraceMs, onWedged }
+/** Addresses that are watched from outside are hosts with every default, in a cluster of their own. */
+function outsideHosts({ probe }: ParsedFile['deadman'], { probes }: Registries) {
+  if (probe.length === 0) return []
+  const schema = hostSchema(probes)
+  return probe.map((entry) => ({
+    ...schema.parse({ name: entry.name, address: entry.address, cluster: OUTSIDE }),
+    ...entry,
+  }))
 }
 
-type Watched = { readonly channels: readonly ProbeConfiguration[]; readonly path: Path }
+type Watched = { readonly probes: readonly ProbeConfiguration[]; readonly path: Path }
 
 const refOf = (ref: { device: string; outlet?: string | undefined }): DeviceRef => {
   return { device: ref.device, outlet: ref.outlet ?? '' }
 }
 
-function channelOf(entry: ProbeEntry, { probes }: Registries): ProbeConfiguration {
+function probeOf(entry: ProbeEntry, { probes }: Registries): ProbeConfiguration {
   const kind = typeof entry === 'string' ? entry : (Object.keys(entry)[0] as string)
   const declaration = probes[kind] as Registries['probes'][string]
   const settings = typeof entry === 'string' ? declaration.schema.parse({}) : entry[kind]
@@ -133,11 +127,11 @@ function channelOf(entry: ProbeEntry, { probes }: Registries): ProbeConfiguratio
   return { name: `${kind}${port}`, kind, settings, proves: declaration.provesWith(settings) }
 }
 
-function repeatedChannels(channels: readonly ProbeConfiguration[], path: Path): Finding[] {
-  return channels.flatMap((channel, index) => {
-    const first = channels.findIndex(({ name }) => name === channel.name)
+function repeatedProbes({ probes, path }: Watched): Finding[] {
+  return probes.flatMap((probe, index) => {
+    const first = probes.findIndex(({ name }) => name === probe.name)
     if (first === index) return []
-    return [{ path: [...path, index], first: [...path, first], message: `the probe ${channel.name} is given twice` }]
+    return [{ path: [...path, index], first: [...path, first], message: `the probe ${probe.name} is given twice` }]
   })
 }
 
@@ -146,8 +140,8 @@ type Slowest = { readonly ms: number; readonly name: string; readonly path: Path
 /** All probes of a round run together, so the slowest alone says how long it takes. */
 function slowestProbe(watched: readonly Watched[], { probes }: Registries): Slowest | undefined {
   let slowest: Slowest | undefined
-  for (const { channels, path } of watched) {
-    for (const [index, { kind, settings, name }] of channels.entries()) {
+  for (const { probes: own, path } of watched) {
+    for (const [index, { kind, settings, name }] of own.entries()) {
       const ms = (probes[kind] as Registries['probes'][string]).maxMs(settings)
       if (slowest === undefined || ms > slowest.ms) slowest = { ms, name, path: [...path, index] }
     }
@@ -166,19 +160,18 @@ function shortInterval(intervalMs: number, slowest: Slowest | undefined, interva
   return [{ path: ['rounds', 'interval'], first: slowest.path, message, value: formatDuration(intervalMs) }]
 }
 
-function deviceOf(parsed: unknown, { drivers }: Registries): PowerDeviceConfiguration {
-  const { name, driver, outlets, ...settings } = parsed as {
-    name: string
-    driver: string
-    outlets: readonly { outlet: string; label?: string; protected: boolean; maxWatts: number }[]
-  }
+function deviceOf(parsed: unknown, { drivers }: Registries) {
+  const { name, driver, outlets, ...settings } = parsed as ParsedDevice
   const declaration = drivers[driver] as Registries['drivers'][string]
   return {
     name,
     driver,
+    /** What is spoken to, such as its address; empty where the driver has nothing of the kind. */
     endpoint: declaration.endpoint(settings),
-    settings,
+    /** The output of the driver's own schema: only its driver knows what is in it. */
+    settings: settings as unknown,
     slowestCommandMs: declaration.slowestCommandMs(settings),
-    outlets: outlets satisfies readonly OutletConfiguration[],
-  }
+    /** Those that were listed; `toPolicy` adds those that hosts use. */
+    outlets,
+  } as const
 }

@@ -1,19 +1,52 @@
 import type { UpsPolicy } from '../core/ups/policy.ts'
-import type { Pinning } from '../tls/pinning.ts'
-import type { Secret } from './secret.ts'
+import { exactly } from './exactly.ts'
+import type { ParsedFile } from './schema/configuration.ts'
+import { stage } from './schema/ups.ts'
 
-export type UpsUnitConfiguration = {
-  readonly name: string
-  readonly server: string
-  readonly port: number
-  readonly upsName: string
-  readonly username?: string
-  readonly password?: Secret
-  readonly tls?: Pinning
+export type UpsConfiguration = Readonly<NonNullable<ReturnType<typeof resolveUps>>>
+
+/** How to reach each UPS, and what the core may know; undefined where no UPS is configured. */
+export function resolveUps(parsed: ParsedFile) {
+  const { units, hosts, primary, phases, stages = phases ?? [], pollMs, ...plan } = parsed.ups
+  if (units.length === 0) return undefined
+  return {
+    units: units.map(({ deadMs, nominalWatts, login, ...connection }) => ({ ...connection, ...login })),
+    pollMs,
+    policy: exactly<UpsPolicy>()({
+      units: units.map(({ server, port, upsName, login, tls, ...unit }) => unit),
+      hosts: hosts.map((entry) => fedHost(parsed, entry)),
+      stages: stages.length === 0 ? usualStages(hosts, primary) : stages,
+      ...plan,
+    }),
+  }
 }
 
-export type UpsConfiguration = {
-  readonly units: readonly UpsUnitConfiguration[]
-  readonly pollMs: number
-  readonly policy: UpsPolicy
+/** Keep everything for five minutes; then the secondaries; and after fifteen what goes last. */
+function usualStages(fed: ParsedFile['ups']['hosts'], primary: readonly string[]) {
+  const names = fed.map(({ host }) => host)
+  const last = primary.length > 0 ? primary : names.slice(0, 1)
+  const secondaries = names.filter((name) => !last.includes(name))
+  return [
+    { name: 'secondaries', after: '5m', hosts: secondaries },
+    { name: 'last', after: '15m', hosts: last },
+  ]
+    .filter(({ hosts }) => hosts.length > 0)
+    .map((written) => stage.parse(written))
+}
+
+/** What is not said follows from what the host has: an API, SSH, an outlet. */
+function fedHost(parsed: ParsedFile, entry: ParsedFile['ups']['hosts'][number]) {
+  const host = parsed.hosts.find(({ name }) => name === entry.host)
+  const proxmox = parsed.proxmox.find(({ cluster }) => cluster === host?.cluster)
+  const ways = [
+    ...(proxmox === undefined ? [] : (['api'] as const)),
+    ...(proxmox?.ssh === undefined ? [] : (['ssh'] as const)),
+  ]
+  const canWake = proxmox !== undefined || entry.mac !== undefined
+  const starts = [
+    'firmware' as const,
+    ...(canWake ? (['wake'] as const) : []),
+    ...((host?.power.length ?? 0) > 0 ? (['outlet'] as const) : []),
+  ]
+  return { ...entry, shutdownBy: entry.shutdownBy ?? ways, startBy: entry.startBy ?? starts }
 }

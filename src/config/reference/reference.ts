@@ -107,7 +107,7 @@ function proxmox(schema: JsonSchema): string[] {
 
 function ups(schema: JsonSchema): string[] {
   const section = schema.properties?.ups ?? {}
-  const lists = ['units', 'hosts', 'phases'].flatMap((list) => [
+  const lists = ['units', 'hosts', 'stages'].flatMap((list) => [
     `### Entries of ups.${list}`,
     keyTable(section.properties?.[list]?.items ?? {}),
   ])

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import type { Registries } from '../registry.ts'
 import { duration, entryName, secret } from '../values.ts'
+import { section } from './section.ts'
 
 /** The channel that is written as one URL; which integration that is, its scheme says. */
 export const URL_CHANNEL = 'url'
@@ -16,14 +17,19 @@ const ownKeys = () => ({
     .describe(
       'It works without our uplink to the Internet. When that is what failed, this is said by local channels. Default: false, but for `command`.',
     ),
-  rate: z
-    .strictObject({
+  rate: section(
+    {
       burst: z.int().min(1).max(1000).describe('So many messages may leave at once.'),
-      every: duration(0, HOUR_MS).describe('Then one each.'),
-    })
+      refillMs: duration(0, HOUR_MS).describe('Then one each.'),
+    },
+    { refillMs: 'every' },
+  )
     .optional()
     .describe('How many messages the service lets through. Default: what it documents.'),
 })
+
+/** Of a channel of the type `url`, the URL names the integration once it is revealed. */
+export type ParsedChannel = Readonly<z.output<z.ZodObject<ReturnType<typeof ownKeys>>> & { type: string }>
 
 /** A way to tell a person: the keys of every channel and those of its type. */
 export function channel(channels: Registries['channels']) {

@@ -1,8 +1,9 @@
 import { z } from 'zod'
-import { matcherTrouble } from '../matchers.ts'
 import type { Registries } from '../registry.ts'
 import { duration, entryName, networkAddress, secret } from '../values.ts'
+import { matcher } from './alerts.ts'
 import { probeList } from './probes.ts'
+import { section } from './section.ts'
 
 const DAY_MS = 86_400_000
 const MAX = 256
@@ -26,21 +27,16 @@ export function heartbeat(heartbeats: Registries['heartbeats']) {
   return z.discriminatedUnion('type', variants as never)
 }
 
-const expectation = z.strictObject({
+const expectation = section({
   name: entryName().describe('Name of the sender: it calls /heartbeats/NAME.'),
-  every: duration(1000, 30 * DAY_MS)
+  everyMs: duration(1000, 30 * DAY_MS)
     .optional()
     .describe('The time between two heartbeats. Without it the true period is learned.'),
-  grace: duration(0, 30 * DAY_MS)
+  graceMs: duration(0, 30 * DAY_MS)
     .optional()
     .describe('How much later than that one may come. Default: twice the period, at least 90 s.'),
   alert: z
-    .array(
-      z.string().superRefine((text, context) => {
-        const message = matcherTrouble(text)
-        if (message !== undefined) context.addIssue({ code: 'custom', message })
-      }),
-    )
+    .array(matcher())
     .min(1)
     .optional()
     .describe(
@@ -51,27 +47,24 @@ const expectation = z.strictObject({
 
 /** The outside dead man's switch. */
 export function deadman(probes: Registries['probes']) {
-  return z
-    .strictObject({
-      expect: z
-        .array(expectation)
-        .max(MAX)
-        .prefault([])
-        .describe(
-          'Whose signs of life are expected. Who falls silent, or says that it is ill, is told by our channels.',
-        ),
-      probe: z
-        .array(
-          z.strictObject({
-            name: entryName().describe('Name of the address, in messages.'),
-            address: networkAddress().describe('A public address of the site that is watched from outside.'),
-            probes: probeList(probes, ['https']).describe('What is asked each round.'),
-          }),
-        )
-        .max(MAX)
-        .prefault([])
-        .describe('Addresses that are watched from outside, so that a site that is down as a whole still pages.'),
-    })
+  return section({
+    expect: z
+      .array(expectation)
+      .max(MAX)
+      .prefault([])
+      .describe('Whose signs of life are expected. Who falls silent, or says that it is ill, is told by our channels.'),
+    probe: z
+      .array(
+        section({
+          name: entryName().describe('Name of the address, in messages.'),
+          address: networkAddress().describe('A public address of the site that is watched from outside.'),
+          probes: probeList(probes, ['https']).describe('What is asked each round.'),
+        }),
+      )
+      .max(MAX)
+      .prefault([])
+      .describe('Addresses that are watched from outside, so that a site that is down as a whole still pages.'),
+  })
     .prefault({})
     .describe(
       'The dead man’s switch for another watchdog: on a machine elsewhere this section and a channel are enough.',

@@ -3,6 +3,7 @@ import type { Registries } from '../registry.ts'
 import { entryName, networkAddress } from '../values.ts'
 import { outletNumber } from './power-devices.ts'
 import { probeList } from './probes.ts'
+import { section } from './section.ts'
 import { bootGrace, offHold, onWedged } from './sections.ts'
 
 export const DEFAULT_HOST_PROBES = ['icmp', 'https'] as const
@@ -12,7 +13,7 @@ const MAX_SUPPLIES = 8
 const powerRefs = () =>
   z
     .array(
-      z.strictObject({
+      section({
         device: z.string().min(1).describe('Name of a power device.'),
         outlet: outletNumber()
           .optional()
@@ -23,7 +24,7 @@ const powerRefs = () =>
     .prefault([])
 
 export function host(probes: Registries['probes']) {
-  return z.strictObject({
+  return section({
     name: entryName().describe('Name of the host: in messages, metrics and commands.'),
     address: networkAddress().describe('Host name or IP address that is probed. An address does not depend on DNS.'),
     cluster: entryName()
@@ -40,14 +41,14 @@ export function host(probes: Registries['probes']) {
       .boolean()
       .default(false)
       .describe('The watchdog itself runs on this host or on a guest of it: it is never cycled automatically.'),
-    offHold: offHold().optional().describe('Overrides `recovery.offHold` for this host.'),
-    bootGrace: bootGrace().optional().describe('Overrides `recovery.bootGrace` for this host.'),
+    offHoldMs: offHold().optional().describe('Overrides `recovery.offHold` for this host.'),
+    bootGraceMs: bootGrace().optional().describe('Overrides `recovery.bootGrace` for this host.'),
     onWedged: onWedged.optional().describe('Overrides `recovery.onWedged` for this host.'),
   })
 }
 
 export function reference(probes: Registries['probes']) {
-  return z.strictObject({
+  return section({
     name: entryName().describe('Name of the reference, such as `gateway`.'),
     address: networkAddress().describe('Host name or IP address that is probed.'),
     probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('What is asked each round.'),

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import type { Registries } from '../registry.ts'
 import { entryName, isUsableKey, UNUSABLE_KEY } from '../values.ts'
+import { section } from './section.ts'
 
 export const DEFAULT_MAX_WATTS = 150
 const MAX_OUTLETS = 256
@@ -17,7 +18,7 @@ export const outletNumber = () =>
     ])
     .transform(String)
 
-const outlet = z.strictObject({
+const outlet = section({
   outlet: outletNumber().describe('Number (from 0, as the device counts) or name of the outlet.'),
   label: z.string().max(64).optional().describe('What hangs on it, for people.'),
   protected: z
@@ -41,6 +42,8 @@ const ownKeys = {
     .prefault([])
     .describe('Outlets worth a word. Those that hosts use need not be listed.'),
 }
+
+export type ParsedDevice = Readonly<z.output<z.ZodObject<typeof ownKeys>> & { driver: string }>
 
 /** One device: the keys of every device and those of its driver. */
 export function powerDevice(drivers: Registries['drivers']) {

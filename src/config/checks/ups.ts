@@ -1,0 +1,62 @@
+import type { ParsedFile } from '../schema/configuration.ts'
+import { type Finding, unknownName } from './finding.ts'
+
+/** Names that stand for nothing, hosts in two stages, stages out of order. */
+export function upsFindings(parsed: ParsedFile): Finding[] {
+  const { ups, hosts } = parsed
+  const units = ups.units.map(({ name }) => name)
+  const fed = ups.hosts.map(({ host }) => host)
+  const known = hosts.map(({ name }) => name)
+  return [
+    ...repeated(units, 'units', 'name', (name) => `there are two UPSes called ${name}`),
+    ...repeated(fed, 'hosts', 'host', (name) => `${name} is listed twice`),
+    ...ups.hosts.flatMap(({ host, units: own }, index) => [
+      ...unknown(host, known, 'host', ['ups', 'hosts', index, 'host']),
+      ...own.flatMap((unit, at) => unknown(unit, units, 'UPS', ['ups', 'hosts', index, 'units', at])),
+    ]),
+    ...ups.primary.flatMap((host, index) => unknown(host, fed, 'host of a UPS', ['ups', 'primary', index])),
+    ...stageFindings(parsed, fed),
+  ]
+}
+
+function stageFindings({ ups }: ParsedFile, fed: readonly string[]): Finding[] {
+  const findings: Finding[] = []
+  const seen = new Map<string, string>()
+  const key = ups.phases === undefined ? 'stages' : 'phases'
+  let lastMs = 0
+  for (const [index, { name, hosts, afterMs }] of (ups[key] ?? []).entries()) {
+    for (const [at, host] of hosts.entries()) {
+      const path = ['ups', key, index, 'hosts', at]
+      findings.push(...unknown(host, fed, 'host of a UPS', path))
+      const first = seen.get(host)
+      if (first !== undefined) findings.push({ path, message: `${host} is in the stage ${first} already`, value: host })
+      else seen.set(host, name)
+    }
+    if (afterMs === undefined) continue
+    const path = ['ups', key, index, 'after']
+    if (afterMs < lastMs) findings.push({ path, message: `the stage ${name} would begin before the one above it` })
+    lastMs = afterMs
+  }
+  return findings
+}
+
+/** Where each kind of name is given. */
+const SECTIONS = { host: 'hosts', UPS: 'ups.units', 'host of a UPS': 'ups.hosts' } as const
+
+function unknown(
+  name: string,
+  known: readonly string[],
+  what: keyof typeof SECTIONS,
+  path: Finding['path'],
+): Finding[] {
+  return known.includes(name) ? [] : [{ path, ...unknownName(what, name, known, SECTIONS[what]) }]
+}
+
+function repeated(names: readonly string[], list: string, field: string, say: (name: string) => string): Finding[] {
+  return names.flatMap((name, index): Finding[] => {
+    const first = names.indexOf(name)
+    if (first === index) return []
+    const place = (at: number) => ['ups', list, at, field]
+    return [{ path: place(index), first: place(first), message: say(name), value: name }]
+  })
+}

@@ -1,0 +1,25 @@
+import type { AlertPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
+import type { HostPolicy, Policy } from '../../core/policy.ts'
+import type { UpsPolicy } from '../../core/ups/policy.ts'
+import { toAlertPolicy } from '../alert-policy.ts'
+import { toPolicy } from '../policy.ts'
+import { resolveConfiguration } from '../resolve.ts'
+import { configurationSchema } from '../schema/configuration.ts'
+import { TEST_REGISTRIES } from './registries.ts'
+
+// What the schema gives where nothing is written. Tests spread these and name only what differs, so a new key breaks none.
+
+const written = {
+  hosts: [{ name: 'pve1', address: '192.0.2.1' }],
+  ups: { units: [{ name: 'rack', server: '192.0.2.9' }] },
+}
+const parsed = configurationSchema(TEST_REGISTRIES).parse(written)
+const { configuration } = resolveConfiguration(parsed, written, TEST_REGISTRIES)
+const { hosts, ups, disabledAlerts: _, ...policy } = toPolicy(configuration)
+
+export const DEFAULT_POLICY: Policy = { ...policy, hosts: [] }
+export const DEFAULT_HOST = hosts[0] as HostPolicy
+export const DEFAULT_UPS = ups as UpsPolicy
+export const DEFAULT_ALERTING = configuration.alerting
+export const DEFAULT_ALERT_POLICY: AlertPolicy = toAlertPolicy(DEFAULT_ALERTING, [])
+export const DEFAULT_RECEIVER = DEFAULT_ALERT_POLICY.receivers[0] as ReceiverPolicy

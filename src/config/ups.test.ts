@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest'
+import { loadConfiguration } from './load.ts'
+import { formatProblems } from './problem.ts'
+import { TEST_REGISTRIES } from './testing/registries.ts'
+
+const STAGES = '[{ name: last, after: 2m, chargeBelow: 60, runtimeBelow: 8m, shed: [batch], hosts: [pve1] }]'
+
+/** The policy, or the problems. */
+function load(...lines: string[]) {
+  const text = `hosts: [{ name: pve1, address: 10.0.0.1 }, { name: pve2, address: 10.0.0.2 }]
+ups:
+  units: [{ name: rack, server: 10.0.0.9, deadAfter: 20s }]
+  hosts: [{ host: pve1, units: [rack] }, { host: pve2, units: [rack] }]
+  ${lines.join('\n  ')}`
+  const loaded = loadConfiguration({ file: 'c.yaml', text, env: {} }, TEST_REGISTRIES)
+  return loaded.ok ? loaded.configuration.ups?.policy : formatProblems(loaded.problems)
+}
+
+it('the keys of `ups` reach the policy in the units of the program', () => {
+  expect(load(`stages: ${STAGES}`, 'stableFor: 1m', 'returnCharge: 50')).toMatchObject({
+    units: [{ deadMs: 20_000 }],
+    stages: [{ afterMs: 120_000, chargeBelowPercent: 60, runtimeBelowMs: 480_000, shedTags: ['batch'] }],
+    stableMs: 60_000,
+    returnChargePercent: 50,
+  })
+})
+
+it('without stages the primary hosts go down after 15 minutes, and the others after 5', () => {
+  expect(load('primary: [pve2]')).toMatchObject({
+    stages: [
+      { afterMs: 300_000, hosts: ['pve1'] },
+      { afterMs: 900_000, hosts: ['pve2'] },
+    ],
+  })
+})
+
+it('`ups.phases` still means `ups.stages`', () => {
+  expect(load(`phases: ${STAGES}`)).toStrictEqual(load(`stages: ${STAGES}`))
+})
+
+it.each([STAGES, '[]'])('`ups.phases` is refused beside `stages: %s`', (stages) => {
+  expect(load(`stages: ${stages}`, `phases: ${STAGES}`)).toBe(
+    'c.yaml:6:11: ups.phases: `phases` is the former name of `stages`, and both are given; keep only `stages`',
+  )
+})
+
+it.each(['stages', 'phases'])('a problem in `ups.%s` is reported under the key that was written', (key) => {
+  expect(load(`${key}: [{ name: a, after: 1m, hosts: [nas] }]`)).toContain(`c.yaml:5:42: ups.${key}[0].hosts[0]: `)
+})
