@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./proxmox-watchdog.schema.json
-# The least that is of use: one host, the outlet that feeds it, and a reference that tells our own trouble from its.
-# This machine alone may ask; 0.0.0.0 where Prometheus does from elsewhere.
+# The smallest useful setup: one host, its outlet, and a reference that sets a network fault apart from a dead host.
+# Reachable from this machine only; use 0.0.0.0 if Prometheus runs elsewhere.
 http: { listen: 127.0.0.1 }
 
 references:

@@ -11,7 +11,7 @@ recovery:
   bootGrace: 10m
   maxCyclesPerOutage: 5
 
-# This machine alone may ask; 0.0.0.0 where Prometheus does from elsewhere.
+# Reachable from this machine only; use 0.0.0.0 if Prometheus runs elsewhere.
 http: { listen: 127.0.0.1 }
 
 references:
@@ -28,7 +28,7 @@ powerDevices:
       - { outlet: 1, label: pve2 }
       - { outlet: 2, label: pve3 }
       - { outlet: 3, label: unused }
-      # The disks of everybody: by hand only, and only with --protected.
+      # Storage for all nodes: by hand only, and only with --protected.
       - { outlet: 4, label: NAS, protected: true, maxWatts: 150 }
       - { outlet: 5, label: pve4 }
 

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=./proxmox-watchdog.schema.json
-# Three Proxmox nodes on one strip, their API read from every node's point of view, two ways to tell, one outside.
+# Three Proxmox nodes on one strip, their API read from every node's point of view, two channels, one heartbeat.
 mode: dry-run
 
-# This machine alone may ask; 0.0.0.0 where Prometheus does from elsewhere.
+# Reachable from this machine only; use 0.0.0.0 if Prometheus runs elsewhere.
 http: { listen: 127.0.0.1 }
 
 references:
@@ -26,7 +26,7 @@ proxmox:
       - { node: pve3, url: "https://192.168.1.107:8006" }
 # Guests that did not start with their node are started again.
 guests: { startMissed: true }
-# The last words of kernels; docs/reboots.md says how a node sends them.
+# The last kernel messages before a crash; docs/reboots.md says how a node sends them.
 netconsole: { port: 6666 }
 
 channels:

@@ -4,7 +4,7 @@
 
 mode: dry-run
 
-# This machine alone may ask; 0.0.0.0 where Prometheus does from elsewhere.
+# Reachable from this machine only; use 0.0.0.0 if Prometheus runs elsewhere.
 http: { listen: 127.0.0.1 }
 
 references:

@@ -1,4 +1,4 @@
-import { criticalIsTold, inhibitsEverywhere } from './checks/critical.ts'
+import { criticalIsDelivered, inhibitsEverywhere } from './checks/critical.ts'
 import { deadManInhibited, deadMansSwitch } from './checks/dead-man.ts'
 import { receiversOfRoutes, receiversThemselves } from './checks/receivers.ts'
 import { twoRelays } from './checks/relays.ts'
@@ -18,7 +18,7 @@ const CHECKS: readonly Check[] = [
   timeIntervals,
   deadMansSwitch,
   deadManInhibited,
-  criticalIsTold,
+  criticalIsDelivered,
   inhibitsEverywhere,
   repeatEqualsGroup,
   twoRelays,
@@ -30,7 +30,7 @@ const CHECKS: readonly Check[] = [
 
 export type PlacedFinding = Finding & { readonly line?: number; readonly column?: number }
 
-/** Where an alert goes: one receiver each, with how often it is told again while it goes on firing. */
+/** Where an alert goes: one receiver each, with how often it is sent again while it goes on firing. */
 export type Way = { readonly receiver: string; readonly tellsSomebody: boolean; readonly everyMs: number }
 
 export type Report = {
@@ -43,18 +43,18 @@ export type Report = {
 
 /** Reads a parsed alertmanager.yml as Alertmanager does, and names its traps. Never throws, whatever its shape. */
 export function checkAlertmanager(source: Source, options: CheckOptions): Report {
-  const told: Finding[] = []
-  const model = modelOf(source, options, told)
-  for (const check of CHECKS) told.push(...check(model))
+  const findings: Finding[] = []
+  const model = modelOf(source, options, findings)
+  for (const check of CHECKS) findings.push(...check(model))
   return {
-    findings: placed(told, source),
+    findings: placed(findings, source),
     deadMan: ways(model, deadManLabels(options)),
     critical: ways(model, CRITICAL),
     model,
   }
 }
 
-/** Findings with their places, in the order of the file; the same one twice is told once. */
+/** Findings with their places, in the order of the file; the same one twice is reported once. */
 export function placed(findings: readonly Finding[], source: Source): readonly PlacedFinding[] {
   const seen = new Set<string>()
   return findings
@@ -67,10 +67,10 @@ export function placed(findings: readonly Finding[], source: Source): readonly P
 }
 
 function ways(model: Model, labels: Labels): readonly Way[] {
-  const { all, told } = waysOf(model, labels)
+  const { all, notifying } = waysOf(model, labels)
   return all.map((route) => ({
     receiver: route.receiver,
-    tellsSomebody: told.includes(route),
+    tellsSomebody: notifying.includes(route),
     everyMs: periodMs(route),
   }))
 }

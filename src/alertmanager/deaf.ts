@@ -4,7 +4,8 @@ export type Deaf = { readonly what: string; readonly answer: string; readonly re
 const ITSELF: Deaf = {
   what: "Alertmanager's own API, which takes alerts in",
   answer: 'It answers notifications with 400',
-  remedy: 'Give the address of what is to tell people. Alertmanager itself is named in prometheus.yml, not here.',
+  remedy:
+    'Give the address of the service that notifies people. Alertmanager itself is named in prometheus.yml, not here.',
 }
 
 const another = (what: string, remedy: string): Deaf => ({
@@ -21,18 +22,21 @@ const KNOWN: readonly (readonly [address: RegExp, deaf: Deaf])[] = [
   [/^[^/]*\/(?:.*\/)?api\/v2\/(?:alerts(?:\/groups)?|silences?|status|receivers)\/*$/, ITSELF],
   [/^(?:[^/]*:9093|[^/]*alertmanager[^/]*|[^/]*\/(?:.*\/)?alertmanager)\/(?:.*\/)?api\/v1\/alerts\/*$/i, ITSELF],
   [/^[^/]*:9093\/*(?:-\/(?:healthy|ready|reload)\/*)?$/, ITSELF],
-  [/^[^/]*:9090\/(?:.*\/)?(?:api\/v1\/.*)?$/, another('Prometheus', 'Give the address of what is to tell people.')],
+  [
+    /^[^/]*:9090\/(?:.*\/)?(?:api\/v1\/.*)?$/,
+    another('Prometheus', 'Give the address of the service that notifies people.'),
+  ],
   [
     /^(?:\w+\.)?discord(?:app)?\.com\/api\/(?:v\d+\/)?webhooks\//,
-    another('a webhook of Discord', 'Use `discord_configs`, or post to proxmox-watchdog.'),
+    another('a Discord webhook', 'Use `discord_configs`, or post to proxmox-watchdog.'),
   ],
-  [/^hooks\.slack(?:-gov)?\.com\/services\//, another('a webhook of Slack', 'Use `slack_configs`.')],
+  [/^hooks\.slack(?:-gov)?\.com\/services\//, another('a Slack webhook', 'Use `slack_configs`.')],
   [
     /^[^/]*\.webhook\.office\.com\//,
-    another('a webhook of Microsoft Teams', 'Use `msteams_configs` (0.26) or `msteamsv2_configs` (0.28).'),
+    another('a Microsoft Teams webhook', 'Use `msteams_configs` (0.26) or `msteamsv2_configs` (0.28).'),
   ],
-  [/^api\.telegram\.org\//, another('the API of Telegram', 'Use `telegram_configs`.')],
-  [/^api\.pushover\.net\//, another('the API of Pushover', 'Use `pushover_configs`.')],
+  [/^api\.telegram\.org\//, another('the Telegram API', 'Use `telegram_configs`.')],
+  [/^api\.pushover\.net\//, another('the Pushover API', 'Use `pushover_configs`.')],
 ]
 
 export function deafAddress(url: string): Deaf | undefined {

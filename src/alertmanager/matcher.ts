@@ -27,7 +27,8 @@ export function matcher(name: string, operator: Operator, value: string): Parsed
     return { ok: true, matcher: { name, operator, value, test: (found) => (found === value) === (operator === '=') } }
   }
   const expression = goRegExp(value)
-  if (!expression.ok) return { ok: false, sentence: `its regular expression is none of Go: ${expression.sentence}` }
+  if (!expression.ok)
+    return { ok: false, sentence: `its regular expression is not valid in Go: ${expression.sentence}` }
   const { test, since } = expression
   return {
     ok: true,
@@ -35,7 +36,7 @@ export function matcher(name: string, operator: Operator, value: string): Parsed
       name,
       operator,
       value,
-      ...(test === undefined ? {} : { test: (found) => test(found) === (operator === '=~') }),
+      test: test && ((found) => test(found) === (operator === '=~')),
     },
     since,
   }
@@ -56,7 +57,7 @@ export function parseMatchers(text: string): ParsedMatchers {
   const newer = readUtf8Matchers(text)
   if (newer === undefined) return classic
   const made = compiled(newer)
-  return made.ok ? { since: '0.27', ...made } : made
+  return made.ok ? { ...made, since: made.since ?? '0.27' } : made
 }
 
 function compiled(raw: readonly RawMatcher[]): ParsedMatchers {
@@ -68,7 +69,7 @@ function compiled(raw: readonly RawMatcher[]): ParsedMatchers {
     matchers.push(made.matcher)
     since ??= made.since
   }
-  return { ok: true, matchers, ...(since === undefined ? {} : { since }) }
+  return { ok: true, matchers, since }
 }
 
 type Raw = Result<{ matchers: readonly RawMatcher[] }>
@@ -77,9 +78,9 @@ function readClassic(text: string): Raw {
   const matchers: RawMatcher[] = []
   for (const part of partsOf(text.replace(/^\{/, '').replace(/\}$/, ''))) {
     const [, name = '', operator, raw = ''] = MATCHER.exec(part) ?? []
-    if (operator === undefined) return { ok: false, sentence: 'this is no matcher, such as severity="critical"' }
+    if (operator === undefined) return { ok: false, sentence: 'this is not a matcher, such as severity="critical"' }
     const value = unquoted(raw)
-    if (value === undefined) return { ok: false, sentence: 'a double quote stands where none may, or one is missing' }
+    if (value === undefined) return { ok: false, sentence: 'a double quote is misplaced or missing' }
     matchers.push({ name, operator: operator as Operator, value })
   }
   return { ok: true, matchers }

@@ -28,14 +28,14 @@ export type Model = {
 
 export type Check = (model: Model) => readonly Finding[]
 
-/** What could not be read is told in `told`, and left out of the model. */
-export function modelOf(source: Source, options: CheckOptions, told: Finding[]): Model {
+/** What could not be read is reported in `findings`, and left out of the model. */
+export function modelOf(source: Source, options: CheckOptions, findings: Finding[]): Model {
   const root = new Entry(source.data)
   const receivers = receiversOf(root)
   const notes = readGrammar(root)
   const route = routesOf(root.get('route'), notes)
   const inhibitions = inhibitionsOf(root, notes)
-  told.push(...notes.findings, ...needsNewer(notes.needs))
+  findings.push(...notes.findings, ...needsNewer(notes.needs))
   return { options, root, route, receivers, webhooks: webhooksOf(receivers, root), inhibitions, needs: notes.needs }
 }
 
@@ -53,13 +53,13 @@ export function integrationsOf({ receivers }: Model, { receiver }: Route): Recei
   return receivers.find(({ name }) => name === receiver)?.integrations ?? []
 }
 
-/** The routes of an alert, apart by whether anybody is told there. */
+/** The routes of an alert, apart by whether anybody is notified there. */
 export function waysOf(
   model: Model,
   labels: Labels,
-): { readonly all: readonly Route[]; readonly told: readonly Route[] } {
+): { readonly all: readonly Route[]; readonly notifying: readonly Route[] } {
   const all = resolve(model.route, labels)
-  return { all, told: all.filter((route) => integrationsOf(model, route).some(({ isDeaf }) => !isDeaf)) }
+  return { all, notifying: all.filter((route) => integrationsOf(model, route).some(({ isDeaf }) => !isDeaf)) }
 }
 
 /** Where the receiver of a route is written: with the route, or with the nearest one above it that names it. */

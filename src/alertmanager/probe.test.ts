@@ -73,10 +73,10 @@ describe('asking the addresses', () => {
   })
 
   it('says nothing of any other answer, and that there was none', async () => {
-    const [well, refuses] = [await serve(() => ({ status: 200 })), await serve(() => ({ status: 401 }))]
+    const [healthy, refuses] = [await serve(() => ({ status: 200 })), await serve(() => ({ status: 401 }))]
     const nobody = `http://127.0.0.1:${await closedPort()}/hunter2`
     const found = await probe(
-      { url: `${well.url}/` },
+      { url: `${healthy.url}/` },
       { url: `${refuses.url}/` },
       { url: nobody },
       { url_file: '/x' },

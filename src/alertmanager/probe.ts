@@ -8,7 +8,7 @@ const ASK_MS = 5_000
 const NO_HEAD = new Set([405, 501])
 
 /**
- * Asks each address of a webhook once, with HEAD, and tells of redirects and of what is not reached from here. Certificates
+ * Asks each address of a webhook once, with HEAD, and reports redirects and what is not reached from here. Certificates
  * are not looked at, and no credentials are shown.
  */
 export async function probeWebhooks(webhooks: readonly Webhook[], signal: AbortSignal): Promise<readonly Finding[]> {
@@ -29,14 +29,14 @@ async function probe(hook: Webhook, url: string, signal: AbortSignal): Promise<F
       timeoutMs: ASK_MS,
       signal,
       tls: { verify: false },
-      ...(method === 'POST' ? { body: '' } : {}),
+      body: method === 'POST' ? '' : undefined,
     })
   let answer = await ask('HEAD')
   if (answer.ok && NO_HEAD.has(answer.status)) answer = await ask('POST')
   if (!answer.ok) {
     return finding('warning', 'url-unreachable', addressEntry(hook), {
       sentence: `${shownAddress(url)} does not answer here: ${answer.sentence}.`,
-      why: 'If Alertmanager does not reach it either, nobody is told.',
+      why: 'If Alertmanager does not reach it either, nobody is notified.',
       remedy: 'Ask from the machine on which Alertmanager runs.',
     })
   }
@@ -68,7 +68,7 @@ function redirected(status: number, followed: boolean): Pick<Finding, 'severity'
   }
   if (followed && [301, 302, 303].includes(status)) {
     const why =
-      'Alertmanager follows it, the POST then becomes an empty GET, and that counts as delivered: every alert is lost without a word.'
+      'Alertmanager follows it, the POST then becomes an empty GET, and that counts as delivered: every alert is lost without notice.'
     return { severity: 'error', why }
   }
   return { severity: 'error', why: 'Alertmanager does not follow it: every notification fails.' }

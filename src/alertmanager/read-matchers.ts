@@ -6,7 +6,7 @@ import { type Matcher, matcher, type Operator, parseMatchers } from './matcher.t
 /** Stands for one that cannot be read: it never matches, so that its route does not seem to take everything. */
 const NEVER: Matcher = { name: '', operator: '=', value: '' }
 
-/** A list of matchers; one that is none is told. */
+/** A list of matchers; one that is none is reported. */
 export function matchersOf(list: Entry, notes: Notes): Matcher[] {
   if (list.given && list.value !== null && !Array.isArray(list.value)) {
     invalid(list, 'a list is expected', notes)
@@ -15,7 +15,7 @@ export function matchersOf(list: Entry, notes: Notes): Matcher[] {
   return list.items().flatMap((entry) => {
     // Nothing is an empty text, which holds no matcher.
     const text = entry.value === null ? '' : entry.text()
-    const parsed = text === undefined ? { ok: false as const, sentence: 'this is no text' } : parseMatchers(text)
+    const parsed = text === undefined ? { ok: false as const, sentence: 'this is not text' } : parseMatchers(text)
     if (!parsed.ok) {
       invalid(entry, parsed.sentence, notes)
       return [NEVER]

@@ -18,11 +18,11 @@ export function receiverText(
     ] as const
   ).map(([letter, relay]) => webhook(hookAddress(relay), letter))
   return `route:
-  # Of your own route keep what it has; everything goes to the relays unless another route takes it.
+  # Keep what your own route already has; everything goes to the relays unless another route takes it.
   receiver: ${NAME}
   group_by: [alertname, cluster]
   routes:
-    # The sign of life. Told every minute: it is looked at every 30s, and told if the last time is longer ago than 45s.
+    # The sign of life. Sent every minute: it is evaluated every 30s, and sent if the last time was over 45s ago.
     - matchers: [${quoted(`alertname=${JSON.stringify(deadMan)}`)}]
       receiver: ${NAME}
       group_wait: 0s
@@ -32,7 +32,7 @@ export function receiverText(
 receivers:
   - name: ${NAME}
     # Two entries, no load balancer: Alertmanager delivers to each of them and keeps a log for each. The relays agree on
-    # who of them tells you.
+    # which of them notifies you.
     webhook_configs:
 ${entries.join('')}`
 }

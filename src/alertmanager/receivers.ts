@@ -5,7 +5,7 @@ export type Integration = {
   /** `webhook`, `email`, `slack`, ... */
   readonly kind: string
   readonly entry: Entry
-  /** A webhook whose address takes no notifications: nobody is told there. */
+  /** A webhook whose address takes no notifications: nobody is notified there. */
   readonly isDeaf: boolean
 }
 

@@ -23,7 +23,7 @@ type Inherited = Pick<Route, 'receiver' | 'groupIntervalMs' | 'repeatIntervalMs'
 /** `dispatch.DefaultRouteOpts` of Alertmanager. */
 const DEFAULTS: Inherited = { receiver: '', groupIntervalMs: 300_000, repeatIntervalMs: 14_400_000 }
 
-/** The tree of routes as `dispatch.NewRoute` builds it. What cannot be read is told and left out. */
+/** The tree of routes as `dispatch.NewRoute` builds it. What cannot be read is reported and left out. */
 export function routesOf(entry: Entry, notes: Notes, above: Inherited = DEFAULTS): Route {
   const groupIntervalMs = interval(entry.get('group_interval'), above.groupIntervalMs)
   const repeatIntervalMs = interval(entry.get('repeat_interval'), above.repeatIntervalMs)
@@ -63,14 +63,14 @@ export function everyRoute(route: Route): readonly Route[] {
 }
 
 /**
- * How often what goes on firing is told again: notifications leave only when a group is looked at, every `group_interval`,
+ * How often what goes on firing is sent again: notifications leave only when a group is looked at, every `group_interval`,
  * and then only if the last one is longer ago than `repeat_interval`, which that exactly one interval ago never is.
  */
 export function periodMs({ groupIntervalMs, repeatIntervalMs }: Route): number {
   return (Math.floor(repeatIntervalMs / groupIntervalMs) + 1) * groupIntervalMs
 }
 
-/** Where it is none, reading the grammar has told that. */
+/** Where it is none, reading the grammar has reported that. */
 function interval(entry: Entry, inheritedMs: number): number {
   const ms = parseDuration(entry.text() ?? '') ?? 0
   return ms > 0 ? ms : inheritedMs

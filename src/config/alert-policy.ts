@@ -4,8 +4,8 @@ import { exactly } from './exactly.ts'
 import { receiver, route } from './schema/alerts.ts'
 
 /**
- * A dead host folds what cannot be well without it: its guests and services, by whatever label they name it. What is
- * said of its power is not folded: that is what is being done about it.
+ * A dead host inhibits alerts of what depends on it: its guests and services, by whatever label they name it. What is
+ * said of its power is not inhibited: that is what is being done about it.
  */
 const DEAD_HOST: InhibitionPolicy = {
   source: ['alertname=~"ProxmoxHostDown|ProxmoxHostWedged|PveNodeOffline"'],

@@ -130,7 +130,7 @@ describe('the policy of the alert path', () => {
     rate: { burst: 1, refillMs: 1 },
   })
 
-  it('tells everybody at once where nobody is named', () => {
+  it('notifies everybody at once where nobody is named', () => {
     const policy = toAlertPolicy(accepted('').alerting, [channel('a'), channel('b')])
     expect(policy.receivers).toMatchObject([{ name: 'everybody', chain: [['a', 'b']] }])
     expect(policy.routes).toMatchObject([{ matchers: [], severities: [], receivers: ['everybody'], goOn: false }])
@@ -148,7 +148,7 @@ describe('the policy of the alert path', () => {
 describe('risks of the alert path', () => {
   const codes = (text: string) => risks(accepted(text)).map(({ code }) => code)
 
-  it('warns of acting with nobody to tell, with one way only, and with nobody outside', () => {
+  it('warns of acting with nobody to notify, with one way only, and with nobody outside', () => {
     expect(codes('mode: act')).toContain('acting-untold')
     expect(codes('mode: dry-run')).not.toContain('acting-untold')
     const one = codes('mode: act\nchannels: [{ name: chat, type: chat, webhook: { env: A } }]')

@@ -1,7 +1,8 @@
+import { isRecord } from '../core/json.ts'
 import type { Configuration } from './configuration.ts'
 import type { JsonSchema } from './json-schema.ts'
 import type { Written } from './load.ts'
-import { isMap, type Path } from './path.ts'
+import { type Path } from './path.ts'
 import { alternatives } from './schema-walk.ts'
 import { formatDuration } from './values.ts'
 
@@ -20,7 +21,7 @@ export function complete(configuration: Configuration, written: Written, schema:
     if (variable !== undefined) remarks.push({ path, remark: `from ${variable}` })
     const items = described.items
     if (Array.isArray(value)) return value.map((item, index) => (items ? walk(item, items, [...path, index]) : item))
-    if (!isMap(value)) return value
+    if (!isRecord(value)) return value
     const fitting = alternatives(described, value)
     const properties = fitting.length === 1 ? (fitting[0]?.properties ?? {}) : {}
     const full: Record<string, unknown> = {}
@@ -31,13 +32,13 @@ export function complete(configuration: Configuration, written: Written, schema:
       else if (known !== undefined && !isEmpty(known)) {
         const value = byDefault(known, at)
         // A section of lists of which none was written says nothing.
-        if (!isMap(value) || Object.keys(value).length > 0) full[key] = value
+        if (!isRecord(value) || Object.keys(value).length > 0) full[key] = value
       }
     }
     return full
   }
   const byDefault = (described: JsonSchema, path: Path): unknown => {
-    if (isMap(described.default)) return walk(described.default, described, path)
+    if (isRecord(described.default)) return walk(described.default, described, path)
     remarks.push({ path, remark: 'default' })
     return described.default
   }
@@ -57,7 +58,7 @@ function keysInOrder(value: Record<string, unknown>, properties: Record<string, 
 function isEmpty(schema: JsonSchema): boolean {
   if (schema.default === undefined) return true
   if (Array.isArray(schema.default)) return schema.default.length === 0
-  return isMap(schema.default) && Object.keys(schema.default).length === 0 && schema.properties === undefined
+  return isRecord(schema.default) && Object.keys(schema.default).length === 0 && schema.properties === undefined
 }
 
 /** Defaults that follow from other values; the schema cannot know them. */

@@ -1,5 +1,6 @@
 import type { z } from 'zod'
-import { isMap, type Path, valueAt } from './path.ts'
+import { isRecord } from '../core/json.ts'
+import { type Path, valueAt } from './path.ts'
 import { clearDuration, nearestBoolean } from './shown-value.ts'
 import { plainWord } from './slips/as-seen.ts'
 import { DURATION_EXPECTED, VARIABLE_EXPECTED } from './values.ts'
@@ -53,7 +54,7 @@ function booleanOf(word: string): boolean | undefined {
   return nearest === undefined || /^[01]$/.test(word) ? undefined : nearest === 'true'
 }
 
-/** The words that may stand there; undefined where it is no choice of words. */
+/** The words that may stand there; undefined where it is not a choice of words. */
 function optionsOf(issue: Issue): readonly string[] | undefined {
   if (issue.code === 'invalid_value') return issue.values.map(String)
   if (issue.code !== 'invalid_union') return undefined
@@ -65,7 +66,7 @@ function withValue(data: unknown, path: Path, value: unknown): unknown {
   const [step, ...rest] = path
   if (step === undefined) return value
   if (Array.isArray(data)) return data.with(step as number, withValue(data[step as number], rest, value))
-  if (!isMap(data)) return data
+  if (!isRecord(data)) return data
   const copy = Object.assign(Object.create(Object.getPrototypeOf(data)), data) as Record<string, unknown>
   Object.defineProperty(copy, step, {
     value: withValue(data[step], rest, value),

@@ -56,7 +56,7 @@ describe('readDocument', () => {
     ])
   })
 
-  it('tells the first slips of a text of nothing else, and how many follow', () => {
+  it('reports the first slips of a text of nothing else, and how many follow', () => {
     const shown = (text: string) => read(text).problems.map(({ line, message }) => [line, message])
     const slips = shown('- a: b: c\n'.repeat(300))
     expect(slips).toHaveLength(9)

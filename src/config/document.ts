@@ -67,17 +67,17 @@ export function tooLarge(bytes?: number): string {
 
 type SyntaxProblem = { readonly offset?: number; readonly message: string }
 
-/** One mistake makes the parser stumble several times over the same line: that is told once. */
+/** One error makes the parser stumble several times over the same line: that is reported once. */
 function syntaxProblems(slips: readonly Slip[], text: string): SyntaxProblem[] {
-  const told = new Map<string, SyntaxProblem>()
+  const problems = new Map<string, SyntaxProblem>()
   for (const { code, offset } of slips.toSorted((a, b) => a.offset - b.offset)) {
     const line = text.lastIndexOf('\n', offset - 1)
     const key = code === 'DUPLICATE_KEY' ? `key ${offset}` : `line ${line}`
-    if (!told.has(key)) told.set(key, { offset, message: yamlSentence(code, text, offset) })
+    if (!problems.has(key)) problems.set(key, { offset, message: yamlSentence(code, text, offset) })
   }
-  const all = [...told.values()]
+  const all = [...problems.values()]
   if (all.length <= MAX_PROBLEMS) return all
   return [...all.slice(0, MAX_PROBLEMS), { message: andMore(all.length - MAX_PROBLEMS) }]
 }
 
-const andMore = (count: number) => `and ${count} more places like these`
+const andMore = (count: number) => `and ${count} more ${count === 1 ? 'place' : 'places'} like these`

@@ -43,7 +43,7 @@ export function renderInitialConfiguration(initial: InitialConfiguration): strin
     ...powerDevice(initial, device),
     ...channels(),
     'hosts:',
-    ...(known.length === 0 ? ['  # No host is known yet: take the signs away below, and fill the addresses in.'] : []),
+    ...(known.length === 0 ? ['  # No host is known yet: uncomment the lines below, and fill in the addresses.'] : []),
     ...uniqueNames(known).flatMap((guess) => hostLines(guess, device, '  ')),
     ...unknown.flatMap((guess) => hostLines(guess, device, '  # ')),
     '  # A machine without a power device is only watched:',
@@ -60,7 +60,7 @@ function head(): string[] {
     '# Configuration of proxmox-watchdog. `proxmox-watchdog config check` says what is wrong or risky with it;',
     '# `proxmox-watchdog config schema > proxmox-watchdog.schema.json` helps editors to complete and check it.',
     '',
-    '# dry-run: watch and tell each power cycle that would have happened. When the mapping is proven',
+    '# dry-run: watch and report each power cycle that would have happened. When the mapping is proven',
     '# (`proxmox-watchdog outlets verify HOST`) and the night was quiet, change it to act.',
     'mode: dry-run',
     '',
@@ -72,7 +72,7 @@ function head(): string[] {
     'rounds: { interval: 30s, failureThreshold: 3 }',
     'recovery:',
     '  offHold: 10m            # between OFF and ON',
-    '  bootGrace: 10m          # after ON, before silence counts again',
+    '  bootGrace: 10m          # after ON, before missed replies count again',
     '  maxCyclesPerOutage: 5   # then it is left to a person',
     '',
   ]
@@ -81,7 +81,7 @@ function head(): string[] {
 function references(gateway: string | undefined): string[] {
   const found = gateway !== undefined && isNetworkAddress(gateway)
   return [
-    '# What answers when our own network is well. Without one, a loose cable of ours looks like dead hosts.',
+    '# What responds while the network is healthy. Without one, a loose cable on this machine looks like dead hosts.',
     'references:',
     `  ${found ? '' : '# '}- { name: gateway, address: ${found ? JSON.stringify(gateway) : 'ADDRESS'}, probes: [icmp] }`,
     '',
@@ -118,10 +118,10 @@ function powerDevice({ device }: InitialConfiguration, name: string): string[] {
   ]
 }
 
-/** Who is told is known to nobody but the owner; what it looks like is shown. */
+/** Only the owner knows whom to notify; what it looks like is shown. */
 function channels(): string[] {
   return [
-    '# Who is told, and who notices when nobody is told any more (docs/alerting.md). `proxmox-watchdog alerts test` proves it.',
+    '# Who is notified, and who notices when the watchdog stops (docs/alerting.md). `proxmox-watchdog alerts test` proves it.',
     '# channels:',
     '#   - { name: phone, type: ntfy, topic: { env: NTFY_TOPIC } }',
     '#   - { name: chat, type: discord, webhook: { env: DISCORD_WEBHOOK } }',
@@ -147,7 +147,7 @@ function guessHost(outlet: InitialOutlet, addresses: Readonly<Record<string, str
     : { outlet, name: usable }
 }
 
-/** Two outlets with one alias are the two supplies of one machine, or a mistake: only a person can tell. */
+/** Two outlets with one alias are the two supplies of one machine, or an oversight: only a person can tell. */
 function uniqueNames(guesses: readonly Guess[]): Guess[] {
   const seen = new Set<string>()
   return guesses.map((guess) => {

@@ -1,7 +1,8 @@
 import { isIP } from 'node:net'
 import type { z } from 'zod'
+import { isRecord } from '../core/json.ts'
 import type { JsonSchema } from './json-schema.ts'
-import { isMap, listOf, type Path, valueAt } from './path.ts'
+import { listOf, type Path, valueAt } from './path.ts'
 import { keysAt } from './schema-walk.ts'
 import { nearestBoolean, nearestDuration } from './shown-value.ts'
 import { AN_ADDRESS, DURATION_EXPECTED, isNetworkAddress, NAME_EXPECTED } from './values.ts'
@@ -84,7 +85,7 @@ function listLines(value: unknown, path: Path, { data, schema }: Around): readon
     ]
   const one = key === 'probes' ? probeMeant(value, keysAt(schema(), data, entry)) : entryMeant(value, entry, data)
   if (one !== undefined && ['power', 'fallback', 'probes'].includes(String(key))) return [asLine(path, [one])]
-  if (!isMap(value)) {
+  if (!isRecord(value)) {
     const areMaps = key !== 'probes' && keysAt(schema(), data, entry).length > 0
     return one === undefined && areMaps ? undefined : [asLine(path, [one ?? value])]
   }
@@ -93,7 +94,7 @@ function listLines(value: unknown, path: Path, { data, schema }: Around): readon
   const isHosts = key === 'hosts' || key === 'references'
   if (isHosts && !keysAt(schema(), data, entry).includes(name) && typeof inner === 'string' && isNetworkAddress(inner))
     return [`- ${asLine(entry, { name, address: inner })}`]
-  if (isMap(inner)) return isHosts ? [`- name: ${name}`] : undefined
+  if (isRecord(inner)) return isHosts ? [`- name: ${name}`] : undefined
   return [`- ${asLine([name], inner)}`]
 }
 
@@ -103,10 +104,12 @@ function entryMeant(value: unknown, path: Path, data: unknown): unknown {
   if (typeof path.at(-1) !== 'number' || Array.isArray(value)) return undefined
   if (list === 'power' || list === 'fallback') {
     const devices = listOf(valueAt(data, ['powerDevices']))
-    const [name] = devices.flatMap((device) => (isMap(device) && typeof device.name === 'string' ? [device.name] : []))
+    const [name] = devices.flatMap((device) =>
+      isRecord(device) && typeof device.name === 'string' ? [device.name] : [],
+    )
     return powerMeant(value, devices.length === 1 ? name : undefined)
   }
-  if (isMap(value)) return undefined
+  if (isRecord(value)) return undefined
   if (list === 'outlets') return /^\d{1,5}$/.test(String(value)) ? { outlet: Number(value) } : undefined
   if (list === 'endpoints') {
     const { address, port = 8006 } = addressMeant(String(value)) ?? {}
@@ -134,11 +137,11 @@ export function hostWritten(
   if ((list !== 'hosts' && list !== 'references') || typeof index !== 'number') return undefined
   const entry = [list, index]
   const value = valueAt(data, entry)
-  if (!isMap(value) || Object.hasOwn(value, 'name')) return undefined
+  if (!isRecord(value) || Object.hasOwn(value, 'name')) return undefined
   const [key = '', inner] = Object.entries(value)[0] ?? []
   if (keysAt(schema(), data, entry).includes(key)) return undefined
   const name = asLine(['name'], key)
-  if (isMap(inner) || inner === null) return { path: entry, lines: [name] }
+  if (isRecord(inner) || inner === null) return { path: entry, lines: [name] }
   if (typeof inner !== 'string' || !isNetworkAddress(inner) || isIP(inner) === 0) return undefined
   return { path: entry, lines: [name, asLine(['address'], inner)] }
 }
@@ -149,6 +152,6 @@ export function probeWritten(path: Path, { data, schema }: Around): { path: Path
   if (at < 0 || typeof path[at + 1] !== 'number') return undefined
   const entry = path.slice(0, at + 2)
   const value = valueAt(data, entry)
-  const meant = isMap(value) ? probeMeant(value, keysAt(schema(), {}, entry)) : undefined
+  const meant = isRecord(value) ? probeMeant(value, keysAt(schema(), {}, entry)) : undefined
   return meant === undefined ? undefined : { path: entry, line: asLine(entry, meant) }
 }

@@ -1,9 +1,10 @@
 import type { z } from 'zod'
+import { isRecord } from '../core/json.ts'
 import { hostWritten, lineInstead, probeWritten } from './instead.ts'
 import type { JsonSchema } from './json-schema.ts'
 import { nearest } from './nearest.ts'
 import { type Places, problemAt } from './origins.ts'
-import { formatPath, isMap, type Path, valueAt } from './path.ts'
+import { formatPath, type Path, valueAt } from './path.ts'
 import type { Problem } from './problem.ts'
 import { keysAt, sectionsWith } from './schema-walk.ts'
 import { NO_FORM_FITS, oneOf } from './sentences.ts'
@@ -25,8 +26,8 @@ export function issueProblems(
   // A text where a list belongs has no length that matters.
   const isOfWrongKind = ({ path }: Issue) =>
     issues.some((other) => other.code === 'invalid_type' && formatPath(other.path as Path) === formatPath(path as Path))
-  const telling = issues.filter((issue) => !/^too_/.test(issue.code) || !isOfWrongKind(issue))
-  return telling.flatMap((issue) => translate(issue, [], context))
+  const relevant = issues.filter((issue) => !/^too_/.test(issue.code) || !isOfWrongKind(issue))
+  return relevant.flatMap((issue) => translate(issue, [], context))
 }
 
 function translate(issue: Issue, base: Path, context: Context): Problem[] {
@@ -52,10 +53,10 @@ function translate(issue: Issue, base: Path, context: Context): Problem[] {
   return [plainProblem(issue, path, context)]
 }
 
-/** The key that stands there for the one at `path`: a wrong key is told as such, and what it was meant to be is not missing. */
+/** The key that stands there for the one at `path`: a wrong key is reported as such, and what it was meant to be is not missing. */
 function misspelt(path: Path, context: Context): string | undefined {
   const [map, key] = [valueAt(context.data, path.slice(0, -1)), path.at(-1)]
-  if (!isMap(map) || typeof key !== 'string' || Object.hasOwn(map, key)) return undefined
+  if (!isRecord(map) || typeof key !== 'string' || Object.hasOwn(map, key)) return undefined
   const known = keysAt(context.schema(), context.data, path.slice(0, -1))
   return Object.keys(map).find((one) => !known.includes(one) && keyMeant(one, known, map) === key)
 }
@@ -65,7 +66,9 @@ function keyMeant(key: string, known: readonly string[], map: unknown): string |
   const [, word = ''] = TORN_KEY.exec(key) ?? []
   if (known.includes(word)) return word
   const others = OTHER_KEYS.find(([words]) => words.test(key.replaceAll(/[-_ ]/g, '')))?.[1]
-  return others?.find((one) => known.includes(one) && !(isMap(map) && Object.hasOwn(map, one))) ?? nearest(key, known)
+  return (
+    others?.find((one) => known.includes(one) && !(isRecord(map) && Object.hasOwn(map, one))) ?? nearest(key, known)
+  )
 }
 
 /** What other programs call our keys, the likelier first. */
@@ -165,7 +168,7 @@ type Details = {
 function problemOf(message: string, path: Path, context: Context, details: Details = {}): Problem {
   const { suggestion, instead, required = true, showShape = true } = details
   const value = valueAt(context.data, path)
-  const missing = value === undefined && required && isMap(valueAt(context.data, path.slice(0, -1)))
+  const missing = value === undefined && required && isRecord(valueAt(context.data, path.slice(0, -1)))
   const secret = message === SECRET_EXPECTED || mayBeSecret(path)
   const shown = secret || (typeof value === 'object' && !showShape) ? undefined : shownValue(value)
   const reference = message === SECRET_EXPECTED ? secretMeant(value) : undefined
@@ -173,8 +176,7 @@ function problemOf(message: string, path: Path, context: Context, details: Detai
   return problemAt(context.places, path, {
     message: prefix + message,
     value: shown,
-    ...(suggestion === undefined || secret ? {} : { suggestion }),
-    ...(instead === undefined || secret ? {} : { instead }),
+    ...(secret ? {} : { suggestion, instead }),
     ...(reference === undefined ? {} : { instead: [asLine(path, reference)] }),
   })
 }

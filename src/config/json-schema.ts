@@ -28,7 +28,7 @@ export function configurationJsonSchema(registries: Registries): JsonSchema {
   const schema = z.toJSONSchema(configurationSchema(registries), {
     io: 'input',
     unrepresentable: 'any',
-    override: ({ zodSchema, jsonSchema }) => mendDefault(zodSchema, jsonSchema as JsonSchema),
+    override: ({ zodSchema, jsonSchema }) => formatDefault(zodSchema, jsonSchema as JsonSchema),
   }) as JsonSchema
   for (const section of Object.values(schema.properties ?? {})) {
     // `hosts:` with nothing but comments under it is how a file begins; an editor should not complain of that.
@@ -38,7 +38,7 @@ export function configurationJsonSchema(registries: Registries): JsonSchema {
 }
 
 /** A default that a schema declares in the program's units (milliseconds) is shown as it would be written. */
-function mendDefault(declared: z.core.$ZodTypes, schema: JsonSchema): void {
+function formatDefault(declared: z.core.$ZodTypes, schema: JsonSchema): void {
   const { def } = declared._zod
   if (def.type !== 'default' || typeof def.defaultValue !== 'number' || schema.type !== 'string') return
   schema.default = formatDuration(def.defaultValue)

@@ -74,7 +74,7 @@ hosts:
     ])
   })
 
-  it('names channels, orders levels, and keeps the settings of probes and drivers apart', () => {
+  it('names probes, orders levels, and keeps the settings of probes and drivers apart', () => {
     const { configuration } = accepted(`powerDevices:
   - { name: strip, driver: kasa, address: 10.0.0.5, username: u, password: { env: KASA_PASSWORD } }
   - { name: bmc, driver: switch, program: /bin/bmc, outlets: [] }
@@ -114,7 +114,7 @@ hosts:
     expect(accepted('stateDirectory: /srv/w', env).configuration.stateDirectory).toBe('/srv/w')
   })
 
-  it('tells contradictions beside mistakes in the same file', () => {
+  it('reports contradictions beside errors in the same file', () => {
     const text = `mode: acting
 ${STRIP}hosts:
   - { name: a, address: 10.0.0.1, power: [{ device: strip, outlet: 0 }] }

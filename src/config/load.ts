@@ -1,9 +1,10 @@
-import { alertingMistakes } from './checks/alerting.ts'
-import { strangeClusters } from './checks/clusters.ts'
+import { isRecord } from '../core/json.ts'
+import { unknownAlertingNames } from './checks/alerting.ts'
+import { clustersWithoutHosts } from './checks/clusters.ts'
 import { duplicateNames } from './checks/duplicates.ts'
 import type { Finding } from './checks/finding.ts'
 import { inlineSecrets } from './checks/inline-secrets.ts'
-import { mappingMistakes } from './checks/mapping.ts'
+import { mappingFindings } from './checks/mapping.ts'
 import { sketch } from './checks/sketch.ts'
 import type { Configuration } from './configuration.ts'
 import { corrected } from './corrections.ts'
@@ -13,7 +14,6 @@ import type { Environment } from './environment/variables.ts'
 import { issueProblems } from './issues.ts'
 import { configurationJsonSchema, type JsonSchema } from './json-schema.ts'
 import { type Origins, type Places, placeWords, problemAt } from './origins.ts'
-import { isMap } from './path.ts'
 import { type Problem, sortProblems, type Warning } from './problem.ts'
 import type { Registries } from './registry.ts'
 import { resolveConfiguration } from './resolve.ts'
@@ -44,7 +44,7 @@ export type Source = {
   readonly env: Environment
 }
 
-/** Longer files are told as they are: who has one did not type it. */
+/** Longer files are not searched for slips: whoever has one did not type it. */
 const MAX_EXPLAINED = 64 * 1024
 
 /**
@@ -117,7 +117,7 @@ function validated(given: unknown, schema: Composed['schema']) {
 
 /** `hosts:` with nothing but comments under it means none, as in any file that is being written. */
 function withoutEmptySections(data: unknown): unknown {
-  if (!isMap(data)) return data
+  if (!isRecord(data)) return data
   return Object.fromEntries(Object.entries(data).filter(([, value]) => value !== null))
 }
 
@@ -125,9 +125,9 @@ function findContradictions(data: unknown, registries: Registries): Finding[] {
   const drawn = sketch(data)
   return [
     ...duplicateNames(drawn),
-    ...alertingMistakes(drawn),
-    ...strangeClusters(drawn),
-    ...mappingMistakes(drawn, registries),
+    ...unknownAlertingNames(drawn),
+    ...clustersWithoutHosts(drawn),
+    ...mappingFindings(drawn, registries),
     ...inlineSecrets(data),
   ]
 }

@@ -63,7 +63,7 @@ function outletsOf(listed: PowerDeviceConfiguration['outlets'], refs: readonly D
 }
 
 /**
- * Changes with anything that decides which switch a host's power hangs on: level, device, driver, endpoint, outlet.
+ * Changes with anything that decides which switch a host's power depends on: level, device, driver, endpoint, outlet.
  * Not with the order of the file, credentials, labels or limits.
  */
 function mappingHash(

@@ -7,7 +7,7 @@ export type Problem = {
   readonly column?: number
   /** `rounds.interval`, `hosts[1].power[0].outlet`, or the name of a variable; empty for the file as a whole. */
   readonly path: string
-  /** The offending value as text, shortened; missing where it could be a secret or is no scalar. */
+  /** The offending value as text, shortened; missing where it could be a secret or is not a scalar. */
   readonly value?: string
   readonly message: string
   readonly suggestion?: string
@@ -18,7 +18,7 @@ export type Problem = {
 /** Something that was loaded but is worth a look. */
 export type Warning = { readonly code: string; readonly sentence: string }
 
-const MAX_PROBLEMS_TOLD = 50
+const MAX_PROBLEMS_SHOWN = 50
 
 /** `FILE:LINE:COL: path: message (found VALUE); did you mean "X"?`, or `; write ...`: one line. */
 export function formatProblem(problem: Problem): string {
@@ -36,12 +36,13 @@ export function formatProblem(problem: Problem): string {
 
 /** All problems in the order of the file, one a line; a hopeless file is cut short. */
 export function formatProblems(problems: readonly Problem[]): string {
-  const lines = problems.slice(0, MAX_PROBLEMS_TOLD).map(formatProblem)
-  if (problems.length > MAX_PROBLEMS_TOLD) lines.push(`... and ${problems.length - MAX_PROBLEMS_TOLD} more problems`)
+  const lines = problems.slice(0, MAX_PROBLEMS_SHOWN).map(formatProblem)
+  const more = problems.length - MAX_PROBLEMS_SHOWN
+  if (more > 0) lines.push(`... and ${more} more ${more === 1 ? 'problem' : 'problems'}`)
   return lines.join('\n')
 }
 
-/** By position; what has none comes last. The same problem twice is told once. */
+/** By position; what has none comes last. The same problem twice is reported once. */
 export function sortProblems(problems: readonly Problem[]): Problem[] {
   const at = (problem: Problem) => [problem.line ?? Number.MAX_SAFE_INTEGER, problem.column ?? 0] as const
   const seen = new Set<string>()

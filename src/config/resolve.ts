@@ -1,10 +1,11 @@
 import { dirname, resolve as resolvePath } from 'node:path'
+import { isRecord } from '../core/json.ts'
 import type { DeviceRef } from '../core/power/types.ts'
 import { resolveAlerting } from './alerting.ts'
 import type { Finding } from './checks/finding.ts'
 import { upsFindings } from './checks/ups.ts'
 import type { Configuration, ProbeConfiguration } from './configuration.ts'
-import { isMap, type Path, valueAt } from './path.ts'
+import { type Path, valueAt } from './path.ts'
 import { resolveCluster } from './proxmox.ts'
 import type { Registries } from './registry.ts'
 import type { ParsedFile } from './schema/configuration.ts'
@@ -123,7 +124,7 @@ function probeOf(entry: ProbeEntry, { probes }: Registries): ProbeConfiguration 
   const kind = typeof entry === 'string' ? entry : (Object.keys(entry)[0] as string)
   const declaration = probes[kind] as Registries['probes'][string]
   const settings = typeof entry === 'string' ? declaration.schema.parse({}) : entry[kind]
-  const port = isMap(settings) && typeof settings.port === 'number' ? `:${settings.port}` : ''
+  const port = isRecord(settings) && typeof settings.port === 'number' ? `:${settings.port}` : ''
   return { name: `${kind}${port}`, kind, settings, proves: declaration.provesWith(settings) }
 }
 

@@ -22,7 +22,7 @@ function unicodeOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
 
 /**
  * The text of a configuration file. In the code page of an old Windows only comments are taken, whose letters are nobody's
- * name: which page it was, its bytes do not tell.
+ * name: which page it was, its bytes do not say.
  */
 export function configurationText(bytes: Uint8Array): SavedText {
   const isUnicode = unicodeOf(bytes) !== 'utf-8' || isUtf8(bytes)
@@ -42,7 +42,7 @@ export function foreignLetter(bytes: Uint8Array, lookedAt = (line: string) => li
     const column = lookedAt(line).search(/[\x80-\xff]/) + 1
     if (column === 0) continue
     const where = `in line ${index + 1}, at character ${column},`
-    return `it is not text in UTF-8: ${where} stands a letter in a code page of Windows or of an old system; save the file anew as UTF-8 (Notepad: Save as, Encoding: UTF-8)`
+    return `it is not text in UTF-8: ${where} there is a letter from a Windows or other legacy code page; save the file again as UTF-8 (Notepad: Save as, Encoding: UTF-8)`
   }
   return undefined
 }

@@ -1,5 +1,6 @@
+import { isRecord } from '../core/json.ts'
 import type { JsonSchema } from './json-schema.ts'
-import { isMap, type Path, valueAt } from './path.ts'
+import { type Path, valueAt } from './path.ts'
 
 /** The schemas that may describe `value` at this place: a union is opened, by its constant keys where they decide. */
 export function alternatives(schema: JsonSchema, value: unknown): JsonSchema[] {
@@ -10,10 +11,15 @@ export function alternatives(schema: JsonSchema, value: unknown): JsonSchema[] {
 }
 
 function fits(option: JsonSchema, value: unknown): boolean {
-  if (isMap(value) && option.properties === undefined && option.additionalProperties === undefined && !option.anyOf) {
+  if (
+    isRecord(value) &&
+    option.properties === undefined &&
+    option.additionalProperties === undefined &&
+    !option.anyOf
+  ) {
     return false
   }
-  if (!isMap(value)) return true
+  if (!isRecord(value)) return true
   return Object.entries(option.properties ?? {}).every(([key, { const: wanted }]) => {
     return wanted === undefined || value[key] === wanted
   })

@@ -22,20 +22,20 @@ export function secretIn(text: string, form: SecretForm): string {
 /** What about a secret is hardly meant, to go on from its name, and what to do; never holds a part of it. */
 export type Oddity = { readonly usable: boolean; readonly words: string; readonly remedy: string }
 
-const SAVE_ANEW = 'Save it anew as one line of UTF-8.'
+const SAVE_AGAIN = 'Save it again as one line of UTF-8.'
 
 export function oddityOf(secret: string, form: SecretForm): Oddity | undefined {
-  const never = (words: string, remedy = SAVE_ANEW): Oddity => ({ usable: false, words, remedy })
+  const never = (words: string, remedy = SAVE_AGAIN): Oddity => ({ usable: false, words, remedy })
   if (secret.includes('\uFFFD')) return never('holds bytes that are not text in UTF-8')
   if (/[\r\n]/.test(secret)) return never('has more than one line', 'Leave only the secret in it, on one line.')
   if (form !== 'text') return oddHeader(secret, form)
-  const remedy = 'If it is not, remove it there.'
+  const remedy = 'If that is not intended, remove it there.'
   if (/^\s|\s$/.test(secret)) {
     const where = /\s$/.test(secret) ? 'ends' : 'begins'
     return { usable: true, words: `${where} with a blank, which is taken as a part of it`, remedy }
   }
   if (/^(["']).+\1$/.test(secret)) {
-    return { usable: true, words: 'stands in quotes, which are taken as a part of it', remedy }
+    return { usable: true, words: 'is in quotes, which are taken as a part of it', remedy }
   }
   if (/\s#\s/.test(secret)) {
     return { usable: true, words: 'ends with what looks like a comment, which is taken as a part of it', remedy }
@@ -61,11 +61,11 @@ function oddHeader(secret: string, form: 'header' | 'token'): Oddity | undefined
   return {
     usable: false,
     words: `holds ${what}, which ${where} can hold`,
-    remedy: 'Copy it anew from where it was made.',
+    remedy: 'Copy it again from where it was created.',
   }
 }
 
-/** `U+00A0`: of the secret itself this tells nothing that can be used. */
+/** `U+00A0`: of the secret itself this reveals nothing that can be used. */
 function codePoint(character: string): string {
   return `the character U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`
 }

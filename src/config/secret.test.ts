@@ -70,7 +70,7 @@ describe('what is odd about a secret', () => {
     ['pässwörd', 'text', undefined, ''],
     ['s3cret ', 'text', true, 'ends with a blank'],
     [' s3cret', 'text', true, 'begins with a blank'],
-    ['"s3cret"', 'text', true, 'stands in quotes'],
+    ['"s3cret"', 'text', true, 'is in quotes'],
     ['s3cret # of the strip', 'text', true, 'looks like a comment'],
     ['s3\u00A0cret', 'text', true, 'U+00A0'],
     ['s3\u200Bcret', 'text', true, 'U+200B'],

@@ -26,7 +26,7 @@ export function sentenceOf(issue: z.core.$ZodRawIssue): string {
     case 'not_multiple_of':
       return `a multiple of ${issue.divisor} is expected`
     case 'invalid_format':
-      return 'this has not the expected form'
+      return 'this does not have the expected form'
     case 'invalid_union':
       return NO_FORM_FITS
     case 'custom':
@@ -43,7 +43,7 @@ export function oneOf(values: readonly unknown[]): string {
 function bound(low: boolean, issue: z.core.$ZodRawIssue): string {
   const limit = Number(low ? issue.minimum : issue.maximum)
   if (issue.origin === 'string')
-    return low && limit === 1 ? 'this may not be empty' : `${word(low)} ${limit} letters are expected`
+    return low && limit === 1 ? 'this may not be empty' : `${word(low)} ${limit} characters are expected`
   if (issue.origin === 'array') return `${word(low)} ${limit} ${limit === 1 ? 'entry is' : 'entries are'} expected`
   // A bound of JavaScript's numbers says nothing to anybody.
   if (Math.abs(limit) >= Number.MAX_SAFE_INTEGER) return 'a smaller number is expected'

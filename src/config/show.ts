@@ -5,7 +5,7 @@ import { configurationJsonSchema } from './json-schema.ts'
 import type { Written } from './load.ts'
 import type { Registries } from './registry.ts'
 
-const WIDEST_FLOW_ITEMS = 4
+const MAX_FLOW_ITEMS = 4
 
 /**
  * The configuration in force as YAML that can be loaded again: everything that holds by default is written out, and a
@@ -30,7 +30,7 @@ export function showConfiguration(configuration: Configuration, written: Written
 /** Short maps such as an outlet or a secret read better on one line; a remark needs a line of its own. */
 function shorten(node: Node): void {
   if (isMap(node)) node.flow = isShortMap(node)
-  if (isSeq(node)) node.flow = node.items.length <= WIDEST_FLOW_ITEMS && node.items.every(isFlowItem)
+  if (isSeq(node)) node.flow = node.items.length <= MAX_FLOW_ITEMS && node.items.every(isFlowItem)
 }
 
 const isPlainScalar = (node: unknown) => isScalar(node) && !node.comment

@@ -6,7 +6,7 @@ import type { SecretForm } from './secret-text.ts'
 const UNIT_MS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 const DURATION = /^(?:\d+(?:\.\d+)?(?:ms|s|m|h|d))+$/
 
-/** Milliseconds of `90s`, `10m`, `1h30m`; undefined where it is no duration. */
+/** Milliseconds of `90s`, `10m`, `1h30m`; undefined where it is not a duration. */
 export function parseDuration(text: string): number | undefined {
   if (!DURATION.test(text)) return undefined
   let total = 0
@@ -104,13 +104,13 @@ export function isNetworkAddress(text: string): boolean {
 }
 
 /** Stands in the file that `init` writes wherever an address is not known. */
-const ADDRESS_PLACE_HOLDER = 'ADDRESS'
-const STILL_TO_FILL = `${ADDRESS_PLACE_HOLDER} is a place holder: write the IP address or the name of the machine in its place`
+const ADDRESS_PLACEHOLDER = 'ADDRESS'
+const STILL_TO_FILL = `${ADDRESS_PLACEHOLDER} is a placeholder: write the IP address or the name of the machine in its place`
 
 export const networkAddress = () =>
   z
     .string({ error: ADDRESS_EXPECTED })
-    .refine((text) => text !== ADDRESS_PLACE_HOLDER, { error: STILL_TO_FILL, abort: true })
+    .refine((text) => text !== ADDRESS_PLACEHOLDER, { error: STILL_TO_FILL, abort: true })
     .refine(isNetworkAddress, ADDRESS_EXPECTED)
 
 /** Rows are looked up by name, and of these names every object of the language has one already. */
@@ -125,7 +125,7 @@ export const NAME_EXPECTED =
   'a name of letters (a to z), digits, dots, dashes and underscores is expected, beginning with a letter or digit'
 
 /**
- * The name of a host, device or reference: a metric label, and a part of keys such as `HOST/CHANNEL` and
+ * The name of a host, device or reference: a metric label, and a part of keys such as `HOST/PROBE` and
  * `outlet:DEVICE/OUTLET`, so it holds none of their separators.
  */
 export const entryName = () =>

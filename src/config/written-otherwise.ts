@@ -1,5 +1,6 @@
 import { isIP } from 'node:net'
-import { isMap, type Path } from './path.ts'
+import { isRecord } from '../core/json.ts'
+import { type Path } from './path.ts'
 import { isNetworkAddress } from './values.ts'
 
 /** `KEY: VALUE` as it stands in a file, on one line; the value alone where it is an entry of a list. */
@@ -10,7 +11,7 @@ export function asLine(path: Path, value: unknown): string {
 
 function flow(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(flow).join(', ')}]`
-  if (isMap(value)) {
+  if (isRecord(value)) {
     const entries = Object.entries(value).map(([key, each]) => `${key}: ${flow(each)}`)
     return `{ ${entries.join(', ')} }`
   }
@@ -26,7 +27,7 @@ const isNotText = (text: string) => /^(?:[\d.]+(?:e\d+)?|0x[\da-f]+|true|false|n
  * number alone is an outlet of `only`, if there is but one device.
  */
 export function powerMeant(value: unknown, only = 'DEVICE'): unknown {
-  if (isMap(value)) {
+  if (isRecord(value)) {
     const [[device = '', outlet] = [], ...more] = Object.entries(value)
     return more.length === 0 && typeof outlet === 'number' && device !== 'outlet' ? { device, outlet } : value
   }
@@ -51,7 +52,7 @@ export function probeMeant(value: unknown, kinds: readonly string[]): unknown {
     if (known === undefined) return OTHER_NAMES[kind.toLowerCase()]
     return port === undefined ? undefined : { [known]: { port: Number(port) } }
   }
-  if (!isMap(value)) return undefined
+  if (!isRecord(value)) return undefined
   const { type, kind, probe, name, ...settings } = value
   const named = [type, kind, probe, name].find((word) => typeof word === 'string')
   const lone = kinds.find((one) => Object.hasOwn(value, one))

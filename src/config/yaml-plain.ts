@@ -40,7 +40,7 @@ export function plainData(document: Document.Parsed, scalar: ReadScalar = ({ val
       for (let length = path.length; length >= 0; length--) {
         const place = walk.places.get(keyOf(path.slice(0, length)))
         if (place === undefined) continue
-        // A missing value is told at the key of what should hold it; that is where the eye looks first.
+        // A missing value is reported at the key of what should hold it; that is where the eye looks first.
         const wantsKey = at === 'key' || length < path.length
         return wantsKey ? (place.key ?? place.value) : place.value
       }

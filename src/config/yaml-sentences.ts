@@ -5,14 +5,14 @@ const SENTENCES: Readonly<Record<string, string>> = {
   BAD_DIRECTIVE: 'the directive (%...) is not known',
   BAD_DQ_ESCAPE: 'a backslash in "double quotes" begins an escape that does not exist; use \'single quotes\'',
   BAD_INDENT: 'the indentation does not fit the lines above, or a bracket is not closed',
-  BAD_PROP_ORDER: 'anchors and tags stand after the `-`, `?` or `:`',
+  BAD_PROP_ORDER: 'anchors and tags go after the `-`, `?` or `:`',
   BAD_SCALAR_START: 'a value that begins with this character must be quoted',
   BLOCK_AS_IMPLICIT_KEY:
-    'there is a second `: ` on this line, or the next line is indented under a value; quote the value or mend the indentation',
-  BLOCK_IN_FLOW: 'a list or map by lines cannot stand inside [ ] or { }',
+    'there is a second `: ` on this line, or the next line is indented under a value; quote the value or fix the indentation',
+  BLOCK_IN_FLOW: 'an indented list or map cannot be inside [ ] or { }',
   KEY_OVER_1024_CHARS: 'a key is longer than 1024 characters',
   MISSING_CHAR: 'a closing quote, bracket, comma or colon is missing',
-  MULTILINE_IMPLICIT_KEY: 'a key must stand on one line, and a `: ` is expected after it',
+  MULTILINE_IMPLICIT_KEY: 'a key must be on one line, and a `: ` is expected after it',
   MULTIPLE_ANCHORS: 'a value has more than one anchor (&name)',
   MULTIPLE_DOCS: 'a second document begins here (`---`); the configuration is one document',
   MULTIPLE_TAGS: 'a value has more than one tag (!name)',
@@ -22,7 +22,7 @@ const SENTENCES: Readonly<Record<string, string>> = {
   UNEXPECTED_TOKEN: 'this is not expected here; perhaps a quote or a bracket is missing before it',
 }
 
-/** How every sentence about a text begins that is no YAML at all. */
+/** How every sentence about a text begins that is not YAML at all. */
 export const NOT_YAML = 'not valid YAML: '
 
 /**

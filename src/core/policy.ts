@@ -8,18 +8,18 @@ export type Policy = {
   readonly failureThreshold: number
   /** How long a host that needs it stays off, between the verified OFF and the ON. */
   readonly offHoldMs: number
-  /** How long after an ON a host may stay silent before it counts against it. */
+  /** How long after an ON a host may go without responding before it counts against it. */
   readonly bootGraceMs: number
   readonly startupGraceMs: number
   readonly maxCyclesPerOutage: number
   readonly maxCyclesPerDay: number
   readonly clearAfterHealthyMs: number
-  /** Least time between the end of one cycle and the begin of the next, over all hosts. */
+  /** Minimum time between the end of one cycle and the start of the next, over all hosts. */
   readonly cycleSpacingMs: number
   readonly onWedged: 'alert' | 'cycle'
-  /** A guard that holds a dead host for longer than this is told again, as an alert. */
+  /** A guard that holds a dead host for longer than this is reported again, as an alert. */
   readonly heldAlertAfterMs: number
-  /** A silent host that draws this much or less is shut down rather than hung; 0 turns the guard off. */
+  /** A host that is not responding and draws this much or less is shut down rather than hung; 0 turns the guard off. */
   readonly standbyWatts: number
   /** A storm with good references lets one canary host through after this. */
   readonly stormCanaryAfterMs: number
@@ -30,7 +30,7 @@ export type Policy = {
   readonly hosts: readonly HostPolicy[]
   readonly references: readonly ReferencePolicy[]
   readonly devices: readonly DevicePolicy[]
-  /** Alerts of ours that are never told, by name. */
+  /** The watchdog's own alerts that are never raised, by name. */
   readonly disabledAlerts?: readonly string[]
   /** Missing where no UPS is configured. */
   readonly ups?: UpsPolicy
@@ -40,7 +40,7 @@ export type HostPolicy = {
   readonly name: string
   readonly address: string
   readonly cluster: string
-  /** Channel names, such as `icmp`, `https:8006`; each with what it can prove at best. */
+  /** Its probes by name, such as `icmp`, `https:8006`; each with what it can prove at best. */
   readonly channels: readonly { readonly name: string; readonly proves: 'kernel' | 'userland' | 'none' }[]
   /** Devices of one level act together; the next level is the fallback. Empty: the host is only watched. */
   readonly levels: readonly (readonly DeviceRef[])[]
@@ -53,7 +53,7 @@ export type HostPolicy = {
   readonly onWedged: 'alert' | 'cycle'
 }
 
-/** Something that answers when our own network is well: a gateway, a DNS server. */
+/** Something that answers when the watchdog's own network is healthy: a gateway, a DNS server. */
 export type ReferencePolicy = {
   readonly name: string
   readonly address: string

@@ -3,22 +3,22 @@ import { allMatch } from '../matcher.ts'
 import { type Check, CRITICAL, receiverEntry, waysOf } from '../model.ts'
 
 /** A critical alert gets to somebody, at any hour. */
-export const criticalIsTold: Check = (model) => {
-  const { all, told } = waysOf(model, CRITICAL)
+export const criticalIsDelivered: Check = (model) => {
+  const { all, notifying } = waysOf(model, CRITICAL)
   const [first] = all
-  // Without a receiver at all the root is told to be wrong.
+  // Without a receiver at all the root is reported as wrong.
   if (first === undefined || first.receiver === '') return []
-  if (told.length === 0) {
+  if (notifying.length === 0) {
     return [
       finding('error', 'critical-nowhere', receiverEntry(first, model.root), {
-        sentence: `A critical alert goes to ${first.receiver}, which tells nobody.`,
-        why: 'Of what matters most nobody hears.',
+        sentence: `A critical alert goes to ${first.receiver}, which notifies nobody.`,
+        why: 'Nobody hears of the alerts that matter most.',
         remedy: 'Give the default receiver an integration, or severity="critical" a route to one that has.',
       }),
     ]
   }
-  const muted = told.filter(({ mutedIn, activeIn }) => mutedIn.length + activeIn.length > 0)
-  const always = muted.length < told.length
+  const muted = notifying.filter(({ mutedIn, activeIn }) => mutedIn.length + activeIn.length > 0)
+  const always = muted.length < notifying.length
   return muted.map((way) => {
     const key = way.mutedIn.length > 0 ? 'mute_time_intervals' : 'active_time_intervals'
     const names = [...way.mutedIn, ...way.activeIn].join(', ')
@@ -27,8 +27,8 @@ export const criticalIsTold: Check = (model) => {
       'critical-muted',
       way.entry.get(key),
       {
-        sentence: `A critical alert is not told to ${way.receiver} at all hours (${names}).`,
-        why: always ? 'At these hours fewer are told.' : 'At these hours nobody is told.',
+        sentence: `A critical alert is not sent to ${way.receiver} at all hours (${names}).`,
+        why: always ? 'At these hours fewer people are notified.' : 'At these hours nobody is notified.',
         remedy: 'Keep quiet hours to the routes of what can wait; a dead host cannot.',
       },
       'key',

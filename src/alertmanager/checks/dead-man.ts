@@ -12,20 +12,20 @@ export const deadMansSwitch: Check = (model) => {
   const { options, route, root } = model
   const ways = waysOf(model, deadManLabels(options))
   const [first] = ways.all
-  // Without a receiver at all the root is told to be wrong.
+  // Without a receiver at all the root is reported as wrong.
   if (first === undefined || first.receiver === '') return []
-  if (ways.told.length === 0) {
+  if (ways.notifying.length === 0) {
     return [
       finding('error', 'watchdog-nowhere', receiverEntry(first, root), {
-        sentence: `${options.deadMan} goes to ${first.receiver}, which tells nobody.`,
-        why: 'It always fires, so that somebody misses it when this Alertmanager, its Prometheus or their network is dead. Like this nobody does.',
+        sentence: `${options.deadMan} goes to ${first.receiver}, which notifies nobody.`,
+        why: 'It always fires, so that somebody misses it when this Alertmanager, its Prometheus or their network is dead. With this route, nobody would.',
         remedy:
           "Give it a route of its own to the relay and to a dead man's switch outside, repeated about every minute.",
       }),
     ]
   }
   const others = resolve(route, WARNING)
-  return ways.told.flatMap((way) => (others.includes(way) ? [shared(model, way)] : ownRoute(model, way)))
+  return ways.notifying.flatMap((way) => (others.includes(way) ? [shared(model, way)] : ownRoute(model, way)))
 }
 
 function shared({ options, root }: Model, way: Route): Finding {
@@ -38,20 +38,20 @@ function shared({ options, root }: Model, way: Route): Finding {
 
 function ownRoute(model: Model, way: Route): Finding[] {
   const { options, root } = model
-  const told: Finding[] = []
+  const findings: Finding[] = []
   const everyMs = periodMs(way)
   if (everyMs > SLOW_MS) {
     const repeat = way.entry.get('repeat_interval')
-    told.push(
+    findings.push(
       finding(everyMs > HOPELESS_MS ? 'error' : 'warning', 'watchdog-slow', repeat.given ? repeat : way.entry, {
-        sentence: `${options.deadMan} is told to ${way.receiver} only about every ${formatDuration(everyMs)}.`,
-        why: 'Its silence is noticed only after more than that.',
-        remedy: 'Set group_interval: 30s and repeat_interval: 45s on its route: it is then told every minute.',
+        sentence: `${options.deadMan} is sent to ${way.receiver} only about every ${formatDuration(everyMs)}.`,
+        why: 'If it stops, that takes even longer to notice.',
+        remedy: 'Set group_interval: 30s and repeat_interval: 45s on its route: it is then sent every minute.',
       }),
     )
   }
   if (!integrationsOf(model, way).some(({ kind }) => kind === 'webhook')) {
-    told.push(
+    findings.push(
       finding('warning', 'watchdog-unexpected', receiverEntry(way, root), {
         sentence: `${options.deadMan} goes to ${way.receiver}, which has no webhook.`,
         why: 'A message to people is not missed when it does not come.',
@@ -61,24 +61,24 @@ function ownRoute(model: Model, way: Route): Finding[] {
     )
   }
   if (way.mutedIn.length + way.activeIn.length > 0) {
-    told.push(
+    findings.push(
       finding(
         'error',
         'watchdog-muted',
         way.entry.get(way.mutedIn.length > 0 ? 'mute_time_intervals' : 'active_time_intervals'),
         {
-          sentence: `${options.deadMan} is not told at all hours.`,
-          why: 'Its silence pages somebody although all is well, or it is expected by nobody then.',
+          sentence: `${options.deadMan} is not sent at all hours.`,
+          why: 'While it is muted, either somebody is paged although nothing is wrong, or nobody is watching for it.',
           remedy: 'Take the time intervals off its route.',
         },
         'key',
       ),
     )
   }
-  return told
+  return findings
 }
 
-/** No other alert keeps it from being told. */
+/** No other alert keeps it from being sent. */
 export const deadManInhibited: Check = ({ inhibitions, options }) =>
   inhibitions
     .filter(({ target, source }) => {

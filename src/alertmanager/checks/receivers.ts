@@ -25,17 +25,17 @@ export const receiversOfRoutes: Check = ({ route, receivers }) => {
 
 function unquotedNull(inherited: string, entry: Parameters<typeof finding>[2]): Finding {
   return finding('warning', 'receiver-null', entry.get('receiver'), {
-    sentence: 'The receiver null without quotes is no receiver.',
+    sentence: 'The receiver null without quotes is not a receiver.',
     why: `In YAML it is nothing, so the route has the receiver of ${inherited}.`,
     remedy: 'Write receiver: "null", and the same in `receivers`.',
   })
 }
 
-/** Each has a name of its own, some way to tell somebody, and a route that leads to it. */
+/** Each has a name of its own, some way to notify somebody, and a route that leads to it. */
 export const receiversThemselves: Check = ({ route, receivers }) => {
   const used = everyRoute(route)
   return receivers.flatMap((receiver, index) => {
-    // What is no map is told by its form.
+    // What is not a map is reported by its form.
     if (receiver.name === '') return receiver.entry.isMap ? [unnamed(receiver)] : []
     if (receivers.findIndex(({ name }) => name === receiver.name) !== index) return [twice(receiver)]
     const routes = used.filter((one) => one.receiver === receiver.name)
@@ -64,14 +64,14 @@ function unused({ entry, name }: Receiver): Finding {
   return finding('warning', 'receiver-unused', entry.get('name'), {
     sentence: `No route leads to the receiver ${name}.`,
     why: 'Whatever it is for does not happen.',
-    remedy: 'Name it in a route, or take it away.',
+    remedy: 'Name it in a route, or remove it.',
   })
 }
 
 function empty({ entry, name }: Receiver, routes: number): Finding {
   return finding('note', 'receiver-empty', entry.get('name'), {
-    sentence: `The receiver ${name} tells nobody, and ${routes === 1 ? 'one route leads' : `${routes} routes lead`} to it.`,
-    why: 'What goes there is dropped without a word.',
-    remedy: 'That may be meant. Look through the routes that name it.',
+    sentence: `The receiver ${name} notifies nobody, and ${routes === 1 ? 'one route leads' : `${routes} routes lead`} to it.`,
+    why: 'What goes there is dropped without notice.',
+    remedy: 'That may be intended. Look through the routes that name it.',
   })
 }

@@ -57,9 +57,9 @@ function single(hooks: readonly Webhook[]): Finding {
   return finding('warning', 'one-relay', addressEntry(hook), {
     sentence: `The receiver ${hook.receiver.name} posts to one relay only, ${shownAddress(url)}${twice}.`,
     why: looksBalanced(url)
-      ? 'It looks like a load balancer: what one relay took the other one never gets, and with the one that has it dead it is lost.'
-      : 'While that relay is down nobody is told; what fires and ends meanwhile is never told.',
-    remedy: 'Run a second relay elsewhere, and post to each by an entry of its own. They agree on who tells.',
+      ? 'It looks like a load balancer: each alert reaches only one relay, and is lost if that relay fails.'
+      : 'While that relay is down nobody is notified; what fires and ends meanwhile is never reported.',
+    remedy: 'Run a second relay elsewhere, and post to each by an entry of its own. They agree on which one notifies.',
   })
 }
 

@@ -8,21 +8,21 @@ const REFUSED = 'Alertmanager refuses the whole file.'
 /** What Alertmanager demands of the root of the tree. */
 export const rootRoute: Check = ({ route }) => {
   if (!route.entry.isMap) return []
-  const told: Finding[] = []
+  const findings: Finding[] = []
   const say = (entry: Entry, sentence: string, remedy: string) =>
-    told.push(finding('error', 'root-invalid', entry, { sentence, why: REFUSED, remedy }))
+    findings.push(finding('error', 'root-invalid', entry, { sentence, why: REFUSED, remedy }))
   if (route.receiver === '') {
     say(route.entry, 'The root route has no receiver.', 'Name the receiver of everything that no other route takes.')
   }
   if (route.matchers.length > 0) {
     say(route.entry, 'The root route has matchers.', 'Move them to a route below it: the root takes everything.')
   }
-  if (route.goOn) say(route.entry.get('continue'), 'The root route continues.', 'Take it away: nothing follows.')
+  if (route.goOn) say(route.entry.get('continue'), 'The root route continues.', 'Remove it: nothing follows.')
   for (const key of ['mute_time_intervals', 'active_time_intervals']) {
     const entry = route.entry.get(key)
     if (entry.items().length > 0) say(entry, 'The root route has time intervals.', 'Move them to a route below it.')
   }
-  return told
+  return findings
 }
 
 /** A sibling that takes everything and does not continue leaves nothing to those after it. */
@@ -88,9 +88,9 @@ export const repeatEqualsGroup: Check = ({ route }) =>
         repeat.given ? repeat : entry.get('group_interval'),
         {
           sentence: '`repeat_interval` is the same as `group_interval`.',
-          why: 'When the group is looked at again, the last notification is not yet longer ago than that: it repeats every two intervals.',
+          why: 'When the group is next evaluated, the last notification is not yet older than `repeat_interval`, so it repeats only every second interval.',
           remedy:
-            'Make `repeat_interval` a little shorter than the period that you want, and `group_interval` a part of it.',
+            'Make `repeat_interval` a little shorter than the period that you want, and `group_interval` a fraction of it.',
         },
         'key',
       )

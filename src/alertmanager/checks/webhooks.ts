@@ -8,7 +8,7 @@ import { addressEntry, type Receiver, type Webhook } from '../receivers.ts'
 import { everyRoute, resolve } from '../routes.ts'
 import { postsToRelay } from './relays.ts'
 
-/** That an alert has ended is told, too. */
+/** That an alert has ended is reported, too. */
 export const sendResolved: Check = (model) =>
   model.receivers.flatMap((receiver) =>
     receiver.integrations
@@ -23,10 +23,10 @@ export const sendResolved: Check = (model) =>
           'send-resolved-off',
           entry.get('send_resolved'),
           {
-            sentence: `The ${kind} of ${receiver.name} is not told that an alert has ended.`,
+            sentence: `The ${kind} of ${receiver.name} is not notified when an alert is resolved.`,
             why: relay
-              ? 'For the relay it then fires for ever: it reminds and escalates what is over.'
-              : 'Nobody knows whether a trouble is still there.',
+              ? 'The relay then treats the alert as firing forever, and keeps reminding and escalating.'
+              : 'Nobody knows whether a problem is still there.',
             remedy: 'Set send_resolved: true.',
           },
           'key',
@@ -54,15 +54,15 @@ export const truncation: Check = (model) =>
   model.webhooks
     .filter(({ entry }) => Number(entry.get('max_alerts').text() ?? 0) > 0)
     .map((hook) => {
-      const most = hook.entry.get('max_alerts')
+      const limit = hook.entry.get('max_alerts')
       return finding(
         postsToRelay(model, hook) ? 'error' : 'warning',
         'alerts-truncated',
-        most,
+        limit,
         {
-          sentence: `Of one notification only the first ${most.text()} alerts reach ${hook.receiver.name}.`,
-          why: 'When much breaks at once, the rest is never told; only their number is.',
-          remedy: 'Take max_alerts away, or set it to 0.',
+          sentence: `Each notification to ${hook.receiver.name} is cut off after ${limit.text()} ${limit.text() === '1' ? 'alert' : 'alerts'}.`,
+          why: 'When much breaks at once, the rest is never reported; only their number is.',
+          remedy: 'Remove max_alerts, or set it to 0.',
         },
         'key',
       )
@@ -82,7 +82,7 @@ export const addresses: Check = ({ webhooks }) =>
       finding('warning', 'url-may-redirect', addressEntry(hook), {
         sentence: `${shownAddress(url)} may answer with a redirect: ${suspicion}.`,
         why: follows
-          ? 'Alertmanager follows it, and most redirects (301, 302, 303) turn the POST into an empty GET that counts as delivered: the alert is lost without a word.'
+          ? 'Alertmanager follows it, and most redirects (301, 302, 303) turn the POST into an empty GET that counts as delivered: the alert is lost without notice.'
           : 'Alertmanager does not follow it: every notification fails.',
         remedy: 'Give the final address. `--probe` asks it.',
       }),
@@ -92,7 +92,7 @@ export const addresses: Check = ({ webhooks }) =>
 function takesNone({ entry, receiver }: Webhook, { what, answer, remedy }: Deaf): Finding {
   return finding('error', 'url-takes-none', entry.get('url'), {
     sentence: `A webhook of ${receiver.name} posts to ${what}.`,
-    why: `${answer}: nobody is told anything.`,
+    why: `${answer}: nobody is notified.`,
     remedy,
   })
 }
@@ -110,7 +110,7 @@ export const redirectsFollowed: Check = (model) =>
         flag === true ? follow : hook.entry,
         {
           sentence: `A redirect is followed on the way to ${hook.receiver.name}${flag === true ? '' : ', which is the default'}.`,
-          why: 'By 301, 302 and 303 the POST becomes an empty GET, which counts as delivered: the alert is lost without a word.',
+          why: 'By 301, 302 and 303 the POST becomes an empty GET, which counts as delivered: the alert is lost without notice.',
           remedy: 'Set follow_redirects: false in its `http_config`: a redirect is then an error, retried and counted.',
         },
         flag === true ? 'key' : 'value',

@@ -1,4 +1,4 @@
-/** An expression is none of Go; the message says why. */
+/** An expression is not valid in Go; the message says why. */
 export class NoRegExp extends Error {}
 
 /** A part of an expression of ours, and how much of Go's it was made of. */
@@ -128,6 +128,6 @@ function characterOf(rest: string): { readonly codePoint: number; readonly lengt
   const letter = rest[0] as string
   const control = CONTROLS[letter]
   if (control !== undefined) return { codePoint: control, length: 1 }
-  if (letter > '\x7f' || /[0-9A-Za-z]/.test(letter)) throw new NoRegExp(`\\${letter} is not known to it`)
+  if (letter > '\x7f' || /[0-9A-Za-z]/.test(letter)) throw new NoRegExp(`\\${letter} is not supported`)
   return { codePoint: letter.charCodeAt(0), length: 1 }
 }

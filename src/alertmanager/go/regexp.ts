@@ -22,9 +22,8 @@ export function goRegExp(source: string): GoRegExp {
   const reader = new Reader(`^(?:${source})$`)
   try {
     const body = reader.whole()
-    const since = reader.since === undefined ? {} : { since: reader.since }
     const expression = reader.strange ? undefined : compiled(body)
-    return { ok: true, ...since, ...(expression === undefined ? {} : { test: (text) => expression.test(text) }) }
+    return { ok: true, since: reader.since, test: expression && ((text) => expression.test(text)) }
   } catch (error) {
     if (error instanceof NoRegExp) return { ok: false, sentence: error.message }
     if (error instanceof RangeError) return { ok: false, sentence: 'it is nested too deeply' }
@@ -98,22 +97,22 @@ class Reader {
     return { text: ways.map((pieces) => pieces.map(({ text }) => text).join('')).join('|'), times }
   }
 
-  #repetition(): { readonly text: string; readonly most: number } | undefined {
+  #repetition(): { readonly text: string; readonly maxTimes: number } | undefined {
     const found = /^(?:[*+?]|\{(0|[1-9]\d*)(?:(,)(0|[1-9]\d*)?)?\})/.exec(this.#rest())
     if (found === null) return undefined
     const [text, from, comma, to] = found
     this.#at += text.length
     const lazy = this.#takes('?') ? '?' : ''
-    if (from === undefined) return { text: text + lazy, most: 1 }
+    if (from === undefined) return { text: text + lazy, maxTimes: 1 }
     const [min, max] = [Number(from), comma === undefined ? Number(from) : Number(to ?? from)]
-    if (min > MAX_REPEAT || max > MAX_REPEAT || min > max) throw new NoRegExp(`${text} is no repetition that it can do`)
-    return { text: text + lazy, most: Math.max(1, max) }
+    if (min > MAX_REPEAT || max > MAX_REPEAT || min > max) throw new NoRegExp(`${text} is not a valid repetition`)
+    return { text: text + lazy, maxTimes: Math.max(1, max) }
   }
 
-  #repeat(piece: Piece | undefined, { text, most }: { readonly text: string; readonly most: number }): Piece {
+  #repeat(piece: Piece | undefined, { text, maxTimes }: { readonly text: string; readonly maxTimes: number }): Piece {
     if (piece === undefined) throw new NoRegExp(`there is nothing before ${text} to repeat`)
-    const times = piece.times * most
-    if (most > 1 && times > MAX_REPEAT) throw new NoRegExp('its repetitions multiply to more than 1000')
+    const times = piece.times * maxTimes
+    if (maxTimes > 1 && times > MAX_REPEAT) throw new NoRegExp('its repetitions multiply to more than 1000')
     return { text: `(?:${piece.text})${text}`, times }
   }
 
@@ -162,7 +161,7 @@ class Reader {
     const opening = /^\((?:\?(?:(P)?<([^>]*)>|([imsU]*)(?:(-)([imsU]+))?:))?/.exec(this.#rest()) ?? ['(']
     const [text, python, name, on, , off] = opening
     if (text === '(' && this.#rest().startsWith('(?'))
-      throw new NoRegExp(`${operatorOf(this.#rest())} is not known to it`)
+      throw new NoRegExp(`${operatorOf(this.#rest())} is not supported`)
     this.#at += text.length
     if (name !== undefined) this.#named(name, python !== undefined)
     const inner = this.#alternatives(changed(flags, on, off))
@@ -171,7 +170,7 @@ class Reader {
   }
 
   #named(name: string, python: boolean): void {
-    if (!/^\w+$/.test(name)) throw new NoRegExp('the name of a group is no name')
+    if (!/^\w+$/.test(name)) throw new NoRegExp('the name of a group is not valid')
     if (this.#names.has(name)) throw new NoRegExp('two groups have the same name')
     this.#names.add(name)
     // Go 1.22, with which 0.28 is the first that was built.

@@ -9,7 +9,7 @@ export function isTemplated(text: string): boolean {
   return text.includes('{{')
 }
 
-/** Why a text is no template that Alertmanager reads with its configuration; undefined where it seems to be one. */
+/** Why a text is not a valid template that Alertmanager reads with its configuration; undefined where it seems to be one. */
 export function templateTrouble(text: string): string | undefined {
   let open = 0
   for (const [index, piece] of text.split('{{').entries()) {

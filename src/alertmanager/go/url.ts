@@ -35,7 +35,7 @@ function authorityTrouble(authority: string): string | undefined {
     return 'its user or password holds a character that must be encoded'
   const port = host.startsWith('[') ? host.slice(host.lastIndexOf(']') + 1) : (/:[^:]*$/.exec(host)?.[0] ?? '')
   if (host.startsWith('[') && !host.includes(']')) return 'the bracket of its IPv6 address is not closed'
-  if (!/^(?::[0-9]*)?$/.test(port)) return 'its port is no number'
+  if (!/^(?::[0-9]*)?$/.test(port)) return 'its port is not a number'
   // Percent signs encode what is not ASCII, or begin the zone of an IPv6 address.
   const plain = host.replace(/%(?:25|[89A-Fa-f][0-9A-Fa-f])/g, '')
   if (/[^A-Za-z0-9\-_.~!$&'()*+,;=:[\]<>"\u0080-\u{10ffff}]/u.test(plain)) {

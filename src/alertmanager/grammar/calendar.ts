@@ -23,7 +23,7 @@ export function rangeTrouble(text: string, kind: Kind): CalendarTrouble | undefi
   const numbers = ends.map((end) => memberOf(end, kind))
   const [first, last = first] = numbers
   if (first === undefined || last === undefined || numbers.includes(undefined)) return no('is not understood')
-  if (kind === 'daysOfMonth') return isDays(first, last) ? undefined : no('is no range of days within a month')
+  if (kind === 'daysOfMonth') return isDays(first, last) ? undefined : no('is not a range of days within a month')
   return first > last ? no('ends before it begins') : undefined
 }
 

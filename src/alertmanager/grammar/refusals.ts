@@ -44,7 +44,7 @@ function read(entry: Entry, type: string, notes: Notes): void {
   if (Object.hasOwn(STRUCTURES, type)) return readStructure(entry, type, notes)
   const text = entry.text()
   if (text === undefined) {
-    return notes.refuse(entry, 'malformed', `${nameOf(entry)} is no single value.`, 'Write one value behind it.')
+    return notes.refuse(entry, 'malformed', `${nameOf(entry)} is not a single value.`, 'Write one value after it.')
   }
   const trouble = VALUES[type]?.(text, entry)
   if (trouble === undefined) return
@@ -55,18 +55,18 @@ function read(entry: Entry, type: string, notes: Notes): void {
 function readList(list: Entry, type: string, notes: Notes): void {
   if (!Array.isArray(list.value)) {
     const remedy = 'Write each of its entries on a line that begins with a dash.'
-    return notes.refuse(list, 'malformed', `${nameOf(list)} is no list.`, remedy)
+    return notes.refuse(list, 'malformed', `${nameOf(list)} is not a list.`, remedy)
   }
   for (const item of list.items()) {
     const isEmpty = item.value === null && Object.hasOwn(STRUCTURES, type)
-    if (isEmpty) notes.refuse(item, 'malformed', `An entry of ${nameOf(list)} is empty.`, 'Fill it, or take it away.')
+    if (isEmpty) notes.refuse(item, 'malformed', `An entry of ${nameOf(list)} is empty.`, 'Fill it, or remove it.')
     else read(item, type, notes)
   }
 }
 
 function readMap(map: Entry, type: string, notes: Notes): void {
   if (!map.isMap) {
-    return notes.refuse(map, 'malformed', `${nameOf(map)} is no map.`, 'Write `name: value` pairs below it.')
+    return notes.refuse(map, 'malformed', `${nameOf(map)} is not a map.`, 'Write `name: value` pairs below it.')
   }
   for (const [, value] of map.fields()) {
     // Since 0.30 the details for PagerDuty may have parts of their own.
@@ -79,13 +79,13 @@ function readStructure(entry: Entry, name: string, notes: Notes): void {
   const structure = STRUCTURES[name] as Structure
   if (!entry.isMap) {
     const keys = Object.values(structure.keys).join(' ').replace(/@\S+/g, '').split(' ').slice(0, 3).join(', ')
-    return notes.refuse(entry, 'malformed', `${nameOf(entry)} is no map.`, `Write keys such as ${keys} below it.`)
+    return notes.refuse(entry, 'malformed', `${nameOf(entry)} is not a map.`, `Write keys such as ${keys} below it.`)
   }
   const known = typesOf(structure)
   for (const [key, value] of entry.fields()) {
     const found = known.get(key)
     if (found === undefined) {
-      const remedy = 'Take it away, or look at its spelling and how far it is indented.'
+      const remedy = 'Remove it, or look at its spelling and how far it is indented.'
       notes.refuse(value, 'key-unknown', `The key \`${key}\` is not known here.`, remedy, 'key')
       continue
     }

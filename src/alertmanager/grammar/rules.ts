@@ -40,7 +40,12 @@ export const RULES: Readonly<Record<string, Rule>> = {
     const [start, end] = ['start_time', 'end_time'].map((key) => {
       const minute = minuteOf(entry.get(key).text() ?? '')
       if (minute === undefined && has(entry, key)) {
-        notes.refuse(entry.get(key), 'time-interval-invalid', `\`${key}\` is no time of day.`, "Write it as '08:00'.")
+        notes.refuse(
+          entry.get(key),
+          'time-interval-invalid',
+          `\`${key}\` is not a time of day.`,
+          "Write it as '08:00'.",
+        )
       }
       return minute
     })
@@ -48,7 +53,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
     const [from, to] = [entry.get('start_time').text(), entry.get('end_time').text()]
     const remedy =
       start === end ? 'Let it end later.' : `Write two: one from ${from} to 24:00, and one from 00:00 to ${to}.`
-    const sentence = start === end ? 'The time ends as it begins.' : 'The time goes over midnight, which it cannot.'
+    const sentence = start === end ? 'The time range is empty.' : 'A time range cannot cross midnight.'
     notes.refuse(entry, 'time-interval-invalid', sentence, remedy)
   },
   email(entry, notes) {
@@ -77,14 +82,14 @@ export const RULES: Readonly<Record<string, Rule>> = {
   victorops(entry, notes) {
     for (const [name, value] of entry.get('custom_fields').fields()) {
       if (!RESERVED_FIELDS.includes(name)) continue
-      notes.refuse(value, 'keys-conflict', `\`${name}\` is a field of its own.`, 'Name it in another way.', 'key')
+      notes.refuse(value, 'keys-conflict', `\`${name}\` is a reserved field.`, 'Give it another name.', 'key')
     }
   },
   sns(entry, notes) {
     // As it is written there: one of them or all three.
     const given = ['target_arn', 'topic_arn', 'phone_number'].filter((key) => has(entry, key)).length
     if (given % 2 === 1) return
-    const sentence = `${nameOf(entry)} has not exactly one of \`topic_arn\`, \`target_arn\` and \`phone_number\`.`
+    const sentence = `${nameOf(entry)} does not have exactly one of \`topic_arn\`, \`target_arn\` and \`phone_number\`.`
     notes.refuse(entry, given === 0 ? 'key-missing' : 'keys-conflict', sentence, 'Give one of them.')
   },
   sigv4(entry, notes) {
@@ -101,7 +106,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
     proxies(entry, notes)
     for (const [name, value] of entry.get('http_headers').fields()) {
       if (!RESERVED_HEADERS.test(name)) continue
-      notes.refuse(value, 'keys-conflict', `The header ${name} is set by Alertmanager itself.`, 'Take it away.', 'key')
+      notes.refuse(value, 'keys-conflict', `The header ${name} is set by Alertmanager itself.`, 'Remove it.', 'key')
     }
   },
   authorization(entry, notes) {
@@ -149,7 +154,7 @@ function labelNames(map: Entry, notes: Notes): void {
     notes.refuse(
       value,
       'matcher-invalid',
-      `${name === '' ? 'An empty text' : name} is no name of a label.`,
+      `${name === '' ? 'An empty text' : name} is not a label name.`,
       remedy,
       'key',
     )
@@ -161,14 +166,14 @@ function groupBy(list: Entry, notes: Notes): void {
   for (const [index, [name, entry]] of names.entries()) {
     if (name === '...') {
       if (names.every(([other]) => other === '...')) continue
-      notes.refuse(entry, 'keys-conflict', '`...` stands for all labels.', 'Take the others away, or this one.')
+      notes.refuse(entry, 'keys-conflict', '`...` stands for all labels.', 'Remove the others, or this one.')
       return
     }
     const trouble = labelTrouble(name)
     if (trouble?.since !== undefined) notes.need(entry, trouble.since)
     else if (trouble !== undefined) notes.refuse(entry, 'malformed', `\`group_by\` ${trouble.words}.`, trouble.remedy)
     if (names.slice(0, index).some(([other]) => other === name)) {
-      notes.refuse(entry, 'keys-conflict', `\`group_by\` names ${name} twice.`, 'Take one of them away.')
+      notes.refuse(entry, 'keys-conflict', `\`group_by\` names ${name} twice.`, 'Remove one of them.')
     }
   }
 }

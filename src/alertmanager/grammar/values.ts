@@ -19,7 +19,7 @@ type ValueType = (text: string, entry: Entry) => Trouble | undefined
 const no = (words: string, remedy: string, code?: FindingCode): Trouble => ({
   words,
   remedy,
-  ...(code === undefined ? {} : { code }),
+  code,
 })
 
 const WITH_UNIT = 'Write it with its unit: 30s, 5m, 4h or 1d12h.'
@@ -37,7 +37,7 @@ const isNumber = (text: string, entry: Entry) => entry.isUnquoted && (WHOLE.test
 const address = (trouble: string | undefined) =>
   trouble === undefined
     ? undefined
-    : no(`is no address: ${trouble}`, 'Write the whole of it, such as http://10.0.0.7:8000/path.', 'url-invalid')
+    : no(`is not a valid URL: ${trouble}`, 'Write the full URL, such as http://10.0.0.7:8000/path.', 'url-invalid')
 
 /** What a scalar must be, by the name of its type in structures.ts. */
 export const VALUES: Readonly<Record<string, ValueType>> = {
@@ -47,16 +47,17 @@ export const VALUES: Readonly<Record<string, ValueType>> = {
     if (entry.flag() !== undefined) return undefined
     return no('is neither true nor false', 'Write true or false, without quotes.')
   },
-  integer: (text, entry) => (isNumber(text, entry) ? undefined : no('is no number', 'Write digits, without quotes.')),
+  integer: (text, entry) =>
+    isNumber(text, entry) ? undefined : no('is not a number', 'Write digits, without quotes.'),
   whole: (text, entry) =>
     isNumber(text, entry) && !text.startsWith('-')
       ? undefined
-      : no('is no number from 0 up', 'Write digits, without quotes.'),
+      : no('is not a number from 0 up', 'Write digits, without quotes.'),
   duration: (text) =>
-    parseDuration(text) === undefined ? no('is no duration', WITH_UNIT, 'duration-invalid') : undefined,
+    parseDuration(text) === undefined ? no('is not a duration', WITH_UNIT, 'duration-invalid') : undefined,
   goDuration: (text, entry) =>
-    isNumber(text, entry) || GO_DURATION.test(text) ? undefined : no('is no duration', 'Write it as 10s or 1m30s.'),
-  timeSpan: (text) => (GO_DURATION.test(text) ? undefined : no('is no duration', 'Write it as 30s, 1m30s or 1h.')),
+    isNumber(text, entry) || GO_DURATION.test(text) ? undefined : no('is not a duration', 'Write it as 10s or 1m30s.'),
+  timeSpan: (text) => (GO_DURATION.test(text) ? undefined : no('is not a duration', 'Write it as 30s, 1m30s or 1h.')),
   url: (text) => address(webAddressTrouble(text)),
   secretUrl: (text) => (text === '<secret>' ? undefined : address(webAddressTrouble(text))),
   anyUrl: (text) => {
@@ -67,23 +68,27 @@ export const VALUES: Readonly<Record<string, ValueType>> = {
     if (!isTemplated(text)) return address(webAddressTrouble(text))
     const trouble = templateTrouble(text)
     if (trouble !== undefined) {
-      return no(`is no template: ${trouble}`, 'Put its braces right; in a URL few functions are known.', 'url-invalid')
+      return no(
+        `is not a valid template: ${trouble}`,
+        'Check its braces; only a few functions are available in a URL.',
+        'url-invalid',
+      )
     }
     // Before, the braces went out as they are.
     return { words: 'is a template', remedy: '', since: '0.31' }
   },
   files: (text) =>
-    GLOB.test(text) ? undefined : no('is no pattern of files', 'Close each [, or write a lone one as \\[.'),
+    GLOB.test(text) ? undefined : no('is not a file pattern', 'Close each [, or write a lone one as \\[.'),
   hostPort: (text) =>
     text === '' || /^(?:\[[^[\]]*\]|[^:[\]]*):[^:[\]]+$/.test(text)
       ? undefined
-      : no('is no host with a port', 'Write it as mail.example.org:587.'),
-  tlsVersion: (text) => (/^TLS1[0-3]$/.test(text) ? undefined : no('is no version of TLS', 'Write TLS12 or TLS13.')),
+      : no('is not a host with a port', 'Write it as mail.example.org:587.'),
+  tlsVersion: (text) => (/^TLS1[0-3]$/.test(text) ? undefined : no('is not a TLS version', 'Write TLS12 or TLS13.')),
   label: (text) => labelTrouble(text),
   location: (text) =>
     isLocation(text)
       ? undefined
-      : no('is no time zone', 'Write it as Europe/Berlin, with these capitals, or UTC.', 'time-interval-invalid'),
+      : no('is not a time zone', 'Write it as Europe/Berlin, with these capitals, or UTC.', 'time-interval-invalid'),
   weekdays: (text) => inCalendar(text, 'weekdays'),
   daysOfMonth: (text) => inCalendar(text, 'daysOfMonth'),
   months: (text) => inCalendar(text, 'months'),

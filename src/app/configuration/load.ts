@@ -16,7 +16,7 @@ export type LoadOptions = {
 
 /** Finds, reads and loads the configuration, file and environment together. Everything wrong with it at once. */
 export function loadConfiguration({ file, text, env }: LoadOptions): Loaded {
-  if (text !== undefined) return load({ ...(file === undefined ? {} : { file }), text, env }, REGISTRIES)
+  if (text !== undefined) return load({ file, text, env }, REGISTRIES)
   const located = locateFile(file, env, existsSync)
   if (located.how === 'none') {
     if (givenVariables(env).length > 0) return load({ env }, REGISTRIES)

@@ -44,7 +44,7 @@ export function readApart(file: string | undefined, env: NodeJS.ProcessEnv, sign
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   })
   const late = setTimeout(() => {
-    refuse(`reading it took longer than ${MAX_READ_MS / 1000} s and was given up.`)
+    refuse(`reading it took longer than ${MAX_READ_MS / 1000} s and was aborted.`)
   }, MAX_READ_MS)
   const stopped = () => refuse('the watchdog is stopping.')
   signal.addEventListener('abort', stopped, { once: true })
@@ -53,8 +53,10 @@ export function readApart(file: string | undefined, env: NodeJS.ProcessEnv, sign
     Object.assign(env, answer.addedEnv)
     resolve(takeAnswer(answer))
   })
-  child.on('error', ({ message }) => refuse(`it could not be read apart from the rounds (${message}).`))
-  child.on('exit', () => refuse(`reading it took more than ${MAX_HEAP_MIB} MiB of memory, or was ended from outside.`))
+  child.on('error', ({ message }) => refuse(`it could not be read in a separate process (${message}).`))
+  child.on('exit', () =>
+    refuse(`reading it took more than ${MAX_HEAP_MIB} MiB of memory, or the reading process was killed.`),
+  )
   return promise.finally(() => {
     clearTimeout(late)
     signal.removeEventListener('abort', stopped)
@@ -78,14 +80,14 @@ export function takeAnswer(answer: Answer): ReadAgain {
 
 /** For one sentence in the log: a hopeless file has a problem a line. */
 export function briefly(problems: readonly Problem[]): string {
-  const told = problems.slice(0, MAX_PROBLEMS).map((problem) => {
+  const sentences = problems.slice(0, MAX_PROBLEMS).map((problem) => {
     const sentence = formatProblem(problem)
     return sentence.length > MAX_PROBLEM_CHARACTERS ? `${sentence.slice(0, MAX_PROBLEM_CHARACTERS)}...` : sentence
   })
   if (problems.length > MAX_PROBLEMS) {
-    told.push(`And ${problems.length - MAX_PROBLEMS} more; \`proxmox-watchdog config check\` names them.`)
+    sentences.push(`And ${problems.length - MAX_PROBLEMS} more; \`proxmox-watchdog config check\` names them.`)
   }
-  return told.join(' ')
+  return sentences.join(' ')
 }
 
 function placesOfSecrets(value: unknown, path: Path): Path[] {

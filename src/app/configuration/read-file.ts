@@ -9,7 +9,7 @@ const REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file',
   EACCES: 'this user may not read it (`sudo chmod a+r` lets everybody: it holds no secrets)',
   EISDIR: 'it is a folder',
-  ENOTDIR: 'a part of its path is no folder',
+  ENOTDIR: 'a part of its path is not a folder',
   ELOOP: 'it is a symbolic link to itself',
   ETIMEDOUT: `it is a pipe, and nothing came out of it within ${PIPE_WAIT_MS / 1000} s`,
 }

@@ -14,11 +14,11 @@ function goFirst(): void {
 }
 
 goFirst()
-// A terminal that is closed tells everybody; only the watchdog has a use for it.
+// A terminal that is closed signals every process; only the watchdog has a use for it.
 process.on('SIGHUP', () => undefined)
 process.on('disconnect', () => process.exit())
 
 const file = process.argv[2]
 const before = new Set(Object.keys(process.env))
-const loaded = loadConfiguration({ ...(file === undefined ? {} : { file }), env: process.env })
+const loaded = loadConfiguration({ file, env: process.env })
 process.send?.(answerOf(loaded, before, process.env), () => process.disconnect())

@@ -25,7 +25,7 @@ EMPTY=
 
 it.each([
   ['UTF-16', Buffer.from('\uFEFFA=1\r\n', 'utf16le'), 'all of it, since it is in UTF-16'],
-  ['a code page', Buffer.from('A=1\nB=\xfc\n', 'latin1'), 'since line 2 holds a letter'],
+  ['a code page', Buffer.from('A=1\nB=\xfc\n', 'latin1'), 'since line 2 contains a character'],
   ['a mark before the first assignment', Buffer.from('\uFEFFA=1\n'), 'its first line'],
   ['a mark before a comment', Buffer.from('\uFEFF# a\nA=1\n'), undefined],
   ['a code page in a comment', Buffer.from('# \xfc\nA=1\n', 'latin1'), undefined],

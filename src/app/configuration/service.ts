@@ -41,11 +41,11 @@ export function passedOver(bytes: Uint8Array): string | undefined {
       .toString('latin1')
       .split(/\r\n?|\n/)
     const odd = lines.findIndex((line) => /^\s*[^#;\s]/.test(line) && !isUtf8(Buffer.from(line, 'latin1')))
-    if (odd >= 0) return `all of it, since line ${odd + 1} holds a letter that is not in UTF-8`
+    if (odd >= 0) return `all of it, since line ${odd + 1} contains a character that is not UTF-8`
   }
   const isMarked = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf
   return isMarked && /^\s*\w+\s*=/.test(decodeText(bytes))
-    ? 'its first line, since a byte order mark stands before it'
+    ? 'its first line, since it starts with a byte order mark'
     : undefined
 }
 

@@ -2,7 +2,7 @@ import { type Finding, unknownName } from './finding.ts'
 import type { Sketch, SketchName } from './sketch.ts'
 
 /** Names in the alert path that stand for nothing. */
-export function alertingMistakes({ channels, receivers, chains, routed }: Sketch): Finding[] {
+export function unknownAlertingNames({ channels, receivers, chains, routed }: Sketch): Finding[] {
   const channelNames = channels.flatMap(({ name }) => name ?? [])
   const receiverNames = receivers.flatMap(({ name }) => name ?? [])
   return [

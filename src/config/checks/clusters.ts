@@ -2,7 +2,7 @@ import type { Finding } from './finding.ts'
 import type { Sketch } from './sketch.ts'
 
 /** A Proxmox cluster to which no host belongs would be read for nobody: most often its name is written otherwise. */
-export function strangeClusters({ proxmox, clusters, hosts }: Sketch): Finding[] {
+export function clustersWithoutHosts({ proxmox, clusters, hosts }: Sketch): Finding[] {
   if (hosts.length === 0) return []
   return proxmox.flatMap(({ name, path }): Finding[] => {
     if (name === undefined || clusters.includes(name)) return []

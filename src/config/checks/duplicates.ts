@@ -30,7 +30,7 @@ function repeated(entries: readonly Named[], what: string, field = 'name'): Find
   return twice(named, (name) => `there are two ${what}s called ${name}`, field)
 }
 
-/** In events and evidence a reference is told by its name as a host is. */
+/** In events and evidence a reference is known by its name as a host is. */
 function sharedWithHosts({ hosts, references }: Sketch): Finding[] {
   return references.flatMap(({ name, path }) => {
     const host = hosts.find((other) => other.name === name)

@@ -19,7 +19,7 @@ export function unknownName(
   section: string,
 ): Pick<Finding, 'message' | 'suggestion'> {
   const suggestion = nearest(name, known)
-  // pve3 beside pve1 and pve2 is no slip of the pen: it is missing.
+  // pve3 beside pve1 and pve2 is not a typo: it is missing.
   const isNumbered = suggestion?.replaceAll(/\d+/g, '') === name.replaceAll(/\d+/g, '')
   if (suggestion !== undefined && !isNumbered) return { message: `there is no ${what} called ${name}`, suggestion }
   const others = [...new Set(known)].slice(0, 10).join(', ')

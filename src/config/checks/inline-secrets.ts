@@ -1,4 +1,5 @@
-import { isMap, listOf, type Path } from '../path.ts'
+import { isRecord } from '../../core/json.ts'
+import { listOf, type Path } from '../path.ts'
 import { SECRET_EXPECTED } from '../values.ts'
 import { asLine, secretMeant } from '../written-otherwise.ts'
 import type { Finding } from './finding.ts'
@@ -10,15 +11,15 @@ const SECRET_OPTION = /(?:password|passwd|passphrase|secret|token|community|cred
  * schema cannot tell from other text. The value is not repeated.
  */
 export function inlineSecrets(data: unknown): Finding[] {
-  if (!isMap(data)) return []
+  if (!isRecord(data)) return []
   return ['powerDevices', 'channels', 'heartbeats'].flatMap((section) =>
-    listOf(data[section]).flatMap((entry, index) => (isMap(entry) ? within(entry, [section, index]) : [])),
+    listOf(data[section]).flatMap((entry, index) => (isRecord(entry) ? within(entry, [section, index]) : [])),
   )
 }
 
 function within(map: Record<string, unknown>, path: Path): Finding[] {
   return Object.entries(map).flatMap(([key, value]) => {
-    if (isMap(value)) return within(value, [...path, key])
+    if (isRecord(value)) return within(value, [...path, key])
     const plain = typeof value === 'string' || typeof value === 'number'
     if (!plain || !SECRET_OPTION.test(key)) return []
     const meant = secretMeant(value)

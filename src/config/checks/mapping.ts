@@ -3,9 +3,9 @@ import type { Registries } from '../registry.ts'
 import { type Finding, unknownName } from './finding.ts'
 import type { Sketch, SketchDevice, SketchHost, SketchRef } from './sketch.ts'
 
-/** What is wrong with which outlet feeds which host. A mistake here cuts the power of the wrong machine. */
-export function mappingMistakes(sketch: Sketch, registries: Registries): Finding[] {
-  // Of several with one name the first counts; that there are several is told elsewhere.
+/** What is wrong with which outlet feeds which host. An error here cuts the power of the wrong machine. */
+export function mappingFindings(sketch: Sketch, registries: Registries): Finding[] {
+  // Of several with one name the first counts; that there are several is reported elsewhere.
   const devices = new Map(sketch.devices.toReversed().map((device) => [device.name, device]))
   return [
     ...sketch.hosts.flatMap((host) =>

@@ -1,8 +1,9 @@
-import { isMap, listOf, type Path } from '../path.ts'
+import { isRecord } from '../../core/json.ts'
+import { listOf, type Path } from '../path.ts'
 
 /**
  * The configuration as far as its entries refer to each other, taken from the unvalidated data: so that a typing
- * mistake elsewhere in the file does not hide that two hosts share an outlet.
+ * error elsewhere in the file does not hide that two hosts share an outlet.
  */
 export type Sketch = {
   readonly hosts: readonly SketchHost[]
@@ -33,7 +34,7 @@ export type SketchDevice = Named & {
 }
 
 export function sketch(data: unknown): Sketch {
-  const root = isMap(data) ? data : {}
+  const root = isRecord(data) ? data : {}
   return {
     hosts: maps(root.hosts, ['hosts']).map(([host, path]) => ({
       name: text(host.name),
@@ -60,8 +61,8 @@ export function sketch(data: unknown): Sketch {
 
 /** The alert path, as far as its entries refer to each other. */
 function alerting(root: Record<string, unknown>) {
-  const alerts = isMap(root.alerts) ? root.alerts : {}
-  const deadman = isMap(root.deadman) ? root.deadman : {}
+  const alerts = isRecord(root.alerts) ? root.alerts : {}
+  const deadman = isRecord(root.deadman) ? root.deadman : {}
   const receivers = maps(alerts.receivers, ['alerts', 'receivers'])
   return {
     channels: named(root.channels, ['channels']),
@@ -99,7 +100,7 @@ function refs(value: unknown, base: Path): SketchRef[] {
 }
 
 function maps(value: unknown, base: Path): [Record<string, unknown>, Path][] {
-  return listOf(value).flatMap((entry, index) => (isMap(entry) ? [[entry, [...base, index]]] : []))
+  return listOf(value).flatMap((entry, index) => (isRecord(entry) ? [[entry, [...base, index]]] : []))
 }
 
 const text = (value: unknown) => (typeof value === 'string' && value !== '' ? value : undefined)

@@ -29,7 +29,7 @@ function stageFindings({ ups }: ParsedFile, fed: readonly string[]): Finding[] {
       const path = ['ups', key, index, 'hosts', at]
       findings.push(...unknown(host, fed, 'host of a UPS', path))
       const first = seen.get(host)
-      if (first !== undefined) findings.push({ path, message: `${host} is in the stage ${first} already`, value: host })
+      if (first !== undefined) findings.push({ path, message: `${host} is already in stage ${first}`, value: host })
       else seen.set(host, name)
     }
     if (afterMs === undefined) continue

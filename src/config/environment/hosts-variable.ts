@@ -12,7 +12,7 @@ const ENTRY = /^(?<name>[^=\s]+)\s*=\s*(?:\[(?<bracketed>[^\]]*)\]|(?<bare>[^@\s
 
 /**
  * `HOSTS`: `NAME=ADDRESS@OUTLET` with commas between, such as `pve1=192.168.1.105@0,nas=192.168.30.10`. Without an
- * outlet a host is only watched. An IPv6 address stands in brackets: `pve2=[fd00::2]@1`. All mistakes at once.
+ * outlet a host is only watched. An IPv6 address stands in brackets: `pve2=[fd00::2]@1`. All problems at once.
  */
 export function readHostsVariable(text: string): ReadHosts {
   const hosts: ListedHost[] = []
@@ -46,7 +46,7 @@ function entryIn(entry: string): ListedHost | string {
   return { name, address, outlet: String(Number(outlet)) }
 }
 
-/** The entry with a name and an address that can be taken; undefined where it does not tell them. */
+/** The entry with a name and an address that can be taken; undefined where it does not give them. */
 function entryMeant(entry: string): string | undefined {
   const [, name = '', written = '', outlet = ''] = /^([^=:]+)[=:]\s*([^@]+)(@\s*\d{1,5})?$/.exec(entry) ?? []
   const address = addressMeant(written.trim())?.address ?? written.trim()

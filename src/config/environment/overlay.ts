@@ -1,5 +1,6 @@
+import { isRecord } from '../../core/json.ts'
 import { ENVIRONMENT, Origins } from '../origins.ts'
-import { isMap, listOf } from '../path.ts'
+import { listOf } from '../path.ts'
 import type { Problem, Warning } from '../problem.ts'
 import { PLACEHOLDER } from '../secret-text.ts'
 import { clearDuration } from '../shown-value.ts'
@@ -35,7 +36,7 @@ const STRIP = 'strip'
 export function overlayEnvironment(data: unknown, env: Environment): Overlaid {
   const overlay = new Overlay(data, env)
   const given = givenVariables(env)
-  if (data !== undefined && !isMap(data)) return overlay.result(data)
+  if (data !== undefined && !isRecord(data)) return overlay.result(data)
   if (data === undefined) overlay.standAlone(given)
   overlay.placeholders(given)
   overlay.numbers()
@@ -54,7 +55,7 @@ class Overlay {
   readonly #warnings: Warning[] = []
 
   constructor(data: unknown, env: Environment) {
-    this.root = isMap(data) ? { ...data } : {}
+    this.root = isRecord(data) ? { ...data } : {}
     this.#alone = data === undefined
     this.#env = env
   }
@@ -112,8 +113,8 @@ class Overlay {
       return
     }
     const present = this.root[section] ?? {}
-    // A section that is not a map is the file's mistake and is told as such.
-    if (!isMap(present)) return
+    // A section that is not a map is the file's fault and is reported as such.
+    if (!isRecord(present)) return
     this.root[section] = { ...present, [key]: value }
     this.#origins.set([section, key], name)
   }
@@ -122,7 +123,7 @@ class Overlay {
   kasa(given: readonly VariableName[]): string | undefined {
     const wanted = KASA_VARIABLES.filter((name) => given.includes(name))
     const devices = [...listOf(this.root.powerDevices)]
-    const found = devices.flatMap((device, index) => (isMap(device) && device.driver === 'kasa' ? [index] : []))
+    const found = devices.flatMap((device, index) => (isRecord(device) && device.driver === 'kasa' ? [index] : []))
     const nameAt = (index: number) => nameOf(devices[index], STRIP)
     if (wanted.length > 0 && found.length > 1) {
       // An account is set in the shell for `discover`, too; only an address has to belong to one of them.
@@ -134,7 +135,7 @@ class Overlay {
     const broken =
       this.root.powerDevices !== undefined && this.root.powerDevices !== null && !Array.isArray(this.root.powerDevices)
     if (wanted.length === 0 || broken) return found.length === 1 ? nameAt(found[0] as number) : undefined
-    // What is missing was told already; half a device would only be told again.
+    // What is missing was reported already; half a device would only be reported again.
     if (this.#alone && wanted.length < KASA_VARIABLES.length) return undefined
     const index = found[0] ?? devices.length
     if (found.length === 0) {
@@ -171,8 +172,8 @@ class Overlay {
     })
     this.#origins.set(['hosts'], 'HOSTS')
     const mapped = read.hosts.find((host) => host.outlet !== undefined)
-    const severalTold = this.#problems.some((problem) => problem.path.startsWith('KASA_'))
-    if (mapped !== undefined && device === undefined && !this.#alone && !severalTold) {
+    const severalReported = this.#problems.some((problem) => problem.path.startsWith('KASA_'))
+    if (mapped !== undefined && device === undefined && !this.#alone && !severalReported) {
       const message = `${mapped.name} is on outlet ${mapped.outlet}, but the file does not have exactly one kasa device; set KASA_IP or give the hosts in the file`
       this.#problem('HOSTS', message)
       this.root.hosts = []
@@ -194,14 +195,14 @@ class Overlay {
       file: ENVIRONMENT,
       path: name,
       message,
-      ...(value === undefined ? {} : { value: value.slice(0, 80) }),
+      value: value?.slice(0, 80),
     })
   }
 }
 
-/** The file is not validated yet: a name may be anything, and then the schema tells it. */
+/** The file is not validated yet: a name may be anything, and then the schema reports it. */
 function nameOf(entry: unknown, otherwise: string): string {
-  return isMap(entry) && typeof entry.name === 'string' ? entry.name : otherwise
+  return isRecord(entry) && typeof entry.name === 'string' ? entry.name : otherwise
 }
 
 type Refused = { readonly message: string }

@@ -23,7 +23,7 @@ export const VARIABLES = [
     name: 'HOSTS',
     sets: '`hosts`, the whole list',
     meaning:
-      'The hosts: `NAME=ADDRESS@OUTLET`, with commas between them. Without `@OUTLET` a host is only watched. IPv6 addresses stand in brackets.',
+      'The hosts: `NAME=ADDRESS@OUTLET`, with commas between them. Without `@OUTLET` a host is only watched. IPv6 addresses go in brackets.',
     example: 'pve1=192.168.1.105@0,nas=192.168.30.10',
   },
   {
@@ -48,7 +48,7 @@ export const VARIABLES = [
   {
     name: 'FAILURE_THRESHOLD',
     sets: '`rounds.failureThreshold`',
-    meaning: 'Silent rounds in a row after which a host counts as dead.',
+    meaning: 'Consecutive rounds with no reply after which a host counts as dead.',
     example: '3',
   },
   {

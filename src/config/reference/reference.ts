@@ -31,11 +31,11 @@ export function renderReference(registries: Registries): string {
 const INTRODUCTION = `One YAML file says everything. Without \`--config FILE\` it is the one that \`PROXMOX_WATCHDOG_CONFIG\` names, else
 \`./proxmox-watchdog.yaml\`, else \`/etc/proxmox-watchdog/config.yaml\`. The folder \`examples/\` has complete ones.
 
-- \`proxmox-watchdog config check\` tells everything that is wrong with it, by line and column, and what is risky.
+- \`proxmox-watchdog config check\` reports everything that is wrong with it, by line and column, and what is risky.
 - \`proxmox-watchdog config show\` prints what is in force, defaults and environment included.
 - \`proxmox-watchdog config schema\` prints the JSON Schema, by which editors complete and check the file.
 
-A file with a mistake is refused as a whole. \`SIGHUP\` loads it again; a wrong one then changes nothing.
+A file with an error is refused as a whole. \`SIGHUP\` loads it again; a wrong one then changes nothing.
 
 **duration**: a number with a unit, such as \`500ms\`, \`30s\`, \`10m\`, \`2h\`, \`90d\` or \`1h30m\`.
 **secret**: \`{ env: NAME }\` or \`{ file: PATH }\`, never the value itself. It is read at each use and never shown.
@@ -117,7 +117,7 @@ function ups(schema: JsonSchema): string[] {
 function channels(schema: JsonSchema): string[] {
   return [
     '## channels',
-    'A list: ways to tell a person. Each has these keys and those of its type:',
+    'A list: ways to notify a person. Each has these keys and those of its type:',
     ...byType(schema, 'channels', ['name', 'type', 'local', 'rate'], 'Channel'),
   ]
 }
@@ -139,7 +139,7 @@ function heartbeats(schema: JsonSchema): string[] {
   const deadman = schema.properties?.deadman ?? {}
   return [
     '## heartbeats',
-    'A list: who notices when we fall silent. Each has these keys and those of its type:',
+    'A list: who notices when the watchdog stops. Each has these keys and those of its type:',
     ...byType(schema, 'heartbeats', ['name', 'type', 'every'], 'Heartbeat'),
     '## deadman',
     deadman.description ?? '',

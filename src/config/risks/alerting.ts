@@ -2,12 +2,13 @@ import { URL_CHANNEL } from '../schema/channels.ts'
 import type { Secret } from '../secret.ts'
 import { enumerate, type Risk, type RiskRule } from './risk.ts'
 
-export const actingUntold: RiskRule = ({ mode, alerting }) => {
+export const actingWithoutChannel: RiskRule = ({ mode, alerting }) => {
   if (mode !== 'act' || alerting.channels.length > 0) return []
   return [
     {
       code: 'acting-untold',
-      sentence: 'The mode is act, but there is nobody to tell: power is cut and only the log and the metrics know.',
+      sentence:
+        'The mode is act, but no channel is configured: when power is cut, only the log and the metrics show it.',
       remedy: 'Add `channels:` (docs/alerting.md), or stay in `mode: dry-run`.',
     },
   ]
@@ -19,7 +20,7 @@ export const oneChannel: RiskRule = ({ mode, alerting }) => {
   return [
     {
       code: 'one-channel',
-      sentence: `${only.name} is the only way to tell anybody: when it fails, nobody hears of it.`,
+      sentence: `${only.name} is the only channel: if it fails, nobody is notified.`,
       remedy: 'Add a second channel of another service, and a chain: `alerts.receivers`.',
     },
   ]
@@ -30,24 +31,24 @@ export const nobodyOutside: RiskRule = ({ mode, alerting }) => {
   return [
     {
       code: 'nobody-outside',
-      sentence: 'Nobody outside notices when the watchdog itself falls silent: with its machine, its alerts are gone.',
+      sentence: 'Nobody outside notices when the watchdog itself stops: if its machine fails, no alert is sent.',
       remedy: 'Add `heartbeats:` to a service outside, or to a second watchdog elsewhere.',
     },
   ]
 }
 
-/** An alert that a route sends to nobody is recorded and never told. */
+/** An alert that a route sends to nobody is recorded and never sent. */
 export const criticalToNobody: RiskRule = ({ alerting }): Risk[] => {
   const { routes } = alerting.alerts
-  const silent = routes.flatMap(({ receivers, severities }, index) => {
+  const dropping = routes.flatMap(({ receivers, severities }, index) => {
     const takesCritical = severities.length === 0 || severities.includes('critical') || severities.includes('emergency')
     return receivers.length === 0 && takesCritical ? [`route ${index + 1}`] : []
   })
-  if (silent.length === 0) return []
+  if (dropping.length === 0) return []
   return [
     {
       code: 'critical-to-nobody',
-      sentence: `${enumerate(silent)} sends alerts to nobody, critical ones as well.`,
+      sentence: `Alerts that match ${enumerate(dropping)} go to nobody, including critical ones.`,
       remedy: 'Name a receiver, or limit the route with `severity: [info, warning]`.',
     },
   ]
@@ -69,7 +70,7 @@ export const unusedChannel: RiskRule = ({ alerting }): Risk[] => {
   ]
 }
 
-/** A URL is a secret, so the schema cannot look into it. One that is missing is told as such. */
+/** A URL is a secret, so the schema cannot look into it. One that is missing is reported as such. */
 export const channelUrl: RiskRule = ({ alerting }, { revealSecrets = false, troubleWithUrl }): Risk[] => {
   if (!revealSecrets || troubleWithUrl === undefined) return []
   return alerting.channels.flatMap(({ name, type, settings }): Risk[] => {
@@ -80,7 +81,7 @@ export const channelUrl: RiskRule = ({ alerting }, { revealSecrets = false, trou
       {
         code: 'channel-url',
         sentence: `The channel ${name} cannot be used: ${trouble}.`,
-        remedy: 'Put its URL right; docs/configuration.md has the forms.',
+        remedy: 'Correct its URL; docs/configuration.md has the forms.',
       },
     ]
   })

@@ -24,7 +24,7 @@ describe('a watchdog in a guest that does not know which host carries it', () =>
     ['on a machine of its own', undefined, CYCLED],
     ['that is named', 'container', CYCLED.replace('outlet: 0 }]', 'outlet: 0 }], runsHere: true')],
     [
-      'where the cluster tells',
+      'where the cluster knows',
       'container',
       `${CYCLED}proxmox: [{ endpoints: [{ url: 'https://10.0.0.1:8006' }], token: { id: 'a@pve!b', secret: { env: T } } }]`,
     ],

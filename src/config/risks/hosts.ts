@@ -46,7 +46,7 @@ export const runsHere: RiskRule = ({ hosts }, { ownAddresses = [], hostName }) =
   })
 }
 
-/** The API of Proxmox tells which node carries us; without it nothing does. */
+/** The API of Proxmox shows which node runs the watchdog; without it nothing does. */
 export const carrierUnknown: RiskRule = ({ hosts, proxmox }, { guest }) => {
   const cycled = hosts.filter(isCycled)
   const isKnown = hosts.some((host) => host.runsHere) || proxmox.length > 0
@@ -54,8 +54,9 @@ export const carrierUnknown: RiskRule = ({ hosts, proxmox }, { guest }) => {
   return [
     {
       code: 'carrier-unknown',
-      sentence: `The watchdog runs in a ${guest}. If one of the hosts that it power-cycles carries it (${names(cycled)}), it could cut its own power, and nobody would turn that on again.`,
-      remedy: 'Set `runsHere: true` for the host that carries it, or configure `proxmox`, which tells.',
+      sentence: `The watchdog runs in a ${guest}. If that is on one of the hosts that it power-cycles (${names(cycled)}), it could cut its own power, and nobody would turn that on again.`,
+      remedy:
+        'Set `runsHere: true` for the host that it runs on, or configure `proxmox` so that the watchdog can find out.',
     },
   ]
 }
@@ -93,8 +94,8 @@ export const sharedAddress: RiskRule = ({ hosts }) => {
   return [...byAddress].flatMap(([address, sharing]) => {
     if (sharing.length < 2 || !sharing.some(isCycled)) return []
     // Told apart by their ports, as services behind one forwarding address are.
-    const channels = sharing.flatMap((host) => host.channels.map(({ name }) => name))
-    if (new Set(channels).size === channels.length) return []
+    const probes = sharing.flatMap((host) => host.channels.map(({ name }) => name))
+    if (new Set(probes).size === probes.length) return []
     return [
       {
         code: 'shared-address',

@@ -20,7 +20,7 @@ function withoutPeers({ proxmox, hosts }: Configuration): Risk[] {
       .filter((host) => isCycled(host) && entry.endpoints.every((endpoint) => isOf(endpoint, host)))
       .map(({ name }) => ({
         code: 'never-recovered',
-        sentence: `Only ${name} itself is asked how the cluster ${entry.cluster} sees it: when it hangs, nobody tells, and it is not power-cycled unless it is the only node.`,
+        sentence: `Only ${name} itself is asked how the cluster ${entry.cluster} sees it: when it hangs, there is no node left to ask, and it is not power-cycled unless it is the only node.`,
         remedy: 'Add the other nodes to `endpoints` of the cluster under `proxmox`.',
       }))
   })
@@ -34,7 +34,7 @@ function isOf({ url, node }: ProxmoxConfiguration['endpoints'][number], { name, 
   return host === address.toLowerCase() || host === name.toLowerCase()
 }
 
-/** With it everything is silent that could tell its death from a fault of our own network. */
+/** With it everything is gone that could tell its death from a fault in the watchdog’s own network. */
 function withoutReference(configuration: Configuration, { gateway }: Surroundings): Risk[] {
   const { references, hosts } = configuration
   // Of a machine that was not looked at it is not known that it has no gateway.
@@ -50,8 +50,8 @@ function withoutReference(configuration: Configuration, { gateway }: Surrounding
     {
       code: 'never-recovered',
       sentence: isOneOfMany
-        ? 'While all hosts but one are off, nothing can tell the death of that one from a fault of our own network: it is not power-cycled.'
-        : `When ${enumerate(lost.map(({ name }) => name))} dies, nothing is left that could tell its death from a fault of our own network: it is never power-cycled.`,
+        ? 'While all hosts but one are off, nothing can tell the death of that one from a fault in the watchdog’s own network: it is not power-cycled.'
+        : `When ${enumerate(lost.map(({ name }) => name))} dies, nothing is left that could tell its death from a fault in the watchdog’s own network: it is never power-cycled.`,
       remedy: 'Add something else that always answers, such as the gateway, under `references`.',
     },
   ]

@@ -1,4 +1,4 @@
-/** How fence agents speak with a device unless told otherwise (ClusterLabs/fence-agents 4.17, agents/ and lib/fencing.py.py). */
+/** How fence agents speak with a device by default (ClusterLabs/fence-agents 4.17, agents/ and lib/fencing.py.py). */
 const TELNET = words('apc bladecenter brocade drac5 hds_cb hpblade ilo_mp raritan_px3 rsa rsb wti')
 const TELNET_ONLY = words('cdu drac netio raritan sanbox2')
 const HTTP = words('cisco_ucs nutanix_ahv ovm rhevm shelly_gen2 skalar vmware_rest vmware_soap vmware_vcloud')

@@ -10,7 +10,7 @@ afterAll(() => {
   delete process.env.PLAIN_TEST_SECRET
 })
 
-function told(text: string, secret = 'abc'): string[] {
+function reported(text: string, secret = 'abc'): string[] {
   process.env.PLAIN_TEST_SECRET = secret
   const loaded = loadConfiguration({ file: 'a.yaml', text, env: {} }, REGISTRIES)
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
@@ -49,7 +49,7 @@ describe('a secret that others can read on the way', () => {
     ['SNMP', fence('fence_apc_snmp', 'ip: 10.0.0.9')],
     ['IPMI 1.5', fence('fence_ipmilan', 'ip: 10.0.0.9')],
   ])('is named: %s', (_, text, secret = 'abc') => {
-    const found = told(text, secret)
+    const found = reported(text, secret)
     expect(found).toEqual([expect.stringMatching(/^secret-in-clear: The secret of .*(?:it|relay) goes /)])
     expect(found.join()).not.toContain('abc')
   })
@@ -69,17 +69,17 @@ describe('a secret that others can read on the way', () => {
     ['SNMP 3', fence('fence_apc_snmp', 'ip: 10.0.0.9, snmp_version: 3')],
     ['IPMI 2', fence('fence_ipmilan', 'ip: 10.0.0.9, lanplus: 1')],
     ['KLAP', `${HOSTS}powerDevices: [{ name: it, driver: kasa, address: 10.0.0.9, username: a, password: ${SECRET} }]`],
-  ])('is not seen where there is none: %s', (_, text) => expect(told(text)).toEqual([]))
+  ])('is not seen where there is none: %s', (_, text) => expect(reported(text)).toEqual([]))
 })
 
 describe('the API', () => {
   it('is named where the network can read it, and so are tokens that come in there', () => {
     const hosts = 'hosts: [{ name: pve1, address: 10.0.0.1 }]\n'
-    expect(told(hosts)).toEqual([expect.stringMatching(/^api-open: .* port 8000 .*0\.0\.0\.0/)])
+    expect(reported(hosts)).toEqual([expect.stringMatching(/^api-open: .* port 8000 .*0\.0\.0\.0/)])
     for (const own of ['127.0.0.1', 'localhost', '"::1"']) {
-      expect(told(`${hosts}http: { listen: ${own} }\nhooks: { token: ${SECRET} }`)).toEqual([])
+      expect(reported(`${hosts}http: { listen: ${own} }\nhooks: { token: ${SECRET} }`)).toEqual([])
     }
-    const [read, sent, ...more] = told(`${hosts}http: { listen: 10.0.0.50 }\nhooks: { token: ${SECRET} }`)
+    const [read, sent, ...more] = reported(`${hosts}http: { listen: 10.0.0.50 }\nhooks: { token: ${SECRET} }`)
     expect([read, sent, more]).toEqual([
       expect.stringContaining('api-open'),
       expect.stringContaining('secret-in-clear: The secrets of hooks come in'),

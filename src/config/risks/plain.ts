@@ -1,5 +1,6 @@
+import { isRecord } from '../../core/json.ts'
 import type { Configuration } from '../configuration.ts'
-import { isMap, listOf } from '../path.ts'
+import { listOf } from '../path.ts'
 import { Secret, SecretMissing } from '../secret.ts'
 import { configured } from './configured.ts'
 import { fencePlain } from './plain-fence.ts'
@@ -32,15 +33,15 @@ type Way = { readonly how: string; readonly remedy: string }
 
 /** A channel that is written as one URL is looked at as if it had been written out. */
 function asMeant(settings: unknown, { revealSecrets = false, settingsOfUrl }: Surroundings): unknown {
-  const url = isMap(settings) && settings.url instanceof Secret ? settings.url : undefined
+  const url = isRecord(settings) && settings.url instanceof Secret ? settings.url : undefined
   return (revealSecrets && url !== undefined ? settingsOfUrl?.(url) : undefined) ?? settings
 }
 
 function wayInClear(settings: unknown, surroundings: Surroundings): Way | undefined {
-  if (!isMap(settings)) return undefined
+  if (!isRecord(settings)) return undefined
   const { agent, options, upsName, server, tls } = settings
   const leaves = (address: unknown) => typeof address === 'string' && !staysHere(address, surroundings)
-  if (typeof agent === 'string' && isMap(options)) {
+  if (typeof agent === 'string' && isRecord(options)) {
     return holdsSecret(options) && leaves(options.ip ?? options.ipaddr) ? fencePlain(agent, options) : undefined
   }
   if (upsName !== undefined) {
@@ -100,7 +101,7 @@ export const apiOpen: RiskRule = ({ http, alerting }: Configuration): Risk[] => 
   const sent: Risk = {
     code: 'secret-in-clear',
     sentence: `The secrets of ${enumerate(callers)} come in over plain HTTP: whoever listens on the way can read them.`,
-    remedy: 'Put a proxy with TLS before it and listen on 127.0.0.1, or keep to a network of your own.',
+    remedy: 'Put a TLS proxy in front of it and listen on 127.0.0.1, or keep to a network of your own.',
   }
   return [read, sent]
 }

@@ -5,7 +5,7 @@ export const noReference: RiskRule = ({ references, hosts }) => {
   return [
     {
       code: 'no-reference',
-      sentence: 'No reference target is configured: a fault of our own network looks like dead hosts.',
+      sentence: 'No reference target is configured: a fault in the watchdog’s own network looks like dead hosts.',
       remedy:
         'Add the gateway, and something beyond the switch, under `references`: `- { name: gateway, address: ADDRESS }`.',
     },
@@ -19,7 +19,7 @@ export const referenceIsHost: RiskRule = ({ references, hosts }) => {
     return [
       {
         code: 'reference-is-host',
-        sentence: `The reference ${reference.name} is the host ${host.name}: when it dies, our own network seems to be at fault.`,
+        sentence: `The reference ${reference.name} is the host ${host.name}: when it dies, the watchdog’s own network seems to be at fault.`,
         remedy: 'Choose a reference that is not power-cycled, such as the gateway.',
       },
     ]

@@ -1,5 +1,12 @@
 import type { Configuration } from '../configuration.ts'
-import { actingUntold, channelUrl, criticalToNobody, nobodyOutside, oneChannel, unusedChannel } from './alerting.ts'
+import {
+  actingWithoutChannel,
+  channelUrl,
+  criticalToNobody,
+  nobodyOutside,
+  oneChannel,
+  unusedChannel,
+} from './alerting.ts'
 import { addressMistyped, namesAlike } from './alike.ts'
 import { carrierUnknown, noHosts, nothingToCycle, runsHere, sharedAddress, weakProbes } from './hosts.ts'
 import { neverRecovered } from './never-recovered.ts'
@@ -17,7 +24,7 @@ const RULES: readonly RiskRule[] = [
   environmentPassedOver,
   noHosts,
   nothingToCycle,
-  actingUntold,
+  actingWithoutChannel,
   oneChannel,
   nobodyOutside,
   criticalToNobody,

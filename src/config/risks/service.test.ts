@@ -7,10 +7,10 @@ import { environmentPassedOver } from './service.ts'
 const environmentTrouble = () => ({ file: '/etc/e', words: 'all of it, since it is in UTF-16' })
 
 it('says what the service does not see of its environment file, and only of the file of the service', () => {
-  const told = (file: string) => {
+  const reported = (file: string) => {
     const loaded = loadConfiguration({ file, text: 'mode: dry-run\n', env: {} }, TEST_REGISTRIES)
     return loaded.ok ? environmentPassedOver(loaded.configuration, { environmentTrouble }) : []
   }
-  expect(told(SERVICE_FILE)).toMatchObject([{ sentence: expect.stringContaining('passes over all of it') }])
-  expect(told('/srv/c.yaml')).toEqual([])
+  expect(reported(SERVICE_FILE)).toMatchObject([{ sentence: expect.stringContaining('ignores all of it') }])
+  expect(reported('/srv/c.yaml')).toEqual([])
 })

@@ -16,7 +16,7 @@ export const stateOutOfReach: RiskRule = ({ file, stateDirectory }) => {
   return [
     {
       code: 'state-out-of-reach',
-      sentence: `The state is kept in ${stateDirectory}: that does for a first look, but the service cannot write there and does not start.`,
+      sentence: `The state is kept in ${stateDirectory}: that is fine for a first look, but the service cannot write there and does not start.`,
       remedy: `For the service remove \`stateDirectory\`: it keeps its state in ${USUAL_STATE_DIRECTORY}.`,
     },
   ]
@@ -51,8 +51,8 @@ export const environmentPassedOver: RiskRule = ({ file }, { environmentTrouble }
   return [
     {
       code: 'environment-passed-over',
-      sentence: `The service is without variables of ${trouble.file}: systemd passes over ${trouble.words}.`,
-      remedy: 'Save it anew as UTF-8 without a byte order mark.',
+      sentence: `The service is missing variables from ${trouble.file}: systemd ignores ${trouble.words}.`,
+      remedy: 'Save it again as UTF-8 without a byte order mark.',
     },
   ]
 }

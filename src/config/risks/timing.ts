@@ -1,7 +1,7 @@
 import { formatDuration } from '../values.ts'
 import { enumerate, type RiskRule } from './risk.ts'
 
-/** A switch that restarts or converges anew keeps its hosts silent for about this long. */
+/** A switch that restarts or reconverges keeps its hosts unreachable for about this long. */
 const SWITCH_PAUSE_MS = 30_000
 /** Servers with much memory are known to take longer than this before their kernel starts. */
 const QUICK_BOOT_MS = 120_000
@@ -9,12 +9,12 @@ const QUICK_BOOT_MS = 120_000
 const SUPPLIES_DRAIN_MS = 5000
 
 export const quickToCut: RiskRule = ({ rounds }) => {
-  const silenceMs = rounds.intervalMs * rounds.failureThreshold
-  if (silenceMs >= SWITCH_PAUSE_MS) return []
+  const noReplyMs = rounds.intervalMs * rounds.failureThreshold
+  if (noReplyMs >= SWITCH_PAUSE_MS) return []
   return [
     {
       code: 'quick-to-cut',
-      sentence: `A host counts as dead after ${formatDuration(silenceMs)} of silence: a switch that restarts takes longer.`,
+      sentence: `A host counts as dead after ${formatDuration(noReplyMs)} with no reply: a switch that restarts takes longer.`,
       remedy: `Raise \`rounds.interval\` or \`rounds.failureThreshold\` to ${formatDuration(SWITCH_PAUSE_MS)} in all, better 90s.`,
     },
   ]
@@ -23,11 +23,11 @@ export const quickToCut: RiskRule = ({ rounds }) => {
 export const bootGraceShort: RiskRule = ({ hosts }) => {
   const short = hosts.filter(({ levels, bootGraceMs }) => levels.length > 0 && bootGraceMs < QUICK_BOOT_MS)
   if (short.length === 0) return []
-  const least = Math.min(...short.map(({ bootGraceMs }) => bootGraceMs))
+  const shortestMs = Math.min(...short.map(({ bootGraceMs }) => bootGraceMs))
   return [
     {
       code: 'boot-grace-short',
-      sentence: `${enumerate(short.map(({ name }) => name))} may be cycled again ${formatDuration(least)} after an ON, perhaps while still booting.`,
+      sentence: `${enumerate(short.map(({ name }) => name))} may be cycled again ${formatDuration(shortestMs)} after an ON, perhaps while still booting.`,
       remedy: 'Raise `recovery.bootGrace` above the longest boot that you have seen, file system check included.',
     },
   ]
@@ -39,8 +39,8 @@ export const offHoldShort: RiskRule = ({ hosts }) => {
   return [
     {
       code: 'off-hold-short',
-      sentence: `Less than ${formatDuration(SUPPLIES_DRAIN_MS)} lie between OFF and ON of ${enumerate(short.map(({ name }) => name))}: a power supply may not even notice.`,
-      remedy: 'Raise `recovery.offHold`; 10 s is the least that empties common power supplies.',
+      sentence: `There is less than ${formatDuration(SUPPLIES_DRAIN_MS)} between OFF and ON of ${enumerate(short.map(({ name }) => name))}: a power supply may not even notice.`,
+      remedy: 'Raise `recovery.offHold`; 10 s is the minimum that drains common power supplies.',
     },
   ]
 }
@@ -50,7 +50,7 @@ export const dayLimitFirst: RiskRule = ({ recovery }) => {
   return [
     {
       code: 'day-limit-first',
-      sentence: `${recovery.maxCyclesPerOutage} cycles an outage are allowed, but only ${recovery.maxCyclesPerDay} a day: the limit of the outage is never reached.`,
+      sentence: `${recovery.maxCyclesPerOutage} power cycles per outage are allowed, but only ${recovery.maxCyclesPerDay} per day: the limit of the outage is never reached.`,
       remedy: 'Raise `recovery.maxCyclesPerDay`, or lower `recovery.maxCyclesPerOutage`.',
     },
   ]

@@ -1,4 +1,5 @@
-import { isMap, listOf } from '../path.ts'
+import { isRecord } from '../../core/json.ts'
+import { listOf } from '../path.ts'
 import { type Secret, SecretMissing } from '../secret.ts'
 import { oddityOf } from '../secret-text.ts'
 import { secretsOf } from '../secrets-of.ts'
@@ -23,10 +24,10 @@ export const tlsUnverified: RiskRule = (configuration) => {
 
 /** `tls: { verify: false }` of our own clients, `ssl_insecure` of the fence agents. */
 function skipsVerification(settings: unknown): boolean {
-  if (!isMap(settings)) return false
+  if (!isRecord(settings)) return false
   if (listOf(settings.endpoints).some(skipsVerification)) return true
-  if (isMap(settings.tls) && settings.tls.verify === false) return true
-  const options = isMap(settings.options) ? settings.options : {}
+  if (isRecord(settings.tls) && settings.tls.verify === false) return true
+  const options = isRecord(settings.options) ? settings.options : {}
   return ['ssl_insecure', 'ssl-insecure'].some((key) => ['1', 'true', 'yes', 'on'].includes(String(options[key])))
 }
 

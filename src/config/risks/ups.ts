@@ -2,7 +2,7 @@ import { comebacksOf } from '../../core/ups/forecast/risks.ts'
 import { toPolicy } from '../policy.ts'
 import { enumerate, type RiskRule } from './risk.ts'
 
-/** A UPS alone is only looked at: who hangs on it nobody can know. */
+/** A UPS alone is only looked at: nobody can know what it powers. */
 export const powerFailureWatched: RiskRule = ({ ups, hosts }) => {
   if (ups === undefined || ups.policy.hosts.length > 0) return []
   const units = ups.units.map(({ name }) => name)

@@ -39,12 +39,12 @@ export const receiver = section({
     ),
   escalateAfterMs: duration(1000, DAY_MS)
     .prefault('5m')
-    .describe('The next step of the chain has the message, too, where nothing confirmed it for so long.'),
+    .describe('A message that is not confirmed within this time also goes to the next step of the chain.'),
   criticalAllAtOnce: z.boolean().default(false).describe('Critical alerts go to every step of the chain at once.'),
   until: z
     .enum(['delivered', 'acknowledged'])
     .default('delivered')
-    .describe('What confirms: the service’s word that it has the message, or a person’s `alerts ack`.'),
+    .describe('What confirms a message: the service accepting it, or a person running `alerts ack`.'),
 })
 
 export const route = section(
@@ -54,11 +54,11 @@ export const route = section(
       .describe(
         'As in Alertmanager: `cluster=home`, `alertname!=X`, `host=~"pve.*"`. All must hold; none: everything.',
       ),
-    severities: z.array(z.enum(ALERT_SEVERITIES)).prefault([]).describe('Only these; none: all.'),
+    severities: z.array(z.enum(ALERT_SEVERITIES)).prefault([]).describe('Only alerts of these severities. Empty: all.'),
     receivers: z
       .array(z.string().min(1))
       .max(64)
-      .describe('Who is told. An empty list: nobody; the alert is recorded.'),
+      .describe('Who is notified. With an empty list the alert is only recorded.'),
     goOn: z.boolean().default(false).describe('Go on with the routes after this one.'),
   },
   { matchers: 'match', severities: 'severity', goOn: 'continue' },
@@ -66,13 +66,13 @@ export const route = section(
 
 const inhibition = section({
   source: matchers().min(1).describe('While an alert fires that matches this,'),
-  target: matchers().min(1).describe('those that match this are folded into it,'),
+  target: matchers().min(1).describe('those that match this are inhibited by it,'),
   equal: z
     .array(
       z.string().regex(/^[a-zA-Z_]\w*(?:=[a-zA-Z_]\w*)?$/, 'a label, or LABEL_OF_SOURCE=LABEL_OF_TARGET, is expected'),
     )
-    .min(1, 'at least one label is expected: without one, any such alert would fold everything')
-    .describe('where one of these labels agrees: `host`, or `host=node` where the other calls it so.'),
+    .min(1, 'at least one label is expected: without one, any such alert would inhibit everything')
+    .describe('if one of these labels is equal on both: `host`, or `host=node` if the target calls it `node`.'),
 })
 
 const quietHours = section({
@@ -81,17 +81,22 @@ const quietHours = section({
   timeZone: timeZone().optional().describe('Default: that of this machine.'),
 })
   .optional()
-  .describe('Hours in which only critical alerts are told.')
+  .describe('Hours in which only critical alerts are sent.')
 
 /** How alerts find their way to people. */
 export const alerts = section({
-  sender: z.string().min(1).max(64).optional().describe('Who says it, in messages. Default: the name of this machine.'),
+  sender: z
+    .string()
+    .min(1)
+    .max(64)
+    .optional()
+    .describe('The sender named in messages. Default: the name of this machine.'),
   receivers: z
     .array(receiver)
     .max(MAX)
     .prefault([])
     .describe(
-      'Who is told, and in which order of channels. None: one receiver `everybody`, with every channel at once.',
+      'Who is notified, and in which order of channels. None: one receiver `everybody`, with every channel at once.',
     ),
   routes: z
     .array(route)
@@ -103,7 +108,7 @@ export const alerts = section({
     .max(MAX)
     .prefault([])
     .describe(
-      'Alerts that are folded into others, besides those of a dead host’s guests and services, which always are.',
+      'Alerts that are inhibited by others, besides those of a dead host’s guests and services, which always are.',
     ),
   groupWaitMs: duration(0, DAY_MS)
     .prefault('10s')
@@ -115,30 +120,30 @@ export const alerts = section({
     .describe('Alerts that agree in these labels make a group.'),
   remindEveryMs: duration(0, MAX_TIMER_MS)
     .prefault('4h')
-    .describe('What fires and nobody acknowledged is told again after this; `0s`: never.'),
+    .describe('A firing alert that nobody has acknowledged is sent again after this time; `0s`: never.'),
   expireAfterMs: duration(MINUTE_MS, MAX_TIMER_MS)
     .prefault('3d')
-    .describe('A message that could not be delivered for so long goes to the dead letters.'),
+    .describe('A message that could not be delivered within this time goes to the dead letters.'),
   quietHours,
   runbookUrl: z
     .url({ protocol: /^https?$/, error: 'an address with http or https is expected' })
     .optional()
-    .describe('Where the runbook of your copy is; links in our alerts lead there.'),
+    .describe('URL of your copy of the runbook; the watchdog’s own alerts link to it.'),
   disable: z
     .array(z.string().min(1))
     .max(MAX)
     .prefault([])
-    .describe('Names of our own alerts that are never raised (docs/codes.md).'),
+    .describe('Names of the watchdog’s own alerts that are never raised (docs/codes.md).'),
   drill: section({
     everyMs: duration(0, MAX_TIMER_MS)
       .prefault('24h')
-      .describe('Time between two drills through every channel; `0s`: none by itself.'),
+      .describe('Time between two drills through every channel; `0s`: no automatic drills.'),
     atMinute: timeOfDay()
       .optional()
-      .describe('The time of day, such as `"09:00"`; without it, so long after the last one.'),
+      .describe('The time of day, such as `"09:00"`; without it, `every` counts from the last drill.'),
   })
     .prefault({})
-    .describe('A marked message goes through every channel, so that a broken one is known before it is needed.'),
+    .describe('A test message goes through every channel, so that a broken one is known before it is needed.'),
 })
   .prefault({})
   .describe('How alerts find their way to people.')

@@ -15,12 +15,12 @@ const ownKeys = () => ({
     .boolean()
     .optional()
     .describe(
-      'It works without our uplink to the Internet. When that is what failed, this is said by local channels. Default: false, but for `command`.',
+      'The channel works without the Internet uplink. A failed uplink is reported through local channels. Default: false, except for `command`.',
     ),
   rate: section(
     {
-      burst: z.int().min(1).max(1000).describe('So many messages may leave at once.'),
-      refillMs: duration(0, HOUR_MS).describe('Then one each.'),
+      burst: z.int().min(1).max(1000).describe('How many messages may be sent at once.'),
+      refillMs: duration(0, HOUR_MS).describe('After a burst, the time between two messages.'),
     },
     { refillMs: 'every' },
   )
@@ -31,7 +31,7 @@ const ownKeys = () => ({
 /** Of a channel of the type `url`, the URL names the integration once it is revealed. */
 export type ParsedChannel = Readonly<z.output<z.ZodObject<ReturnType<typeof ownKeys>>> & { type: string }>
 
-/** A way to tell a person: the keys of every channel and those of its type. */
+/** A way to notify a person: the keys of every channel and those of its type. */
 export function channel(channels: Registries['channels']) {
   const variants = Object.values(channels).map((declaration) => {
     for (const key of ['name', 'type', 'local', 'rate']) {
@@ -42,7 +42,7 @@ export function channel(channels: Registries['channels']) {
   })
   const byUrl = z.strictObject({
     ...ownKeys(),
-    type: z.literal(URL_CHANNEL).describe('Which integration it is, the scheme of the URL says.'),
+    type: z.literal(URL_CHANNEL).describe('The scheme of the URL selects the integration.'),
     url: secret('token').describe(
       'The whole channel as one URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. A secret as a whole, since it holds one.',
     ),

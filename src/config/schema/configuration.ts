@@ -29,7 +29,7 @@ export function configurationSchema(registries: Registries) {
       .max(MAX_ENTRIES)
       .prefault([])
       .describe(
-        'What answers when our own network is well: a gateway, a DNS server. None of them answering holds every cycle.',
+        'Targets that respond while the watchdog’s own network is healthy: a gateway, a DNS server. If none responds, no host is power-cycled.',
       ),
     powerDevices: z
       .array(powerDevice(registries.drivers))
@@ -44,7 +44,7 @@ export function configurationSchema(registries: Registries) {
       .array(channel(registries.channels))
       .max(MAX_ENTRIES)
       .prefault([])
-      .describe('Ways to tell a person: a chat, a phone, e-mail, a program of your own.'),
+      .describe('Ways to notify a person: a chat, a phone, e-mail, a program of your own.'),
     alerts,
     hooks,
     relay,
@@ -52,7 +52,9 @@ export function configurationSchema(registries: Registries) {
       .array(heartbeat(registries.heartbeats))
       .max(MAX_ENTRIES)
       .prefault([])
-      .describe('Who is told regularly that all is well, and notices when that stops. Only sent while it is proved.'),
+      .describe(
+        'Outside services that get a regular heartbeat and notice when it stops. It is sent only while the watchdog is proved healthy.',
+      ),
     deadman: deadman(registries.probes),
     hosts: z.array(host(registries.probes)).max(MAX_ENTRIES).prefault([]).describe('The machines to watch.'),
   }).describe('Configuration of proxmox-watchdog')

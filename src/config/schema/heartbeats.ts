@@ -8,7 +8,7 @@ import { section } from './section.ts'
 const DAY_MS = 86_400_000
 const MAX = 256
 
-/** Somebody outside who is told regularly that all is well, and notices when that stops. */
+/** Somebody outside who gets a regular heartbeat, and notices when it stops. */
 export function heartbeat(heartbeats: Registries['heartbeats']) {
   const variants = Object.values(heartbeats).map((declaration) => {
     for (const key of ['name', 'type', 'every']) {
@@ -20,7 +20,7 @@ export function heartbeat(heartbeats: Registries['heartbeats']) {
       every: duration(12_000, DAY_MS)
         .prefault('60s')
         .describe(
-          'Time between two heartbeats. Services take no more than five a minute. Of `uptime-kuma` it is the heartbeat interval that the monitor has there: it is called three times in each, since it forgives no late call.',
+          'Time between two heartbeats. Services take no more than five a minute. For `uptime-kuma`, give the heartbeat interval of its monitor: it is called three times per interval, since it tolerates no late call.',
         ),
     })
   })
@@ -34,13 +34,13 @@ const expectation = section({
     .describe('The time between two heartbeats. Without it the true period is learned.'),
   graceMs: duration(0, 30 * DAY_MS)
     .optional()
-    .describe('How much later than that one may come. Default: twice the period, at least 90 s.'),
+    .describe('How late a heartbeat may be. Default: twice the period, at least 90 s.'),
   alert: z
     .array(matcher())
     .min(1)
     .optional()
     .describe(
-      'An alert that comes in by /hooks/alertmanager and is a sign of life, such as `[alertname=Watchdog]`. It is told to nobody.',
+      'An alert that comes in by /hooks/alertmanager and is a sign of life, such as `[alertname=Watchdog]`. Nobody is notified of it.',
     ),
   token: secret('token').optional().describe('Bearer token of this sender. Default: that of `hooks`.'),
 })
@@ -52,13 +52,15 @@ export function deadman(probes: Registries['probes']) {
       .array(expectation)
       .max(MAX)
       .prefault([])
-      .describe('Whose signs of life are expected. Who falls silent, or says that it is ill, is told by our channels.'),
+      .describe(
+        'Senders whose heartbeats are expected. One that stops sending, or says that it is unhealthy, is reported through the channels.',
+      ),
     probe: z
       .array(
         section({
           name: entryName().describe('Name of the address, in messages.'),
           address: networkAddress().describe('A public address of the site that is watched from outside.'),
-          probes: probeList(probes, ['https']).describe('What is asked each round.'),
+          probes: probeList(probes, ['https']).describe('The probes of each round.'),
         }),
       )
       .max(MAX)

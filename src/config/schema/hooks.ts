@@ -9,13 +9,13 @@ const MEBIBYTE = 1024 * 1024
 export const hooks = section({
   token: secret('token').optional().describe('Bearer token that callers must show (`Authorization: Bearer ...`).'),
   username: z.string().min(1).optional().describe('For callers that know only basic authentication.'),
-  password: secret().optional().describe('The password to it.'),
+  password: secret().optional().describe('The password for `username`.'),
   maxBodyBytes: z
     .int()
     .min(1024)
     .max(64 * MEBIBYTE)
     .default(4 * MEBIBYTE)
-    .describe('The largest body that is taken.'),
+    .describe('The largest request body that is accepted.'),
 })
   .refine((given) => given.token !== undefined || given.password !== undefined, {
     error: 'a token, or a username with a password, is expected: without one nobody could be let in',
@@ -25,7 +25,7 @@ export const hooks = section({
     error: 'a username and a password belong together',
   })
   .optional()
-  .describe('Takes alerts in on the HTTP port: /hooks/alertmanager, /hooks/proxmox, /hooks/generic. See docs/hooks.md.')
+  .describe('Accepts alerts on the HTTP port: /hooks/alertmanager, /hooks/proxmox, /hooks/generic. See docs/hooks.md.')
 
 export const relay = section({
   token: secret('token').describe('The secret that both relays share.'),

@@ -29,9 +29,11 @@ export function host(probes: Registries['probes']) {
     address: networkAddress().describe('Host name or IP address that is probed. An address does not depend on DNS.'),
     cluster: entryName()
       .default('default')
-      .describe('Hosts of one cluster are weighed against each other: too many silent at once is rarely the hosts.'),
+      .describe(
+        'Hosts of one cluster are judged together: when too many stop responding at once, the cause is rarely the hosts.',
+      ),
     probes: probeList(probes, DEFAULT_HOST_PROBES).describe(
-      'What is asked each round: names of kinds, or maps of a kind to its settings. Any answer is life.',
+      'The probes of each round: names of kinds, or maps of a kind to its settings. Any reply counts as a sign of life.',
     ),
     power: powerRefs().describe(
       'The outlets that feed it. All of one list switch together: two supplies are two entries. None: only watched.',
@@ -51,6 +53,6 @@ export function reference(probes: Registries['probes']) {
   return section({
     name: entryName().describe('Name of the reference, such as `gateway`.'),
     address: networkAddress().describe('Host name or IP address that is probed.'),
-    probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('What is asked each round.'),
+    probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('The probes of each round.'),
   })
 }

@@ -20,7 +20,7 @@ export const outletNumber = () =>
 
 const outlet = section({
   outlet: outletNumber().describe('Number (from 0, as the device counts) or name of the outlet.'),
-  label: z.string().max(64).optional().describe('What hangs on it, for people.'),
+  label: z.string().max(64).optional().describe('A label for what is plugged into it.'),
   protected: z
     .boolean()
     .default(false)
@@ -30,7 +30,7 @@ const outlet = section({
     .positive('more than 0 watts are expected')
     .max(100_000)
     .default(DEFAULT_MAX_WATTS)
-    .describe('Drawing more watts than this for long is told as an alert.'),
+    .describe('Drawing more watts than this for long raises an alert.'),
 })
 
 /** What every device has, whatever its driver. */
@@ -40,7 +40,7 @@ const ownKeys = {
     .array(outlet)
     .max(MAX_OUTLETS)
     .prefault([])
-    .describe('Outlets worth a word. Those that hosts use need not be listed.'),
+    .describe('Outlets that need a label, protection or a limit. Those that hosts use need not be listed.'),
 }
 
 export type ParsedDevice = Readonly<z.output<z.ZodObject<typeof ownKeys>> & { driver: string }>

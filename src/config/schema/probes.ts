@@ -24,7 +24,7 @@ function probeEntry(probes: Registries['probes']): z.ZodType<ProbeEntry> {
     .strictObject(shape)
     .refine((entry) => Object.keys(entry).length === 1, {
       error: 'one probe kind is expected in each entry of the list',
-      // An unknown kind is told as such, not as the lack of one.
+      // An unknown kind is reported as such, not as the lack of one.
       when: ({ issues }) => issues.length === 0,
     })
     .meta({ minProperties: 1, maxProperties: 1 })

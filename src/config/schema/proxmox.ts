@@ -15,7 +15,7 @@ const endpoint = section({
     .describe('The API of one node: its own address, not one that several nodes share.'),
   node: entryName()
     .optional()
-    .describe('The name that the node has in the cluster. Where another one answers there, that is told.'),
+    .describe('The name that the node has in the cluster. If another node answers at this URL, that is reported.'),
   tls: pinning().optional(),
 })
 
@@ -32,12 +32,12 @@ const ssh = section({
   port: port().default(22).describe('TCP port of sshd.'),
 })
   .optional()
-  .describe('For what the API cannot tell or do: the facts of `audit`, and `node-watchdog` for good.')
+  .describe('For what the API cannot show or do: the facts for `audit`, and `node-watchdog disarm --for-good`.')
 
 const cluster = section({
   cluster: entryName()
     .default('default')
-    .describe('Which of our clusters it is: the `cluster` of the hosts that are its nodes.'),
+    .describe('Name of the cluster: the `cluster` of the hosts that are its nodes.'),
   endpoints: z
     .array(endpoint)
     .min(1, 'at least one endpoint is expected')
@@ -61,7 +61,7 @@ const cluster = section({
   tls: pinning().optional(),
   pollMs: duration(5_000, 5 * MINUTE_MS)
     .prefault('15s')
-    .describe('Time between two looks at what changes fast. What changes slowly is looked at less often.'),
+    .describe('Time between two polls of what changes fast. What changes slowly is polled less often.'),
   timeoutMs: duration(500, MINUTE_MS).prefault('10s').describe('Longest wait for one answer.'),
   journals: z
     .boolean()
@@ -86,8 +86,8 @@ export const guests = section({
     .boolean()
     .default(false)
     .describe(
-      'Start guests once a boot that should have started with their node and did not: in start order, once their ' +
-        'storage is there, only where the cluster has quorum and HA does not care for them. Needs VM.PowerMgmt.',
+      'Once per boot, start guests that should have started with their node and did not: in start order, once their ' +
+        'storage is there, only where the cluster has quorum and HA does not manage them. Needs VM.PowerMgmt.',
     ),
 })
   .prefault({})
@@ -99,5 +99,5 @@ export const netconsole = section({
 })
   .optional()
   .describe(
-    'Takes the last words of the kernels of our hosts by UDP (docs/reboots.md). From other addresses nothing is taken.',
+    'Receives the last kernel messages of the hosts over UDP (docs/reboots.md). Packets from other addresses are ignored.',
   )

@@ -13,7 +13,7 @@ export const mode = z
   .enum(['dry-run', 'act'])
   .default('dry-run')
   .describe(
-    '`dry-run` watches, decides and tells each power cycle that would have happened, but switches nothing. `act` switches.',
+    '`dry-run` watches, decides and reports each power cycle that would have happened, but switches nothing. `act` switches.',
   )
 
 export const stateDirectory = z
@@ -21,7 +21,7 @@ export const stateDirectory = z
   .min(1)
   .default(USUAL_STATE_DIRECTORY)
   .describe(
-    'Where the state, the socket and the marks of outlets that are off are kept. Must survive a restart of the machine. A relative path is taken from the folder of this file. systemd’s STATE_DIRECTORY counts where this is not given.',
+    'Where the state, the socket and the breadcrumbs of outlets that are off are kept. Must survive a restart of the machine. A relative path is taken from the folder of this file. systemd’s STATE_DIRECTORY counts where this is not given.',
   )
 
 export const http = section({
@@ -49,13 +49,13 @@ export const history = section({
 export const rounds = section({
   intervalMs: duration(100, HOUR_MS)
     .prefault('30s')
-    .describe('Time between the begins of two rounds. Every probe must be able to end within it.'),
+    .describe('Time between the starts of two rounds. Every probe must be able to end within it.'),
   failureThreshold: z
     .int()
     .min(1)
     .max(1000)
     .default(3)
-    .describe('Silent rounds in a row after which a host counts as dead.'),
+    .describe('Consecutive rounds with no reply after which a host counts as dead.'),
 })
   .prefault({})
   .describe('Each round asks every host and reference once, all together.')
@@ -69,7 +69,9 @@ export const recovery = section({
   offHoldMs: offHold().prefault('10m').describe('How long a host stays off, between the verified OFF and the ON.'),
   bootGraceMs: bootGrace()
     .optional()
-    .describe('How long after an ON a silent host may still be booting. Default: the value of `offHold`.'),
+    .describe(
+      'How long after an ON a host that is not responding may still be booting. Default: the value of `offHold`.',
+    ),
   startupGraceMs: duration(0, DAY_MS)
     .optional()
     .describe(
@@ -84,31 +86,33 @@ export const recovery = section({
   maxCyclesPerDay: z.int().min(1).max(100).default(8).describe('Power cycles of one host in any 24 hours.'),
   clearAfterHealthyMs: duration(0, MAX_TIMER_MS)
     .prefault('30m')
-    .describe('A host that was healthy for this long has ended its outage: its counter begins anew.'),
+    .describe('A host that was healthy for this long has ended its outage: its counter is reset.'),
   cycleSpacingMs: duration(0, DAY_MS)
     .prefault('60s')
-    .describe('Least time between the end of one power cycle and the begin of the next, of any host.'),
+    .describe('Minimum time between the end of one power cycle and the start of the next, of any host.'),
   onWedged: onWedged
     .default('alert')
     .describe('What to do where the kernel of a host answers but its userland does not: `alert` only, or `cycle`.'),
   heldAlertAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('15m')
-    .describe('A dead host that a guard holds back for longer than this is told again, as an alert.'),
+    .describe('A dead host that a guard holds back for longer than this is reported again, as an alert.'),
   standbyWatts: z
     .number()
     .min(0)
     .max(1000)
     .default(5)
     .describe(
-      'A silent host that draws this much or less was shut down rather than hung: it is told, and not cycled. 0 turns that off.',
+      'A host that is not responding and draws this many watts or fewer was shut down rather than hung: it is reported, but not power-cycled. 0 turns that off.',
     ),
   stormCanaryAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('30m')
-    .describe('When too many hosts are silent at once, and the references answer, one host is tried after this.'),
+    .describe(
+      'When too many hosts stop responding at once while the references respond, one host is tried after this time.',
+    ),
 })
   .prefault({})
   .describe('When a dead host is power-cycled, and when that stops.')
 
 export const deviceCheck = duration(100, DAY_MS)
   .prefault('60s')
-  .describe('Time between two looks at each power device, so that a broken one is known before it is needed.')
+  .describe('Time between two checks of each power device, so that a broken one is known before it is needed.')

@@ -12,7 +12,7 @@ const percent = () => z.number().min(0).max(100)
 
 const unit = section(
   {
-    name: entryName().describe('Our name for it.'),
+    name: entryName().describe('Name of the UPS, by which `ups.hosts` refers to it.'),
     server: networkAddress().describe('Where upsd runs.'),
     port: port().default(3493).describe('TCP port of upsd.'),
     upsName: z
@@ -25,12 +25,14 @@ const unit = section(
       password: secret().describe('Its password.'),
     })
       .optional()
-      .describe('Without it nobody waits for our hosts: the primary may cut the power while they shut down.'),
+      .describe('Without it nobody waits for the hosts: the primary may cut the power while they shut down.'),
     tls: pinning().optional(),
-    nominalWatts: z.number().positive().optional().describe('What it can carry, where the UPS does not tell.'),
+    nominalWatts: z.number().positive().optional().describe('Its rated load in watts, if the UPS does not report it.'),
     deadMs: duration(5_000, 10 * MINUTE_MS)
       .prefault('15s')
-      .describe('Silent for longer it is not heard: last heard on battery it counts as on battery.'),
+      .describe(
+        'With no reply for longer than this, the UPS counts as not responding. If it was last seen on battery, it still counts as on battery.',
+      ),
   },
   { deadMs: 'deadAfter' },
 )
@@ -58,7 +60,7 @@ const fed = section({
     .string()
     .regex(MAC, 'a hardware address such as bc:24:11:00:00:01 is expected')
     .optional()
-    .describe('For `wake`: the magic packet is then sent by the watchdog. Without it a living node has to do it.'),
+    .describe('For `wake`: the magic packet is then sent by the watchdog. Without it a running node has to do it.'),
 })
 
 export const stage = section(
@@ -70,7 +72,7 @@ export const stage = section(
     chargeBelowPercent: percent().optional().describe('It begins below this charge, in percent.'),
     runtimeBelowMs: duration(0, 24 * HOUR_MS)
       .optional()
-      .describe('It begins when the UPS reckons with less than this.'),
+      .describe('It begins when the runtime that the UPS estimates falls below this.'),
     shedTags: z.array(z.string().min(1)).max(MAX).prefault([]).describe('Guests with one of these tags are shut down.'),
     hosts: z.array(z.string().min(1)).max(MAX).prefault([]).describe('Hosts that are shut down, guests first.'),
   },
@@ -85,40 +87,42 @@ const stages = () => z.array(stage).max(16).optional()
 export const ups = section(
   {
     units: z.array(unit).max(MAX).prefault([]).describe('UPSes, as upsd of Network UPS Tools serves them.'),
-    hosts: z.array(fed).max(MAX).prefault([]).describe('Which host hangs on which UPS.'),
+    hosts: z.array(fed).max(MAX).prefault([]).describe('Which host is powered by which UPS.'),
     primary: z
       .array(z.string().min(1))
       .max(MAX)
       .prefault([])
       .describe('Hosts that go last and come back first. Without any, the first of `hosts`.'),
     stages: stages().describe(
-      'When what is shut down. By default after 5 min all but the primary hosts, and those after 15 min.',
+      'What is shut down, and when. By default after 5 min all but the primary hosts, and those after 15 min.',
     ),
     phases: stages().meta({
       deprecated: true,
       description: 'The former name of `stages`. Still accepted, but not together with `stages`.',
     }),
-    pollMs: duration(200, MINUTE_MS).prefault('1s').describe('Time between two looks at the status of a UPS.'),
+    pollMs: duration(200, MINUTE_MS).prefault('1s').describe('Time between two polls of the status of a UPS.'),
     debounceMs: duration(0, 10 * MINUTE_MS)
       .prefault('30s')
-      .describe('On battery for less is only recorded.'),
+      .describe('A power failure shorter than this is only recorded.'),
     marginMs: duration(0, HOUR_MS).prefault('2m').describe('Battery time that the plan never counts on.'),
-    guestDownMs: duration(5_000, HOUR_MS).prefault('3m').describe('For a guest without a `down=` of its own.'),
+    guestDownMs: duration(5_000, HOUR_MS)
+      .prefault('3m')
+      .describe('Shutdown timeout for a guest without a `down=` of its own.'),
     guestDeadlineMs: duration(10_000, HOUR_MS)
       .prefault('5m')
-      .describe('After this its node goes whatever a guest does.'),
+      .describe('After this time a node is shut down even if guests are still running.'),
     nodeDownMs: duration(5_000, HOUR_MS)
       .prefault('2m')
-      .describe('What a node takes to go down, until that was measured.'),
+      .describe('How long a node is assumed to take to shut down, until that has been measured.'),
     nodeDeadlineMs: duration(30_000, HOUR_MS)
       .prefault('5m')
-      .describe('After this a node has not shut down: it is told.'),
+      .describe('A node that has not shut down after this time is reported.'),
     haDeadlineMs: duration(10_000, HOUR_MS)
       .prefault('2m')
       .describe('How long HA is given to let go; before pve-ha-manager 5.1.3 its LRMs have ten minutes more.'),
     stableMs: duration(0, 24 * HOUR_MS)
       .prefault('5m')
-      .describe('So long mains has to last before it counts as back.'),
+      .describe('How long mains power must last before it counts as back.'),
     returnChargePercent: percent().default(20).describe('No host is started below this charge, in percent.'),
     firmwareWaitMs: duration(0, HOUR_MS).prefault('2m').describe('How long a host may take to start by itself.'),
     bootPatienceMs: duration(MINUTE_MS, 4 * HOUR_MS)

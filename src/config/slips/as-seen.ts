@@ -24,7 +24,7 @@ export function asSeen(text: string): string {
   return withoutFence(plain)
 }
 
-/** With what people say before and after it, as long as that is no setting. */
+/** With what people say before and after it, as long as that is not a setting. */
 function withoutFence(text: string): string {
   const lines = text.split('\n')
   const fences = lines.flatMap((line, index) => (FENCE.test(line) ? [index] : []))

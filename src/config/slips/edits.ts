@@ -10,7 +10,7 @@ const KEY = /^(?:- +)*["']?[\w.-]+["']?\s*:(?:\s|$)/
 const BRACKETS = { '[': ']', '{': '}' } as const
 
 /**
- * The ways in which the line at `index` may have been meant: each mends one slip of those who seldom write YAML. The
+ * The ways in which the line at `index` may have been meant: each fixes one slip of those who seldom write YAML. The
  * likelier ones come first.
  */
 export function editsOf(lines: readonly string[], index: number): Edit[] {
@@ -35,7 +35,7 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
   put(margin + withColon(rest), 'a colon is missing')
   put(
     line.replaceAll(/(:\s+\d+),(\d{1,2}\s*[a-z]*)(?=\s*(?:[,}#]|$))/gi, '$1.$2'),
-    'a number has a point, and no comma',
+    'a number takes a decimal point, not a comma',
   )
   put(line.replace(/(:\s+)#(?=\w)/, '$1'), 'what follows ` #` is a comment')
   const next = written(lines, index, 1)[0]?.trim() ?? ''
@@ -43,9 +43,9 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
   const closed = balanced(rest)
   put(margin + closed, CLOSING_WORDS)
   for (const width of closed === rest ? [] : margins(lines, index)) put(' '.repeat(width) + closed, CLOSING_WORDS)
-  put(line.replaceAll(/\[\s*(\w+: [^[\]{}]*?)\s*\]/g, '[{ $1 }]'), 'the settings of an entry stand in { }')
+  put(line.replaceAll(/\[\s*(\w+: [^[\]{}]*?)\s*\]/g, '[{ $1 }]'), 'the settings of an entry go in { }')
   put(line.replaceAll(/(?<=[{,;]\s*\w+: [^\s,;{}]+)(?:\s*;\s*|\s+)(?=\w+: )/g, ', '), 'a comma is missing')
-  put(margin + inBraces(rest), 'a setting within a setting stands in { } or on a line of its own')
+  put(margin + inBraces(rest), 'a setting within a setting goes in { } or on a line of its own')
   put(margin + quoted(rest), 'a value that YAML would take for something else is put in quotes')
   put(margin + straight(rest), 'these are the quotes of a word processor')
   return edits

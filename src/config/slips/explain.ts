@@ -1,8 +1,8 @@
 import type { Problem } from '../problem.ts'
 import { asSeen } from './as-seen.ts'
 import { type Edit, FENCE_WORDS } from './edits.ts'
-import { type Judge, type Judged, mendSlips } from './find.ts'
-import { mendHabits } from './habits.ts'
+import { fixSlips, type Judge, type Judged } from './find.ts'
+import { fixHabits } from './habits.ts'
 import { shownLine } from './shown-line.ts'
 
 export type Explaining = {
@@ -19,15 +19,15 @@ export type Explaining = {
 export function explainSlips(text: string, { file, judge, knownKeys }: Explaining): readonly Problem[] {
   const merge = mergeLeftIn(text)
   if (merge !== undefined) return [{ file, line: merge, column: 1, path: '', message: MERGE_WORDS }]
-  const mended = mendHabits(text, judge)
-  const habits = mended.habits.map(({ more, ...edit }): Problem => {
+  const fixed = fixHabits(text, judge)
+  const habits = fixed.habits.map(({ more, ...edit }): Problem => {
     const { message, ...place } = slipProblem(edit, text, file, knownKeys)
-    const others = more === 0 ? '' : more === 1 ? ' (and so in another line)' : ` (and so in ${more} other lines)`
+    const others = more === 0 ? '' : more === 1 ? ' (likewise in another line)' : ` (likewise in ${more} other lines)`
     return { ...place, message: message + others }
   })
-  const { edits, judged } = mendSlips(mended.text, judge)
-  const told = edits.map((edit) => slipProblem(edit, mended.text, file, knownKeys))
-  return [...habits, ...told, ...rest(judged)]
+  const { edits, judged } = fixSlips(fixed.text, judge)
+  const slips = edits.map((edit) => slipProblem(edit, fixed.text, file, knownKeys))
+  return [...habits, ...slips, ...rest(judged)]
 }
 
 const MERGE_WORDS =

@@ -7,7 +7,7 @@ export type Judged = { readonly readable: boolean; readonly problems: readonly P
 /** `parse`: only whether it is YAML, and where it stops to be. `load`: all that is wrong with it. */
 export type Judge = { parse(text: string): Judged; load(text: string): Judged }
 
-export type Mended = { readonly edits: readonly Edit[]; readonly judged: Judged }
+export type Fixed = { readonly edits: readonly Edit[]; readonly judged: Judged }
 type Step = { readonly edit: Edit; readonly lines: readonly string[]; readonly judged: Judged }
 
 const MAX_SLIPS = 6
@@ -21,7 +21,7 @@ type Budget = { left: number }
  * Looks for the lines that, written otherwise, make a file what its writer meant: what YAML says of a missing dash helps
  * nobody. An edit counts only where it takes problems away and brings none; a text that stays broken has none.
  */
-export function mendSlips(text: string, judge: Judge): Mended {
+export function fixSlips(text: string, judge: Judge): Fixed {
   const first = judge.load(text)
   const budget = { left: MAX_READ }
   const edits: Edit[] = []
@@ -47,7 +47,7 @@ function readable(lines: readonly string[], judged: Judged, judge: Judge, budget
     const [from, to] = sectionAt(edited, edit.index)
     const section = edited.slice(from, to).join('\n')
     if (!spend(budget, section.length)) break
-    // Cheaper than the whole, and most edits mend nothing.
+    // Cheaper than the whole, and most edits fix nothing.
     const part = judge.parse(section)
     if (!part.readable && from + firstLine(part) <= Math.max(brokenAt, edit.index + 1)) continue
     const changed = edited.join('\n')
@@ -118,7 +118,7 @@ export function isOnlyBetter(now: Judged, before: Judged): boolean {
 
 const isYaml = ({ problems }: Judged) => !problems.some(({ message }) => message.startsWith(NOT_YAML))
 const firstLine = ({ problems }: Judged) => Math.min(...problems.map(({ line }) => line ?? 1))
-/** How bad it is. Of a text that is no YAML yet nobody knows what else is wrong. */
+/** How bad it is. Of a text that is not YAML yet nobody knows what else is wrong. */
 const weight = (judged: Judged) => judged.problems.length + (isYaml(judged) ? 0 : 1000 - firstLine(judged) / 1000)
 const keyOf = ({ line, message }: Problem) => `${line} ${message}`
 

@@ -5,32 +5,32 @@ import { isOnlyBetter, type Judge, type Judged } from './find.ts'
 type Habit = { readonly words: string; readonly without: (lines: readonly string[]) => readonly string[] }
 
 /** The first line of it, and how many there are beside it. */
-export type MendedHabit = Edit & { readonly more: number }
+export type FixedHabit = Edit & { readonly more: number }
 
 const eachLine = (pattern: RegExp, instead: string) => (lines: readonly string[]) =>
   lines.map((line) => line.replace(pattern, instead))
 
 const HABITS: readonly Habit[] = [
   { words: 'the text was copied with its line numbers; remove them', without: withoutNumbers },
-  { words: 'the text was copied with signs before its lines; remove them', without: withoutPrefix },
-  { words: 'this line is a command of a shell; delete it', without: withoutShell },
+  { words: 'the text was copied with a prefix on each line; remove it', without: withoutPrefix },
+  { words: 'this line is a shell command; delete it', without: withoutShell },
   { words: 'the text was copied from the source of a web page', without: withoutEntities },
   { words: 'a comment begins with `#`', without: eachLine(/^(\s*|[^"']*\s)(?:\/\/|;)(?=\s|$)/, '$1#') },
   { words: 'each entry of a list begins with `- `', without: eachLine(/^(\s*)(?:[*+•·‣◦▪]|\d+[.)])\s+(?=\S)/, '$1- ') },
   { words: 'a space is missing after the dash', without: eachLine(/^(\s*)-(?=[\w"'{])/, '$1- ') },
   { words: DASH_WORDS, without: eachLine(/^( *) {2}(?=name:\s)/, '$1- ') },
   { words: 'a tab is used to indent, and YAML takes spaces only', without: withoutTabs },
-  { words: 'no line ends with a comma or a semicolon', without: eachLine(/(?<=[^\s,;])[,;]\s*$/, '') },
+  { words: 'a line must not end with a comma or a semicolon', without: eachLine(/(?<=[^\s,;])[,;]\s*$/, '') },
   { words: 'a value follows a colon and a space', without: eachLine(/^(\s*(?:- +)*[A-Za-z]\w*)\s*=\s*/, '$1: ') },
-  { words: 'the settings of an entry stand under its first one, not under the dash', without: withoutShallowKeys },
+  { words: 'the settings of an entry go under its first one, not under the dash', without: withoutShallowKeys },
 ]
 
 /** What has to be undone in many lines at once, before any of them can be right. Lines keep their numbers. */
-export function mendHabits(
+export function fixHabits(
   text: string,
   judge: Judge,
-): { readonly habits: readonly MendedHabit[]; readonly text: string } {
-  const habits: MendedHabit[] = []
+): { readonly habits: readonly FixedHabit[]; readonly text: string } {
+  const habits: FixedHabit[] = []
   let lines: readonly string[] = text.split('\n')
   let judged: Judged | undefined
   for (const { words, without } of HABITS) {

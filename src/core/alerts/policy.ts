@@ -18,7 +18,7 @@ export type AlertPolicy = {
   readonly quietHours?: QuietHours
   /** How long the second relay waits for the first; 0 for the first. Missing where there is no other relay. */
   readonly relayWaitMs?: number
-  /** Alerts of ours that are told to nobody, by name. */
+  /** The watchdog's own alerts that nobody is notified of, by name. */
   readonly disabled: readonly string[]
   /** Where the runbook of the owner's copy is. */
   readonly runbookUrl?: string
@@ -27,7 +27,7 @@ export type AlertPolicy = {
 export type ChannelPolicy = {
   readonly name: string
   readonly type: string
-  /** Works when our own uplink does not. */
+  /** Works when the watchdog's uplink does not. */
   readonly local: boolean
   /** The channel hands alerts to Alertmanager, which brings them back: no way to a person by itself. */
   readonly loops: boolean
@@ -56,7 +56,7 @@ export type RoutePolicy = {
   readonly goOn: boolean
 }
 
-/** While an incident fires that matches `source`, those that match `target` and are about the same thing are folded. */
+/** While an incident fires that matches `source`, those that match `target` and are about the same thing are inhibited. */
 export type InhibitionPolicy = {
   readonly source: readonly string[]
   readonly target: readonly string[]

@@ -14,7 +14,7 @@ export type UpsPolicy = {
   readonly guestDeadlineMs: number
   /** What a node takes from the order to off, until that was learned. */
   readonly nodeDownMs: number
-  /** A node that is not off by then has not shut down: told, and the plan goes on. */
+  /** A node that is not off by then has not shut down: that is reported, and the plan goes on. */
   readonly nodeDeadlineMs: number
   /** How long HA is given to let go of the watchdogs. */
   readonly haDeadlineMs: number
@@ -24,7 +24,7 @@ export type UpsPolicy = {
   readonly returnChargePercent: number
   /** How long after the return a host is given to start by its firmware's setting. */
   readonly firmwareWaitMs: number
-  /** A host that was switched on and is not alive by then is told, and tried anew. */
+  /** A host that was switched on and is not alive by then is reported, and tried again. */
   readonly bootPatienceMs: number
   /** Between OFF and ON of an outlet that starts a host which is down already. */
   readonly outletHoldMs: number
@@ -32,19 +32,19 @@ export type UpsPolicy = {
 
 export type UnitPolicy = {
   readonly name: string
-  /** Silent for longer is not heard: upsmon's DEADTIME. */
+  /** With no reply for longer than this it counts as not responding: upsmon's DEADTIME. */
   readonly deadMs: number
-  /** What it can carry, where the UPS does not tell. */
+  /** What it can carry, where the UPS does not report it. */
   readonly nominalWatts?: number
 }
 
-/** A host of ours that hangs on one UPS or on several. */
+/** A host that is powered by one UPS or by several. */
 export type FedHost = {
   readonly host: string
   readonly units: readonly string[]
   /** With several: on battery when any of them is, or only when all are. */
   readonly onBatteryWhen: 'any' | 'all'
-  /** How it is shut down, in this order. Empty: it cannot be, which is told. */
+  /** How it is shut down, in this order. Empty: it cannot be, which is reported. */
   readonly shutdownBy: readonly ('api' | 'ssh')[]
   /** How it is switched on, in this order; each way is tried until it is alive. */
   readonly startBy: readonly ('firmware' | 'wake' | 'outlet')[]

@@ -10,7 +10,7 @@ import { painter } from '../../../src/cli/text/paint.ts'
 
 /**
  * Each `CASE.yml` is checked, and what an operator reads is compared with `CASE.txt`. Lines `# relay-a: URL`,
- * `# relay-b: URL` and `# dead-man: NAME` are the options. `UPDATE_GOLDEN=1` writes the answers anew.
+ * `# relay-b: URL` and `# dead-man: NAME` are the options. `UPDATE_GOLDEN=1` writes the answers again.
  */
 const folder = import.meta.dirname
 const cases = readdirSync(folder)

@@ -9,7 +9,7 @@ import { showConfiguration } from '../../../src/config/show.ts'
 
 /**
  * Each `CASE.yaml` is loaded, and what an operator reads is compared with `CASE.txt`. A line `# env: NAME=VALUE` sets
- * a variable; `# environment only` means that there is no file. `UPDATE_GOLDEN=1` writes the answers anew.
+ * a variable; `# environment only` means that there is no file. `UPDATE_GOLDEN=1` writes the answers again.
  */
 const folder = import.meta.dirname
 const cases = readdirSync(folder)
