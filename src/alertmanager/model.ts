@@ -1,9 +1,9 @@
 import { Entry, type Source } from './entry.ts'
 import type { Finding } from './finding.ts'
-import type { Need } from './grammar/notes.ts'
+import type { Need, Notes } from './grammar/notes.ts'
 import { needsNewer, readGrammar } from './grammar/refusals.ts'
-import { type Inhibition, inhibitionsOf } from './inhibitions.ts'
-import type { Labels } from './matcher.ts'
+import type { Labels, Matcher } from './matcher.ts'
+import { matchersOf, pairs } from './read-matchers.ts'
 import { type Receiver, receiversOf, type Webhook, webhooksOf } from './receivers.ts'
 import { type Route, resolve, routesOf } from './routes.ts'
 
@@ -75,4 +75,32 @@ export function receiverEntry(route: Route, root: Entry): Entry {
 
 function step(entry: Entry, key: string | number): Entry {
   return typeof key === 'string' ? entry.get(key) : (entry.items()[key] ?? new Entry(undefined, [...entry.path, key]))
+}
+
+type Inhibition = {
+  readonly entry: Entry
+  readonly source: readonly Matcher[]
+  readonly target: readonly Matcher[]
+  readonly equal: readonly string[]
+}
+
+function inhibitionsOf(root: Entry, notes: Notes): readonly Inhibition[] {
+  return root
+    .get('inhibit_rules')
+    .items()
+    .filter(({ isMap }) => isMap)
+    .map((entry) => ({
+      entry,
+      source: side(entry, 'source', notes),
+      target: side(entry, 'target', notes),
+      equal: entry.get('equal').texts(),
+    }))
+}
+
+function side(entry: Entry, which: 'source' | 'target', notes: Notes): readonly Matcher[] {
+  return [
+    ...pairs(entry.get(`${which}_match`), '=', notes),
+    ...pairs(entry.get(`${which}_match_re`), '=~', notes),
+    ...matchersOf(entry.get(`${which}_matchers`), notes),
+  ]
 }

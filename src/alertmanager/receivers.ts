@@ -1,4 +1,4 @@
-import { deafAddress } from './deaf.ts'
+import { deafAddress } from './address.ts'
 import { Entry } from './entry.ts'
 
 export type Integration = {

@@ -3,7 +3,7 @@ import { toAlertPolicy } from './alert-policy.ts'
 import { loadConfiguration } from './load.ts'
 import { formatProblems } from './problem.ts'
 import { risks } from './risks/risks.ts'
-import { secretsOf } from './secrets-of.ts'
+import { secretsOf } from './secret.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
 
 const HOST = 'hosts: [{ name: pve1, address: 10.0.0.1, probes: [icmp] }]\n'

@@ -1,9 +1,9 @@
 import { LineCounter } from 'yaml'
 import { formatPath, type Path } from './path.ts'
 import type { Problem } from './problem.ts'
-import { parseYaml, type Slip } from './yaml-parse.ts'
+import { parseYaml, type Slip } from './yaml/parse.ts'
+import { yamlSentence } from './yaml/sentences.ts'
 import { plainData, type ReadScalar } from './yaml-plain.ts'
-import { yamlSentence } from './yaml-sentences.ts'
 
 const MEBIBYTE = 1024 * 1024
 /** 20,000 hosts with two supplies each have four. */

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { toAlertPolicy } from './alert-policy.ts'
 import { loadConfiguration } from './load.ts'
 import { toPolicy } from './policy.ts'
-import { secretsOf } from './secrets-of.ts'
+import { secretsOf } from './secret.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
 
 const TEXT = `powerDevices:

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { loadConfiguration } from './load.ts'
 import { formatProblems } from './problem.ts'
 import { risks } from './risks/risks.ts'
-import { secretsOf } from './secrets-of.ts'
+import { secretsOf } from './secret.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
 
 const HOST = 'hosts: [{ name: pve1, address: 10.0.0.1, cluster: home, probes: [icmp] }]\n'

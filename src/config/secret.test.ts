@@ -2,8 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
-import { Secret, SecretMissing } from './secret.ts'
-import { oddityOf, type SecretForm } from './secret-text.ts'
+import { oddityOf, Secret, type SecretForm, SecretMissing } from './secret.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'secret-'))
 const file = join(directory, 'secret')

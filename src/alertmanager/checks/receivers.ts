@@ -1,9 +1,8 @@
 import { type Finding, finding } from '../finding.ts'
+import { REFUSED } from '../grammar/notes.ts'
 import type { Check } from '../model.ts'
 import type { Receiver } from '../receivers.ts'
 import { everyRoute } from '../routes.ts'
-
-const REFUSED = 'Alertmanager refuses the whole file.'
 
 /** Routes name receivers that are there. */
 export const receiversOfRoutes: Check = ({ route, receivers }) => {

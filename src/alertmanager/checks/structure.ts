@@ -1,9 +1,8 @@
 import type { Entry } from '../entry.ts'
 import { type Finding, finding } from '../finding.ts'
+import { REFUSED } from '../grammar/notes.ts'
 import type { Check } from '../model.ts'
 import { everyRoute, type Route } from '../routes.ts'
-
-const REFUSED = 'Alertmanager refuses the whole file.'
 
 /** What Alertmanager demands of the root of the tree. */
 export const rootRoute: Check = ({ route }) => {

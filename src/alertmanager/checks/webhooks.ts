@@ -1,5 +1,4 @@
-import { redirectSuspicion, shownAddress } from '../address.ts'
-import { type Deaf, deafAddress } from '../deaf.ts'
+import { type Deaf, deafAddress, redirectSuspicion, shownAddress } from '../address.ts'
 import { type Finding, finding } from '../finding.ts'
 import { isTemplated } from '../go/template.ts'
 import { allMatch } from '../matcher.ts'

@@ -1,7 +1,7 @@
 import { isRecord } from '../../core/json.ts'
 import { listOf, type Path } from '../path.ts'
+import { asLine, secretMeant } from '../problems/written-otherwise.ts'
 import { SECRET_EXPECTED } from '../values.ts'
-import { asLine, secretMeant } from '../written-otherwise.ts'
 import type { Finding } from './finding.ts'
 
 const SECRET_OPTION = /(?:password|passwd|passphrase|secret|token|community|credentials?|_kg)$/i

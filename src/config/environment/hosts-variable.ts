@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
+import { addressMeant, nameMeant } from '../problems/written-otherwise.ts'
 import { plainWord } from '../slips/as-seen.ts'
 import { entryName, isNetworkAddress } from '../values.ts'
-import { addressMeant, nameMeant } from '../written-otherwise.ts'
 
 export type ListedHost = { readonly name: string; readonly address: string; readonly outlet?: string }
 

@@ -1,6 +1,9 @@
-import type { HostConfiguration } from '../configuration.ts'
+import { isIP } from 'node:net'
+import type { Configuration, HostConfiguration } from '../configuration.ts'
 import { isOwnAddress } from '../own-address.ts'
-import { enumerate, type RiskRule } from './risk.ts'
+import type { ProxmoxConfiguration } from '../proxmox.ts'
+import { standInProbe } from '../stand-in.ts'
+import { enumerate, type Risk, type RiskRule, type Surroundings } from './risk.ts'
 
 const names = (hosts: readonly HostConfiguration[]) => enumerate(hosts.map(({ name }) => name))
 const isCycled = ({ levels, runsHere }: HostConfiguration) => levels.length > 0 && !runsHere
@@ -104,4 +107,125 @@ export const sharedAddress: RiskRule = ({ hosts }) => {
       },
     ]
   })
+}
+
+/** Two names for the program, and one for people. */
+export const namesAlike: RiskRule = ({ hosts, powerDevices }) => [
+  ...alike('hosts', hosts),
+  ...alike('power devices', powerDevices),
+]
+
+function alike(what: string, named: readonly { readonly name: string }[]): Risk[] {
+  const seen = new Map<string, string>()
+  return named.flatMap(({ name }): Risk[] => {
+    const first = seen.get(name.toLowerCase())
+    seen.set(name.toLowerCase(), name)
+    if (first === undefined) return []
+    return [
+      {
+        code: 'names-alike',
+        sentence: `The ${what} ${first} and ${name} differ only in upper and lower case: one will be taken for the other.`,
+        remedy: `If they are the same, remove one; else give it another name, such as \`name: ${name}-2\`.`,
+      },
+    ]
+  })
+}
+
+/** `192.168.1.1O5` is a host name to everybody but its writer. */
+export const addressMistyped: RiskRule = (configuration) =>
+  addressed(configuration).flatMap(({ name, address }): Risk[] => {
+    const meant = address.replaceAll(/o/gi, '0').replaceAll(/[il]/gi, '1')
+    if (isIP(address) !== 0 || isIP(meant) !== 4) return []
+    return [
+      {
+        code: 'address-mistyped',
+        sentence: `${address} of ${name} has a letter where an IP address has a digit, and so is looked up as a name.`,
+        remedy: `Write \`address: ${meant}\`.`,
+      },
+    ]
+  })
+
+function addressed({
+  hosts,
+  references,
+}: Configuration): readonly { readonly name: string; readonly address: string }[] {
+  return [...hosts, ...references]
+}
+
+export const noReference: RiskRule = ({ references, hosts }) => {
+  if (references.length > 0 || !hosts.some(({ levels }) => levels.length > 0)) return []
+  return [
+    {
+      code: 'no-reference',
+      sentence: 'No reference target is configured: a fault in the watchdog’s own network looks like dead hosts.',
+      remedy:
+        'Add the gateway, and something beyond the switch, under `references`: `- { name: gateway, address: ADDRESS }`.',
+    },
+  ]
+}
+
+export const referenceIsHost: RiskRule = ({ references, hosts }) => {
+  return references.flatMap((reference) => {
+    const host = hosts.find(({ address, levels }) => address === reference.address && levels.length > 0)
+    if (host === undefined) return []
+    return [
+      {
+        code: 'reference-is-host',
+        sentence: `The reference ${reference.name} is the host ${host.name}: when it dies, the watchdog’s own network seems to be at fault.`,
+        remedy: 'Choose a reference that is not power-cycled, such as the gateway.',
+      },
+    ]
+  })
+}
+
+/** Hosts whose death silences whoever a guard waits for: once dead they stay dead. */
+export const neverRecovered: RiskRule = (configuration, surroundings) => [
+  ...withoutPeers(configuration),
+  ...withoutReference(configuration, surroundings),
+]
+
+/** Every endpoint of its cluster is its own. The only host of a cluster may well be its only node. */
+function withoutPeers({ proxmox, hosts }: Configuration): Risk[] {
+  return proxmox.flatMap((entry): Risk[] => {
+    const nodes = hosts.filter(({ cluster }) => cluster === entry.cluster)
+    if (nodes.length < 2) return []
+    return nodes
+      .filter((host) => isCycled(host) && entry.endpoints.every((endpoint) => isOf(endpoint, host)))
+      .map(({ name }) => ({
+        code: 'never-recovered',
+        sentence: `Only ${name} itself is asked how the cluster ${entry.cluster} sees it: when it hangs, there is no node left to ask, and it is not power-cycled unless it is the only node.`,
+        remedy: 'Add the other nodes to `endpoints` of the cluster under `proxmox`.',
+      }))
+  })
+}
+
+function isOf({ url, node }: ProxmoxConfiguration['endpoints'][number], { name, address }: HostConfiguration): boolean {
+  if (node !== undefined) return node.toLowerCase() === name.toLowerCase()
+  const host = URL.parse(url)
+    ?.hostname.replace(/^\[|\]$/g, '')
+    .toLowerCase()
+  return host === address.toLowerCase() || host === name.toLowerCase()
+}
+
+/** With it everything is gone that could tell its death from a fault in the watchdog’s own network. */
+function withoutReference(configuration: Configuration, { gateway }: Surroundings): Risk[] {
+  const { references, hosts } = configuration
+  // Of a machine that was not looked at it is not known that it has no gateway.
+  const isAlone =
+    references.length === 0 && !standInProbe(configuration, gateway === 'none' ? undefined : (gateway ?? ''))
+  const lost = hosts.filter((host) => {
+    if (!isCycled(host)) return false
+    return references.length > 0 ? references.every(({ address }) => address === host.address) : isAlone
+  })
+  if (lost.length === 0) return []
+  const isOneOfMany = references.length === 0 && hosts.length > 1
+  return [
+    {
+      code: 'never-recovered',
+      sentence: isOneOfMany
+        ? 'While all hosts but one are off, nothing can tell the death of that one from a fault in the watchdog’s own network: it is not power-cycled.'
+        : `When ${enumerate(lost.map(({ name }) => name))} dies, nothing is left that could tell its death from a fault in the watchdog’s own network: it is never power-cycled.`,
+      remedy: 'Add something else that always answers, such as the gateway, under `references`.',
+    },
+  ]
 }

@@ -80,3 +80,27 @@ export function enumerate(names: readonly string[]): string {
   const shown = names.length > 6 ? [...names.slice(0, 5), `${names.length - 5} more`] : names
   return shown.length < 2 ? (shown[0] ?? '') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
 }
+
+/** Everything that is configured with settings of its own, by the name that people know it by. */
+export function configured({
+  powerDevices,
+  alerting,
+  proxmox,
+  ups,
+}: Configuration): readonly { name: string; settings: unknown }[] {
+  const { channels, heartbeats, hooks, relay, expectations } = alerting
+  return [
+    ...powerDevices,
+    ...channels,
+    ...heartbeats,
+    ...(hooks === undefined ? [] : [{ name: 'hooks', settings: hooks }]),
+    ...(relay === undefined ? [] : [{ name: 'relay', settings: relay }]),
+    ...expectations.map(({ name, ...settings }) => ({ name, settings })),
+    ...proxmox.map(({ cluster, auth, ...settings }) => {
+      // As it is called in the file.
+      const given = auth.kind === 'token' ? { token: auth } : { login: auth }
+      return { name: `the Proxmox cluster ${cluster}`, settings: { ...settings, ...given } }
+    }),
+    ...(ups?.units ?? []).map(({ name, ...settings }) => ({ name: `the UPS ${name}`, settings })),
+  ]
+}

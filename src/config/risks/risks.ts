@@ -7,11 +7,20 @@ import {
   oneChannel,
   unusedChannel,
 } from './alerting.ts'
-import { addressMistyped, namesAlike } from './alike.ts'
-import { carrierUnknown, noHosts, nothingToCycle, runsHere, sharedAddress, weakProbes } from './hosts.ts'
-import { neverRecovered } from './never-recovered.ts'
+import {
+  addressMistyped,
+  carrierUnknown,
+  namesAlike,
+  neverRecovered,
+  noHosts,
+  noReference,
+  nothingToCycle,
+  referenceIsHost,
+  runsHere,
+  sharedAddress,
+  weakProbes,
+} from './hosts.ts'
 import { apiOpen, secretInClear } from './plain.ts'
-import { noReference, referenceIsHost } from './references.ts'
 import type { Risk, RiskRule, Surroundings } from './risk.ts'
 import { environmentPassedOver, fileOutOfReach, stateOutOfReach } from './service.ts'
 import { bootGraceShort, dayLimitFirst, offHoldShort, quickToCut } from './timing.ts'

@@ -1,8 +1,7 @@
 import { dirname, resolve, sep } from 'node:path'
 import { SERVICE_FILE, USUAL_STATE_DIRECTORY } from '../locate.ts'
-import { secretsOf } from '../secrets-of.ts'
-import { configured } from './configured.ts'
-import type { Risk, RiskRule } from './risk.ts'
+import { secretsOf } from '../secret.ts'
+import { configured, type Risk, type RiskRule } from './risk.ts'
 
 /** Hidden from the service by its unit (ProtectHome, PrivateTmp). */
 const HIDDEN = ['/home', '/root', '/run/user', '/tmp', '/var/tmp']

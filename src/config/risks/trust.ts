@@ -1,10 +1,7 @@
 import { isRecord } from '../../core/json.ts'
 import { listOf } from '../path.ts'
-import { type Secret, SecretMissing } from '../secret.ts'
-import { oddityOf } from '../secret-text.ts'
-import { secretsOf } from '../secrets-of.ts'
-import { configured } from './configured.ts'
-import type { Risk, RiskRule } from './risk.ts'
+import { oddityOf, type Secret, SecretMissing, secretsOf } from '../secret.ts'
+import { configured, type Risk, type RiskRule } from './risk.ts'
 
 const OTHERS_WRITE = 0o002
 const OTHERS_READ = 0o004

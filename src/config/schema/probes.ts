@@ -1,6 +1,6 @@
 import { z } from 'zod'
+import { sentenceOf } from '../problems/sentences.ts'
 import type { Registries } from '../registry.ts'
-import { sentenceOf } from '../sentences.ts'
 
 export type ProbeEntry = string | Readonly<Record<string, Record<string, unknown>>>
 

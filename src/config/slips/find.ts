@@ -1,5 +1,5 @@
 import type { Problem } from '../problem.ts'
-import { NOT_YAML } from '../yaml-sentences.ts'
+import { NOT_YAML } from '../yaml/sentences.ts'
 import { balanced, CLOSING_WORDS, type Edit, editsOf } from './edits.ts'
 
 /** What a text comes to. `readable`: it can be understood, so that there is something to look at. */

@@ -1,5 +1,5 @@
-import type { Finding } from './finding.ts'
-import type { Named, Sketch } from './sketch.ts'
+import { type Finding, unknownName } from './finding.ts'
+import type { Named, Sketch, SketchName } from './sketch.ts'
 
 /** Names that stand for two things at once. */
 export function duplicateNames(sketch: Sketch): Finding[] {
@@ -52,5 +52,32 @@ function twice(
     if (first !== undefined) return [{ path: at, first, message: message(key) }]
     seen.set(key, at)
     return []
+  })
+}
+
+/** Names in the alert path that stand for nothing. */
+export function unknownAlertingNames({ channels, receivers, chains, routed }: Sketch): Finding[] {
+  const channelNames = channels.flatMap(({ name }) => name ?? [])
+  const receiverNames = receivers.flatMap(({ name }) => name ?? [])
+  return [
+    ...unknown(chains, channelNames, 'channel', 'channels'),
+    ...unknown(routed, receiverNames, 'receiver', 'alerts.receivers'),
+  ]
+}
+
+function unknown(used: readonly SketchName[], known: readonly string[], what: string, section: string): Finding[] {
+  return used
+    .filter(({ name }) => !known.includes(name))
+    .map(({ name, path }) => ({ path, ...unknownName(what, name, known, section) }))
+}
+
+/** A Proxmox cluster to which no host belongs would be read for nobody: most often its name is written otherwise. */
+export function clustersWithoutHosts({ proxmox, clusters, hosts }: Sketch): Finding[] {
+  if (hosts.length === 0) return []
+  return proxmox.flatMap(({ name, path }): Finding[] => {
+    if (name === undefined || clusters.includes(name)) return []
+    const known = [...new Set(clusters)].join(', ')
+    const message = `no host is in a cluster called ${name} (known: ${known}); add \`cluster: ${name}\` to its nodes under \`hosts\``
+    return [{ path: [...path, 'cluster'], message }]
   })
 }

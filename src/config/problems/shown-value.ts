@@ -1,4 +1,4 @@
-import type { Path } from './path.ts'
+import type { Path } from '../path.ts'
 
 const MAX = 60
 const SECRET_WORD = /pass|secret|token|credential|community/i

@@ -1,11 +1,10 @@
 import { isIP } from 'node:net'
 import type { z } from 'zod'
-import { isRecord } from '../core/json.ts'
-import type { JsonSchema } from './json-schema.ts'
-import { listOf, type Path, valueAt } from './path.ts'
-import { keysAt } from './schema-walk.ts'
+import { isRecord } from '../../core/json.ts'
+import { type JsonSchema, keysAt } from '../json-schema.ts'
+import { listOf, type Path, valueAt } from '../path.ts'
+import { AN_ADDRESS, DURATION_EXPECTED, isNetworkAddress, NAME_EXPECTED } from '../values.ts'
 import { nearestBoolean, nearestDuration } from './shown-value.ts'
-import { AN_ADDRESS, DURATION_EXPECTED, isNetworkAddress, NAME_EXPECTED } from './values.ts'
 import { addressMeant, asLine, nameMeant, powerMeant, probeMeant } from './written-otherwise.ts'
 
 type Issue = z.core.$ZodIssue

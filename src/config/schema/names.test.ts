@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { loadConfiguration } from './load.ts'
-import { formatProblem } from './problem.ts'
-import { STRIP, TEST_REGISTRIES } from './testing/registries.ts'
+import { loadConfiguration } from '../load.ts'
+import { formatProblem } from '../problem.ts'
+import { STRIP, TEST_REGISTRIES } from '../testing/registries.ts'
 
 function refused(text: string, env = {}): string {
   const loaded = loadConfiguration({ file: '/etc/w/c.yaml', text, env }, TEST_REGISTRIES)

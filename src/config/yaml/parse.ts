@@ -1,5 +1,5 @@
 import { Composer, type CST, type Document, isMap, isScalar, isSeq, Lexer, type LineCounter, Parser } from 'yaml'
-import { MAX_VALUES, TOO_DEEP, TOO_MANY } from './yaml-plain.ts'
+import { MAX_VALUES, TOO_DEEP, TOO_MANY } from '../yaml-plain.ts'
 
 /** Open lists and maps that are followed. The deepest configuration has about ten; a slip in YAML can open one a line. */
 const MAX_OPEN = 100

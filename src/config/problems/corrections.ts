@@ -1,9 +1,9 @@
 import type { z } from 'zod'
-import { isRecord } from '../core/json.ts'
-import { type Path, valueAt } from './path.ts'
+import { isRecord } from '../../core/json.ts'
+import { type Path, valueAt } from '../path.ts'
+import { plainWord } from '../slips/as-seen.ts'
+import { DURATION_EXPECTED, VARIABLE_EXPECTED } from '../values.ts'
 import { clearDuration, nearestBoolean } from './shown-value.ts'
-import { plainWord } from './slips/as-seen.ts'
-import { DURATION_EXPECTED, VARIABLE_EXPECTED } from './values.ts'
 
 type Issue = z.core.$ZodIssue
 

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
-import { isRecord } from '../core/json.ts'
-import { type Path } from './path.ts'
-import { isNetworkAddress } from './values.ts'
+import { isRecord } from '../../core/json.ts'
+import type { Path } from '../path.ts'
+import { isNetworkAddress } from '../values.ts'
 
 /** `KEY: VALUE` as it stands in a file, on one line; the value alone where it is an entry of a list. */
 export function asLine(path: Path, value: unknown): string {

@@ -1,6 +1,6 @@
-import type { Position, SourceDocument } from './document.ts'
-import { formatPath, type Path } from './path.ts'
-import type { Problem } from './problem.ts'
+import type { Position, SourceDocument } from '../document.ts'
+import { formatPath, type Path } from '../path.ts'
+import type { Problem } from '../problem.ts'
 
 export const ENVIRONMENT = 'environment'
 
