@@ -1,41 +1,37 @@
 import type { AlertUpdate, Delivery, Incident, Incoming, Silence } from '../../core/alerts/types.ts'
-import type { DeliveryQuery, IncidentQuery } from '../../ports/alert-store.ts'
-import type {
-  AlertAnswer,
-  Alerting,
-  AlertingStatus,
-  DrillReport,
-  HeartbeatIn,
-  IncidentDetail,
-  LegResult,
-  SilenceRequest,
+import type { AlertStore, ChannelQueue, DeliveryQuery, IncidentQuery, MostAhead } from '../../ports/alert-store.ts'
+import {
+  type AlertAnswer,
+  type Alerting,
+  type AlertingStatus,
+  type ChannelStatus,
+  type DrillReport,
+  GONE,
+  type HeartbeatIn,
+  type IncidentDetail,
+  type LegResult,
+  type SilenceRequest,
 } from '../../ports/alerting.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
 import type { KeyState } from '../../ports/relay-peer.ts'
-import { AlertOrders } from './alert-desk.ts'
-import { Canaries } from './canary.ts'
-import { DirectDelivery } from './direct-telling.ts'
+import { FirstChannel, GoneChannels } from './delivery/dead-letters.ts'
+import { DirectDelivery } from './delivery/direct.ts'
+import { Relay } from './delivery/relay.ts'
+import { Workers } from './delivery/workers.ts'
 import { Dispatcher } from './dispatcher.ts'
-import { Drills } from './drills.ts'
-import { FirstChannel } from './first-channel.ts'
-import { GoneChannels } from './gone-channels.ts'
-import { HookCounts } from './hook-counts.ts'
-import { Inflow } from './inflow.ts'
-import { Ledger, STORE_RETRY_MS } from './ledger.ts'
-import { Muting } from './muting.ts'
-import { Observer } from './observer.ts'
-import type { AlertPathParts, Reconfigured } from './parts.ts'
-import { channelStatuses } from './path-status.ts'
-import { Relay } from './relay.ts'
-import { type Setup, setupOf } from './setup.ts'
-import { takeUpState } from './start-state.ts'
-import { Sweep } from './sweep.ts'
-import { Uplink } from './uplink.ts'
-import type { Hands } from './work.ts'
-import { Workers } from './workers.ts'
+import { Sweep } from './intake/incidents.ts'
+import { Muting } from './intake/muting.ts'
+import { type Hands, Inflow, Ledger, STORE_RETRY_MS, type Work } from './ledger.ts'
+import { acknowledge, endSilence, replay, silence, written } from './orders.ts'
+import { type AlertPathParts, type Reconfigured, type Setup, setupOf } from './parts.ts'
+import { Observer, Uplink } from './proof/channel-health.ts'
+import { Canaries, Drills } from './proof/drills.ts'
 
 /** Alerts of one row of the inbox, which is taken in one go. */
 const MAX_A_ROW = 50
+const MAX_SHOWN_LINES = 500
+const MAX_SHOWN_DELIVERIES = 200
+const MAX_RELAY_KEYS = 2_000
 
 /**
  * The alert path: what comes in is written down, becomes incidents, is routed, and goes to the channels, until a person
@@ -57,7 +53,6 @@ export class AlertPath implements Alerting {
   readonly #direct: DirectDelivery
   readonly #canaries: Canaries
   readonly #drills: Drills
-  readonly #desk: AlertOrders
   readonly #workers: Workers
   readonly #dispatcher: Dispatcher
   readonly #inflow = new Inflow()
@@ -102,7 +97,6 @@ export class AlertPath implements Alerting {
       { clock, ledger, setup, canaries: this.#canaries, random, observe, localMinute },
       parts.drill,
     )
-    this.#desk = new AlertOrders({ store, ledger, setup, observe })
     this.#workers = new Workers({
       clock,
       store,
@@ -209,7 +203,13 @@ export class AlertPath implements Alerting {
   }
 
   show(id: number): IncidentDetail | undefined {
-    return this.#desk.show(id)
+    const { store } = this.#parts
+    const done = this.#ledger.run(({ rows }) => {
+      const [incident] = rows.incidents([id])
+      return incident && { incident, timeline: rows.timeline(id, MAX_SHOWN_LINES), folded: rows.foldedInto(id) }
+    })
+    if (!done.ok || done.value === undefined) return undefined
+    return { ...done.value, deliveries: store.listDeliveries({ incident: id, limit: MAX_SHOWN_DELIVERIES }) }
   }
 
   deliveries(query: DeliveryQuery): readonly Delivery[] {
@@ -217,23 +217,28 @@ export class AlertPath implements Alerting {
   }
 
   acknowledge(id: number, by: string, comment: string): AlertAnswer {
-    return this.#desk.acknowledge(id, by, comment)
+    return written(this.#ledger.run((work) => acknowledge(work, id, by, comment)))
   }
 
   silences(): readonly Silence[] {
-    return this.#desk.silences()
+    const done = this.#ledger.run(({ rows, nowMs }) => rows.silences(nowMs))
+    return done.ok ? done.value : []
   }
 
   silence(request: SilenceRequest): AlertAnswer & { readonly id?: number } {
-    return this.#desk.silence(request)
+    return written(this.#ledger.run((work) => silence(work, request)))
   }
 
   endSilence(id: number, by: string): AlertAnswer {
-    return this.#desk.endSilence(id, by)
+    return written(this.#ledger.run((work) => endSilence(work, id, by)))
   }
 
   replay(which: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertAnswer {
-    return this.#desk.replay(which, by)
+    return replay(
+      { store: this.#parts.store, ledger: this.#ledger, setup: this.#setup, observe: this.#observer.observe },
+      which,
+      by,
+    )
   }
 
   test(channel: string | undefined): Promise<readonly LegResult[]> {
@@ -245,7 +250,11 @@ export class AlertPath implements Alerting {
   }
 
   relayStates(keys: readonly string[]): Readonly<Record<string, KeyState>> {
-    return this.#desk.relayStates(keys)
+    const done = this.#ledger.run(({ rows }) =>
+      keys.slice(0, MAX_RELAY_KEYS).map((key) => [key, rows.keyState(key)] as const),
+    )
+    // What we cannot look up is unknown: the other one delivers it.
+    return Object.fromEntries(done.ok ? done.value : [])
   }
 
   countHook(hook: string, result: string): void {
@@ -297,5 +306,84 @@ export class AlertPath implements Alerting {
       },
       canaryReturned: (update: AlertUpdate) => this.#canaries.returned(update),
     }
+  }
+}
+
+export type KeptState = { readonly channels: ReadonlyMap<string, unknown>; readonly drill: unknown }
+
+const QUIET_MS = 90_000_000
+
+/**
+ * What an earlier process left: what it was sending is sent again, and nothing waits longer than it rightly can. Undefined
+ * where that cannot be written yet.
+ */
+function takeUpState(ledger: Ledger, store: AlertStore, gone: GoneChannels): KeptState | undefined {
+  const done = ledger.run((work) => {
+    const { rows, nowMs } = work
+    rows.requeueSending(nowMs)
+    rows.clampDue(nowMs, mostAhead(work))
+    return { channels: new Map(rows.kept('channel')), drill: rows.kept('drill')[0]?.[1], setup: work.setup }
+  })
+  if (!done.ok) return undefined
+  const { channels, drill, setup } = done.value
+  for (const { channel, queued } of store.queues()) if (queued > 0 && !setup.isThere(channel)) gone.add(channel)
+  return { channels, drill }
+}
+
+/**
+ * How far ahead anything can rightly be due. A message is tried at once, since a clock that was set back while nobody ran
+ * would hold it back; the patience that a channel asked for is kept with the channel.
+ */
+function mostAhead({ setup }: Work): MostAhead {
+  const { policy, relayWaitMs } = setup
+  return {
+    deliveryMs: 0,
+    heldMs: Math.max(policy.groupWaitMs, relayWaitMs),
+    quietMs: QUIET_MS + relayWaitMs,
+    stepMs: Math.max(0, ...policy.receivers.map(({ escalateAfterMs }) => escalateAfterMs)),
+    reminderMs: Math.max(QUIET_MS, 2 * policy.remindEveryMs),
+  }
+}
+
+/** Every configured channel, and those that are gone and left something behind. */
+function channelStatuses(setup: Setup, workers: Workers, queues: readonly ChannelQueue[]): AlertingStatus['channels'] {
+  const queueOf = new Map(queues.map((queue) => [queue.channel, queue]))
+  const names = [...new Set([...setup.policy.channels.map(({ name }) => name), ...queueOf.keys()])]
+  return names.flatMap((channel): ChannelStatus[] => {
+    const queue = queueOf.get(channel) ?? { channel, queued: 0, dead: 0 }
+    const policy = setup.channel(channel)
+    if (policy === undefined && queue.queued + queue.dead === 0) return []
+    const worker = workers.get(channel)
+    return [
+      {
+        ...queue,
+        type: policy?.type ?? GONE,
+        local: policy?.local ?? false,
+        lastDeliveredMs: worker?.health.lastDeliveredMs,
+        failingSinceMs: worker?.health.failingSinceMs,
+        lastError: worker?.health.lastError,
+        ...(worker?.counts ?? { delivered: 0, failures: {} }),
+        servers: worker?.servers,
+      },
+    ]
+  })
+}
+
+const MAX_HOOK_NAMES = 50
+
+/** Counts what the hooks answered. Names come from a fixed set; should one not, the table does not grow for ever. */
+class HookCounts {
+  readonly #counts = new Map<string, Map<string, number>>()
+
+  count(hook: string, result: string): void {
+    const results = this.#counts.get(hook) ?? new Map<string, number>()
+    if (!this.#counts.has(hook) && this.#counts.size >= MAX_HOOK_NAMES) return
+    if (!results.has(result) && results.size >= MAX_HOOK_NAMES) return
+    this.#counts.set(hook, results)
+    results.set(result, (results.get(result) ?? 0) + 1)
+  }
+
+  all(): Readonly<Record<string, Readonly<Record<string, number>>>> {
+    return Object.fromEntries([...this.#counts].map(([hook, results]) => [hook, Object.fromEntries(results)]))
   }
 }

@@ -1,19 +1,17 @@
 import { setImmediate } from 'node:timers/promises'
-import { spell } from '../../core/phrase.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { bury } from './bury.ts'
-import type { FirstChannel } from './first-channel.ts'
-import { type Flushed, flushDue } from './flush.ts'
-import type { GoneChannels } from './gone-channels.ts'
-import { InboxSlice } from './inbox-slice.ts'
+import type { FirstChannel, GoneChannels } from './delivery/dead-letters.ts'
+import { expire } from './delivery/dead-letters.ts'
+import type { Relay } from './delivery/relay.ts'
+import { type Flushed, flushDue } from './grouping/groups.ts'
+import { takeSteps } from './grouping/notifications.ts'
+import { InboxSlice } from './intake/inbox.ts'
+import type { Sweep } from './intake/incidents.ts'
+import { remind } from './intake/incidents.ts'
+import type { Work } from './ledger.ts'
 import { type Ledger, STORE_RETRY_MS } from './ledger.ts'
 import type { AlertObservation, LogLevel } from './parts.ts'
-import type { Relay } from './relay.ts'
-import { remind } from './reminders.ts'
-import { reviewNotification } from './review-notification.ts'
 import { Sleeper } from './sleeper.ts'
-import type { Sweep } from './sweep.ts'
-import type { Work } from './work.ts'
 
 export type DispatcherParts = {
   readonly clock: Clock
@@ -26,8 +24,6 @@ export type DispatcherParts = {
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
-const MAX_STEPS = 50
-const MAX_EXPIRED = 50
 /** Of a few milliseconds each. */
 const MAX_FIRST_TURNS = 50
 /** Where something is due that cannot be done yet, such as an answer of the other relay. */
@@ -152,20 +148,4 @@ export class Dispatcher {
     const sentence = `A part of the alert path fails (${what}); the rest goes on. The log has more: please report it.`
     this.#parts.observe({ code: 'alert-path-mistake', sentence })
   }
-}
-
-function takeSteps(work: Work): boolean {
-  const due = work.rows.dueNotifications(work.nowMs, MAX_STEPS)
-  for (const { id } of due) reviewNotification(work, id)
-  return due.length === MAX_STEPS
-}
-
-function expire(work: Work): boolean {
-  const expired = work.rows.expiredDeliveries(work.nowMs, MAX_EXPIRED)
-  for (const delivery of expired) {
-    const { lastError, expiresMs, createdMs } = delivery
-    const why = lastError === undefined ? 'It waited for its turn.' : lastError.sentence
-    bury(work, delivery, 'expired', `Not delivered within ${spell(expiresMs - createdMs)}: ${why}`)
-  }
-  return expired.length === MAX_EXPIRED
 }

@@ -1,12 +1,33 @@
 import { setImmediate } from 'node:timers'
-import type { AlertStore, Transacted } from '../../ports/alert-store.ts'
+import type { Line } from '../../core/alerts/incidents/incident.ts'
+import type { AlertUpdate, Delivery } from '../../core/alerts/types.ts'
+import type { At } from '../../core/time.ts'
+import type { AlertRows, AlertStore, DeliveryQuery, Transacted } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Inflow } from './inflow.ts'
-import type { Muting } from './muting.ts'
-import type { LogLevel } from './parts.ts'
-import type { Setup } from './setup.ts'
-import { WallWatch } from './wall-watch.ts'
-import type { Hands, Work } from './work.ts'
+import type { Muting } from './intake/muting.ts'
+import type { AlertObservation, LogLevel, Setup } from './parts.ts'
+
+/** One transaction of the alert path: what it reads and writes, and what it sets going once it is on disk. */
+export type Work = {
+  readonly rows: AlertRows
+  readonly nowMs: number
+  readonly setup: Setup
+  readonly muting: Muting
+  readonly listDeliveries: (query: DeliveryQuery) => readonly Delivery[]
+  readonly hands: Hands
+  /** Runs after the commit, and not at all where there is none. */
+  readonly after: (effect: () => void) => void
+}
+
+/** What may follow a commit. */
+export type Hands = {
+  /** There is something to send. `urgent`: try at once, even where the channel is waiting to be tried again. */
+  readonly wakeChannel: (channel: string, urgent: boolean) => void
+  readonly observe: (observation: AlertObservation) => void
+  /** Look again at what is muted, or at all that fires. */
+  readonly lookAgain: (at: 'muted' | 'firing') => void
+  readonly canaryReturned: (update: AlertUpdate) => void
+}
 
 export type LedgerParts = {
   readonly clock: Clock
@@ -150,4 +171,78 @@ export class Ledger {
     if (done.ok) this.#parts.log('info', 'The alert path can be written again.')
     else this.#parts.log('error', `The alert path cannot be written: ${done.sentence}`)
   }
+}
+
+/** More than a clock that is merely disciplined, less than what would hold an alert back. */
+const JUMP_MS = 60_000
+
+/** Notices against the monotonic clock that somebody set the wall clock. */
+class WallWatch {
+  #offsetMs: number
+  /** When this process began, by the wall clock as it is now. */
+  #startMs: number
+
+  constructor(now: At) {
+    this.#offsetMs = now.wallMs - now.monoMs
+    this.#startMs = now.wallMs
+  }
+
+  /** By how much it jumped, and since when its old time was written down; undefined where it did not. */
+  jump(now: At): { readonly sinceMs: number; readonly byMs: number } | undefined {
+    const byMs = now.wallMs - now.monoMs - this.#offsetMs
+    return Math.abs(byMs) > JUMP_MS ? { sinceMs: this.#startMs, byMs: Math.round(byMs) } : undefined
+  }
+
+  /** What was written by the old time has been moved. */
+  settle({ byMs }: { readonly byMs: number }): void {
+    this.#offsetMs += byMs
+    this.#startMs += byMs
+  }
+}
+
+/** A window, and so many payloads in it: more than anybody sends but in a storm. */
+const WINDOW_MS = 100
+const STORM = 20
+
+/**
+ * Whether alerts come in so fast just now that taking them in goes before looking at them: what is acknowledged is safe,
+ * and whoever sends must not wait for what is done with it.
+ */
+export class Inflow {
+  #windowMs = Number.NEGATIVE_INFINITY
+  #now = 0
+  #before = 0
+
+  /** A payload came in, at a time of the monotonic clock. */
+  note(monoMs: number): void {
+    this.#turn(monoMs)
+    this.#now += 1
+  }
+
+  isStorm(monoMs: number): boolean {
+    this.#turn(monoMs)
+    return Math.max(this.#now, this.#before) >= STORM
+  }
+
+  #turn(monoMs: number): void {
+    const ageMs = monoMs - this.#windowMs
+    if (ageMs < WINDOW_MS) return
+    this.#before = ageMs < 2 * WINDOW_MS ? this.#now : 0
+    this.#now = 0
+    this.#windowMs = monoMs
+  }
+}
+
+/** Adds lines to the stories of incidents. */
+export function addLines(
+  work: Work,
+  incidents: number | readonly number[],
+  lines: readonly Line[],
+  atMs = work.nowMs,
+): void {
+  const ids = typeof incidents === 'number' ? [incidents] : incidents
+  if (lines.length === 0 || ids.length === 0) return
+  work.rows.addTimeline(
+    ids.flatMap((incident) => lines.map(({ kind, sentence }) => ({ incident, atMs, kind, sentence }))),
+  )
 }

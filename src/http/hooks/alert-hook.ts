@@ -1,11 +1,9 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { CommitOutcome } from '../../ports/journal.ts'
-import { type Converted, rejectedWhole } from './converted.ts'
-import type { Hook, HookTaking } from './hook.ts'
-import { type Convert, inParts } from './in-parts.ts'
+import { type Converted, isFields, type Part, rejectedWhole } from './converted.ts'
+import { accepted, type Excess, type Hook, type HookReply, type HookTaking, refusal, unavailable } from './hook.ts'
 import { parseBody } from './parse-body.ts'
-import { accepted, type HookReply, refusal, unavailable } from './reply.ts'
-import { type Excess, excessAlert, excessSentence, isLossy } from './too-large.ts'
-import { type Unread, unreadAlert } from './unread.ts'
+import { excessAlert, excessSentence, isLossy, type Unread, unreadAlert } from './unread.ts'
 
 type Source = Unread['hook']
 
@@ -77,4 +75,27 @@ function replyTo({ accepted: count, rejected, reasons }: Taken, excess: Excess |
   const long = excess === undefined ? [] : [excessSentence(excess, count)]
   const body = { accepted: count, rejected, reasons: [...long, ...reasons] }
   return accepted(body, ...(rejected === 0 ? [] : (['invalid'] as const)))
+}
+
+/** So many alerts are converted in one turn of the loop, which has rounds to keep on time. */
+const MAX_AT_ONCE = 500
+
+type Convert = (payload: unknown, nowMs: number, part?: Part) => Converted
+
+/** The alerts of a payload, converted a part at a time. */
+async function* inParts(convert: Convert, payload: unknown, nowMs: number): AsyncGenerator<Converted> {
+  const around = isFields(payload) ? payload : undefined
+  const alerts = around === undefined ? payload : around.alerts
+  if (!Array.isArray(alerts) || alerts.length <= MAX_AT_ONCE) {
+    yield convert(payload, nowMs)
+    return
+  }
+  for (let first = 0; first < alerts.length; first += MAX_AT_ONCE) {
+    const some = alerts.slice(first, first + MAX_AT_ONCE)
+    const isLast = first + MAX_AT_ONCE >= alerts.length
+    // What Alertmanager left out is told once.
+    const part = around === undefined ? some : { ...around, alerts: some, ...(isLast ? {} : { truncatedAlerts: 0 }) }
+    yield convert(part, nowMs, { first, of: alerts.length })
+    await nextTurn()
+  }
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import { fromAlertmanager } from './alertmanager.ts'
-import { CUT_NOTE } from './bounds.ts'
+import { CUT_NOTE } from './converted.ts'
 
 const NOW = Date.UTC(2025, 2, 1, 12)
 

@@ -1,18 +1,20 @@
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import type { AlertUpdate, Labels } from '../../core/alerts/types.ts'
-import { bounded, boundedExtra } from './bounds.ts'
 import {
+  bounded,
+  boundedExtra,
   type Converted,
   type Fields,
+  instantOf,
   isFields,
   linkOf,
   type Part,
   rejectedWhole,
+  severityOf,
+  TIME_EXPECTED,
   textsOf,
   wordOf,
 } from './converted.ts'
-import { instantOf, TIME_EXPECTED } from './instants.ts'
-import { severityOf } from './severity.ts'
 
 /** Version 4 of the payload: https://prometheus.io/docs/alerting/latest/configuration/#webhook_config */
 const KNOWN_OF_PAYLOAD = new Set([

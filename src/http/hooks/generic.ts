@@ -2,19 +2,20 @@ import { type GenericAlert, genericAlert } from '../../api/hooks.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import { parse } from '../answers.ts'
 import { fromAlertmanager } from './alertmanager.ts'
-import { bounded, shortened } from './bounds.ts'
 import {
+  bounded,
   type Converted,
   type Fields,
+  instantOf,
   isFields,
+  knownSeverity,
   linkOf,
   type Part,
   rejectedWhole,
+  shortened,
   textsOf,
   wordOf,
 } from './converted.ts'
-import { instantOf } from './instants.ts'
-import { knownSeverity } from './severity.ts'
 
 const MAX_TITLE = 255
 

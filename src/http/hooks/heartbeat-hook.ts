@@ -2,11 +2,10 @@ import { heartbeatBody } from '../../api/hooks.ts'
 import type { HeartbeatIn } from '../../ports/alerting.ts'
 import { parse } from '../answers.ts'
 import { bodyTooLarge } from '../body-size.ts'
-import { shortened } from './bounds.ts'
-import { isFields, wordOf } from './converted.ts'
+import { isFields, shortened, wordOf } from './converted.ts'
 import type { Hook, HookTaking } from './hook.ts'
+import { accepted, type HookReply, refusal, unavailable } from './hook.ts'
 import { parseBody } from './parse-body.ts'
-import { accepted, type HookReply, refusal, unavailable } from './reply.ts'
 
 const MAX_BODY_BYTES = 64 * 1024
 const MAX_REASONS = 100

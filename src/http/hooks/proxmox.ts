@@ -1,8 +1,16 @@
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import type { AlertUpdate } from '../../core/alerts/types.ts'
-import { bounded, boundedExtra, shortened } from './bounds.ts'
-import { type Converted, type Fields, isFields, rejectedWhole, wordOf } from './converted.ts'
-import { severityOf } from './severity.ts'
+import {
+  bounded,
+  boundedExtra,
+  type Converted,
+  type Fields,
+  isFields,
+  rejectedWhole,
+  severityOf,
+  shortened,
+  wordOf,
+} from './converted.ts'
 
 const KNOWN = new Set(['title', 'message', 'severity', 'timestamp', 'fields'])
 const MAX_TITLE_LENGTH = 200

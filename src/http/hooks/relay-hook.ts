@@ -2,8 +2,8 @@ import { relayQuestion } from '../../api/hooks.ts'
 import { parse } from '../answers.ts'
 import { bodyTooLarge } from '../body-size.ts'
 import type { Hook } from './hook.ts'
+import { accepted, refusal } from './hook.ts'
 import { parseBody } from './parse-body.ts'
-import { accepted, refusal } from './reply.ts'
 
 const MAX_BODY_BYTES = 1024 * 1024
 

@@ -11,14 +11,15 @@ import type {
 import type { CommitOutcome } from '../../ports/journal.ts'
 import { failure } from '../failure.ts'
 import type { Writer } from '../writer.ts'
-import { alertRows } from './alert-rows.ts'
-import { channelQueues, listDeliveries } from './deliveries.ts'
-import { GroupCommit } from './group-commit.ts'
-import { inboxSize, putIntoInbox } from './inbox.ts'
-import { listIncidents } from './incidents.ts'
-import { encodeIncoming } from './incoming.ts'
-import { AlertSql, type UnreadableAlert } from './sql.ts'
-import { oldestWaiting } from './waiting.ts'
+import { channelQueues, deliveryRows, listDeliveries, queueRows } from './deliveries.ts'
+import { dueTimeRows } from './due-times.ts'
+import { heldRows } from './held.ts'
+import { encodeIncoming, GroupCommit, inboxRows, inboxSize, putIntoInbox } from './inbox.ts'
+import { incidentRows, listIncidents, timelineRows } from './incidents.ts'
+import { messageRows } from './messages.ts'
+import { notificationRows } from './notifications.ts'
+import { silenceRows } from './silences.ts'
+import { AlertSql, given, parsed, type UnreadableAlert } from './sql.ts'
 
 const WHAT = 'The alerts cannot be written'
 
@@ -107,5 +108,73 @@ export class SqliteAlertStore implements AlertStore {
     } catch {
       return otherwise
     }
+  }
+}
+
+/** Every row of the alert path. Throws SQLite's error, which the transaction around it answers. */
+function alertRows(sql: AlertSql): AlertRows {
+  return {
+    ...inboxRows(sql),
+    ...incidentRows(sql),
+    ...timelineRows(sql),
+    ...silenceRows(sql),
+    ...heldRows(sql),
+    ...notificationRows(sql),
+    ...deliveryRows(sql),
+    ...queueRows(sql),
+    ...messageRows(sql),
+    ...keptRows(sql),
+    ...dueTimeRows(sql),
+  }
+}
+
+/** Looking further would cost more than it could tell: by then the first of them is long overdue. */
+const MAX_LOOKED_AT = 2_000
+
+/** What has waited longest, in the inbox and among critical messages that no channel has taken yet. */
+export function oldestWaiting(sql: AlertSql): OldestWaiting {
+  const inboxMs = sql.number('select received_ms from inbox where id > 0 order by id limit 1')
+  const queued = oldestCritical(sql, 'queued')
+  const sending = oldestCritical(sql, 'sending')
+  const criticalMs = queued === undefined || sending === undefined ? (queued ?? sending) : Math.min(queued, sending)
+  return { ...given('criticalMs', criticalMs ?? null), ...given('inboxMs', inboxMs ?? null) }
+}
+
+function oldestCritical(sql: AlertSql, state: 'queued' | 'sending'): number | undefined {
+  // What is being sent is never more than one a channel.
+  const index = state === 'queued' ? 'delivery_critical' : 'delivery_by_state'
+  return sql.number(
+    `select created_ms from (
+       select created_ms, notification from delivery indexed by ${index}
+       where id > 0 and state = '${state}' and severity in ('critical', 'emergency') order by id limit ?
+     ) as waits
+     where not exists (
+       select 1 from delivery as taken
+       where taken.notification = waits.notification and taken.state in ('delivered', 'merged')
+     ) limit 1`,
+    MAX_LOOKED_AT,
+  )
+}
+
+function keptRows(sql: AlertSql): Pick<AlertRows, 'keep' | 'kept' | 'forget'> {
+  return {
+    keep(kind, key, value) {
+      sql.run(
+        'insert into kept (kind, key, value) values (?, ?, ?) on conflict (kind, key) do update set value = excluded.value',
+        kind,
+        key,
+        JSON.stringify(value) ?? 'null',
+      )
+    },
+    kept(kind) {
+      const read = (row: { readonly key?: unknown; readonly value?: unknown }) => {
+        const json = parsed(row.value as string)
+        return 'unreadable' in json ? json : { pair: [row.key as string, json.value] as const }
+      }
+      return sql.readable('kept', read, 'select * from kept where kind = ? order by key', kind).map(({ pair }) => pair)
+    },
+    forget(kind, key) {
+      sql.run('delete from kept where kind = ? and key = ?', kind, key)
+    },
   }
 }

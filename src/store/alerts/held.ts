@@ -1,8 +1,7 @@
 import { ALERT_SEVERITIES, type AlertSeverity, type HeldEvent } from '../../core/alerts/types.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
-import { idList, insertInto, page, type Row, wordOf } from './columns.ts'
-import { eventOf } from './events.ts'
 import type { AlertSql } from './sql.ts'
+import { eventOf, idList, insertInto, page, type Row, wordOf } from './sql.ts'
 
 const INSERT = insertInto('held', [
   'receiver',

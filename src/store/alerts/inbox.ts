@@ -1,7 +1,9 @@
+import { z } from 'zod'
+import { ALERT_SEVERITIES, ALERT_SOURCES, type Incoming, type Labels } from '../../core/alerts/types.ts'
 import type { AlertRows, InboxRow } from '../../ports/alert-store.ts'
-import { idList, page, type Row, type Unreadable } from './columns.ts'
-import { decodeIncoming } from './incoming.ts'
-import type { AlertSql } from './sql.ts'
+import type { CommitOutcome } from '../../ports/journal.ts'
+import { failure } from '../failure.ts'
+import { type AlertSql, idList, isRecord, isTextRecord, page, parsed, type Row, type Unreadable } from './sql.ts'
 
 /** Adds one row to the inbox, inside the caller's transaction. `json` is that of `encodeIncoming`. */
 export function putIntoInbox(sql: AlertSql, json: string, receivedMs: number): void {
@@ -26,4 +28,138 @@ function inboxRow(row: Row): InboxRow | Unreadable {
   const decoded = decodeIncoming(row.incoming)
   if ('unreadable' in decoded) return decoded
   return { id: row.id as number, receivedMs: row.received_ms as number, incoming: decoded.incoming }
+}
+
+/** What the dispatcher reads without asking. Loose: fields that are not named here are kept as they are. */
+const labels = z.custom<Labels>(isTextRecord)
+const incomingSchema = z
+  .array(
+    z.discriminatedUnion('kind', [
+      z.looseObject({
+        kind: z.literal('alert'),
+        source: z.enum(ALERT_SOURCES),
+        status: z.enum(['firing', 'resolved', 'notice']),
+        fingerprint: z.string(),
+        labels,
+        annotations: labels,
+        severity: z.enum(ALERT_SEVERITIES),
+        startsMs: z.number(),
+        endsMs: z.number().optional(),
+        link: z.string().optional(),
+        extra: z.custom<Readonly<Record<string, unknown>>>(isRecord).optional(),
+      }),
+      z.looseObject({
+        kind: z.literal('note'),
+        host: z.string().optional(),
+        device: z.string().optional(),
+        code: z.string(),
+        sentence: z.string(),
+        atMs: z.number(),
+      }),
+    ]),
+  )
+  .readonly()
+
+/** The type checker's word that nothing the core can make is refused here. */
+const nothingRefused: readonly Incoming[] extends z.input<typeof incomingSchema> ? true : false = true
+void nothingRefused
+
+/** As one row of the inbox. What could not be read back is refused before it is acknowledged. */
+export function encodeIncoming(
+  together: readonly Incoming[],
+): { readonly json: string } | { readonly invalid: string } {
+  const reason = troubleWith(together)
+  if (reason !== undefined) return { invalid: reason }
+  try {
+    return { json: JSON.stringify(together) }
+  } catch (error) {
+    // Nested too deeply, or not JSON at all.
+    return { invalid: error instanceof Error ? error.message : String(error) }
+  }
+}
+
+function decodeIncoming(text: unknown): { readonly incoming: readonly Incoming[] } | Unreadable {
+  const json = parsed(text as string)
+  if ('unreadable' in json) return json
+  const reason = troubleWith(json.value)
+  return reason === undefined ? { incoming: json.value as readonly Incoming[] } : { unreadable: reason }
+}
+
+function troubleWith(value: unknown): string | undefined {
+  const issue = incomingSchema.safeParse(value).error?.issues[0]
+  return issue === undefined ? undefined : `${issue.path.join('.')}: ${issue.message}`
+}
+
+/** One caller's row, until it is on disk. */
+type Waiting = {
+  readonly json: string
+  readonly receivedMs: number
+  readonly answer: (outcome: CommitOutcome) => void
+}
+
+/** One transaction takes at most this much, so that a commit of the engine never stands behind a long one. */
+const MAX_ROWS = 1_000
+const MAX_CHARACTERS = 4_000_000
+/** Beyond this callers are refused at once: who cannot be written soon had better try again than hang. */
+const MAX_WAITING_ROWS = 10_000
+const MAX_WAITING_CHARACTERS = 64_000_000
+
+/**
+ * Writes what callers bring in one turn of the loop in one transaction: a sync of the disk each would hold all of them
+ * to a few thousand a second. Every caller is answered once its row is on disk, or with why it is not.
+ */
+export class GroupCommit {
+  readonly #write: (rows: readonly Waiting[]) => CommitOutcome
+  #waiting: Waiting[] = []
+  #characters = 0
+  #scheduled = false
+
+  constructor(write: (rows: readonly { readonly json: string; readonly receivedMs: number }[]) => CommitOutcome) {
+    this.#write = write
+  }
+
+  add(json: string, receivedMs: number): Promise<CommitOutcome> {
+    if (this.#waiting.length >= MAX_WAITING_ROWS || this.#characters + json.length > MAX_WAITING_CHARACTERS) {
+      const waiting = `${this.#waiting.length} calls with ${this.#characters} characters wait to be written`
+      return Promise.resolve(failure('busy', `${waiting}, and no more are held at once: try again.`))
+    }
+    const { promise, resolve } = Promise.withResolvers<CommitOutcome>()
+    this.#waiting.push({ json, receivedMs, answer: resolve })
+    this.#characters += json.length
+    this.#schedule()
+    return promise
+  }
+
+  /** Writes everything that waits, now. */
+  flush(): void {
+    while (this.#waiting.length > 0) this.#writeGroup()
+  }
+
+  #schedule(): void {
+    if (this.#scheduled) return
+    this.#scheduled = true
+    setImmediate(() => {
+      this.#scheduled = false
+      if (this.#waiting.length > 0) this.#writeGroup()
+      if (this.#waiting.length > 0) this.#schedule()
+    })
+  }
+
+  #writeGroup(): void {
+    const group = this.#takeGroup()
+    const outcome = this.#write(group)
+    for (const { answer } of group) answer(outcome)
+  }
+
+  #takeGroup(): readonly Waiting[] {
+    let count = 0
+    let characters = 0
+    for (const { json } of this.#waiting) {
+      if (count === MAX_ROWS || (count > 0 && characters + json.length > MAX_CHARACTERS)) break
+      count += 1
+      characters += json.length
+    }
+    this.#characters -= characters
+    return this.#waiting.splice(0, count)
+  }
 }

@@ -1,7 +1,14 @@
 import type { SQLInputValue } from 'node:sqlite'
-import { ALERT_SEVERITIES, ALERT_SOURCES, type Incident } from '../../core/alerts/types.ts'
+import {
+  ALERT_SEVERITIES,
+  ALERT_SOURCES,
+  type Incident,
+  type TimelineEntry,
+  type TimelineKind,
+} from '../../core/alerts/types.ts'
 import type { AlertRows, Fresh, IncidentQuery } from '../../ports/alert-store.ts'
 import {
+  type AlertSql,
   flag,
   given,
   idList,
@@ -15,8 +22,7 @@ import {
   type Unreadable,
   update,
   wordOf,
-} from './columns.ts'
-import type { AlertSql } from './sql.ts'
+} from './sql.ts'
 
 const COLUMNS = [
   'fingerprint',
@@ -194,5 +200,60 @@ function mutedOf(row: Row): Incident['muted'] {
     by: wordOf(['silence', 'inhibition'], row.muted_by, 'silence'),
     id: (row.muted_by_id ?? 0) as number,
     sinceMs: (row.muted_since_ms ?? 0) as number,
+  }
+}
+
+/** An incident that goes on for years tells its newest story. */
+const MAX_LINES = 1_000
+const TIMELINE_KINDS: readonly TimelineKind[] = [
+  'fired',
+  'changed',
+  'escalated',
+  'note',
+  'muted',
+  'unmuted',
+  'acknowledged',
+  'sent',
+  'failed',
+  'resolved',
+]
+
+export function timelineRows(sql: AlertSql): Pick<AlertRows, 'addTimeline' | 'timeline'> {
+  return {
+    addTimeline(entries) {
+      for (const { incident, atMs, kind, sentence } of entries) {
+        sql.run(
+          'insert into timeline (incident, at_ms, kind, sentence) values (?, ?, ?, ?)',
+          incident,
+          atMs,
+          kind,
+          sentence,
+        )
+      }
+      for (const incident of new Set(entries.map((entry) => entry.incident))) forgetOldest(sql, incident)
+    },
+    timeline: (incident, limit) =>
+      sql
+        .rows('select * from timeline where incident = ? order by id desc limit ?', incident, page(limit))
+        .map(entryOf)
+        .reverse(),
+  }
+}
+
+function forgetOldest(sql: AlertSql, incident: number): void {
+  sql.run(
+    'delete from timeline where incident = ? and id <= (select id from timeline where incident = ? order by id desc limit 1 offset ?)',
+    incident,
+    incident,
+    MAX_LINES,
+  )
+}
+
+function entryOf(row: Row): TimelineEntry {
+  return {
+    incident: row.incident as number,
+    atMs: row.at_ms as number,
+    kind: wordOf(TIMELINE_KINDS, row.kind, 'note'),
+    sentence: row.sentence as string,
   }
 }

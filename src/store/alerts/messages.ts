@@ -12,7 +12,7 @@ export function messageRows(sql: AlertSql): Pick<AlertRows, 'messageOf' | 'putMe
         ref,
         nowMs,
       )
-      const id = idOf(sql, channel, ref)
+      const id = messageIdOf(sql, channel, ref)
       if (id === undefined) return
       sql.run('delete from message_incident where message = ?', id)
       for (const [place, incident] of [...new Set(incidents)].entries()) {
@@ -26,7 +26,7 @@ export function messageRows(sql: AlertSql): Pick<AlertRows, 'messageOf' | 'putMe
       }
     },
     forgetMessage(channel, ref) {
-      const id = idOf(sql, channel, ref)
+      const id = messageIdOf(sql, channel, ref)
       if (id === undefined) return
       sql.run('delete from message_incident where message = ?', id)
       sql.run('delete from message where id = ?', id)
@@ -47,6 +47,6 @@ function messageOf(sql: AlertSql, channel: string, incident: number): ShownMessa
   return { ref, incidents: incidents.map((row) => row.incident as number) }
 }
 
-function idOf(sql: AlertSql, channel: string, ref: string): number | undefined {
+function messageIdOf(sql: AlertSql, channel: string, ref: string): number | undefined {
   return sql.number('select id from message where channel = ? and ref = ?', channel, ref)
 }

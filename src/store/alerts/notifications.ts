@@ -1,9 +1,8 @@
 import type { SQLInputValue } from 'node:sqlite'
 import { ALERT_SEVERITIES, type Notification } from '../../core/alerts/types.ts'
 import type { AlertRows, Fresh } from '../../ports/alert-store.ts'
-import { flag, given, insertInto, orNull, page, type Row, update, wordOf } from './columns.ts'
-import { eventOf } from './events.ts'
 import type { AlertSql } from './sql.ts'
+import { eventOf, flag, given, insertInto, orNull, page, type Row, update, wordOf } from './sql.ts'
 
 const COLUMNS = ['receiver', 'group_key', 'step', 'severity', 'digest', 'created_ms', 'next_step_ms', 'state']
 const INSERT = insertInto('notification', COLUMNS)

@@ -1,8 +1,8 @@
 import type { SQLInputValue } from 'node:sqlite'
 import type { Silence } from '../../core/alerts/types.ts'
 import type { AlertRows, Fresh } from '../../ports/alert-store.ts'
-import { insertInto, parsed, type Row, type Unreadable, update } from './columns.ts'
 import type { AlertSql } from './sql.ts'
+import { insertInto, parsed, type Row, type Unreadable, update } from './sql.ts'
 
 const COLUMNS = ['matchers', 'starts_ms', 'ends_ms', 'made_by', 'comment']
 const INSERT = insertInto('silence', COLUMNS)

@@ -1,5 +1,7 @@
-import { descriptionOf, loudest, summaryOf } from '../incidents/summary.ts'
-import type { Message, MessageAlert } from '../message.ts'
+import type { Message } from '../../../ports/notifier.ts'
+import { spell } from '../../phrase.ts'
+import { descriptionOf, loudest, summaryOf } from '../incidents/incident.ts'
+import type { MessageAlert } from '../message.ts'
 import type { AlertEventKind, Delivery, Incident, TimelineEntry, TimelineKind } from '../types.ts'
 
 /** One incident that is told, and what of it. */
@@ -102,4 +104,43 @@ function titleOf(alerts: readonly MessageAlert[]): string {
   const more = alerts.length - named.length
   const list = more === 0 ? named.join(' and ') : `${named.join(', ')} and ${more} more`
   return `${alerts.length} alerts${ended}: ${list}`
+}
+
+const LATE_MS = 300_000
+
+/** A sentence where a message comes much later than it was made: `Delivered 3 h late: the connection failed.` */
+export function lateSentence(
+  { createdMs, lastError }: Pick<Delivery, 'createdMs' | 'lastError'>,
+  nowMs: number,
+): string | undefined {
+  const lateMs = nowMs - createdMs
+  if (lateMs < LATE_MS) return undefined
+  const why = lastError?.sentence.replace(/\.$/, '') ?? 'it waited for its turn'
+  return `Delivered ${spell(Math.round(lateMs / 60_000) * 60_000)} late: ${why}.`
+}
+
+const CANARY_TITLES = {
+  drill: 'Drill: the alert path is tried; nothing has happened',
+  test: 'Test message: somebody tries this channel',
+} as const
+
+/** A marked message that tells of nothing. `id`: letters and digits; the same is never used twice. */
+export function canaryMessage(
+  kind: 'drill' | 'test',
+  id: string,
+  { sender, timeZone }: Speaker,
+  nowMs: number,
+): Message {
+  return {
+    key: `${kind}-${id}`,
+    thread: kind,
+    kind,
+    status: 'notice',
+    severity: 'info',
+    title: CANARY_TITLES[kind],
+    alerts: [],
+    createdMs: nowMs,
+    sender,
+    ...(timeZone === undefined ? {} : { timeZone }),
+  }
 }

@@ -1,12 +1,18 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { AlertEvent, AlertEventKind, Incident } from '../types.ts'
-import { chunksOf } from './chunks.ts'
-import { editOf, mayEdit, onlyUpdates } from './edit.ts'
-import { lateSentence } from './late.ts'
-import { priorityOf } from './priority.ts'
+import { lateSentence } from './compose.ts'
+import {
+  chunksOf,
+  editOf,
+  incidentsOf,
+  isWorthNotifying,
+  mayEdit,
+  onlyUpdates,
+  priorityOf,
+  weightiest,
+} from './events.ts'
 import { fullBucket, takeOne, untilFreeMs } from './rate.ts'
-import { incidentsOf, isWorthNotifying, weightiest } from './worth-telling.ts'
 
 const event = (incident: number, kind: AlertEventKind): AlertEvent => ({
   incident,

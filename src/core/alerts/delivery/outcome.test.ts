@@ -1,8 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Delivery } from '../types.ts'
-import { afterTry, type Tried } from './outcome.ts'
-import { MAX_WAIT_MS, waitMs } from './retry.ts'
+import { afterTry, MAX_WAIT_MS, type Tried, waitMs } from './outcome.ts'
 
 const NOW = 1_000_000
 const delivery = (more: Partial<Delivery> = {}): Delivery => ({

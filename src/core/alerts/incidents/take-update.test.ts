@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { fingerprintOf } from '../fingerprint.ts'
 import type { AlertUpdate, Incident, TimelineEntry } from '../types.ts'
-import { hasRow, newIncident } from './step.ts'
+import { hasRow, newIncident } from './incident.ts'
 import { takeUpdate } from './take-update.ts'
 
 const NOW = 1_000_000

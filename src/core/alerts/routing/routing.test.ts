@@ -1,6 +1,7 @@
+import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { AlertPolicy, RoutePolicy } from '../policy.ts'
-import { receiversFor, routingOf } from './routing.ts'
+import { groupOf, isQuiet, nextMinuteMs, receiversFor, routingOf } from './routing.ts'
 
 const receiver = (name: string) => ({
   name,
@@ -64,5 +65,61 @@ describe('who is told', () => {
   test('a route with a matcher that cannot be read takes everything', () => {
     const routing = routingOf(policy({ matchers: ['host=~('], receivers: ['boss'] }))
     expect(receiversFor(routing, host)).toEqual(['boss'])
+  })
+})
+
+const alert = { labels: { alertname: 'HostDown', host: 'pve1' }, severity: 'critical' as const }
+
+test('a group is of equal labels, equally loud, and held for the same reason', () => {
+  const group = groupOf('group', alert, ['alertname'])
+  expect(groupOf('group', { ...alert, labels: { alertname: 'HostDown', host: 'pve2' } }, ['alertname'])).toBe(group)
+  expect(groupOf('group', { ...alert, labels: { alertname: 'HostWedged' } }, ['alertname'])).not.toBe(group)
+  expect(groupOf('group', { ...alert, severity: 'warning' }, ['alertname'])).not.toBe(group)
+  expect(groupOf('quiet-hours', alert, ['alertname'])).not.toBe(group)
+  expect(groupOf('group', alert, ['host', 'constructor'])).toBe(JSON.stringify(['group', 'critical', 'pve1', '']))
+})
+
+test('what a label holds cannot make two groups one', () => {
+  const of = (a: string, b: string) => groupOf('group', { ...alert, labels: { a, b } }, ['a', 'b'])
+  expect(of('x","y', '')).not.toBe(of('x', 'y'))
+})
+
+const night = { fromMinute: 22 * 60, toMinute: 7 * 60 }
+const noon = { fromMinute: 12 * 60, toMinute: 13 * 60 }
+
+describe('quiet hours', () => {
+  test.each([
+    [night, 21 * 60 + 59, false],
+    [night, 22 * 60, true],
+    [night, 23 * 60 + 59, true],
+    [night, 0, true],
+    [night, 6 * 60 + 59, true],
+    [night, 7 * 60, false],
+    [noon, 11 * 60 + 59, false],
+    [noon, 12 * 60, true],
+    [noon, 13 * 60, false],
+    [{ fromMinute: 60, toMinute: 60 }, 60, false],
+  ])('%j at minute %i: %s', (hours, minute, expected) => {
+    expect(isQuiet(hours, 'warning', minute)).toBe(expected)
+    expect(isQuiet(hours, 'info', minute)).toBe(expected)
+  })
+
+  test('are not for what is critical, nor where there are none', () => {
+    expect(isQuiet(night, 'critical', 0)).toBe(false)
+    expect(isQuiet(night, 'emergency', 0)).toBe(false)
+    expect(isQuiet(undefined, 'info', 0)).toBe(false)
+  })
+
+  test('end at the next minute of that name: ahead, within a day, and at its begin', () => {
+    const minute = fc.integer({ min: 0, max: 1_439 })
+    fc.assert(
+      fc.property(minute, minute, fc.integer({ min: 0, max: 59_999 }), (now, to, ms) => {
+        const nowMs = now * 60_000 + ms
+        const endMs = nextMinuteMs(to, now, nowMs)
+        expect(endMs).toBeGreaterThan(nowMs)
+        expect(endMs - nowMs).toBeLessThanOrEqual(86_400_000)
+        expect((endMs / 60_000) % 1_440).toBe(to)
+      }),
+    )
   })
 })

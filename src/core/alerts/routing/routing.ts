@@ -1,5 +1,5 @@
-import type { AlertPolicy, InhibitionPolicy, RoutePolicy } from '../policy.ts'
-import type { AlertSeverity, Labels } from '../types.ts'
+import type { AlertPolicy, InhibitionPolicy, QuietHours, RoutePolicy } from '../policy.ts'
+import type { AlertSeverity, HeldEvent, Labels } from '../types.ts'
 import { type Matcher, matchedLabels, matchesAll, parseMatcher } from './matchers.ts'
 
 /** The routes and inhibitions of a policy with their matchers read, so that no alert pays for that again. */
@@ -62,4 +62,37 @@ function inhibitionOf({ source, target, equal }: InhibitionPolicy): Inhibition[]
     return { source: first, target: second }
   })
   return [{ source: sources, target: targets, equal: pairs }]
+}
+
+/**
+ * What waits together for one receiver: alerts with the same values of the labels of `groupBy`, equally loud, and held
+ * for the same reason, so that what waits for the morning holds nothing else back.
+ */
+export function groupOf(
+  why: HeldEvent['why'],
+  alert: { readonly labels: Labels; readonly severity: AlertSeverity },
+  groupBy: readonly string[],
+): string {
+  const values = groupBy.map((label) => (Object.hasOwn(alert.labels, label) ? alert.labels[label] : '') ?? '')
+  return JSON.stringify([why, alert.severity, ...values])
+}
+
+const DAY_MINUTES = 1_440
+const MINUTE_MS = 60_000
+
+/** Whether what is that loud waits for the morning at this minute of the local day. Critical never does. */
+export function isQuiet(hours: QuietHours | undefined, severity: AlertSeverity, minuteOfDay: number): boolean {
+  if (hours === undefined || severity === 'critical' || severity === 'emergency') return false
+  const { fromMinute, toMinute } = hours
+  if (fromMinute <= toMinute) return minuteOfDay >= fromMinute && minuteOfDay < toMinute
+  return minuteOfDay >= fromMinute || minuteOfDay < toMinute
+}
+
+/**
+ * The begin of the next minute `toMinute` of the local day, in wall-clock milliseconds. On a day with a change of the
+ * clocks it may be an hour off: whoever wakes then asks `isQuiet` again.
+ */
+export function nextMinuteMs(toMinute: number, minuteOfDay: number, nowMs: number): number {
+  const minutes = (toMinute - minuteOfDay + DAY_MINUTES) % DAY_MINUTES || DAY_MINUTES
+  return Math.floor(nowMs / MINUTE_MS) * MINUTE_MS + minutes * MINUTE_MS
 }

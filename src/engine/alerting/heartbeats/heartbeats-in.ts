@@ -1,5 +1,5 @@
-import type { Expectation, Watched } from '../../../core/alerts/heartbeats/expect.ts'
 import {
+  type Expectation,
   expected,
   expectedNoMore,
   handedOver,
@@ -7,6 +7,7 @@ import {
   look,
   resumed,
   takeBeat,
+  type Watched,
 } from '../../../core/alerts/heartbeats/expect.ts'
 import { stateOf, statusOf } from '../../../core/alerts/heartbeats/status.ts'
 import { type Matcher, matchedLabels, matchesAll, parseMatcher } from '../../../core/alerts/routing/matchers.ts'
@@ -17,7 +18,6 @@ import type { AlertAnswer, HeartbeatIn, HeartbeatInStatus, HeartbeatsIn as Port 
 import type { Clock } from '../../../ports/clock.ts'
 import type { CommitOutcome } from '../../../ports/journal.ts'
 import { WakeTimer } from '../../wake-timer.ts'
-import { KeptRows } from './kept-rows.ts'
 
 export type HeartbeatsInParts = {
   readonly clock: Clock
@@ -205,4 +205,70 @@ function matchersOf({ alertMatchers = [] }: Expectation): readonly Matcher[] | u
     return parsed.ok ? [parsed.matcher] : []
   })
   return matchers.length === 0 || matchers.length < alertMatchers.length ? undefined : matchers
+}
+
+/** A sign of life that changes nothing else is written down no more often than this. */
+const KEEP_EVERY_MS = 10_000
+
+/** The rows of whose signs of life are expected, on disk. What the disk does not take is written the next time. */
+class KeptRows {
+  readonly #store: AlertStore
+  readonly #written = new Map<string, Watched>()
+
+  constructor(store: AlertStore) {
+    this.#store = store
+  }
+
+  /** A row that another version left in another form is left out: its sender is expected anew. */
+  load(): readonly Watched[] {
+    const read = this.#store.transact((rows) => rows.kept('heartbeat'))
+    if (!read.ok) return []
+    const found = read.value.flatMap(([name, value]) => (isRow(name, value) ? [value] : []))
+    for (const row of found) this.#written.set(row.name, row)
+    return found
+  }
+
+  /** `all`: every sign of life, too. */
+  save(rows: ReadonlyMap<string, Watched>, all: boolean): void {
+    const changed = [...rows.values()].filter((row) => this.#matters(row, all))
+    const gone = [...this.#written.keys()].filter((name) => !rows.has(name))
+    if (changed.length === 0 && gone.length === 0) return
+    const { ok } = this.#store.transact((kept) => {
+      for (const row of changed) kept.keep('heartbeat', row.name, row)
+      for (const name of gone) kept.forget('heartbeat', name)
+    })
+    if (!ok) return
+    for (const row of changed) this.#written.set(row.name, row)
+    for (const name of gone) this.#written.delete(name)
+  }
+
+  #matters(row: Watched, all: boolean): boolean {
+    const written = this.#written.get(row.name)
+    if (written === row) return false
+    if (all || written === undefined) return true
+    if (written.owed !== row.owed || written.missing !== row.missing || written.ill !== row.ill) return true
+    const { last } = row
+    if (last === undefined) return written.since.bootId !== row.since.bootId
+    return written.last?.bootId !== last.bootId || last.monoMs - written.last.monoMs >= KEEP_EVERY_MS
+  }
+}
+
+function isRow(name: string, value: unknown): value is Watched {
+  if (typeof value !== 'object' || value === null) return false
+  const row = value as Partial<Record<keyof Watched, unknown>>
+  return (
+    row.name === name &&
+    isAt(row.since) &&
+    (row.last === undefined || isAt(row.last)) &&
+    (row.burst === undefined || isAt(row.burst)) &&
+    Array.isArray(row.intervalsMs) &&
+    row.intervalsMs.every((ms) => typeof ms === 'number' && ms >= 0) &&
+    Array.isArray(row.owed)
+  )
+}
+
+function isAt(value: unknown): value is At {
+  if (typeof value !== 'object' || value === null) return false
+  const { wallMs, bootId, monoMs } = value as Partial<Record<keyof At, unknown>>
+  return typeof wallMs === 'number' && typeof bootId === 'string' && typeof monoMs === 'number'
 }

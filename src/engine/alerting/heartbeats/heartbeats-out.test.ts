@@ -5,9 +5,16 @@ import { uptimeKumaDriver } from '../../../heartbeats/uptime-kuma/driver.ts'
 import { wasDown } from '../../../lab/servers/heartbeats/uptime-kuma.ts'
 import type { BeatOutcome } from '../../../ports/heartbeat.ts'
 import { ManualClock } from '../../testing/manual-clock.ts'
-import { CALL_LIMIT_MS, LOOK_EVERY_MS, RETRY_AFTER_MS, SETTLES_IN_MS } from './heartbeat-loop.ts'
-import { GATHER_MS, type HeartbeatFailure, HeartbeatsOut } from './heartbeats-out.ts'
-import { MAX_PER_MINUTE } from './pace.ts'
+import {
+  CALL_LIMIT_MS,
+  GATHER_MS,
+  type HeartbeatFailure,
+  HeartbeatsOut,
+  LOOK_EVERY_MS,
+  MAX_PER_MINUTE,
+  RETRY_AFTER_MS,
+  SETTLES_IN_MS,
+} from './heartbeats-out.ts'
 import { FakeSender } from './testing/fake-sender.ts'
 
 const MINUTE = 60_000

@@ -1,0 +1,338 @@
+import { setImmediate } from 'node:timers/promises'
+import { MAX_WAIT_MS } from '../../../core/alerts/delivery/outcome.ts'
+import { type Bucket, fullBucket, takeOne, untilFreeMs } from '../../../core/alerts/delivery/rate.ts'
+import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
+import type { Delivery } from '../../../core/alerts/types.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { Notifier, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
+import { STORE_RETRY_MS } from '../ledger.ts'
+import type { AlertObservation } from '../parts.ts'
+import { type ChannelHealth, keptHealth } from '../proof/channel-health.ts'
+import { Sleeper } from '../sleeper.ts'
+import type { DirectJob, Line } from './direct.ts'
+import { Outbox } from './outbox.ts'
+import type { NotifiedElsewhere, Sent } from './prepare.ts'
+import { Repeater, type RepeaterParts } from './repeater.ts'
+
+export type WorkerParts = RepeaterParts & {
+  readonly elsewhere: NotifiedElsewhere
+  readonly onOutcome: (channel: ChannelPolicy, outcome: SendOutcome) => void
+  readonly observe: (observation: AlertObservation) => void
+}
+
+/** The longest sleep of a channel that has nothing to send. Whoever has something for it wakes it; should nobody, it looks. */
+const IDLE_MS = 3_600_000
+const MISTAKE_MS = 60_000
+/** What is urgent tries a channel that waits to be tried again, but not more often than this. */
+const URGENT_EVERY_MS = 30_000
+const MAX_JOBS = 200
+
+/** Sends what is queued for one channel, one message at a time. However it fares, no other channel waits for it. */
+export class ChannelWorker {
+  readonly #parts: WorkerParts
+  readonly #outbox: Outbox
+  readonly #repeater: Repeater
+  readonly #sleeper: Sleeper
+  readonly #stopping = new AbortController()
+  #channel: ChannelPolicy
+  #notifier: Notifier
+  #bucket: Bucket
+  #jobs: DirectJob[] = []
+  #pausedUntilMs = Number.NEGATIVE_INFINITY
+  /** The service itself asked for the pause. */
+  #pauseAsked = false
+  #triedMs = Number.NEGATIVE_INFINITY
+  #closed = false
+  #running: Promise<void> = Promise.resolve()
+  /** The call that is under way. */
+  #calling: Promise<unknown> = Promise.resolve()
+  #delivered = 0
+  readonly #failures = new Map<string, number>()
+
+  constructor(channel: ChannelPolicy, notifier: Notifier, parts: WorkerParts) {
+    this.#parts = parts
+    this.#channel = channel
+    this.#notifier = notifier
+    this.#sleeper = new Sleeper(parts.clock)
+    this.#bucket = fullBucket(channel.rate, this.#nowMs())
+    this.#outbox = new Outbox(channel.name, {
+      ...parts,
+      onInternalError: (error, sentence) => this.#mistake(error, sentence),
+    })
+    this.#repeater = new Repeater(
+      channel.name,
+      parts,
+      () => this.#notifier,
+      () => this.#tryNow(),
+    )
+  }
+
+  get notifier(): Notifier {
+    return this.#notifier
+  }
+
+  get health(): ChannelHealth {
+    return this.#outbox.health
+  }
+
+  get servers(): Repeater['status'] {
+    return this.#repeater.status
+  }
+
+  get counts(): { readonly delivered: number; readonly failures: Readonly<Record<string, number>> } {
+    return { delivered: this.#delivered, failures: Object.fromEntries(this.#failures) }
+  }
+
+  /** `kept`: what an earlier process knew of the channel. */
+  start(kept: unknown): void {
+    const wallMs = this.#parts.ledger.nowMs()
+    const health = keptHealth(kept, wallMs, MAX_WAIT_MS)
+    this.#outbox.begin(health)
+    this.#pausedUntilMs = this.#nowMs() + Math.max(0, (health.pausedUntilMs ?? wallMs) - wallMs)
+    this.#pauseAsked = health.pausedUntilMs !== undefined
+    this.#running = this.#run()
+    this.#repeater.begin()
+  }
+
+  wake(urgent: boolean): void {
+    const nowMs = this.#nowMs()
+    if (urgent && !this.#pauseAsked && nowMs - this.#triedMs >= URGENT_EVERY_MS) this.#pausedUntilMs = nowMs
+    this.#sleeper.wake()
+  }
+
+  /** Answers whether there was room for it. */
+  direct(job: DirectJob): boolean {
+    if (this.#closed || this.#jobs.length >= MAX_JOBS) return false
+    this.#jobs.push(job)
+    this.#sleeper.wake()
+    return true
+  }
+
+  /** From the next call on. Resolves once the one before is used no more. */
+  async use(channel: ChannelPolicy, notifier: Notifier): Promise<void> {
+    this.#channel = channel
+    this.#notifier = notifier
+    this.#repeater.begin()
+    // What was wrong may have been the configuration.
+    this.#tryNow()
+    await this.#calling
+  }
+
+  /** Lets a call that is under way come to its end, or until `signal` aborts. */
+  async stop(signal: AbortSignal): Promise<void> {
+    this.#closed = true
+    this.#sleeper.wake()
+    const giveUp = () => this.#stopping.abort()
+    if (signal.aborted) giveUp()
+    else signal.addEventListener('abort', giveUp, { once: true })
+    await this.#running
+    await this.#repeater.stop()
+    signal.removeEventListener('abort', giveUp)
+    this.#outbox.release()
+    for (const job of this.#jobs) job.cancel()
+    this.#jobs = []
+  }
+
+  #tryNow(): void {
+    this.#pausedUntilMs = Number.NEGATIVE_INFINITY
+    this.#outbox.hurry()
+    this.#sleeper.wake()
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#closed) {
+      this.#sleeper.arm()
+      const waitMs = await this.#turn()
+      if (this.#closed) return
+      if (waitMs > 0) await this.#sleeper.sleep(waitMs)
+      else await setImmediate()
+    }
+  }
+
+  /** Answers how long there is nothing to do. */
+  async #turn(): Promise<number> {
+    const nowMs = this.#nowMs()
+    const job = this.#jobs.find(({ notBeforeMs }) => notBeforeMs <= nowMs)
+    const pauseMs = this.#pausedUntilMs - nowMs
+    if (job === undefined && pauseMs > 0) return Math.min(pauseMs, this.#untilJobMs(nowMs))
+    const freeMs = this.#untilFreeMs()
+    if (freeMs > 0) return freeMs
+    if (job === undefined) return Math.min(await this.#deliver(), this.#untilJobMs(this.#nowMs()))
+    this.#jobs = this.#jobs.filter((each) => each !== job)
+    await this.#runJob(job)
+    return 0
+  }
+
+  async #runJob(job: DirectJob): Promise<void> {
+    try {
+      await job.run(this.#line())
+    } catch (error) {
+      this.#mistake(error, `Something for ${this.#channel.name} could not be done.`)
+      job.cancel()
+    }
+  }
+
+  async #deliver(): Promise<number> {
+    const taken = await this.#outbox.take()
+    if (taken === 'unwritable') return STORE_RETRY_MS
+    if (taken === 'mistaken') return MISTAKE_MS
+    switch (taken.kind) {
+      case 'idle':
+        return taken.dueMs === undefined ? IDLE_MS : Math.max(1, taken.dueMs - this.#parts.ledger.nowMs())
+      case 'again':
+        return 0
+      case 'ask':
+        await this.#parts.elsewhere.relay.ask(taken.keys)
+        return 0
+      case 'send':
+        if (this.#closed) this.#outbox.giveBack(taken.delivery, taken.sent, taken.delivery.progress)
+        else await this.#send(taken.delivery, taken.sent)
+        return 0
+    }
+  }
+
+  async #send(delivery: Delivery, sent: Sent): Promise<void> {
+    const { message, edit, update } = sent
+    const { plain, progress } = delivery
+    this.#repeater.leaving(message.alerts)
+    const outcome = await this.#call({
+      message,
+      plain,
+      progress,
+      edit,
+      ...(update === true ? { update } : {}),
+    })
+    if (!outcome.ok && this.#stopping.signal.aborted) {
+      return this.#outbox.giveBack(delivery, sent, outcome.progress ?? progress)
+    }
+    if (outcome.ok) this.#repeater.arrived(message.alerts)
+    for (;;) {
+      const goOn = !this.#closed && this.#jobs.length === 0 && this.#untilFreeMs() === 0
+      const settled = await this.#outbox.settle(delivery, sent, outcome, goOn)
+      if (settled !== undefined) {
+        this.#pausedUntilMs = settled.pauseMs > 0 ? this.#nowMs() + settled.pauseMs : Number.NEGATIVE_INFINITY
+        this.#pauseAsked = settled.asked
+        return
+      }
+      // It was sent, and nobody would know: that comes before anything else is sent.
+      if (this.#closed) return
+      this.#sleeper.arm()
+      await this.#sleeper.sleep(STORE_RETRY_MS)
+    }
+  }
+
+  #line(): Line {
+    const { clock } = this.#parts
+    const notifier = this.#notifier
+    return {
+      send: (request) => this.#call(request),
+      readBack:
+        notifier.readBack === undefined
+          ? undefined
+          : (ref) => callReadBack(notifier, ref, clock, this.#stopping.signal),
+    }
+  }
+
+  async #call(request: SendRequest): Promise<SendOutcome> {
+    const nowMs = this.#nowMs()
+    this.#bucket = takeOne(this.#bucket, this.#channel.rate, nowMs)
+    this.#triedMs = nowMs
+    const call = callNotifier(this.#notifier, request, this.#parts.clock, this.#stopping.signal)
+    this.#calling = call
+    const outcome = await call
+    if (outcome.ok) this.#delivered += 1
+    else this.#failures.set(outcome.code, (this.#failures.get(outcome.code) ?? 0) + 1)
+    this.#parts.onOutcome(this.#channel, outcome)
+    return outcome
+  }
+
+  #mistake(error: unknown, sentence: string): void {
+    const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
+    this.#parts.log('error', `The alert path made a mistake (${this.#channel.name}): ${words}`)
+    this.#parts.observe({ code: 'alert-path-mistake', channel: this.#channel.name, sentence })
+  }
+
+  #untilFreeMs(): number {
+    return untilFreeMs(this.#bucket, this.#channel.rate, this.#nowMs())
+  }
+
+  #untilJobMs(nowMs: number): number {
+    return this.#jobs.reduce((least, { notBeforeMs }) => Math.min(least, Math.max(1, notBeforeMs - nowMs)), IDLE_MS)
+  }
+
+  #nowMs(): number {
+    return this.#parts.clock.now().monoMs
+  }
+}
+
+/** A call that takes longer is given up. */
+const CALL_MS = 30_000
+/** One that does not end even then is left alone. */
+const GRACE_MS = 5_000
+
+type Failed = Extract<SendOutcome, { ok: false }>
+
+/**
+ * Calls a notifier with a deadline. Never rejects, and always ends: a notifier that hangs keeps its channel no longer
+ * than that, and `stop` ends the call at once.
+ */
+export async function callNotifier(
+  notifier: Notifier,
+  request: SendRequest,
+  clock: Clock,
+  stop: AbortSignal,
+): Promise<SendOutcome> {
+  const outcome = await limited(clock, stop, (signal) => notifier.send(request, signal))
+  if (outcome === 'stopped') return uncertain('aborted', 'It was given up: the watchdog stops.')
+  if (outcome === 'overdue') return uncertain('timeout', `It gave no answer for ${CALL_MS / 1000} s.`)
+  if ('failed' in outcome) return uncertain('agent-failed', `The integration failed: ${outcome.failed}`)
+  // Our own deadline, as the notifier saw it.
+  if (!outcome.ok && outcome.code === 'aborted') {
+    return stop.aborted
+      ? outcome
+      : { ...outcome, code: 'timeout', sentence: `It gave no answer for ${CALL_MS / 1000} s.` }
+  }
+  return outcome
+}
+
+async function callReadBack(notifier: Notifier, ref: string, clock: Clock, stop: AbortSignal): Promise<ReadBack> {
+  const found = await limited(clock, stop, async (signal): Promise<ReadBack> => {
+    return (await notifier.readBack?.(ref, signal)) ?? { ok: false, sentence: 'It cannot be read back.' }
+  })
+  if (typeof found === 'string') return { ok: false, sentence: 'It could not be read back in time.' }
+  return 'failed' in found ? { ok: false, sentence: `It could not be read back: ${found.failed}` } : found
+}
+
+type Ended<T> = T | 'stopped' | 'overdue' | { readonly failed: string }
+
+async function limited<T>(
+  clock: Clock,
+  stop: AbortSignal,
+  call: (signal: AbortSignal) => Promise<T>,
+): Promise<Ended<T>> {
+  const ended = new AbortController()
+  const giveUp = new AbortController()
+  const overdue = clock.sleep(CALL_MS * clock.pace, ended.signal).then(async (): Promise<'overdue'> => {
+    giveUp.abort()
+    await clock.sleep(GRACE_MS * clock.pace, ended.signal)
+    return 'overdue'
+  })
+  const stopped = new Promise<'stopped'>((resolve) => {
+    const end = () => resolve('stopped')
+    if (stop.aborted) end()
+    else stop.addEventListener('abort', end, { once: true, signal: ended.signal })
+  })
+  try {
+    return await Promise.race([call(AbortSignal.any([giveUp.signal, stop])), overdue, stopped])
+  } catch (error) {
+    // A notifier that throws is a mistake of ours; its words may hold what it was sent, so that only its kind is told.
+    return { failed: error instanceof Error ? error.name : 'unknown' }
+  } finally {
+    ended.abort('ended')
+  }
+}
+
+/** Nobody knows whether it arrived. */
+function uncertain(code: Failed['code'], sentence: string): Failed {
+  return { ok: false, code, sentence, advice: 'later', mayHaveArrived: true }
+}

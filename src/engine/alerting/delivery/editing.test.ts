@@ -1,0 +1,159 @@
+import { describe, expect, test } from 'vitest'
+import { AlertBench } from '../../testing/alert-bench.ts'
+import { refusedWith } from '../../testing/alert-channel.ts'
+import { alertUpdate, HOUR, MINUTE } from '../../testing/alert-samples.ts'
+
+describe('a channel that can edit', () => {
+  const site = async () => {
+    const bench = new AlertBench({ policy: { groupBy: [] } })
+    bench.channel('chat').edits = true
+    return bench.start()
+  }
+
+  test('changes its message when the alert is over', async () => {
+    const bench = await site()
+    await bench.take(alertUpdate('HostDown'))
+    await bench.take(alertUpdate('HostDown', { status: 'resolved' }))
+    expect(bench.channel('chat').requests).toMatchObject([
+      { message: { status: 'firing' } },
+      { message: { status: 'resolved' }, edit: 'chat-1' },
+    ])
+    await bench.stop()
+  })
+
+  test('posts anew what gets louder, and changes that one from then on', async () => {
+    const bench = await site()
+    await bench.take(alertUpdate('HostDown', { severity: 'warning' }))
+    await bench.take(alertUpdate('HostDown'))
+    await bench.take(alertUpdate('HostDown', { status: 'resolved' }))
+    expect(bench.channel('chat').requests.map(({ edit }) => edit)).toEqual([undefined, undefined, 'chat-2'])
+    await bench.stop()
+  })
+
+  test('posts the end of one of several anew', async () => {
+    const bench = await site()
+    await bench.take(alertUpdate('A'), alertUpdate('B'))
+    await bench.take(alertUpdate('A', { status: 'resolved' }))
+    expect(bench.channel('chat').requests).toMatchObject([
+      {},
+      { message: { alerts: [{ labels: { alertname: 'A' } }] } },
+    ])
+    expect(bench.channel('chat').requests[1]?.edit).toBeUndefined()
+    await bench.stop()
+  })
+
+  test('changes in the end all that still say that it fires', async () => {
+    const bench = await site()
+    await bench.take(alertUpdate('A'), alertUpdate('B'))
+    await bench.take(alertUpdate('A', { status: 'resolved' }))
+    await bench.pass(MINUTE)
+    // Reminded of B every four hours.
+    await bench.pass(9 * HOUR)
+    await bench.take(alertUpdate('B', { status: 'resolved' }))
+    await bench.pass(MINUTE)
+    const shown = new Map<string, string>()
+    for (const [index, { edit, message }] of bench.channel('chat').requests.entries()) {
+      shown.set(edit ?? `chat-${index + 1}`, message.status)
+    }
+    expect(shown.size).toBeGreaterThanOrEqual(3)
+    expect(new Set(shown.values())).toEqual(new Set(['resolved']))
+    const news = bench.channel('chat').requests.filter(({ update }) => update !== true)
+    expect(news.filter(({ message }) => message.status === 'resolved')).toHaveLength(2)
+    await bench.stop()
+  })
+
+  test('posts anew where the message is gone', async () => {
+    const bench = await site()
+    await bench.take(alertUpdate('HostDown'))
+    bench.channel('chat').answer = ({ edit }) =>
+      edit === undefined ? undefined : refusedWith('not-found', { advice: 'anew' })
+    await bench.take(alertUpdate('HostDown', { status: 'resolved' }))
+    expect(bench.channel('chat').told).toEqual(['firing HostDown', 'resolved HostDown'])
+    await bench.stop()
+  })
+
+  test('shows notes, acknowledgements and what got quieter, all in one edit', async () => {
+    const bench = await site()
+    await bench.take(alertUpdate('HostDown', { labels: { host: 'pve1' } }))
+    const note = { kind: 'note' as const, host: 'pve1', code: 'x', sentence: 'Its power is cut.', atMs: 1 }
+    await bench.take(note, { ...note, sentence: 'Its power is back.' })
+    bench.path.acknowledge(1, 'anna', '')
+    await bench.take(alertUpdate('HostDown', { severity: 'warning', labels: { host: 'pve1' } }))
+    await bench.pass(MINUTE)
+    expect(bench.channel('chat').requests).toHaveLength(2)
+    expect(bench.channel('chat').requests[1]).toMatchObject({ edit: 'chat-1' })
+    const [alert] = bench.channel('chat').requests[1]?.message.alerts ?? []
+    expect(alert).toMatchObject({ acknowledgedBy: 'anna', severity: 'warning', event: 'update' })
+    expect(alert?.timeline.map(({ sentence }) => sentence)).toEqual([
+      'Its power is cut.',
+      'Its power is back.',
+      'anna has it.',
+      'It was critical and is warning now.',
+    ])
+    await bench.stop()
+  })
+
+  test('changes a message with all that it shows', async () => {
+    const bench = await site()
+    await bench.take(alertUpdate('A', { labels: { host: 'pve1' } }), alertUpdate('B'))
+    await bench.take({ kind: 'note', host: 'pve1', code: 'x', sentence: 'Something.', atMs: 1 })
+    await bench.pass(MINUTE)
+    expect(bench.channel('chat').requests[1]).toMatchObject({
+      edit: 'chat-1',
+      message: { alerts: [{ labels: { alertname: 'A' } }, { labels: { alertname: 'B' } }] },
+    })
+    await bench.stop()
+  })
+
+  test('shows the end of what was silenced after it was told', async () => {
+    const bench = await site()
+    await bench.take(alertUpdate('HostDown', { labels: { host: 'pve1' } }))
+    bench.path.silence({ matchers: ['host=pve1'], forMs: HOUR, by: 'anna', comment: '' })
+    await bench.pass(1_000)
+    await bench.take(alertUpdate('HostDown', { labels: { host: 'pve1' }, status: 'resolved' }))
+    await bench.pass(MINUTE)
+    expect(bench.channel('chat').requests[1]).toMatchObject({ edit: 'chat-1', message: { status: 'resolved' } })
+    expect(bench.channel('chat').requests).toHaveLength(2)
+    await bench.stop()
+  })
+})
+
+describe('a channel that can only take its messages back', () => {
+  const site = async () => {
+    const bench = new AlertBench({ policy: { groupBy: [] } })
+    bench.channel('chat').edits = 'end'
+    return bench.start()
+  }
+  const asked = (bench: AlertBench) =>
+    bench.channel('chat').requests.map(({ message, edit, update = false }) => [message.status, edit, update])
+
+  test('is asked to with the end, and not for a mere change', async () => {
+    const bench = await site()
+    await bench.take(alertUpdate('HostDown', { labels: { host: 'pve1' } }))
+    await bench.take({ kind: 'note', host: 'pve1', code: 'x', sentence: 'Something.', atMs: 1 })
+    await bench.pass(MINUTE)
+    await bench.take(alertUpdate('HostDown', { labels: { host: 'pve1' }, status: 'resolved' }))
+    await bench.pass(MINUTE)
+    expect(asked(bench)).toEqual([
+      ['firing', undefined, false],
+      ['resolved', 'chat-1', false],
+    ])
+    await bench.stop()
+  })
+
+  test('is asked to as soon as somebody has all that a message tells', async () => {
+    const bench = await site()
+    await bench.take(alertUpdate('A'), alertUpdate('B'))
+    bench.path.acknowledge(1, 'anna', '')
+    await bench.pass(MINUTE)
+    expect(asked(bench)).toHaveLength(1)
+    await bench.take(alertUpdate('B', { status: 'resolved' }))
+    await bench.pass(MINUTE)
+    expect(asked(bench)).toEqual([
+      ['firing', undefined, false],
+      ['resolved', undefined, false],
+      ['firing', 'chat-1', true],
+    ])
+    await bench.stop()
+  })
+})

@@ -1,0 +1,366 @@
+import { setImmediate } from 'node:timers/promises'
+import { compose, type NotifiedIncident } from '../../../core/alerts/delivery/compose.ts'
+import { waitMs } from '../../../core/alerts/delivery/outcome.ts'
+import { asState, isRepeated, MOMENT_MS, RESEND_END_MS, RESEND_MS } from '../../../core/alerts/delivery/states.ts'
+import type { MessageAlert } from '../../../core/alerts/message.ts'
+import { receiversFor } from '../../../core/alerts/routing/routing.ts'
+import type { Delivery, Incident } from '../../../core/alerts/types.ts'
+import type { AlertStore } from '../../../ports/alert-store.ts'
+import type { ServerStatus } from '../../../ports/alerting.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { Notifier, StateServer } from '../../../ports/notifier.ts'
+import type { Ledger } from '../ledger.ts'
+import type { LogLevel, Setup } from '../parts.ts'
+import { Sleeper } from '../sleeper.ts'
+
+export type RepeaterParts = HeldParts & {
+  readonly ledger: Ledger
+  readonly random: () => number
+  readonly log: (level: LogLevel, sentence: string) => void
+}
+
+/** What is known of a server. Times are monotonic but `awaySinceMs`. */
+type Known = { isBusy: boolean; dueMs: number; failures: number; missed: number; awaySinceMs: number | undefined }
+
+/** How often it is looked whether a server has missed something, for as long after a message as a call can take. */
+const LOOK_MS = 5_000
+const LATEST_ANSWER_MS = 90_000
+/** Alerts a call: Prometheus' notifier has 256 (`DefaultMaxBatchSize`). */
+const BATCH = 200
+/** What fires is read anew from the store this often: before an Alertmanager forgets what somebody else told it for us. */
+const READ_EVERY_MS = 4 * RESEND_MS
+
+/**
+ * Tells each server of a channel that keeps alerts as states all that it should know, every minute, and as soon as one that was
+ * away is back. Each server has its own time: one that is slow or gone keeps no other waiting. Does nothing for other channels.
+ */
+export class Repeater {
+  readonly #channel: string
+  readonly #parts: RepeaterParts
+  readonly #notifier: () => Notifier
+  readonly #onBack: () => void
+  readonly #held: HeldAlerts
+  readonly #sleeper: Sleeper
+  readonly #known = new WeakMap<StateServer, Known>()
+  readonly #stopping = new AbortController()
+  #running: Promise<void> | undefined
+  #toldMs = Number.NEGATIVE_INFINITY
+
+  /** `onBack`: a server takes alerts again that did not. */
+  constructor(channel: string, parts: RepeaterParts, notifier: () => Notifier, onBack: () => void) {
+    this.#channel = channel
+    this.#parts = parts
+    this.#notifier = notifier
+    this.#onBack = onBack
+    this.#held = new HeldAlerts(channel, parts)
+    this.#sleeper = new Sleeper(parts.clock)
+  }
+
+  /** To be called whenever the channel may have become one that keeps states. */
+  begin(): void {
+    if (this.#running === undefined && this.#servers.length > 0 && !this.#stopping.signal.aborted)
+      this.#running = this.#run()
+    this.#sleeper.wake()
+  }
+
+  leaving(alerts: readonly MessageAlert[]): void {
+    this.#toldMs = this.#parts.clock.now().monoMs
+    this.#held.replace(alerts)
+  }
+
+  arrived(alerts: readonly MessageAlert[]): void {
+    if (this.#servers.length === 0) return
+    this.#held.add(alerts)
+    this.begin()
+  }
+
+  /** Only of a channel with servers that have to be told again. */
+  get status(): readonly ServerStatus[] | undefined {
+    const { servers } = this.#notifier()
+    return servers?.map((server) => {
+      const awaySinceMs = this.#known.get(server)?.awaySinceMs
+      const { name, trouble } = server
+      return {
+        name,
+        trouble,
+        awaySinceMs,
+      }
+    })
+  }
+
+  /** What is under way ends by itself: it may wait for a server that does not answer. */
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    this.#sleeper.wake()
+    await this.#running
+  }
+
+  get #servers(): readonly StateServer[] {
+    return this.#notifier().servers ?? []
+  }
+
+  async #run(): Promise<void> {
+    const { clock, ledger } = this.#parts
+    const { signal } = this.#stopping
+    const about = (delivery: number) => {
+      const read = ledger.run(({ rows }) =>
+        rows.incidents([...new Set(rows.deliveryEvents(delivery).map(({ incident }) => incident))]),
+      )
+      return read.ok ? read.value : []
+    }
+    await this.#careful(() => this.#held.readRecent(about, signal))
+    let readMs = Number.NEGATIVE_INFINITY
+    while (!signal.aborted) {
+      this.#sleeper.arm()
+      if (clock.now().monoMs - readMs >= READ_EVERY_MS) {
+        readMs = clock.now().monoMs
+        await this.#careful(() => this.#held.readFiring(signal))
+      }
+      const dueMs = this.#servers.map((server) => this.#look(server))
+      const { monoMs } = clock.now()
+      const isQuiet = monoMs - this.#toldMs > LATEST_ANSWER_MS
+      await this.#sleeper.sleep(isQuiet ? Math.max(LOOK_MS, Math.min(monoMs + RESEND_MS, ...dueMs) - monoMs) : LOOK_MS)
+    }
+  }
+
+  /** Begins what is due; answers when it is to be looked again at the latest. */
+  #look(server: StateServer): number {
+    const { monoMs: nowMs, wallMs } = this.#parts.clock.now()
+    const known = this.#known.get(server) ?? {
+      isBusy: false,
+      dueMs: nowMs,
+      failures: 0,
+      missed: 0,
+      awaySinceMs: undefined,
+    }
+    this.#known.set(server, known)
+    if (server.trouble !== undefined) this.#noteAway(server, known, wallMs)
+    const isBehind = server.missed !== known.missed && known.failures === 0
+    if (known.isBusy || (known.dueMs > nowMs && !isBehind)) return known.dueMs
+    known.isBusy = true
+    void this.#round(server, known).finally(() => {
+      known.isBusy = false
+    })
+    return known.dueMs
+  }
+
+  /** Everything, once. */
+  async #round(server: StateServer, known: Known): Promise<void> {
+    const { clock, random } = this.#parts
+    const begunMs = clock.now().monoMs
+    const { missed } = server
+    const wasAway = known.failures > 0 || server.trouble !== undefined
+    if (await this.#careful(() => this.#tellAll(server))) {
+      known.missed = missed
+      known.failures = 0
+      known.dueMs = begunMs + Math.min(RESEND_MS, server.forgetsMs / 4)
+      this.#noteAway(server, known, clock.now().wallMs)
+      if (wasAway) this.#onBack()
+    } else {
+      known.failures += 1
+      known.dueMs = clock.now().monoMs + Math.min(RESEND_MS, waitMs(known.failures, random()))
+    }
+  }
+
+  async #tellAll(server: StateServer): Promise<boolean> {
+    const keepEndMs = Math.max(RESEND_END_MS, server.forgetsMs)
+    const { keys } = this.#held
+    for (let at = 0; at < keys.length; at += BATCH) {
+      const told = this.#held.read(keys.slice(at, at + BATCH), keepEndMs)
+      if (told.length > 0 && !(await this.#report(server, told))) return false
+    }
+    return server.trouble === undefined || this.#report(server, [])
+  }
+
+  /** Answers whether the server takes alerts. What it finds wrong with one of them must not cost the others their place. */
+  async #report(server: StateServer, told: readonly NotifiedIncident[], plain = false): Promise<boolean> {
+    const { clock, setup } = this.#parts
+    const delivery = { id: 0, createdMs: clock.now().wallMs, digest: false }
+    const message = compose(delivery, told, { thread: 'states', late: undefined }, setup().speaker)
+    const outcome = await server.send({ message, plain }, this.#stopping.signal)
+    if (outcome.ok) return true
+    if (outcome.advice !== 'plain') return plain && outcome.advice === 'never'
+    if (told.length <= 1) return this.#report(server, told, true)
+    const half = Math.ceil(told.length / 2)
+    return (await this.#report(server, told.slice(0, half))) && this.#report(server, told.slice(half))
+  }
+
+  /** Nobody waits for what is done here, so that a mistake of ours would end the process. */
+  async #careful<T>(work: () => Promise<T>): Promise<T | undefined> {
+    try {
+      return await work()
+    } catch (error) {
+      const words = error instanceof Error ? error.stack : String(error)
+      this.#parts.log('error', `The alert path made a mistake (${this.#channel}): ${words}`)
+      return undefined
+    }
+  }
+
+  #noteAway({ name, trouble }: StateServer, known: Known, wallMs: number): void {
+    if ((trouble === undefined) === (known.awaySinceMs === undefined)) return
+    known.awaySinceMs = trouble === undefined ? undefined : wallMs
+    const { log } = this.#parts
+    if (trouble === undefined) log('info', `${this.#channel}: ${name} takes alerts again, and has all of them.`)
+    else
+      log(
+        'warn',
+        `${this.#channel}: ${name} takes no alerts: ${trouble.sentence}. It is told all of them once it does.`,
+      )
+  }
+}
+
+type HeldParts = {
+  readonly clock: Clock
+  readonly store: AlertStore
+  readonly setup: () => Setup
+}
+
+/** Times are monotonic. `shownUntilMs`: it is a moment. `overSinceMs`: since when it was seen to be over. */
+type Held = { readonly incident: number; readonly shownUntilMs?: number; readonly overSinceMs?: number }
+
+const PAGE = 100
+const MAX_DELIVERIES = 100
+const HAS: readonly Delivery['state'][] = ['delivered', 'merged', 'dropped']
+
+/**
+ * The alerts that a channel holds as states: which they are, and for how much longer. How each of them is now is read when it
+ * is told, so that ten thousand cost little memory; and read without a transaction, since what fires must not be taken for
+ * resolved because a disk is full.
+ */
+class HeldAlerts {
+  readonly #channel: string
+  readonly #parts: HeldParts
+  /** By what tells one state from the other there: the labels, or for a moment the incident. */
+  readonly #held = new Map<string, Held>()
+
+  constructor(channel: string, parts: HeldParts) {
+    this.#channel = channel
+    this.#parts = parts
+  }
+
+  /** In the order in which they are told. */
+  get keys(): readonly string[] {
+    return [...this.#held.keys()]
+  }
+
+  /** These are about to leave: the end of an alert that fires anew must not follow its new begin. */
+  replace(alerts: readonly MessageAlert[]): void {
+    for (const { fingerprint, incident, state } of alerts) {
+      if (state?.isMoment !== true && this.#isNewer(fingerprint, incident)) this.#held.delete(fingerprint)
+    }
+  }
+
+  /** The channel has them. */
+  add(alerts: readonly MessageAlert[]): void {
+    const nowMs = this.#nowMs()
+    for (const { fingerprint, incident, state } of alerts) {
+      if (state?.isMoment === true) this.#held.set(`#${incident}`, { incident, shownUntilMs: nowMs + state.forMs })
+      else if (this.#isNewer(fingerprint, incident)) this.#held.set(fingerprint, { incident })
+    }
+  }
+
+  /**
+   * These of them as they are now, what fires first: where a server has lost them all, the end of one alert would else be
+   * told before it is known that others of its group go on.
+   */
+  read(keys: readonly string[], keepEndMs: number): readonly NotifiedIncident[] {
+    const told = keys.flatMap((key) => this.#read(key, keepEndMs))
+    return told.sort((a, b) => Number(a.incident.status !== 'firing') - Number(b.incident.status !== 'firing'))
+  }
+
+  /**
+   * What fires and was told here, by us or by somebody for us: after a start, and now and then, since the other relay or a
+   * message from memory may have told it.
+   */
+  async readFiring(signal: AbortSignal): Promise<void> {
+    const { store } = this.#parts
+    let beforeId = Number.MAX_SAFE_INTEGER
+    while (!signal.aborted) {
+      const page = store.listIncidents({ status: 'firing', limit: PAGE, beforeId })
+      for (const incident of page) {
+        const { fingerprint, id } = incident
+        if (this.#isNewer(fingerprint, id) && this.#isHere(incident)) this.#held.set(fingerprint, { incident: id })
+      }
+      const last = page.at(-1)
+      if (last === undefined || page.length < PAGE) return
+      beforeId = last.id
+      await setImmediate()
+    }
+  }
+
+  /** What an earlier process told of a short while ago, and what ended since. `about`: the incidents of a delivery. */
+  async readRecent(about: (delivery: number) => readonly Incident[], signal: AbortSignal): Promise<void> {
+    const { clock, store } = this.#parts
+    const { wallMs, monoMs } = clock.now()
+    let beforeId = Number.MAX_SAFE_INTEGER
+    while (!signal.aborted) {
+      const page = store.listDeliveries({ channel: this.#channel, states: ['delivered'], limit: PAGE, beforeId })
+      for (const { id, deliveredMs = 0 } of page) {
+        const ageMs = wallMs - deliveredMs
+        if (ageMs > MOMENT_MS + RESEND_END_MS) return
+        for (const incident of about(id)) this.#addRecent(incident, monoMs + MOMENT_MS - ageMs)
+      }
+      const last = page.at(-1)
+      if (last === undefined || page.length < PAGE) return
+      beforeId = last.id
+      await setImmediate()
+    }
+  }
+
+  /** Of the same alert at another time. */
+  #isNewer(fingerprint: string, incident: number): boolean {
+    return (this.#held.get(fingerprint)?.incident ?? 0) < incident
+  }
+
+  #addRecent({ id, status, fingerprint, updatedMs }: Incident, shownUntilMs: number): void {
+    if (status === 'notice') this.#held.set(`#${id}`, { incident: id, shownUntilMs })
+    // One that was over before it was told was shown as a moment, and ends by itself.
+    else if (
+      status === 'resolved' &&
+      this.#deliveriesOf(id).every(({ deliveredMs = updatedMs }) => deliveredMs >= updatedMs)
+    )
+      return
+    else if (this.#isNewer(fingerprint, id)) this.#held.set(fingerprint, { incident: id })
+  }
+
+  #read(key: string, keepEndMs: number): readonly NotifiedIncident[] {
+    const held = this.#held.get(key)
+    if (held === undefined) return []
+    const [incident] = this.#parts.store.listIncidents({ limit: 1, beforeId: held.incident + 1 })
+    // It cannot be read now, which says nothing of it.
+    if (incident?.id !== held.incident) return []
+    const nowMs = this.#nowMs()
+    const { shownUntilMs, overSinceMs = nowMs } = held
+    const isOver = shownUntilMs === undefined ? incident.status !== 'firing' : shownUntilMs <= nowMs
+    const endMs = shownUntilMs ?? overSinceMs
+    if (!isRepeated(incident) || (isOver && nowMs - endMs > keepEndMs)) {
+      this.#held.delete(key)
+      return []
+    }
+    if (isOver && shownUntilMs === undefined) this.#held.set(key, { ...held, overSinceMs })
+    const state = shownUntilMs === undefined ? undefined : { isMoment: true, forMs: shownUntilMs - nowMs }
+    const event = incident.status
+    return [{ incident: asState(incident), event, story: [], folded: 0, state }]
+  }
+
+  /**
+   * Where the channel never had a message about it and is the first to be told by now, it is told as well: the channel may
+   * be new, or have another name.
+   */
+  #isHere(incident: Incident): boolean {
+    if (!isRepeated(incident)) return false
+    const deliveries = this.#deliveriesOf(incident.id)
+    if (deliveries.length > 0) return deliveries.some(({ state }) => HAS.includes(state))
+    if (!incident.told || incident.muted !== undefined) return false
+    const { routing, receiver } = this.#parts.setup()
+    return receiversFor(routing, incident).some((name) => receiver(name)?.chain[0]?.includes(this.#channel))
+  }
+
+  #deliveriesOf(incident: number): readonly Delivery[] {
+    return this.#parts.store.listDeliveries({ incident, channel: this.#channel, limit: MAX_DELIVERIES })
+  }
+
+  #nowMs(): number {
+    return this.#parts.clock.now().monoMs
+  }
+}

@@ -1,0 +1,153 @@
+import { canaryMessage } from '../../../core/alerts/delivery/compose.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { Notifier } from '../../../ports/notifier.ts'
+import type { Ledger, Work } from '../ledger.ts'
+import type { Setup } from '../parts.ts'
+import { ChannelWorker, callNotifier, type WorkerParts } from './channel-worker.ts'
+import type { GoneChannels } from './dead-letters.ts'
+import type { DirectJob } from './direct.ts'
+
+type WorkersParts = WorkerParts & { readonly gone: GoneChannels; readonly onGone: () => void }
+
+/** Container engines kill ten seconds after they asked for a stop. */
+const STOP_PATIENCE_MS = 5_000
+
+/** The workers of all channels: one each, begun and ended with the configuration. */
+export class Workers {
+  readonly #parts: WorkersParts
+  readonly #workers = new Map<string, ChannelWorker>()
+  /** Those that end, and notifiers that are closed. */
+  readonly #leaving = new Set<Promise<void>>()
+  readonly #giveUp = new AbortController()
+
+  constructor(parts: WorkersParts) {
+    this.#parts = parts
+  }
+
+  get(channel: string): Pick<ChannelWorker, 'health' | 'counts' | 'servers'> | undefined {
+    return this.#workers.get(channel)
+  }
+
+  wake(channel: string, urgent: boolean): void {
+    this.#workers.get(channel)?.wake(urgent)
+  }
+
+  give(channel: string, job: DirectJob): boolean | undefined {
+    return this.#workers.get(channel)?.direct(job)
+  }
+
+  /** Begins what is new, exchanges what changed, and ends what is gone. `kept`: what is known of each channel. */
+  use(setup: Setup, kept: ReadonlyMap<string, unknown>): void {
+    for (const policy of setup.policy.channels) {
+      const notifier = setup.notifier(policy.name)
+      if (notifier === undefined) continue
+      this.#parts.gone.back(policy.name)
+      const worker = this.#workers.get(policy.name)
+      if (worker === undefined) this.#begin(setup, policy.name, notifier, kept.get(policy.name))
+      else {
+        const before = worker.notifier
+        const unused = worker.use(policy, notifier)
+        this.#leave(before === notifier ? unused : unused.then(() => before.close()))
+      }
+    }
+    for (const [name, worker] of this.#workers) if (!setup.isThere(name)) this.#end(name, worker)
+  }
+
+  /**
+   * Calls that are under way have a few seconds to come to their end, or until `signal` aborts; nothing is waited for after
+   * that. What was given up is sent by the next process.
+   */
+  async stop(signal: AbortSignal): Promise<void> {
+    const ended = new AbortController()
+    const aborted = new Promise<void>((resolve) => {
+      this.#giveUp.signal.addEventListener('abort', () => resolve(), { once: true })
+    })
+    if (signal.aborted) this.#giveUp.abort()
+    else signal.addEventListener('abort', () => this.#giveUp.abort(), { once: true, signal: ended.signal })
+    const waiting = new Set<string>()
+    void this.#losePatience(waiting, ended.signal)
+    const stopped = [...this.#workers].map(async ([name, worker]) => {
+      waiting.add(name)
+      await worker.stop(this.#giveUp.signal)
+      waiting.delete(name)
+    })
+    await Promise.all(stopped)
+    const closed = Promise.all([
+      ...[...this.#workers.values()].map(({ notifier }) => notifier.close()),
+      ...this.#leaving,
+    ])
+    await Promise.race([closed, aborted])
+    ended.abort()
+  }
+
+  async #losePatience(waiting: ReadonlySet<string>, ended: AbortSignal): Promise<void> {
+    const { clock, log } = this.#parts
+    await clock.sleep(STOP_PATIENCE_MS * clock.pace, ended)
+    if (ended.aborted || this.#giveUp.signal.aborted) return
+    const late = [...waiting].join(', ')
+    if (late !== '')
+      log('warn', `No answer from ${late} yet: what was being sent there is sent again at the next start.`)
+    this.#giveUp.abort()
+  }
+
+  #begin(setup: Setup, name: string, notifier: Notifier, kept: unknown): void {
+    const policy = setup.channel(name)
+    if (policy === undefined) return
+    const worker = new ChannelWorker(policy, notifier, this.#parts)
+    this.#workers.set(name, worker)
+    worker.start(kept)
+  }
+
+  /** A call that is under way comes to its end; only then is what still waits given to others. */
+  #end(name: string, worker: ChannelWorker): void {
+    this.#workers.delete(name)
+    const ended = worker
+      .stop(this.#giveUp.signal)
+      .then(() => takeBackAll(worker.notifier, this.#parts, this.#giveUp.signal))
+      .then(() => worker.notifier.close())
+      .then(() => {
+        if (this.#workers.has(name)) return
+        this.#parts.gone.add(name)
+        this.#parts.onGone()
+      })
+    this.#leave(ended)
+  }
+
+  #leave(leaving: Promise<void>): void {
+    const tracked = leaving.catch(() => undefined).finally(() => this.#leaving.delete(tracked))
+    this.#leaving.add(tracked)
+  }
+}
+
+const MAX_FIRING = 1_000
+
+/**
+ * The last calls of a channel that is taken out of the configuration: what it would go on with by itself, such as a
+ * message that is repeated until somebody acknowledges it, could be ended by nobody later.
+ */
+async function takeBackAll(
+  notifier: Notifier,
+  { ledger, clock }: { readonly ledger: Ledger; readonly clock: Clock },
+  stop: AbortSignal,
+): Promise<void> {
+  if (notifier.edits !== 'end') return
+  const open = ledger.run((work) => ({
+    refs: forgetOpen(work, notifier.name),
+    // Nothing of it is shown.
+    message: canaryMessage('test', 'gone', work.setup.speaker, work.nowMs),
+  }))
+  if (!open.ok) return
+  const { refs, message } = open.value
+  for (const edit of refs) await callNotifier(notifier, { message, plain: true, edit, update: true }, clock, stop)
+}
+
+function forgetOpen({ rows }: Work, channel: string): readonly string[] {
+  const refs: string[] = []
+  for (const { id } of rows.firingIncidents(0, MAX_FIRING)) {
+    for (let shown = rows.messageOf(channel, id); shown !== undefined; shown = rows.messageOf(channel, id)) {
+      refs.push(shown.ref)
+      rows.forgetMessage(channel, shown.ref)
+    }
+  }
+  return refs
+}

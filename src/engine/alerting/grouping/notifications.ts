@@ -1,0 +1,382 @@
+import { firstLast, moveOf, type Post, postsOf, stepAfter } from '../../../core/alerts/delivery/chain.ts'
+import { chunksOf, incidentsOf, isWorthNotifying, priorityOf, URGENT } from '../../../core/alerts/delivery/events.ts'
+import { dead } from '../../../core/alerts/delivery/outcome.ts'
+import { eventKey, eventOf, loudest, toldNow } from '../../../core/alerts/incidents/incident.ts'
+import type { OwnAlertName } from '../../../core/alerts/own/table.ts'
+import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
+import type {
+  AlertEvent,
+  AlertEventKind,
+  Delivery,
+  DeliveryState,
+  Incident,
+  Notification,
+} from '../../../core/alerts/types.ts'
+import { list, spell } from '../../../core/phrase.ts'
+import { addLines, type Work } from '../ledger.ts'
+
+export type Group = { readonly receiver: ReceiverPolicy; readonly group: string; readonly digest: boolean }
+
+/** More deliveries about one incident than a chain ever has steps and channels. */
+const MAX_DELIVERIES = 100
+const UPLINK_DOWN: OwnAlertName = 'WatchdogUplinkDown'
+
+/** Puts events of a group on their way along the chain of its receiver, and notes that their incidents are told. */
+export function openNotifications(
+  work: Work,
+  group: Group,
+  events: readonly AlertEvent[],
+  incidents: ReadonlyMap<number, Incident>,
+): void {
+  for (const chunk of chunksOf(events)) {
+    const about = incidentsOf(chunk).flatMap((id) => incidents.get(id) ?? [])
+    openNotification(work, group, chunk, about)
+    for (const incident of about) {
+      work.rows.updateIncident(toldNow(incident, work.setup.policy.remindEveryMs, work.nowMs))
+    }
+  }
+}
+
+function openNotification(
+  work: Work,
+  { receiver, group, digest }: Group,
+  events: readonly AlertEvent[],
+  about: readonly Incident[],
+): void {
+  const { isThere } = work.setup
+  const severity = loudest(about.map((incident) => incident.severity))
+  const reached = firstLast(receiver, severity, reachedStep(work, receiver.name, events))
+  const first = postsOf(receiver, 0, reached, isThere)
+  const step = first.length > 0 ? reached : (stepAfter(receiver, reached, isThere) ?? reached)
+  const posts = withLocal(work, first.length > 0 ? first : postsOf(receiver, step, step, isThere), about)
+  const next = stepAfter(receiver, step, isThere)
+  const notification = work.rows.insertNotification(
+    {
+      receiver: receiver.name,
+      group,
+      step,
+      severity,
+      digest,
+      createdMs: work.nowMs,
+      ...(next === undefined ? {} : { nextStepMs: work.nowMs + receiver.escalateAfterMs }),
+      state: 'open',
+    },
+    events,
+  )
+  if (posts.length === 0) return leaveUndelivered(work, notification, receiver, events, about)
+  // Every channel has it already, by another receiver: nothing will come back that would move this one.
+  if (post(work, notification, posts, events, about) === 0) reviewNotification(work, notification.id)
+}
+
+/** That our own uplink is down can be told by what needs no uplink, whoever else is to have it. */
+function withLocal({ setup }: Work, posts: readonly Post[], about: readonly Incident[]): readonly Post[] {
+  if (!about.some(({ source, labels }) => source === 'own' && labels.alertname === UPLINK_DOWN)) return posts
+  const local = setup.policy.channels.filter(
+    ({ name, local: isLocal }) => isLocal && setup.isThere(name) && !posts.some(({ channel }) => channel === name),
+  )
+  return [...posts, ...local.map(({ name }) => ({ channel: name, step: 0 }))]
+}
+
+/** An end goes as far along the chain as the begin went. */
+function reachedStep({ listDeliveries }: Work, receiver: string, events: readonly AlertEvent[]): number {
+  let reached = 0
+  for (const incident of incidentsOf(events.filter(({ kind }) => kind === 'resolved'))) {
+    for (const delivery of listDeliveries({ incident, limit: MAX_DELIVERIES })) {
+      if (delivery.receiver === receiver) reached = Math.max(reached, delivery.step)
+    }
+  }
+  return reached
+}
+
+/** No channel of the receiver is configured any more: it is a dead letter, since somebody was to have it. */
+function leaveUndelivered(
+  work: Work,
+  notification: Notification,
+  receiver: ReceiverPolicy,
+  events: readonly AlertEvent[],
+  about: readonly Incident[],
+): void {
+  const channel = receiver.chain.flat()[0] ?? NO_CHANNEL
+  const why = `No channel of the receiver ${receiver.name} is configured.`
+  const fresh = { ...newDelivery(work, notification, channel, 0, events, about), state: 'queued' as const }
+  const delivery = work.rows.insertDelivery(fresh, events)
+  if (delivery !== undefined) return bury(work, delivery, 'channel-gone', why)
+  addLines(
+    work,
+    about.map(({ id }) => id),
+    [{ kind: 'failed', sentence: why }],
+  )
+}
+
+const HAS: readonly (DeliveryState | undefined)[] = ['delivered', 'dropped']
+const BEGINS: readonly AlertEventKind[] = ['firing', 'escalated', 'reminder']
+const MAX_STEPS = 50
+
+/** Moves the chains whose next step is due. Answers whether more may be due. */
+export function takeSteps(work: Work): boolean {
+  const due = work.rows.dueNotifications(work.nowMs, MAX_STEPS)
+  for (const { id } of due) reviewNotification(work, id)
+  return due.length === MAX_STEPS
+}
+
+export function reviewNotificationsOf(work: Work, incident: number): void {
+  for (const { id } of work.rows.openNotificationsOf(incident)) reviewNotification(work, id)
+}
+
+/** Looks whether a chain is done, goes on by a step, or is at its end. */
+export function reviewNotification(work: Work, id: number): void {
+  const notification = work.rows.notification(id)
+  if (notification?.state !== 'open') return
+  const { rows, setup, nowMs } = work
+  const receiver = setup.receiver(notification.receiver)
+  const events = rows.notificationEvents(id)
+  const about = rows.incidents(incidentsOf(events))
+  const deliveries = rows.deliveriesOf(id)
+  const nextStep = stepAfter(receiver, notification.step, setup.isThere)
+  const begun = begunAndOn(events, about)
+  const move = moveOf({
+    notification,
+    deliveries,
+    nextStep,
+    loops: setup.loops,
+    elsewhere: receiver !== undefined && isElsewhere(work, notification, receiver, events, about, deliveries),
+    waitsForPerson: receiver?.until === 'acknowledged' && begun.some((each) => each.acknowledged === undefined),
+    acknowledged: begun.length > 0 && begun.every((each) => each.acknowledged !== undefined),
+    nowMs,
+  })
+  if (move === 'wait') return restUntilOutcome(work, notification, nextStep)
+  if (move !== 'next-step' || receiver === undefined || nextStep === undefined) {
+    return rows.updateNotification(ended(notification, move === 'confirmed' ? 'confirmed' : 'exhausted'))
+  }
+  takeStep(work, notification, receiver, nextStep, events, about)
+}
+
+function takeStep(
+  work: Work,
+  notification: Notification,
+  receiver: ReceiverPolicy,
+  step: number,
+  events: readonly AlertEvent[],
+  about: readonly Incident[],
+): void {
+  const { rows, setup, nowMs } = work
+  const { nextStepMs: _, ...rest } = notification
+  const further = stepAfter(receiver, step, setup.isThere)
+  const next = {
+    ...rest,
+    step,
+    ...(further === undefined ? {} : { nextStepMs: nowMs + receiver.escalateAfterMs }),
+  }
+  rows.updateNotification(next)
+  const posts = postsOf(receiver, step, step, setup.isThere)
+  const names = list(posts.map(({ channel }) => channel))
+  const waited = spell(nowMs - notification.createdMs)
+  addLines(
+    work,
+    about.map(({ id }) => id),
+    [{ kind: 'failed', sentence: `Nobody has confirmed it for ${waited}: the next step is ${names}.` }],
+  )
+  post(work, next, posts, events, about)
+}
+
+/** A due time that has passed, where there is no step left to take, must not be found due for ever. */
+function restUntilOutcome({ rows, nowMs }: Work, notification: Notification, nextStep: number | undefined): void {
+  if (nextStep !== undefined || notification.nextStepMs === undefined || notification.nextStepMs > nowMs) return
+  const { nextStepMs: _, ...rest } = notification
+  rows.updateNotification(rest)
+}
+
+function ended(notification: Notification, state: 'confirmed' | 'exhausted'): Notification {
+  const { nextStepMs: _, ...rest } = notification
+  return { ...rest, state }
+}
+
+/** What it tells of as begun, and that still fires and is heard. */
+function begunAndOn(events: readonly AlertEvent[], about: readonly Incident[]): readonly Incident[] {
+  const begun = new Set(events.filter(({ kind }) => BEGINS.includes(kind)).map(({ incident }) => incident))
+  return about.filter(({ id, status, muted }) => begun.has(id) && status === 'firing' && muted === undefined)
+}
+
+/**
+ * Whether a channel of the chain so far that had all of it already, by another receiver, has delivered it. Who has the
+ * end of something has all of it.
+ */
+function isElsewhere(
+  work: Work,
+  notification: Notification,
+  receiver: ReceiverPolicy,
+  events: readonly AlertEvent[],
+  about: readonly Incident[],
+  deliveries: readonly Delivery[],
+): boolean {
+  const { rows, setup } = work
+  const has = (channel: string, key: string) => HAS.includes(rows.keyOn(channel, key))
+  if (events.length === 0 || deliveries.some(({ state }) => state === 'delivered')) return false
+  const own = new Set(deliveries.map(({ channel }) => channel))
+  const others = postsOf(receiver, 0, notification.step, setup.isThere).filter(
+    ({ channel }) => !own.has(channel) && !setup.loops(channel),
+  )
+  return others.some(({ channel }) =>
+    about.every((incident) => {
+      if (incident.status === 'resolved' && has(channel, eventKey(incident, 'resolved', 0))) return true
+      return events.every(({ incident: id, key }) => id !== incident.id || has(channel, key))
+    }),
+  )
+}
+
+/** One delivery for each channel; what a channel has or had already it is not given again. Answers how many were made. */
+function post(
+  work: Work,
+  notification: Notification,
+  posts: readonly Post[],
+  events: readonly AlertEvent[],
+  about: readonly Incident[],
+): number {
+  let made = 0
+  const all = withEnds(events, about)
+  for (const { channel, step } of posts) {
+    const told = worthTellingOn(work, channel, all, about)
+    if (told.length === 0) continue
+    const fresh = { ...newDelivery(work, notification, channel, step, told, about), state: 'queued' as const }
+    const delivery = work.rows.insertDelivery(fresh, told)
+    if (delivery === undefined) continue
+    made += 1
+    work.after(() => work.hands.wakeChannel(channel, delivery.priority <= URGENT))
+  }
+  return made
+}
+
+function newDelivery(
+  { nowMs, setup }: Work,
+  notification: Notification,
+  channel: string,
+  step: number,
+  events: readonly AlertEvent[],
+  about: readonly Incident[],
+): Omit<Delivery, 'id' | 'state'> {
+  const severityOf = new Map(about.map(({ id, severity }) => [id, severity]))
+  const told = events.map(({ kind, incident }) => ({
+    kind,
+    severity: severityOf.get(incident) ?? notification.severity,
+  }))
+  return {
+    notification: notification.id,
+    channel,
+    receiver: notification.receiver,
+    step,
+    severity: notification.severity,
+    priority: priorityOf(told, notification.digest),
+    createdMs: nowMs,
+    dueMs: nowMs,
+    expiresMs: nowMs + setup.policy.expireAfterMs,
+    attempts: 0,
+    plain: false,
+    digest: notification.digest,
+  }
+}
+
+/** Whoever is told now of a begin whose end is known is told of both, so that the end is not told a second time. */
+function withEnds(events: readonly AlertEvent[], about: readonly Incident[]): readonly AlertEvent[] {
+  const ends = about
+    .filter(({ status, muted }) => status === 'resolved' && muted === undefined)
+    .map((incident) => eventOf(incident, 'resolved', incident.endsMs ?? incident.updatedMs))
+  return [...events, ...ends.filter(({ key }) => !events.some((event) => event.key === key))]
+}
+
+/** A channel that has the end of an incident, or is to have it, is told nothing else of it any more. */
+function worthTellingOn(
+  { rows }: Work,
+  channel: string,
+  events: readonly AlertEvent[],
+  about: readonly Incident[],
+): readonly AlertEvent[] {
+  const over = about.filter(({ status }) => status === 'resolved')
+  if (over.length === 0) return events
+  const ended = new Map(
+    over.map((incident) => [incident, rows.keyOn(channel, eventKey(incident, 'resolved', 0)) !== undefined]),
+  )
+  return events.filter((event) => {
+    const incident = over.find(({ id }) => id === event.incident)
+    return incident === undefined || isWorthNotifying(event, incident, ended.get(incident) === true)
+  })
+}
+
+/** Changes that come one after the other make one edit. */
+const EDIT_DELAY_MS = 3_000
+/** Whose it is: no receiver's, since it goes wherever a message about the incident is. */
+const NOBODY = ''
+
+/**
+ * Changes the messages about an incident where channels can do that, with all incidents that they show. A message that
+ * is still on its way tells it anyway. `only`: on this channel.
+ */
+export function announceUpdate(work: Work, incident: Incident, only?: string): void {
+  const { rows, setup, nowMs } = work
+  let notification: Notification | undefined
+  for (const { name } of setup.policy.channels) {
+    const edits = (only ?? name) === name && setup.edits(name)
+    const shown = edits === false ? undefined : rows.messageOf(name, incident.id)
+    if (shown === undefined || rows.queuedAbout(name, [incident.id], 0, 1).length > 0) continue
+    const all = rows.incidents(shown.incidents)
+    if (edits === 'end' && all.some(needsSomebody)) continue
+    const events = all.map((each) => eventOf(each, 'update', nowMs))
+    notification ??= rows.insertNotification(
+      {
+        receiver: NOBODY,
+        group: 'update',
+        step: 0,
+        severity: incident.severity,
+        digest: false,
+        createdMs: nowMs,
+        state: 'confirmed',
+      },
+      events,
+    )
+    rows.insertDelivery(
+      {
+        notification: notification.id,
+        channel: name,
+        receiver: NOBODY,
+        step: 0,
+        severity: incident.severity,
+        priority: priorityOf([{ kind: 'update', severity: incident.severity }], false),
+        state: 'queued',
+        createdMs: nowMs,
+        dueMs: nowMs + EDIT_DELAY_MS,
+        expiresMs: nowMs + setup.policy.expireAfterMs,
+        attempts: 0,
+        plain: false,
+        digest: false,
+      },
+      events,
+    )
+    work.after(() => work.hands.wakeChannel(name, false))
+  }
+}
+
+function needsSomebody({ status, acknowledged }: Incident): boolean {
+  return status === 'firing' && acknowledged === undefined
+}
+
+/** Stands for a channel where none is configured at all. */
+export const NO_CHANNEL = 'none'
+
+/** A delivery ends among the dead letters: it is told there why, and the next step of the chain takes over. */
+export function bury(work: Work, delivery: Delivery, code: string, sentence: string): void {
+  work.rows.updateDelivery(dead(delivery, code, sentence))
+  const isNobodys = delivery.channel === NO_CHANNEL
+  const line = isNobodys ? sentence : `It could not be delivered by ${delivery.channel}: ${sentence}`
+  addLines(work, incidentsOf(work.rows.deliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
+  const { channel } = delivery
+  // Whoever has no channel knows that; `config check` says so as well.
+  if (!isNobodys) {
+    work.after(() =>
+      work.hands.observe({
+        code: 'dead-letter',
+        channel,
+        sentence: `A message could not be delivered by ${channel} and is among the dead letters: ${sentence}`,
+      }),
+    )
+  }
+  reviewNotification(work, delivery.notification)
+}

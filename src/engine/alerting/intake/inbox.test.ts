@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest'
+import type { InboxRow } from '../../../ports/alert-store.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { Work } from '../ledger.ts'
+import { InboxSlice } from './inbox.ts'
+
+it.each([0.1, 1, 10])('what waits is read about as often as it is taken, where a row takes %d ms', (rowMs) => {
+  const clock = { now: () => ({ wallMs: 0, bootId: 'boot', monoMs }) } as Clock
+  let monoMs = 0
+  let read = 0
+  let waiting = Array.from({ length: 1_000 }, (_, id): InboxRow => {
+    return { id, receivedMs: 0, incoming: [{ kind: 'note', code: 'x', sentence: 'x', atMs: 0 }] }
+  })
+  const rows = {
+    inbox(limit: number) {
+      const page = waiting.slice(0, limit)
+      read += page.length
+      return page
+    },
+    ownIncidentsAbout: () => [],
+    removeInbox(ids: readonly number[]) {
+      waiting = waiting.filter(({ id }) => !ids.includes(id))
+      monoMs += rowMs
+    },
+  }
+  const slice = new InboxSlice(clock)
+  while (slice.take({ rows, nowMs: 0, after: (effect: () => void) => effect() } as unknown as Work)) {}
+  expect(waiting).toEqual([])
+  expect(read).toBeLessThanOrEqual(2_000)
+})

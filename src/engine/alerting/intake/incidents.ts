@@ -1,0 +1,134 @@
+import { hasArrived } from '../../../core/alerts/delivery/chain.ts'
+import { hasRow, type IncidentStep, type Line, nextReminderMs } from '../../../core/alerts/incidents/incident.ts'
+import { muted, reviewed, tellable, whyMuted } from '../../../core/alerts/routing/muting.ts'
+import { isQuiet } from '../../../core/alerts/routing/routing.ts'
+import type { Incident } from '../../../core/alerts/types.ts'
+import { announce, quietEndMs } from '../grouping/groups.ts'
+import { reviewNotificationsOf } from '../grouping/notifications.ts'
+import { addLines, type Work } from '../ledger.ts'
+
+const DISABLED: Line = { kind: 'muted', sentence: 'It is told to nobody: the configuration has switched it off.' }
+
+/** Writes down what came of something for one incident, and puts on its way what is to be told of it. */
+export function writeStep(work: Work, step: IncidentStep, atMs = work.nowMs): Incident {
+  const fresh = !hasRow(step.incident)
+  const cause = fresh ? work.muting.causeOf(work.rows, step.incident, work.nowMs) : undefined
+  const row = fresh ? muted(step.incident, cause, work.nowMs) : step.incident
+  const incident = hasRow(row) ? row : work.rows.insertIncident(row)
+  if (!fresh) work.rows.updateIncident(incident)
+  const off = isDisabled(work, incident)
+  const lines = [
+    ...step.lines,
+    ...(cause === undefined ? [] : [{ kind: 'muted' as const, sentence: whyMuted(cause) }]),
+    ...(off && fresh ? [DISABLED] : []),
+  ]
+  addLines(work, incident.id, lines, atMs)
+  const folded = work.muting.folds(incident)
+  work.muting.note(incident)
+  lookAgain(work, incident, folded)
+  if (off) return incident
+  for (const kind of tellable(incident, step.events)) announce(work, incident, kind, atMs)
+  if (incident.status === 'resolved' && !fresh) reviewNotificationsOf(work, incident.id)
+  return incident
+}
+
+function isDisabled({ setup }: Work, { source, labels }: Incident): boolean {
+  return source === 'own' && setup.policy.disabled.includes(labels.alertname ?? '')
+}
+
+/** A source that begins folds what fires already; one that ends gives back what it had folded. */
+function lookAgain(work: Work, incident: Incident, folded: boolean): void {
+  const folds = work.muting.folds(incident)
+  if (folds && !folded) work.after(() => work.hands.lookAgain('firing'))
+  if (incident.status === 'resolved' && work.rows.foldedInto(incident.id) > 0) {
+    work.after(() => work.hands.lookAgain('muted'))
+  }
+}
+
+const MAX_REMINDED = 100
+
+/** Tells again what still fires and nobody has acknowledged. Answers whether more may be due. */
+export function remind(work: Work): boolean {
+  const due = work.rows.remindersDue(work.nowMs, MAX_REMINDED)
+  for (const incident of due) remindOf(work, incident)
+  return due.length === MAX_REMINDED
+}
+
+function remindOf(work: Work, incident: Incident): void {
+  const { rows, setup, nowMs } = work
+  const step = reviewed(incident, work.muting.causeOf(rows, incident, nowMs), nowMs)
+  if (step !== undefined) {
+    writeStep(work, step)
+    return
+  }
+  const { remindAtMs = nowMs, ...rest } = incident
+  if (isQuiet(setup.policy.quietHours, incident.severity, setup.quietMinute(nowMs))) {
+    return rows.updateIncident({ ...rest, remindAtMs: quietEndMs(work) })
+  }
+  const nextMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)
+  rows.updateIncident({ ...rest, remindAtMs: nextMs })
+  if (nextMs !== undefined && !isStillBeingTold(work, incident)) announce(work, incident, 'reminder', remindAtMs)
+}
+
+/** Nobody is reminded of what has not reached anybody yet. */
+function isStillBeingTold({ rows }: Work, { id }: Incident): boolean {
+  return rows.openNotificationsOf(id).some((notification) => !rows.deliveriesOf(notification.id).some(hasArrived))
+}
+
+const SWEEP_PAGE = 100
+
+/**
+ * Looks a page at a time at what is muted, after a silence or an incident that folds others has ended, or at all that
+ * fires, after one has begun.
+ */
+export class Sweep {
+  readonly #from: { muted: number | undefined; firing: number | undefined } = { muted: 0, firing: 0 }
+  readonly #again = { muted: false, firing: false }
+
+  /** One that is asked for while the last is under way begins when that is done. */
+  ask(at: 'muted' | 'firing'): void {
+    if (this.#from[at] === undefined) this.#from[at] = 0
+    else this.#again[at] = true
+  }
+
+  /** Before anything is decided: which silences there are now. */
+  readSilences({ muting, rows, nowMs }: Work): false {
+    if (muting.readSilences(rows, nowMs)) this.ask('muted')
+    return false
+  }
+
+  /** Answers whether more is to be looked at. */
+  look(work: Work): boolean {
+    if (this.#from.muted !== undefined) this.#page(work, 'muted', (from) => work.rows.mutedIncidents(from, SWEEP_PAGE))
+    else if (this.#from.firing !== undefined)
+      this.#page(work, 'firing', (from) => work.rows.firingIncidents(from, SWEEP_PAGE))
+    return this.#from.muted !== undefined || this.#from.firing !== undefined
+  }
+
+  #page(work: Work, at: 'muted' | 'firing', read: (from: number) => readonly Incident[]): void {
+    const page = read(this.#from[at] ?? 0)
+    for (const incident of page) {
+      const step = reviewed(incident, work.muting.causeOf(work.rows, incident, work.nowMs), work.nowMs)
+      if (step !== undefined) writeStep(work, step)
+      else remindLater(work, incident)
+    }
+    const last = page.at(-1)
+    // Only once it is on disk, or the page would be left out.
+    work.after(() => {
+      this.#from[at] = page.length < SWEEP_PAGE || last === undefined ? this.#restart(at) : last.id
+    })
+  }
+
+  #restart(at: 'muted' | 'firing'): number | undefined {
+    const again = this.#again[at]
+    this.#again[at] = false
+    return again ? 0 : undefined
+  }
+}
+
+/** Reminders may be wanted only since the last reload. */
+function remindLater({ rows, setup, nowMs }: Work, incident: Incident): void {
+  if (!incident.told || incident.remindAtMs !== undefined) return
+  const remindAtMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)
+  if (remindAtMs !== undefined) rows.updateIncident({ ...incident, remindAtMs })
+}

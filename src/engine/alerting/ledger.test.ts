@@ -1,0 +1,68 @@
+import { describe, expect, it, test } from 'vitest'
+import { AlertBench, BenchClock } from '../testing/alert-bench.ts'
+import { refusedWith } from '../testing/alert-channel.ts'
+import { alertUpdate, HOUR, MINUTE } from '../testing/alert-samples.ts'
+import { Inflow } from './ledger.ts'
+
+describe('a wall clock that is set', () => {
+  test.each([-24 * HOUR, 24 * HOUR, 50 * 365 * 24 * HOUR])(
+    'by %i ms holds nothing back and kills nothing',
+    async (byMs) => {
+      const clock = new BenchClock()
+      const bench = await new AlertBench({ clock, policy: { groupWaitMs: 30_000, remindEveryMs: 4 * HOUR } }).start()
+      bench.channel('chat').answer = () => refusedWith('unreachable')
+      await bench.take(alertUpdate('Queued', { startsMs: bench.wallMs }))
+      await bench.pass(MINUTE)
+      await bench.take(alertUpdate('Held', { startsMs: bench.wallMs }))
+      clock.wallErrorMs += byMs
+      await bench.pass(MINUTE)
+      expect(bench.path.deliveries({ states: ['dead'], limit: 9 })).toEqual([])
+      bench.channel('chat').answer = () => undefined
+      await bench.pass(5 * MINUTE)
+      expect([...bench.channel('chat').told].sort()).toEqual(['firing Held', 'firing Queued'])
+      await bench.pass(5 * HOUR)
+      expect([...bench.channel('chat').told].sort().slice(2)).toEqual(['reminder Held', 'reminder Queued'])
+      expect(bench.logged).toContainEqual(expect.stringContaining('The wall clock jumped'))
+      await bench.stop()
+    },
+  )
+
+  test.each([11 * HOUR, 365 * 24 * HOUR])(
+    'back by %i ms while no process ran holds nothing back for longer than it rightly may',
+    async (byMs) => {
+      const clock = new BenchClock()
+      clock.wallErrorMs = byMs
+      const bench = await new AlertBench({ clock, policy: { groupWaitMs: 30_000 } }).start()
+      bench.channel('chat').answer = () => refusedWith('unreachable')
+      await bench.take(alertUpdate('Queued'))
+      await bench.pass(MINUTE)
+      await bench.take(alertUpdate('Held'))
+      await bench.stop()
+      clock.wallErrorMs = 0
+      const next = await new AlertBench({ clock, store: bench.store, policy: { groupWaitMs: 30_000 } }).start()
+      await next.pass(1_000)
+      expect(next.channel('chat').told).toEqual(['firing Queued', 'firing Held'])
+      await next.stop()
+    },
+  )
+})
+
+describe('the inflow', () => {
+  it('is a storm where much comes at once, until a while after it', () => {
+    const inflow = new Inflow()
+    for (let count = 0; count < 19; count += 1) inflow.note(1_000 + count)
+    expect(inflow.isStorm(1_050)).toBe(false)
+    inflow.note(1_060)
+    expect(inflow.isStorm(1_060)).toBe(true)
+    expect(inflow.isStorm(1_150)).toBe(true)
+    expect(inflow.isStorm(1_400)).toBe(false)
+  })
+
+  it('is none where it comes one by one', () => {
+    const inflow = new Inflow()
+    for (let ms = 0; ms < 10_000; ms += 10) {
+      inflow.note(ms)
+      expect(inflow.isStorm(ms)).toBe(false)
+    }
+  })
+})

@@ -1,0 +1,171 @@
+import { incidentsOf } from '../../core/alerts/delivery/events.ts'
+import { withoutParts } from '../../core/alerts/delivery/outcome.ts'
+import { acknowledged, summaryOf } from '../../core/alerts/incidents/incident.ts'
+import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
+import type { Delivery } from '../../core/alerts/types.ts'
+import { spell } from '../../core/phrase.ts'
+import { failure } from '../../core/result.ts'
+import type { AlertStore, Transacted } from '../../ports/alert-store.ts'
+import type { AlertAnswer, SilenceRequest } from '../../ports/alerting.ts'
+import { reviewNotificationsOf } from './grouping/notifications.ts'
+import { writeStep } from './intake/incidents.ts'
+import { addLines, type Ledger, type Work } from './ledger.ts'
+import type { AlertObservation, Setup } from './parts.ts'
+
+/** A person has it: what waits for a person's word goes no further. */
+export function acknowledge(work: Work, id: number, by: string, comment: string): AlertAnswer {
+  const [incident] = work.rows.incidents([id])
+  if (incident === undefined) return failure('unknown-alert', `There is no alert ${id}.`)
+  const what = summaryOf(incident)
+  if (incident.status !== 'firing') return failure('not-firing', `It does not fire any more: ${what}.`)
+  if (incident.acknowledged !== undefined) {
+    return answer('already-acknowledged', `${incident.acknowledged.by} has it already: ${what}.`)
+  }
+  writeStep(work, acknowledged(incident, by, comment, work.nowMs))
+  reviewNotificationsOf(work, id)
+  return answer('acknowledged', `Acknowledged: ${what}.`)
+}
+
+const MAX_SILENCE_MS = 366 * 86_400_000
+const MAX_MATCHERS = 50
+
+type Silenced = AlertAnswer & { readonly id?: number }
+
+/** From now on what matches is recorded and told to nobody. */
+export function silence(work: Work, { matchers, forMs, by, comment }: SilenceRequest): Silenced {
+  if (matchers.length === 0) return failure('invalid-matcher', 'A silence without a matcher would silence everything.')
+  if (matchers.length > MAX_MATCHERS)
+    return failure(
+      'invalid-matcher',
+      `A silence takes at most ${MAX_MATCHERS} matchers, and these are ${matchers.length}.`,
+    )
+  for (const text of matchers) {
+    const parsed = parseMatcher(text)
+    if (!parsed.ok) return failure('invalid-matcher', parsed.sentence)
+  }
+  if (!(forMs > 0 && forMs <= MAX_SILENCE_MS)) {
+    return failure('invalid-time', `A silence lasts longer than nothing and at most ${spell(MAX_SILENCE_MS)}.`)
+  }
+  const { rows, nowMs, hands } = work
+  const { id } = rows.insertSilence({ matchers, startsMs: nowMs, endsMs: nowMs + Math.round(forMs), by, comment })
+  work.after(() => hands.lookAgain('firing'))
+  const what = matchers.join(' and ')
+  return { ...answer('silenced', `What matches ${what} is told to nobody for ${spell(forMs)} (silence ${id}).`), id }
+}
+
+/** What it muted and still fires is told. */
+export function endSilence(work: Work, id: number, by: string): AlertAnswer {
+  const { rows, nowMs, hands } = work
+  const found = rows.silences(nowMs).find((each) => each.id === id && each.endsMs > nowMs)
+  if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it is over.`)
+  rows.updateSilence({ ...found, endsMs: nowMs })
+  work.after(() => hands.lookAgain('muted'))
+  return answer('silence-ended', `${by} ended silence ${id}: what it muted and still fires is told.`)
+}
+
+const MAX_REPLAYED = 10_000
+const REPLAY_PAGE = 200
+
+type ReplayParts = {
+  readonly store: AlertStore
+  readonly ledger: Ledger
+  readonly setup: Setup
+  readonly observe: (observation: AlertObservation) => void
+}
+
+/** Sends dead letters again: these, or all of a channel, or all. */
+export function replay(
+  parts: ReplayParts,
+  which: { readonly ids?: readonly number[]; readonly channel?: string },
+  by: string,
+): AlertAnswer {
+  const { setup } = parts
+  const { ids, channel } = which
+  if (channel !== undefined && !setup.isThere(channel)) {
+    return failure('unknown-channel', `There is no channel ${channel}.`)
+  }
+  const replayed = ids === undefined ? replayAll(parts, channel, by) : replaySome(parts, ids, channel, by)
+  if (typeof replayed !== 'number') return replayed
+  reportGone(parts)
+  if (replayed === 0) return failure('nothing-to-replay', 'There is no such dead letter whose channel is configured.')
+  const rest = replayed < MAX_REPLAYED ? '' : ' No more are taken at once: ask again for the rest.'
+  return answer('replayed', `${replayed} dead ${replayed === 1 ? 'letter is' : 'letters are'} on the way again.${rest}`)
+}
+
+function replaySome(
+  parts: ReplayParts,
+  ids: readonly number[],
+  channel: string | undefined,
+  by: string,
+): number | AlertAnswer {
+  const done = parts.ledger.run((work) => {
+    const letters = work.rows.deliveries(ids.slice(0, MAX_REPLAYED))
+    return replayLetters(
+      work,
+      letters.filter((letter) => channel === undefined || letter.channel === channel),
+      by,
+    )
+  })
+  return done.ok ? done.value : written(done)
+}
+
+function replayAll(parts: ReplayParts, channel: string | undefined, by: string): number | AlertAnswer {
+  const { ledger, store } = parts
+  let replayed = 0
+  let beforeId: number | undefined
+  for (let looked = 0; looked < MAX_REPLAYED; looked += REPLAY_PAGE) {
+    const letters: readonly Delivery[] = store.listDeliveries({
+      states: ['dead'],
+      limit: REPLAY_PAGE,
+      channel,
+      beforeId,
+    })
+    const done = ledger.run((work) => replayLetters(work, letters, by))
+    if (!done.ok) return written(done)
+    replayed += done.value
+    beforeId = letters.at(-1)?.id
+    if (letters.length < REPLAY_PAGE) break
+  }
+  return replayed
+}
+
+function reportGone(parts: ReplayParts): void {
+  for (const { channel, dead } of parts.store.queues()) {
+    if (dead > 0) continue
+    const sentence = `No dead letter of ${channel} is left.`
+    parts.observe({ code: 'dead-letter-gone', channel, sentence })
+  }
+}
+
+/** Puts dead letters back into their queues, to be told whole and as things are now. Answers how many. */
+function replayLetters(work: Work, letters: readonly Delivery[], by: string): number {
+  const { rows, nowMs, setup } = work
+  let count = 0
+  for (const { id } of letters) {
+    const [letter] = rows.deliveries([id])
+    if (letter?.state !== 'dead' || !setup.isThere(letter.channel)) continue
+    rows.updateDelivery({
+      // Who has it already is not told again.
+      ...(letter.deliveredMs === undefined ? withoutParts(letter) : letter),
+      state: 'queued',
+      dueMs: nowMs,
+      expiresMs: nowMs + setup.policy.expireAfterMs,
+      attempts: 0,
+      plain: false,
+    })
+    const sentence = `${by} put it back into the queue of ${letter.channel}.`
+    addLines(work, incidentsOf(rows.deliveryEvents(id)), [{ kind: 'note', sentence }])
+    work.after(() => work.hands.wakeChannel(letter.channel, true))
+    count += 1
+  }
+  return count
+}
+
+function answer(code: string, sentence: string): AlertAnswer {
+  return { ok: true, code, sentence }
+}
+
+/** What an order came to, or why it could not be written. */
+export function written<T extends AlertAnswer>(done: Transacted<T>): T | AlertAnswer {
+  return done.ok ? done.value : failure('store-unavailable', `It could not be written: ${done.sentence}`)
+}
