@@ -39,7 +39,7 @@ export interface AlertRows {
   /** Those of source `own` that fire, about this host or device. */
   ownIncidentsAbout(about: { readonly host?: string; readonly device?: string }): readonly Incident[]
   mutedIncidents(afterId: number, limit: number): readonly Incident[]
-  /** Firing, told, neither acknowledged nor muted, and due to be told again. */
+  /** Firing, sent, neither acknowledged nor muted, and due to be sent again. */
   remindersDue(nowMs: number, limit: number): readonly Incident[]
   insertIncident(incident: Fresh<Incident>): Incident
   updateIncident(incident: Incident): void
@@ -47,7 +47,7 @@ export interface AlertRows {
   /** The newest `limit` lines, oldest first. */
   timeline(incident: number, limit: number): readonly TimelineEntry[]
   /** How many firing incidents are muted by this one. */
-  foldedInto(incident: number): number
+  countInhibitedBy(incident: number): number
 
   /** Those that have not ended before `nowMs`. */
   silences(nowMs: number): readonly Silence[]
@@ -89,13 +89,13 @@ export interface AlertRows {
   queuedAbout(channel: string, incidents: readonly number[], except: number, limit: number): readonly Delivery[]
   /**
    * Takes the events of these incidents out of a queued delivery; answers how many events it has left. `into`: the
-   * delivery that tells them now, so that `keyState` knows where they stand; without it they count as `unknown`.
+   * delivery that covers them now, so that `keyState` knows where they stand; without it they count as `unknown`.
    */
   removeDeliveryEvents(delivery: number, incidents: readonly number[], into?: number): number
   /** Queued ones that have expired. */
   expiredDeliveries(nowMs: number, limit: number): readonly Delivery[]
   /**
-   * What became of a key on one channel: the state of the delivery that tells it there, `dropped` where it was told
+   * What became of a key on one channel: the state of the delivery that sends it there, `dropped` where it was sent
    * elsewhere; undefined where the channel was never to have it.
    */
   keyOn(channel: string, key: string): Delivery['state'] | undefined
@@ -116,11 +116,11 @@ export interface AlertRows {
   /** After the wall clock jumped: moves every time of rows written since `sinceMs` by the old clock. */
   shiftTimes(sinceMs: number, byMs: number): void
   /** Whatever is due further ahead than it can rightly be is due now: a clock that stood wrong must not hold it back. */
-  clampDue(nowMs: number, most: MostAhead): void
+  clampDue(nowMs: number, max: MaxAhead): void
 }
 
 /** How far ahead of now each can rightly be due, in milliseconds. */
-export type MostAhead = {
+export type MaxAhead = {
   readonly deliveryMs: number
   /** Events that wait for their group or for the other relay. */
   readonly heldMs: number

@@ -35,7 +35,7 @@ export type DrillReport = {
   readonly legs: readonly LegResult[]
 }
 
-/** One of several servers behind a channel that all have to be told. `awaySinceMs`: wall clock. */
+/** One of several servers behind a channel that all get every alert. `awaySinceMs`: wall clock. */
 export type ServerStatus = {
   readonly name: string
   readonly awaySinceMs?: number
@@ -132,10 +132,10 @@ export type HookGate = {
 export interface HeartbeatsIn {
   /** Undefined where none of this name is expected. */
   take(name: string, beat: HeartbeatIn, atWallMs: number): AlertAnswer | undefined
-  /** An alert that is expected as a sign of life (Alertmanager's `Watchdog`) is taken as one, and told to nobody. */
+  /** An alert that is expected as a sign of life (Alertmanager's `Watchdog`) is taken as one, and sent to nobody. */
   takesAlert(update: AlertUpdate, atWallMs: number): boolean
   status(): readonly HeartbeatInStatus[]
 }
 
-/** Whether the watchdog may say of itself that all is well, and if not, why: sentences without secrets. */
+/** Whether the watchdog may report itself healthy, and if not, why: sentences without secrets. */
 export type Proof = { readonly well: boolean; readonly reasons: readonly string[] }

@@ -9,12 +9,12 @@ export type CommitOutcome = Result<unknown, CodedFailure>
 export interface Journal {
   /** Everything durable, as it was at the last commit. */
   load(): Snapshot
-  /** Writes the durable changes, the told events and what goes to the alerts' inbox in one transaction. */
-  commit(changes: readonly Change[], told: readonly Event[], incoming?: readonly Incoming[]): CommitOutcome
+  /** Writes the durable changes, the events and what goes to the alerts' inbox in one transaction. */
+  commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly Incoming[]): CommitOutcome
   close(): void
 }
 
-/** One durable mark outside the database: an OFF of ours that owes an ON. */
+/** One durable record outside the database: an OFF of the watchdog that owes an ON. */
 export type Breadcrumb = {
   readonly intent: string
   readonly target: string
@@ -33,6 +33,6 @@ export interface Breadcrumbs {
   /** Written and fsynced, file and directory, before it answers. */
   put(breadcrumb: Breadcrumb): CommitOutcome
   remove(operation: string): CommitOutcome
-  /** Readable marks; unreadable files are reported by name and left where they are. */
+  /** Readable breadcrumbs; unreadable files are reported by name and left where they are. */
   list(): { readonly marks: readonly Breadcrumb[]; readonly unreadable: readonly string[] }
 }

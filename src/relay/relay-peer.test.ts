@@ -88,7 +88,7 @@ describe('the other relay', () => {
       'unreachable',
       ((_, answer) => answer.writeHead(200, { 'content-length': 99 }).write('{')) as RequestListener,
     ],
-  ])('that answers with %s has told nothing', async (_, code, listener) => {
+  ])('that answers with %s has said nothing', async (_, code, listener) => {
     const peer = await stranger((incoming, answer) => {
       listener(incoming, answer)
       if (code === 'unreachable') setImmediate(() => answer.destroy())
@@ -104,10 +104,10 @@ describe('the other relay', () => {
   it('that is away, hangs, or is given up on, never throws', async () => {
     expect(await peerAt('http://127.0.0.1:1').ask(['a'], NEVER)).toMatchObject({ ok: false, code: 'unreachable' })
     expect(await peerAt('nonsense').ask(['a'], NEVER)).toMatchObject({ ok: false, code: 'unreachable' })
-    const silent = createSocket((socket) => socket.resume().on('error', () => {}))
-    await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve))
-    closing.push(() => new Promise((resolve) => silent.close(resolve)))
-    const peer = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`
+    const unresponsive = createSocket((socket) => socket.resume().on('error', () => {}))
+    await new Promise<void>((resolve) => unresponsive.listen(0, '127.0.0.1', resolve))
+    closing.push(() => new Promise((resolve) => unresponsive.close(resolve)))
+    const peer = `http://127.0.0.1:${(unresponsive.address() as AddressInfo).port}`
     expect(await peerAt(peer, RELAY_TOKEN, 50).ask(['a'], NEVER)).toMatchObject({ ok: false, code: 'timeout' })
     const stop = new AbortController()
     const asked = peerAt(peer).ask(['a'], stop.signal)

@@ -1,5 +1,7 @@
 import { HOOKS, MAX_RELAY_KEYS, relayAnswer } from '../api/hooks.ts'
 import { type Revealable, SecretMissing } from '../config/secret.ts'
+import { parseJson } from '../core/json.ts'
+import { failure } from '../core/result.ts'
 import { type HttpAnswer, httpCall } from '../http-client/call.ts'
 import type { KeyState, RelayAnswer, RelayPeer } from '../ports/relay-peer.ts'
 import type { Pinning } from '../tls/pinning.ts'
@@ -16,7 +18,7 @@ export type RelaySettings = {
 
 const TIMEOUT_MS = 5_000
 
-/** Asks the other relay by `POST /relay/states`. A relay that cannot be asked, or answers oddly, has told nothing. */
+/** Asks the other relay by `POST /relay/states`. A relay that cannot be asked, or answers oddly, has said nothing. */
 export function relayPeer(settings: RelaySettings): RelayPeer {
   return { ask: (keys, signal) => askAll(settings, [...new Set(keys)], signal) }
 }
@@ -38,7 +40,7 @@ async function ask(settings: RelaySettings, keys: readonly string[], signal: Abo
   try {
     authorization = `Bearer ${token.reveal()}`
   } catch (error) {
-    if (error instanceof SecretMissing) return no('secret-missing', error.message)
+    if (error instanceof SecretMissing) return failure('secret-missing', error.message)
     throw error
   }
   const answer = await httpCall({
@@ -49,30 +51,22 @@ async function ask(settings: RelaySettings, keys: readonly string[], signal: Abo
     signal,
     tls,
   })
-  return answer.ok ? readAnswer(answer, keys) : no(answer.code, answer.sentence)
+  return answer.ok ? readAnswer(answer, keys) : failure(answer.code, answer.sentence)
 }
 
 function readAnswer({ status, text }: HttpAnswer, keys: readonly string[]): RelayAnswer {
   if (status === 401 || status === 403) {
-    return no('credentials-refused', 'it does not take our token: both relays need the same one')
+    return failure('credentials-refused', 'it refuses the token: both relays need the same one')
   }
-  if (status === 404) return no('not-found', 'it has no relay configured, or is another program')
-  if (status >= 500) return no('server-error', `it answered ${status}`)
-  if (status !== 200) return no('rejected', `it answered ${status}`)
-  let body: unknown
-  try {
-    body = JSON.parse(text)
-  } catch {
-    return no('malformed-answer', 'its answer is not JSON')
-  }
+  if (status === 404) return failure('not-found', 'it has no relay configured, or is another program')
+  if (status >= 500) return failure('server-error', `it answered ${status}`)
+  if (status !== 200) return failure('rejected', `it answered ${status}`)
+  const body = parseJson(text)
+  if (body === undefined) return failure('malformed-answer', 'its answer is not JSON')
   const parsed = relayAnswer.safeParse(body)
-  if (!parsed.success) return no('malformed-answer', 'its answer is no answer of a relay')
+  if (!parsed.success) return failure('malformed-answer', 'its answer is not that of a relay')
   const { states } = parsed.data
   // Only what was asked for: an answer is from outside, and a key that is missing in it is not known there.
-  const told = keys.map((key) => [key, Object.hasOwn(states, key) ? (states[key] as KeyState) : 'unknown'] as const)
-  return { ok: true, states: Object.fromEntries(told) }
-}
-
-function no(code: string, sentence: string): RelayAnswer {
-  return { ok: false, code, sentence }
+  const answered = keys.map((key) => [key, Object.hasOwn(states, key) ? (states[key] as KeyState) : 'unknown'] as const)
+  return { ok: true, states: Object.fromEntries(answered) }
 }

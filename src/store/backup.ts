@@ -2,10 +2,11 @@ import { randomBytes } from 'node:crypto'
 import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync, rmSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { backup, DatabaseSync } from 'node:sqlite'
-import { failure, failureOf, type StoreFailure } from './failure.ts'
+import { failure } from '../core/result.ts'
+import { failureOf, type StoreFailure, type StoreResult } from './failure.ts'
 import { syncDirectory } from './state-directory.ts'
 
-export type BackupOutcome = { readonly ok: true; readonly file: string } | StoreFailure
+export type BackupOutcome = StoreResult<{ file: string }>
 
 /**
  * Copies the state to the new file `file` (0640) by SQLite's backup API, as it is at one moment, while commits go on.
@@ -24,7 +25,7 @@ export async function backupTo(database: DatabaseSync, file: string): Promise<Ba
   try {
     await backup(database, draft)
     const trouble = troubleIn(draft)
-    if (trouble !== undefined) return failure('corrupt', `The backup ${target} was given up: ${trouble}.`)
+    if (trouble !== undefined) return failure('corrupt', `The backup ${target} failed its integrity check: ${trouble}.`)
     return place(draft, target)
   } catch (error) {
     return failureOf(error, `The backup ${target} cannot be written`)

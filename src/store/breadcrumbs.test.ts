@@ -19,12 +19,12 @@ afterEach(() => removeDirectory(directory))
 const names = () => readdirSync(folder)
 
 describe('breadcrumbs', () => {
-  test('nothing there is no mark', () => {
+  test('an empty directory has no breadcrumbs', () => {
     expect(marks.list()).toEqual({ marks: [], unreadable: [] })
     expect(marks.remove('i1')).toEqual({ ok: true })
   })
 
-  test('what is put is listed by another process, and removed by intent', () => {
+  test('what is put is listed by another process, and removed by operation', () => {
     const all = [
       breadcrumb({ outlet: '0', deviceId: '8006AB' }),
       breadcrumb({ outlet: '1' }),
@@ -76,7 +76,7 @@ describe('breadcrumbs', () => {
     expect(names()).toEqual(unreadable)
   })
 
-  test('a mark under another name is honoured and removed all the same', () => {
+  test('a breadcrumb under another name is honoured and removed all the same', () => {
     marks.put(breadcrumb())
     renameSync(join(folder, names()[0] as string), join(folder, 'restored by hand.json'))
     expect(marks.list().marks).toEqual([breadcrumb()])
@@ -84,7 +84,7 @@ describe('breadcrumbs', () => {
     expect(names()).toEqual([])
   })
 
-  test('a mark that could not be read back is refused', () => {
+  test('a breadcrumb that could not be read back is refused', () => {
     expect(marks.put(breadcrumb({ offAtMonoMs: Number.NaN }))).toMatchObject({ ok: false, code: 'invalid' })
     expect(marks.list()).toEqual({ marks: [], unreadable: [] })
   })
@@ -98,7 +98,7 @@ describe('breadcrumbs', () => {
     expect(marks.put(breadcrumb())).toEqual({ ok: true })
   })
 
-  test('a failed put keeps the mark that was there', () => {
+  test('a failed put keeps the breadcrumb that was there', () => {
     marks.put(breadcrumb())
     mkdirSync(join(folder, `.${names()[0]}.draft`))
     expect(marks.put(breadcrumb({ reason: 'second' })).ok).toBe(false)

@@ -13,12 +13,13 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
+import { failure } from '../core/result.ts'
 import type { Breadcrumb, Breadcrumbs, CommitOutcome } from '../ports/journal.ts'
-import { failure, failureOf } from './failure.ts'
+import { failureOf } from './failure.ts'
 import { renewIds } from './former-ids.ts'
 import { ensureDirectory, syncDirectory } from './state-directory.ts'
 
-const markSchema = z.looseObject({
+const breadcrumbSchema = z.looseObject({
   intent: z.string(),
   target: z.string(),
   device: z.string(),
@@ -31,27 +32,27 @@ const markSchema = z.looseObject({
   holdMs: z.number(),
 })
 
-/** More than any mark of ours. */
-const MAX_MARK_BYTES = 64 * 1024
-/** In a folder of more, a mark that is paid is looked for by its name only, and not in each file. */
+/** More than any breadcrumb takes. */
+const MAX_BREADCRUMB_BYTES = 64 * 1024
+/** In a folder of more, a breadcrumb that is paid is looked for by its name only, and not in each file. */
 const MAX_SEARCHED = 1_000
 
 /** The folder itself, for whoever finds more in it than can be read in one go. */
 export interface MarkFolder extends Breadcrumbs {
   readonly folder: string
-  /** Of all that should be a mark. */
+  /** Of all that should be a breadcrumb. */
   names(): readonly string[]
   /** Undefined where it is gone or cannot be read. */
   read(name: string): Breadcrumb | undefined
-  /** The highest number in the plans' ids of these names. */
+  /** The highest number in the ids of the power operations of these names. */
   lastId(names: readonly string[]): number
   /** Whether something is owed; where there are very many files, that is taken for granted. */
   owes(): boolean
 }
 
 /**
- * The marks in `breadcrumbs/` of the state directory: one JSON file for each intent and outlet, independent of the
- * database. A mark is complete under its name or not there at all; what a power cut left of one that was being written
+ * The breadcrumbs in `breadcrumbs/` of the state directory: one JSON file for each operation and outlet, independent of the
+ * database. A breadcrumb is complete under its name or not there at all; what a power cut left of one that was being written
  * bears a temporary name and means nothing, because no OFF was sent.
  */
 export function breadcrumbsIn(stateDirectory: string): MarkFolder {
@@ -60,7 +61,7 @@ export function breadcrumbsIn(stateDirectory: string): MarkFolder {
   const places = new Map<string, Set<string>>()
   return {
     folder,
-    put: (mark) => put(stateDirectory, folder, mark),
+    put: (breadcrumb) => put(stateDirectory, folder, breadcrumb),
     remove(operation) {
       const known = places.get(operation)
       places.delete(operation)
@@ -69,9 +70,10 @@ export function breadcrumbsIn(stateDirectory: string): MarkFolder {
     list: () => list(folder),
     names: () => namesIn(folder) ?? [],
     read(name) {
-      const mark = read(folder, name)
-      if (mark !== undefined) places.set(mark.intent, (places.get(mark.intent) ?? new Set()).add(name))
-      return mark
+      const breadcrumb = read(folder, name)
+      if (breadcrumb !== undefined)
+        places.set(breadcrumb.intent, (places.get(breadcrumb.intent) ?? new Set()).add(name))
+      return breadcrumb
     },
     lastId: (names) =>
       names.reduce((last, name) => Math.max(last, Number(/^i-.*-(\d{1,15})\./.exec(name)?.[1] ?? 0)), 0),
@@ -83,26 +85,26 @@ export function breadcrumbsIn(stateDirectory: string): MarkFolder {
 }
 
 /**
- * Names made of letters and digits only, whatever the configuration calls its devices; `.` ends the intent's part, so
- * that no intent's name begins with another's.
+ * Names made of letters and digits only, whatever the configuration calls its devices; `.` ends the operation's part, so
+ * that no operation's name begins with another's.
  */
 function operationPart(operation: string): string {
   return /^[A-Za-z0-9_-]{1,80}$/.test(operation) ? `i-${operation}.` : `h-${digest(operation)}.`
 }
 
-function fileName(mark: Breadcrumb): string {
-  return `${operationPart(mark.intent)}${digest(JSON.stringify([mark.device, mark.outlet]))}.json`
+function fileName(breadcrumb: Breadcrumb): string {
+  return `${operationPart(breadcrumb.intent)}${digest(JSON.stringify([breadcrumb.device, breadcrumb.outlet]))}.json`
 }
 
 function digest(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 32)
 }
 
-/** A mark that was there stays whole if the new one cannot be written: it may stand for an OFF that was sent. */
-function put(stateDirectory: string, folder: string, mark: Breadcrumb): CommitOutcome {
-  const what = `The breadcrumb of ${mark.device} outlet ${mark.outlet} cannot be written`
-  if (!markSchema.safeParse(mark).success) return failure('invalid', `${what}: it could not be read back.`)
-  const name = fileName(mark)
+/** A breadcrumb that was there stays whole if the new one cannot be written: it may stand for an OFF that was sent. */
+function put(stateDirectory: string, folder: string, breadcrumb: Breadcrumb): CommitOutcome {
+  const what = `The breadcrumb of ${breadcrumb.device} outlet ${breadcrumb.outlet} cannot be written`
+  if (!breadcrumbSchema.safeParse(breadcrumb).success) return failure('invalid', `${what}: it could not be read back.`)
+  const name = fileName(breadcrumb)
   const draft = join(folder, `.${name}.draft`)
   try {
     ensureDirectory(folder)
@@ -110,7 +112,7 @@ function put(stateDirectory: string, folder: string, mark: Breadcrumb): CommitOu
     syncDirectory(stateDirectory)
     const fd = openSync(draft, 'w', 0o640)
     try {
-      writeFileSync(fd, `${JSON.stringify(mark)}\n`)
+      writeFileSync(fd, `${JSON.stringify(breadcrumb)}\n`)
       fsyncSync(fd)
     } finally {
       closeSync(fd)
@@ -128,7 +130,7 @@ function tryRemove(file: string): void {
   try {
     rmSync(file, { force: true })
   } catch {
-    // Drafts mean nothing; the next mark of this name replaces it.
+    // Drafts mean nothing; the next breadcrumb of this name replaces it.
   }
 }
 
@@ -147,7 +149,7 @@ function remove(folder: string, operation: string): CommitOutcome {
       ours.map(({ name }) => name),
     )
   } catch (error) {
-    return failureOf(error, `The breadcrumbs of intent ${operation} cannot be removed`)
+    return failureOf(error, `The breadcrumbs of power operation ${operation} cannot be removed`)
   }
 }
 
@@ -157,7 +159,7 @@ function removeFiles(folder: string, operation: string, names: readonly string[]
     if (names.length > 0) syncDirectory(folder)
     return { ok: true }
   } catch (error) {
-    return failureOf(error, `The breadcrumbs of intent ${operation} cannot be removed`)
+    return failureOf(error, `The breadcrumbs of power operation ${operation} cannot be removed`)
   }
 }
 
@@ -167,9 +169,9 @@ function list(folder: string): ReturnType<Breadcrumbs['list']> {
   const names = namesIn(folder)
   if (names === undefined) return { marks, unreadable: [folder] }
   for (const name of names) {
-    const mark = read(folder, name)
-    if (mark === undefined) unreadable.push(name)
-    else marks.push(mark)
+    const breadcrumb = read(folder, name)
+    if (breadcrumb === undefined) unreadable.push(name)
+    else marks.push(breadcrumb)
   }
   return { marks, unreadable }
 }
@@ -193,7 +195,7 @@ function entries(folder: string): Dirent[] {
   }
 }
 
-/** The former id in a mark is not to stay there; what it means does not hang on that. */
+/** The former id in a breadcrumb is not to stay there; what it means does not depend on that. */
 function tryToReplace(file: string, draft: string, text: string): void {
   try {
     writeFileSync(draft, text, { mode: 0o640, flush: true })
@@ -203,16 +205,16 @@ function tryToReplace(file: string, draft: string, text: string): void {
   }
 }
 
-/** Undefined where it is no mark: damaged, too long, or (a pipe would wait for ever) no plain file. */
+/** Undefined where it is not a breadcrumb: damaged, too long, or (a pipe would wait for ever) not a plain file. */
 function read(folder: string, name: string): Breadcrumb | undefined {
   const file = join(folder, name)
   try {
     const stat = statSync(file)
-    if (!stat.isFile() || stat.size > MAX_MARK_BYTES) return undefined
+    if (!stat.isFile() || stat.size > MAX_BREADCRUMB_BYTES) return undefined
     const text = readFileSync(file, 'utf8')
     const renewed = renewIds(text)
     if (renewed !== text) tryToReplace(file, join(folder, `.${name}.draft`), renewed)
-    const parsed = markSchema.safeParse(JSON.parse(renewed))
+    const parsed = breadcrumbSchema.safeParse(JSON.parse(renewed))
     return parsed.success ? parsed.data : undefined
   } catch {
     return undefined

@@ -9,7 +9,7 @@ const CLOCK_TOLERANCE_MS = 60_000
 export class EvenClock {
   #evenSince: At | undefined
 
-  /** To be asked regularly: it knows only what it was told. */
+  /** To be asked regularly: it knows only the times that it was given. */
   isEven(now: At): boolean {
     const since = this.#evenSince
     const jumped =

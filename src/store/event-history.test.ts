@@ -25,7 +25,7 @@ function sentences(query: Partial<EventQuery> = {}): string[] {
   return answer.events.map((event) => event.sentence)
 }
 
-describe('what is told is found again', () => {
+describe('what is reported is found again', () => {
   test('with every field, newest first', () => {
     const full: Event = {
       code: 'refused',
@@ -130,7 +130,7 @@ describe('retention', () => {
     expect(sentences()).toHaveLength(11)
   })
 
-  test('what was told while the clock stood in 1970 goes with its neighbours', () => {
+  test('what was reported while the clock stood in 1970 goes with its neighbours', () => {
     many(3, atOf(-100 * DAY))
     many(2, atOf(-1 * DAY))
     many(4, { wallMs: 5_000, bootId: 'b', monoMs: 5 })

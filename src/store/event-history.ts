@@ -1,8 +1,9 @@
 import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 'node:sqlite'
 import type { EventCode, Severity } from '../core/codes.ts'
+import { parseJson } from '../core/json.ts'
 import type { Event } from '../core/state/types.ts'
 
-/** A told event with its place in the history: a higher id was told later, whatever the clocks said. */
+/** An event with its place in the history: a higher id came later, whatever the clocks said. */
 export type StoredEvent = Event & { readonly id: number }
 
 /** Every field narrows the answer. Times compare with the wall clock as it was: from `since`, up to before `until`. */
@@ -68,16 +69,12 @@ function eventOf(row: Record<string, SQLOutputValue>): StoredEvent {
 }
 
 function guardsOf(json: string): string[] {
-  try {
-    const guards: unknown = JSON.parse(json)
-    return Array.isArray(guards) ? guards.map(String) : [json]
-  } catch {
-    // One damaged list must not hide the rest of the history.
-    return [json]
-  }
+  const guards = parseJson(json)
+  // One damaged list must not hide the rest of the history.
+  return Array.isArray(guards) ? guards.map(String) : [json]
 }
 
-/** Appends told events inside the caller's transaction. Throws SQLite's error. */
+/** Appends events inside the caller's transaction. Throws SQLite's error. */
 export class EventWriter {
   readonly #insert: StatementSync
 
@@ -87,8 +84,8 @@ export class EventWriter {
     )
   }
 
-  append(told: readonly Event[]): void {
-    for (const one of told) {
+  append(events: readonly Event[]): void {
+    for (const one of events) {
       this.#insert.run(
         one.at.wallMs,
         one.at.bootId,

@@ -1,4 +1,5 @@
 import type { CodedFailure } from '../core/result.ts'
+import { failure, type Result } from '../core/result.ts'
 
 /**
  * Why the state could not be opened, read or written.
@@ -30,9 +31,7 @@ export type StoreFailureCode =
 
 export type StoreFailure = CodedFailure<StoreFailureCode>
 
-export function failure(code: StoreFailureCode, sentence: string): StoreFailure {
-  return { ok: false, code, sentence }
-}
+export type StoreResult<Value = unknown> = Result<Value, StoreFailure>
 
 /**
  * An error of SQLite or of the file system as a value. `what` begins the sentence: `The state cannot be written`.

@@ -2,11 +2,11 @@ import type { DatabaseSync } from 'node:sqlite'
 import { withoutConfiguredWords } from '../process/configured-words.ts'
 
 /** What a text holds that may hold a former id. */
-const TELLING = ['command [', 'fence_'] as const
+const FORMER_ID_SIGNS = ['command [', 'fence_'] as const
 
 /** Replaces the former ids in a value of a column, also inside the JSON that it may be. */
 export function renewIds(text: string): string {
-  if (!TELLING.some((word) => text.includes(word))) return text
+  if (!FORMER_ID_SIGNS.some((word) => text.includes(word))) return text
   if (!/^\s*[[{"]/.test(text)) return withoutConfiguredWords(text)
   try {
     return JSON.stringify(renewIn(JSON.parse(text)))
@@ -23,8 +23,8 @@ function renewIn(value: unknown): unknown {
 }
 
 /**
- * Earlier versions gave a command as a power device an id of all its words, a password among them, and told it in
- * events and alerts. They are replaced in every text of `tables`, and the file is written anew, since SQLite leaves what
+ * Earlier versions gave a command as a power device an id of all its words, a password among them, and showed it in
+ * events and alerts. They are replaced in every text of `tables`, and the file is written again, since SQLite leaves what
  * was replaced in its free pages. Throws SQLite's error.
  */
 export function forgetFormerIds(database: DatabaseSync, tables: readonly string[]): void {
@@ -44,7 +44,7 @@ export function forgetFormerIds(database: DatabaseSync, tables: readonly string[
 }
 
 function renewColumn(database: DatabaseSync, table: string, column: string): number {
-  const found = TELLING.map((word) => `instr("${column}", '${word}') > 0`).join(' or ')
+  const found = FORMER_ID_SIGNS.map((word) => `instr("${column}", '${word}') > 0`).join(' or ')
   const texts = database
     .prepare(`select distinct "${column}" as text from "${table}" where typeof("${column}") = 'text' and (${found})`)
     .all()

@@ -52,19 +52,23 @@ const put = <C extends Change['collection']>(collection: C, value: fc.Arbitrary<
   fc.record({ collection: fc.constant(collection), key, value: optional(value) }) as unknown as fc.Arbitrary<Change>
 const change = fc.oneof(put('hosts', host), put('claims', request), put('commands', command), put('pins', pin))
 
-type Step = { readonly changes: Change[]; readonly told: number; readonly next: 'go on' | 'restart' | 'crash' | 'fail' }
+type Step = {
+  readonly changes: Change[]
+  readonly events: number
+  readonly next: 'go on' | 'restart' | 'crash' | 'fail'
+}
 const step: fc.Arbitrary<Step> = fc.record({
   changes: fc.array(change, { maxLength: 6 }),
-  told: fc.nat(3),
+  events: fc.nat(3),
   next: fc.constantFrom('go on' as const, 'go on' as const, 'restart' as const, 'crash' as const, 'fail' as const),
 })
 
-/** The same fold, in memory. */
+/** The same changes, applied in memory. */
 class Model {
   readonly collections = new Map<string, Map<string, unknown>>()
   sentences: string[] = []
 
-  fold(changes: readonly Change[], happenings: readonly Event[]): void {
+  apply(changes: readonly Change[], happenings: readonly Event[]): void {
     for (const { collection, key: name, value } of changes) {
       const rows = this.collections.get(collection) ?? new Map()
       this.collections.set(collection, rows)
@@ -99,14 +103,14 @@ test('whatever was committed is what is loaded, through restarts, crashes and fa
       let store = openOrFail(directory)
       const model = new Model()
       try {
-        for (const [index, { changes, told: count, next }] of steps.entries()) {
+        for (const [index, { changes, events: count, next }] of steps.entries()) {
           const happenings = Array.from({ length: count }, (_, nth) => told(`${index}.${nth}`))
           if (next === 'fail') {
             const bad = told('never', { at: { wallMs: Number.NaN, bootId: 'b', monoMs: 0 } })
             expect(store.commit(changes, [...happenings, bad]).ok).toBe(false)
           } else {
             expect(store.commit(changes, happenings)).toEqual({ ok: true })
-            model.fold(changes, happenings)
+            model.apply(changes, happenings)
           }
           if (next === 'crash') {
             const copy = copyOf(directory, join(root, `${index + 1}`))

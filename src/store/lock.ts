@@ -1,7 +1,8 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { failure, failureOf, type StoreFailure } from './failure.ts'
+import { failure, type Result } from '../core/result.ts'
+import { failureOf, type StoreFailure } from './failure.ts'
 import { prepareDirectory } from './state-directory.ts'
 
 export type StateLock = {
@@ -9,9 +10,8 @@ export type StateLock = {
   release(): void
 }
 
-export type LockOutcome =
-  | { readonly ok: true; readonly lock: StateLock }
-  | (StoreFailure & { /** Of the instance that has it, where known. */ readonly pid?: number })
+/** `pid`: of the instance that has the lock, where known. */
+export type LockOutcome = Result<{ lock: StateLock }, StoreFailure & { readonly pid?: number }>
 
 /** Two instances that start in the same moment each step back once; then one of them gets through. */
 const CONTENTION_MS = 500
@@ -60,7 +60,10 @@ function lockOf(database: DatabaseSync, pidFile: string): StateLock {
 
 function refusal(why: StoreFailure, directory: string, lockFile: string, pidFile: string): LockOutcome {
   if (why.code === 'corrupt') {
-    return failure('corrupt', `The lock ${lockFile} is not ours: it should be empty. Remove it if no watchdog runs.`)
+    return failure(
+      'corrupt',
+      `The lock ${lockFile} was not made by the watchdog: it should be empty. Remove it if no watchdog is running.`,
+    )
   }
   if (why.code !== 'in-use') return why
   const pid = readPid(pidFile)

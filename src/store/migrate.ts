@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
-import { failure, failureOf, type StoreFailure } from './failure.ts'
+import { failure } from '../core/result.ts'
+import { failureOf, type StoreResult } from './failure.ts'
 
 /** One numbered file of SQL: `0001-state.sql` brings the schema to version 1. */
 export type Migration = { readonly version: number; readonly name: string; readonly sql: string }
@@ -32,7 +33,7 @@ export function schemaVersion(database: DatabaseSync): SchemaVersion {
 }
 
 /** Whether this program may use the file: ours, and no newer than what we know. */
-export function acceptSchema(file: string, found: SchemaVersion, newest: number): { readonly ok: true } | StoreFailure {
+export function acceptSchema(file: string, found: SchemaVersion, newest: number): StoreResult {
   if (found.applicationId !== APPLICATION_ID) {
     return failure('foreign', `${file} is a database of another program: it is left as it is.`)
   }
@@ -44,10 +45,7 @@ export function acceptSchema(file: string, found: SchemaVersion, newest: number)
 }
 
 /** Brings the schema up to date, each migration in a transaction of its own: an interrupted one leaves no trace. */
-export function migrate(
-  database: DatabaseSync,
-  migrations: readonly Migration[],
-): { readonly ok: true } | StoreFailure {
+export function migrate(database: DatabaseSync, migrations: readonly Migration[]): StoreResult {
   for (const { version, name, sql } of migrations) {
     try {
       if (schemaVersion(database).version >= version) continue

@@ -1,24 +1,25 @@
 import { accessSync, constants, statSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
+import { failure } from '../core/result.ts'
 import type { Snapshot } from '../core/state/types.ts'
 import { type BackupOutcome, backupTo } from './backup.ts'
 import { readSnapshot } from './entities.ts'
 import { type EventQuery, readEvents } from './event-history.ts'
-import { failure, failureOf, type StoreFailure } from './failure.ts'
+import { failureOf, type StoreFailure, type StoreResult } from './failure.ts'
 import { acceptSchema, type Migration, schemaVersion, shippedMigrations } from './migrate.ts'
 import { stateFile } from './state-directory.ts'
 import type { EventsOutcome } from './store.ts'
 
 /** A state that no daemon has, for looking at and copying. Nothing in it is changed. */
 export type OfflineState = {
-  load(): { readonly ok: true; readonly snapshot: Snapshot } | StoreFailure
+  load(): StoreResult<{ snapshot: Snapshot }>
   events(query: EventQuery): EventsOutcome
   backup(file: string): Promise<BackupOutcome>
   close(): void
 }
 
-export type OfflineOpening = { readonly ok: true; readonly state: OfflineState } | StoreFailure
+export type OfflineOpening = StoreResult<{ state: OfflineState }>
 
 /**
  * Opens the state in `directory` for reading only. Refused while a daemon has it (`in-use`): that one answers over its
@@ -66,17 +67,16 @@ function writable(file: string): boolean {
   }
 }
 
-function check(
-  database: DatabaseSync,
-  file: string,
-  migrations: readonly Migration[],
-): { readonly ok: true } | StoreFailure {
+function check(database: DatabaseSync, file: string, migrations: readonly Migration[]): StoreResult {
   const newest = migrations.at(-1)?.version ?? 0
   const found = schemaVersion(database)
   const accepted = acceptSchema(file, found, newest)
   if (!accepted.ok) return accepted
   if (found.version < newest) {
-    return failure('older-schema', `The state in ${file} is of an older version: start the watchdog once to update it.`)
+    return failure(
+      'older-schema',
+      `The state in ${file} is from an older version: start the watchdog once to update it.`,
+    )
   }
   const trouble = database.prepare('pragma quick_check(1)').get()?.quick_check
   return trouble === 'ok' ? { ok: true } : failure('corrupt', `The state file ${file} is damaged: ${trouble}.`)

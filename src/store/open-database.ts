@@ -1,14 +1,13 @@
 import { closeSync, fsyncSync, openSync, renameSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { failure, failureOf, type StoreFailure } from './failure.ts'
+import { failure, type Result } from '../core/result.ts'
+import { failureOf, type StoreFailure, type StoreResult } from './failure.ts'
 import { acceptSchema, type Migration, migrate, schemaVersion } from './migrate.ts'
 import { syncDirectory } from './state-directory.ts'
 
-export type DatabaseOpening =
-  | { readonly ok: true; readonly database: DatabaseSync }
-  /** `damaged`: still open, so that SQLite does not tidy up (and alter) what is about to be moved aside. */
-  | (StoreFailure & { readonly damaged?: DatabaseSync })
+/** `damaged`: still open, so that SQLite does not tidy up (and alter) what is about to be moved aside. */
+export type DatabaseOpening = Result<{ database: DatabaseSync }, StoreFailure & { readonly damaged?: DatabaseSync }>
 
 /** Those of the newest schema. */
 export const TABLES = [
@@ -64,11 +63,7 @@ function close(database: DatabaseSync | undefined, why: StoreFailure): DatabaseO
   return why
 }
 
-function check(
-  database: DatabaseSync,
-  file: string,
-  migrations: readonly Migration[],
-): { readonly ok: true } | StoreFailure {
+function check(database: DatabaseSync, file: string, migrations: readonly Migration[]): StoreResult {
   const found = schemaVersion(database)
   const trouble = database
     .prepare('pragma quick_check(3)')
@@ -98,9 +93,9 @@ function check(
  * Begins a new, empty state. It is built under another name and renamed when complete, so that an empty or half-built
  * file under the real name always means that something was lost.
  */
-export function createDatabase(file: string, migrations: readonly Migration[]): { readonly ok: true } | StoreFailure {
+export function createDatabase(file: string, migrations: readonly Migration[]): StoreResult {
   const draft = `${file}.new`
-  const what = `A new state file ${file} cannot be begun`
+  const what = `A new state file ${file} cannot be created`
   let database: DatabaseSync | undefined
   try {
     removeDraft(draft)

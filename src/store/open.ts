@@ -1,15 +1,16 @@
-import { accessSync, constants, existsSync, lstatSync } from 'node:fs'
+import { accessSync, constants, existsSync, lstatSync, renameSync } from 'node:fs'
+import { dirname } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
+import { failure } from '../core/result.ts'
 import type { At } from '../core/time.ts'
 import type { UnreadableAlert } from './alerts/sql.ts'
 import { readSnapshot, type UnreadableRow } from './entities.ts'
-import { failure, failureOf, type StoreFailure } from './failure.ts'
+import { failureOf, type StoreResult } from './failure.ts'
 import { forgetFormerIds } from './former-ids.ts'
 import { type Migration, shippedMigrations } from './migrate.ts'
-import { moveAside } from './move-aside.ts'
 import { createDatabase, type DatabaseOpening, openDatabase, TABLES } from './open-database.ts'
 import { DEFAULT_RETENTION } from './retention.ts'
-import { prepareDirectory, stateFile } from './state-directory.ts'
+import { prepareDirectory, stateFile, syncDirectory } from './state-directory.ts'
 import { SqliteStore, type Store } from './store.ts'
 
 export type StoreOptions = {
@@ -21,7 +22,7 @@ export type StoreOptions = {
   readonly maxEvents?: number
   /** How many alerts that are over are kept at most; 200,000 by default. */
   readonly maxAlerts?: number
-  /** Told of every row of the alert path that could not be used, once it was moved to the table `quarantine`. */
+  /** Called for every row of the alert path that could not be used, once it was moved to the table `quarantine`. */
   readonly onUnreadableAlert?: (row: UnreadableAlert) => void
   readonly now: () => At
   /** Other than those that ship with the program: for tests of migration. */
@@ -41,7 +42,7 @@ export type Found = {
   readonly unreadable: readonly UnreadableRow[]
 }
 
-export type StoreOpening = { readonly ok: true; readonly store: Store; readonly found: Found } | StoreFailure
+export type StoreOpening = StoreResult<{ store: Store; found: Found }>
 
 /**
  * Opens the state, or begins one. A damaged file never prevents the start: it is moved aside, with what lies beside it,
@@ -63,9 +64,8 @@ export function openStore(options: StoreOptions): StoreOpening {
   return recover(options, file, migrations, opening.sentence, opening.damaged)
 }
 
-type Standing =
-  | { readonly ok: true; readonly missing: boolean /** Why there is nothing to open. */; readonly lost?: string }
-  | StoreFailure
+/** `lost`: why there is nothing to open. */
+type Standing = StoreResult<{ missing: boolean; lost?: string }>
 
 /** SQLite takes a shorter file for an empty database, and drops the journal of an empty database. */
 const MIN_DATABASE_BYTES = 512
@@ -99,7 +99,7 @@ function recover(
   // Only now: SQLite sees that the file was moved and leaves its content and its journal as they are.
   if (damaged?.isOpen) damaged.close()
   if (!moved.ok) return failure(moved.code, `${why} ${moved.sentence}`)
-  const sentence = `${why} It was moved to ${moved.movedTo}, and a new state was begun.`
+  const sentence = `${why} It was moved to ${moved.movedTo}, and a new state was created.`
   return begin(options, file, migrations, {
     created: true,
     recovered: 'corrupt',
@@ -127,7 +127,7 @@ function tryToForgetFormerIds(database: DatabaseSync): void {
   try {
     forgetFormerIds(database, TABLES)
   } catch {
-    // Whatever is wrong with the file is told by those who need it.
+    // Whatever is wrong with the file is reported by those who need it.
   }
 }
 
@@ -148,5 +148,34 @@ function finish(
   } catch (error) {
     database.close()
     return failureOf(error, `The state file ${file} cannot be read`)
+  }
+}
+
+/** What SQLite keeps beside a database file. Under the same prefix, the moved file can still be opened with them. */
+const COMPANIONS = ['-wal', '-shm', '-journal']
+
+/**
+ * Renames a state file that cannot be used, with everything beside it, to `FILE.corrupt-TIME`; nothing is ever deleted
+ * or overwritten. The database goes first: were we killed in between, its journal without it would be found and moved
+ * too, whereas a database without its journal would pass for an older state.
+ */
+function moveAside(file: string, wallMs: number): StoreResult<{ movedTo: string }> {
+  const movedTo = freeName(file, wallMs)
+  try {
+    for (const suffix of ['', ...COMPANIONS]) {
+      if (existsSync(file + suffix)) renameSync(file + suffix, movedTo + suffix)
+    }
+    syncDirectory(dirname(file))
+    return { ok: true, movedTo }
+  } catch (error) {
+    return failureOf(error, `The state file ${file} cannot be used and cannot be moved aside`)
+  }
+}
+
+function freeName(file: string, wallMs: number): string {
+  const stamp = new Date(wallMs).toISOString().replace(/[-:]|\.\d+/g, '')
+  for (let count = 1; ; count += 1) {
+    const name = `${file}.corrupt-${stamp}${count === 1 ? '' : `-${count}`}`
+    if (!['', ...COMPANIONS].some((suffix) => existsSync(name + suffix))) return name
   }
 }

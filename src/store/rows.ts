@@ -7,7 +7,7 @@ import type { DURABLE, Durable } from '../core/state/types.ts'
  * that are not named here are kept as they are.
  */
 const at = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
-const told = z.looseObject({ at, sentence: z.string() })
+const noted = z.looseObject({ at, sentence: z.string() })
 const failed = z.looseObject({ code: z.string(), sentence: z.string() })
 const deviceRef = z.looseObject({ device: z.string(), outlet: z.string() })
 const reading = z.looseObject({ state: z.enum(['on', 'off', 'unknown']), at })
@@ -26,10 +26,10 @@ const hosts = z.looseObject({
       cycledBy: z.array(z.string()).readonly().optional(),
     })
     .optional(),
-  lockout: told.optional(),
+  lockout: noted.optional(),
   cycleTimes: z.array(at).readonly(),
   bootGraceUntil: at.optional(),
-  mappingSuspect: told.optional(),
+  mappingSuspect: noted.optional(),
   mappingVerifiedAt: at.optional(),
   provenOutlets: z.array(z.string()).readonly().optional(),
   verifying: z
@@ -240,7 +240,7 @@ const powerOutages = z.looseObject({
       ask,
     }),
   ),
-  story: z.array(told).readonly(),
+  story: z.array(noted).readonly(),
 })
 
 const learnedTimes = z.looseObject({ key: z.string(), tookMs: z.array(z.number()).readonly() })

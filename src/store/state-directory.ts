@@ -1,6 +1,7 @@
 import { accessSync, closeSync, constants, existsSync, fsyncSync, mkdirSync, openSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { failure, failureOf, type StoreFailure } from './failure.ts'
+import { failure } from '../core/result.ts'
+import { failureOf, type StoreResult } from './failure.ts'
 
 export const stateFile = (directory: string): string => join(directory, 'state.sqlite')
 
@@ -32,7 +33,7 @@ function firstMissing(directory: string): string {
 }
 
 /** Creates the state directory where it is missing, and makes sure that we may write in it. */
-export function prepareDirectory(directory: string): { readonly ok: true } | StoreFailure {
+export function prepareDirectory(directory: string): StoreResult {
   const what = `The state directory ${directory} cannot be used`
   try {
     ensureDirectory(directory)

@@ -1,5 +1,6 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { Incoming } from '../core/alerts/types.ts'
+import { failure } from '../core/result.ts'
 import type { Change, Event, Snapshot } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { AlertStore } from '../ports/alert-store.ts'
@@ -12,13 +13,13 @@ import type { UnreadableAlert } from './alerts/sql.ts'
 import { type BackupOutcome, backupTo } from './backup.ts'
 import { EntityWriter, type RowWrite, readSnapshot, rowsOf, type UnreadableRow } from './entities.ts'
 import { type EventQuery, EventWriter, readEvents, type StoredEvent } from './event-history.ts'
-import { failure, failureOf, type StoreFailure } from './failure.ts'
+import { failureOf, type StoreFailure, type StoreResult } from './failure.ts'
 import { Retention } from './retention.ts'
 import { SqliteJournalTails } from './tails/journal-tails.ts'
 import { Writer } from './writer.ts'
 
-export type EventsOutcome = { readonly ok: true; readonly events: readonly StoredEvent[] } | StoreFailure
-export type PruneOutcome = { readonly ok: true; readonly removed: number; readonly more: boolean } | StoreFailure
+export type EventsOutcome = StoreResult<{ events: readonly StoredEvent[] }>
+export type PruneOutcome = StoreResult<{ removed: number; more: boolean }>
 
 export type Store = Journal & {
   readonly file: string
@@ -96,24 +97,24 @@ export class SqliteStore implements Store {
    * On disk before it answers, or nothing of it: but where the disk failed at the very last step, a commit that was
    * answered as failed may be found whole after a crash, unless a later commit took its place.
    */
-  commit(changes: readonly Change[], told: readonly Event[], incoming: readonly Incoming[] = []): CommitOutcome {
+  commit(changes: readonly Change[], events: readonly Event[], incoming: readonly Incoming[] = []): CommitOutcome {
     const encoded = rowsOf(changes)
     if ('invalid' in encoded) return notItsShape(encoded.invalid)
-    if (encoded.rows.length === 0 && told.length === 0 && incoming.length === 0) return { ok: true }
-    if (incoming.length === 0) return this.#commit({ rows: encoded.rows, events: told })
+    if (encoded.rows.length === 0 && events.length === 0 && incoming.length === 0) return { ok: true }
+    if (incoming.length === 0) return this.#commit({ rows: encoded.rows, events })
     const alerts = encodeIncoming(incoming)
     if ('invalid' in alerts) return notItsShape(`alert ${alerts.invalid}`)
-    return this.#commit({ rows: encoded.rows, events: told, incoming: alerts.json })
+    return this.#commit({ rows: encoded.rows, events, incoming: alerts.json })
   }
 
-  #commit({ rows, events: told, incoming }: Work): CommitOutcome {
+  #commit({ rows, events, incoming }: Work): CommitOutcome {
     const what = 'The state cannot be written'
     try {
       const written = this.#writer.write(what, () => {
         const { wallMs } = this.#now()
         this.#entities.quarantine(this.#unreadable, wallMs)
         this.#entities.write(rows)
-        this.#events.append(told)
+        this.#events.append(events)
         if (incoming !== undefined) this.alerts.append(incoming, wallMs)
       })
       if (!written.ok) return written
@@ -168,5 +169,5 @@ export class SqliteStore implements Store {
 }
 
 function notItsShape(what: string): StoreFailure {
-  return failure('invalid', `The state cannot be written: a record has not its shape (${what}).`)
+  return failure('invalid', `The state cannot be written: a record is malformed (${what}).`)
 }

@@ -1,8 +1,9 @@
 import { statSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
-import { failure, failureOf, type StoreFailure } from './failure.ts'
+import { failure } from '../core/result.ts'
+import { failureOf, type StoreResult } from './failure.ts'
 
-export type Written<T> = { readonly ok: true; readonly value: T } | StoreFailure
+export type Written<T> = StoreResult<{ value: T }>
 
 /**
  * The one way in which the state is written: a transaction at a time, and only where it reaches the file that the next
@@ -54,7 +55,7 @@ export class Writer {
   }
 
   /** Whether a commit would reach the file that the next start opens: a removed one still takes writes. */
-  usable(what: string): { readonly ok: true } | StoreFailure {
+  usable(what: string): StoreResult {
     if (this.#closed) return failure('closed', `${what}: it was closed.`)
     if (!this.#writing && this.database.isTransaction) this.#rollback()
     const moved = this.#fileId !== fileId(this.#file) ? this.#file : this.#movedJournal()

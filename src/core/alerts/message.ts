@@ -4,7 +4,7 @@ import type { AlertEventKind, AlertSeverity, Labels } from './types.ts'
 export type MessageAlert = {
   readonly incident: number
   readonly fingerprint: string
-  /** What is to be told of it. */
+  /** What is to be said of it. */
   readonly event: AlertEventKind
   readonly status: 'firing' | 'resolved' | 'notice'
   readonly severity: AlertSeverity
@@ -20,11 +20,11 @@ export type MessageAlert = {
   readonly acknowledgedBy?: string
   /** The newest lines of its story, oldest first. */
   readonly timeline: readonly { readonly atMs: number; readonly sentence: string }[]
-  /** Alerts that are folded into it: guests and services of a dead host. */
+  /** How many alerts it inhibits: guests and services of a dead host. */
   readonly folded: number
   /**
    * Only for a channel that keeps alerts as states. `isMoment`: it is over, and is shown as firing all the same, or nobody
-   * would hear of it. `forMs`: for how long it fires from now if it is not told again; less than nothing where that has passed.
+   * would hear of it. `forMs`: for how long it fires from now if it is not sent again; less than nothing where that has passed.
    */
   readonly state?: { readonly isMoment: boolean; readonly forMs: number }
 }

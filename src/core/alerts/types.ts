@@ -15,7 +15,7 @@ export type AlertSource = (typeof ALERT_SOURCES)[number]
 export type AlertUpdate = {
   readonly kind: 'alert'
   readonly source: AlertSource
-  /** `notice`: something that happened and is over; it is told once and never resolves. */
+  /** `notice`: something that happened and is over; it is reported once and never resolves. */
   readonly status: 'firing' | 'resolved' | 'notice'
   /** 16 hex digits over the labels, as Prometheus computes them: `fingerprintOf`. */
   readonly fingerprint: string
@@ -62,11 +62,11 @@ export type Incident = {
   /** When it was last heard of. */
   readonly updatedMs: number
   readonly acknowledged?: { readonly by: string; readonly atMs: number; readonly comment: string }
-  /** Why it is told to nobody now: a silence (its id) or another incident that folds it (its id). */
+  /** Why it is sent to nobody now: a silence (its id) or another incident that inhibits it (its id). */
   readonly muted?: { readonly by: 'silence' | 'inhibition'; readonly id: number; readonly sinceMs: number }
-  /** Whether a message about it was ever put on its way: what was never told need not be told as resolved. */
+  /** Whether a message about it was ever put on its way: what was never sent need not be sent as resolved. */
   readonly told: boolean
-  /** When it is told again if it still fires then. */
+  /** When it is sent again if it still fires then. */
   readonly remindAtMs?: number
 }
 
@@ -88,7 +88,7 @@ export type TimelineEntry = {
   readonly sentence: string
 }
 
-/** A silence or a maintenance by label match: what it matches is recorded and told to nobody, until it expires. */
+/** A silence or a maintenance by label match: what it matches is recorded and sent to nobody, until it expires. */
 export type Silence = {
   readonly id: number
   /** All of them must match. */
@@ -99,7 +99,7 @@ export type Silence = {
   readonly comment: string
 }
 
-/** Something about an incident that somebody must be told. */
+/** Something about an incident that somebody must be notified of. */
 export const ALERT_EVENT_KINDS = ['firing', 'escalated', 'reminder', 'resolved', 'notice', 'update'] as const
 export type AlertEventKind = (typeof ALERT_EVENT_KINDS)[number]
 
@@ -109,7 +109,7 @@ export type AlertEvent = {
   readonly kind: AlertEventKind
   readonly atMs: number
   /**
-   * The same for the same fact whoever tells it: fingerprint, kind and begin. A channel never gets one twice; two relays
+   * The same for the same fact whoever sends it: fingerprint, kind and begin. A channel never gets one twice; two relays
    * that got the same hook agree on it.
    */
   readonly key: string
@@ -144,7 +144,7 @@ export type Notification = {
 export const DELIVERY_STATES = ['queued', 'sending', 'delivered', 'merged', 'dropped', 'dead'] as const
 /**
  * `sending` at a start: it may have arrived. `merged`: an earlier message of the channel said it too. `dropped`: the
- * other relay delivered it, or it was an update that nobody needs any more. `dead`: refused for good, or expired.
+ * other relay delivered it, or it was an update that nobody needs any more. `dead`: refused permanently, or expired.
  */
 export type DeliveryState = (typeof DELIVERY_STATES)[number]
 

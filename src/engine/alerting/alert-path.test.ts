@@ -7,42 +7,42 @@ import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../tes
 const DOWN = { labels: { host: 'pve1' } }
 
 describe('an alert', () => {
-  test('is told, and its end', async () => {
+  test('is sent, and its end', async () => {
     const bench = await new AlertBench().start()
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.pass(MINUTE)
     await bench.take(alertUpdate('HostDown', { status: 'resolved' }))
-    expect(bench.channel('chat').told).toEqual(['firing HostDown', 'resolved HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown', 'resolved HostDown'])
     expect(bench.story('HostDown')).toEqual([
       'fired: HostDown fires',
-      'sent: Told by chat.',
+      'sent: Delivered by chat.',
       'resolved: It is over after 1 min.',
-      'sent: Told by chat.',
+      'sent: Delivered by chat.',
     ])
     await bench.stop()
   })
 
-  test('that fires again is told once', async () => {
+  test('that fires again is sent once', async () => {
     const bench = await new AlertBench().start()
     for (let time = 0; time < 5; time += 1) {
       await bench.take(alertUpdate('HostDown'))
       await bench.pass(HOUR)
     }
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 
-  test('that gets louder is posted anew', async () => {
+  test('that gets louder is posted again', async () => {
     const bench = await new AlertBench().start()
     await bench.take(alertUpdate('HostDown', { severity: 'warning' }))
     await bench.take(alertUpdate('HostDown', { severity: 'critical' }))
     await bench.take(alertUpdate('HostDown', { severity: 'critical' }))
-    expect(bench.channel('chat').told).toEqual(['firing HostDown', 'escalated HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown', 'escalated HostDown'])
     await bench.stop()
   })
 
-  test('that was over before it could be told is told whole', async () => {
+  test('that was over before it could be sent is sent whole', async () => {
     const bench = await new AlertBench({ policy: { groupWaitMs: 30_000 } }).start()
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
     await bench.pass(10_000)
@@ -52,7 +52,7 @@ describe('an alert', () => {
     await bench.stop()
   })
 
-  test('whose end came in just before a restart is not told as if it went on', async () => {
+  test('whose end came in just before a restart is not sent as if it went on', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('server-error')
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
@@ -64,7 +64,7 @@ describe('an alert', () => {
     await next.stop()
   })
 
-  test('whose end is all that was ever heard of it is told whole', async () => {
+  test('whose end is all that was ever heard of it is sent whole', async () => {
     const bench = await new AlertBench().start()
     await bench.take(alertUpdate('HostDown', { status: 'resolved', startsMs: 1_000, endsMs: 61_000 }))
     expect(bench.channel('chat').taken).toMatchObject([
@@ -73,7 +73,7 @@ describe('an alert', () => {
     await bench.stop()
   })
 
-  test('that is switched off is recorded and told to nobody', async () => {
+  test('that is switched off is recorded and sent to nobody', async () => {
     const bench = await new AlertBench({ policy: { disabled: ['HostDown'] } }).start()
     await bench.take(alertUpdate('HostDown'), alertUpdate('HostDown', { source: 'generic', labels: { host: 'x' } }))
     expect(bench.channel('chat').alerts).toMatchObject([{ labels: { host: 'x' } }])
@@ -96,12 +96,12 @@ describe('an alert', () => {
   })
 })
 
-test('a notice is told once and has no end', async () => {
+test('a notice is sent once and has no end', async () => {
   const bench = await new AlertBench().start()
   const notice = alertUpdate('CycleDone', { status: 'notice', severity: 'info' })
   await bench.take(notice, notice)
   await bench.take(notice)
-  expect(bench.channel('chat').told).toEqual(['notice CycleDone'])
+  expect(bench.channel('chat').received).toEqual(['notice CycleDone'])
   await bench.stop()
 })
 
@@ -127,26 +127,26 @@ describe('an alert of ours that comes back by Alertmanager', () => {
     ],
   }
 
-  test('is no second one, and nobody is told twice', async () => {
+  test('is no second one, and nobody is notified twice', async () => {
     const bench = await new AlertBench({ policy }).start()
     await bench.take(alertUpdate('HostDown'))
     await bench.take(alertUpdate('HostDown', { source: 'alertmanager' }))
     await bench.take(alertUpdate('HostDown', { source: 'alertmanager' }))
     expect(bench.path.list({ limit: 9 })).toHaveLength(1)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     expect(bench.story('HostDown').filter((line) => line.includes('came back'))).toHaveLength(1)
     await bench.stop()
   })
 
-  test('was not told by the word of Alertmanager: the next step has it', async () => {
+  test('does not count as delivered because Alertmanager accepted it: the next step has it', async () => {
     const bench = await new AlertBench({
       policy: { ...policy, receivers: policy.receivers.slice(0, 1), routes: policy.routes.slice(0, 1) },
     }).start()
     await bench.take(alertUpdate('HostDown'))
-    expect(bench.channel('alertmanager').told).toEqual(['firing HostDown'])
-    expect(bench.channel('chat').told).toEqual([])
+    expect(bench.channel('alertmanager').received).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual([])
     await bench.pass(6 * MINUTE)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 })
@@ -176,14 +176,14 @@ describe('who asks', () => {
     await bench.stop()
   })
 
-  test('about a heartbeat that nobody expects is told so', async () => {
+  test('about a heartbeat that nobody expects is refused', async () => {
     const bench = await new AlertBench().start()
     expect(await bench.path.heartbeat('x', { well: true, reasons: [] })).toMatchObject({ ok: false, code: 'unknown' })
     await bench.stop()
   })
 })
 
-test('a sign of life is taken and told to nobody', async () => {
+test('a sign of life is taken and sent to nobody', async () => {
   const beats: string[] = []
   const heartbeatsIn: HeartbeatsIn = {
     take: (name) => ({ ok: true, code: 'taken', sentence: name }),
@@ -195,7 +195,7 @@ test('a sign of life is taken and told to nobody', async () => {
   expect(await bench.path.accept([sign])).toEqual({ ok: true })
   await bench.take(sign, alertUpdate('HostDown', { source: 'alertmanager' }))
   expect(beats).toHaveLength(2)
-  expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+  expect(bench.channel('chat').received).toEqual(['firing HostDown'])
   expect(await bench.path.heartbeat('site', { well: true, reasons: [] })).toMatchObject({ ok: true })
   await bench.stop()
 })
@@ -206,6 +206,6 @@ test('what cannot be written is not acknowledged', async () => {
   expect(await bench.path.accept([alertUpdate('HostDown')])).toMatchObject({ ok: false, code: 'full' })
   bench.store.full = false
   await bench.pass(10_000)
-  expect(bench.channel('chat').told).toEqual([])
+  expect(bench.channel('chat').received).toEqual([])
   await bench.stop()
 })

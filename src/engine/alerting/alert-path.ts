@@ -1,5 +1,5 @@
 import type { AlertUpdate, Delivery, Incident, Incoming, Silence } from '../../core/alerts/types.ts'
-import type { AlertStore, ChannelQueue, DeliveryQuery, IncidentQuery, MostAhead } from '../../ports/alert-store.ts'
+import type { AlertStore, ChannelQueue, DeliveryQuery, IncidentQuery, MaxAhead } from '../../ports/alert-store.ts'
 import {
   type AlertAnswer,
   type Alerting,
@@ -21,7 +21,7 @@ import { Workers } from './delivery/workers.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { Sweep } from './intake/incidents.ts'
 import { Muting } from './intake/muting.ts'
-import { type Hands, Inflow, Ledger, STORE_RETRY_MS, type Work } from './ledger.ts'
+import { type Effects, Inflow, Ledger, STORE_RETRY_MS, type Work } from './ledger.ts'
 import { acknowledge, endSilence, replay, silence, written } from './orders.ts'
 import { type AlertPathParts, type Reconfigured, type Setup, setupOf } from './parts.ts'
 import { Observer, Uplink } from './proof/channel-health.ts'
@@ -72,7 +72,7 @@ export class AlertPath implements Alerting {
       muting: this.#muting,
       inflow: this.#inflow,
       setup,
-      hands: this.#hands(),
+      effects: this.#effects(),
       log,
     })
     const ledger = this.#ledger
@@ -105,7 +105,7 @@ export class AlertPath implements Alerting {
       random,
       observe,
       log,
-      elsewhere: { relay: this.#relay, toldDirectly: (channel, fact) => this.#direct.told(channel, fact) },
+      elsewhere: { relay: this.#relay, sentDirectly: (channel, fact) => this.#direct.wasSent(channel, fact) },
       onOutcome: (channel, outcome) => {
         const observation = this.#uplink.note(channel, outcome, clock.now().monoMs)
         if (observation !== undefined) observe(observation)
@@ -130,7 +130,7 @@ export class AlertPath implements Alerting {
     this.#running = this.#run()
   }
 
-  /** Calls that are under way come to their end, or until `signal` aborts. What is not told yet is on disk. */
+  /** Calls that are under way come to their end, or until `signal` aborts. What is not sent yet is on disk. */
   async stop(signal: AbortSignal): Promise<void> {
     this.#closing.abort()
     this.#dispatcher.close()
@@ -159,7 +159,7 @@ export class AlertPath implements Alerting {
     this.#dispatcher.wake()
   }
 
-  /** Alerts of ours that could not be written down: they are told from memory, as well as that goes. */
+  /** Alerts of ours that could not be written down: they are sent from memory, as well as that goes. */
   notifyDirectly(incoming: readonly Incoming[]): void {
     this.#direct.report(incoming)
   }
@@ -168,7 +168,7 @@ export class AlertPath implements Alerting {
     const { store, heartbeatsIn } = this.#parts
     const nowMs = this.#ledger.nowMs()
     this.#inflow.note(this.#parts.clock.now().monoMs)
-    // A sign of life is taken at once; only what is to be told is written down.
+    // A sign of life is taken at once; only what is to be sent is written down.
     const rest = incoming.filter((each) => each.kind === 'note' || heartbeatsIn?.takesAlert(each, nowMs) !== true)
     const rows: Promise<CommitOutcome>[] = []
     for (let at = 0; at < rest.length; at += MAX_A_ROW) rows.push(store.accept(rest.slice(at, at + MAX_A_ROW), nowMs))
@@ -179,7 +179,7 @@ export class AlertPath implements Alerting {
 
   async heartbeat(name: string, beat: HeartbeatIn): Promise<AlertAnswer> {
     const taken = this.#parts.heartbeatsIn?.take(name, beat, this.#ledger.nowMs())
-    return taken ?? { ok: false, code: 'unknown', sentence: `No heartbeat of the name ${name} is expected.` }
+    return taken ?? { ok: false, code: 'unknown', sentence: `No heartbeat named ${name} is expected.` }
   }
 
   status(): AlertingStatus {
@@ -206,7 +206,7 @@ export class AlertPath implements Alerting {
     const { store } = this.#parts
     const done = this.#ledger.run(({ rows }) => {
       const [incident] = rows.incidents([id])
-      return incident && { incident, timeline: rows.timeline(id, MAX_SHOWN_LINES), folded: rows.foldedInto(id) }
+      return incident && { incident, timeline: rows.timeline(id, MAX_SHOWN_LINES), folded: rows.countInhibitedBy(id) }
     })
     if (!done.ok || done.value === undefined) return undefined
     return { ...done.value, deliveries: store.listDeliveries({ incident: id, limit: MAX_SHOWN_DELIVERIES }) }
@@ -270,7 +270,7 @@ export class AlertPath implements Alerting {
         this.#dispatcher.takeWhatCameIn()
         this.#workers.use(this.#setup, kept.channels)
         this.#drills.start(kept.drill)
-        this.#sayWhatIsOver()
+        this.#reportWhatIsOver()
         break
       }
       await clock.sleep(STORE_RETRY_MS, this.#closing.signal)
@@ -280,23 +280,27 @@ export class AlertPath implements Alerting {
   }
 
   /** The word that something is over may have been lost with an earlier process. */
-  #sayWhatIsOver(): void {
+  #reportWhatIsOver(): void {
     const dead = new Set(this.#parts.store.queues().flatMap((queue) => (queue.dead > 0 ? [queue.channel] : [])))
     for (const { name: channel } of this.#setup.policy.channels) {
       if (this.#workers.get(channel)?.health.told !== true) {
         this.#observer.observe({
           code: 'channel-works',
           channel,
-          sentence: `The channel ${channel} is not known to fail.`,
+          sentence: `The channel ${channel} has no known failures.`,
         })
       }
       if (!dead.has(channel)) {
-        this.#observer.observe({ code: 'dead-letter-gone', channel, sentence: `No dead letter of ${channel} is left.` })
+        this.#observer.observe({
+          code: 'dead-letter-gone',
+          channel,
+          sentence: `${channel} has no dead letters left.`,
+        })
       }
     }
   }
 
-  #hands(): Hands {
+  #effects(): Effects {
     return {
       wakeChannel: (channel, urgent) => this.#workers.wake(channel, urgent),
       observe: (observation) => this.#observer.observe(observation),
@@ -321,7 +325,7 @@ function takeUpState(ledger: Ledger, store: AlertStore, gone: GoneChannels): Kep
   const done = ledger.run((work) => {
     const { rows, nowMs } = work
     rows.requeueSending(nowMs)
-    rows.clampDue(nowMs, mostAhead(work))
+    rows.clampDue(nowMs, maxAhead(work))
     return { channels: new Map(rows.kept('channel')), drill: rows.kept('drill')[0]?.[1], setup: work.setup }
   })
   if (!done.ok) return undefined
@@ -334,7 +338,7 @@ function takeUpState(ledger: Ledger, store: AlertStore, gone: GoneChannels): Kep
  * How far ahead anything can rightly be due. A message is tried at once, since a clock that was set back while nobody ran
  * would hold it back; the patience that a channel asked for is kept with the channel.
  */
-function mostAhead({ setup }: Work): MostAhead {
+function maxAhead({ setup }: Work): MaxAhead {
   const { policy, relayWaitMs } = setup
   return {
     deliveryMs: 0,

@@ -38,14 +38,14 @@ type Slice = (work: Work) => boolean
 
 /**
  * Everything between the inbox and the queues of the channels. It works in small turns, each a few milliseconds at most,
- * and lets everything else run between them. What fails by a mistake of ours stops no other part of it.
+ * and lets everything else run between them. What fails by an internal error stops no other part of it.
  */
 export class Dispatcher {
   readonly #parts: DispatcherParts
   readonly #sleeper: Sleeper
   readonly #inbox: InboxSlice
   readonly #slices: readonly (readonly [string, Slice])[]
-  readonly #mistakes = new Set<string>()
+  readonly #internalErrors = new Set<string>()
   #closed = false
 
   constructor(parts: DispatcherParts) {
@@ -94,7 +94,7 @@ export class Dispatcher {
     }
   }
 
-  /** All in one transaction; each by itself where one of them is a mistake, so that the others go on. */
+  /** All in one transaction; each by itself where one of them throws, so that the others go on. */
   async #turn(): Promise<Turn> {
     const { ledger } = this.#parts
     try {
@@ -114,7 +114,7 @@ export class Dispatcher {
       return done.value ? 'more' : 'done'
     } catch (error) {
       const row = name === 'inbox' ? this.#inbox.failed() : undefined
-      if (row !== 'looking') this.#mistake(row === undefined ? name : `inbox row ${row}`, error)
+      if (row !== 'looking') this.#internalError(row === undefined ? name : `inbox row ${row}`, error)
       return row === undefined ? 'done' : 'more'
     }
   }
@@ -133,19 +133,19 @@ export class Dispatcher {
       if (!due.ok) return STORE_RETRY_MS
       dueMs = due.value
     } catch (error) {
-      this.#mistake('next-due', error)
+      this.#internalError('next-due', error)
     }
     const inMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#parts.ledger.nowMs()
     return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, inMs))
   }
 
-  /** Told once for each part, since it would come again with every turn. */
-  #mistake(what: string, error: unknown): void {
+  /** Reported once for each part, since it would come again with every turn. */
+  #internalError(what: string, error: unknown): void {
     const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    if (this.#mistakes.has(what)) return
-    this.#mistakes.add(what)
-    this.#parts.log('error', `The alert path made a mistake (${what}): ${words}`)
-    const sentence = `A part of the alert path fails (${what}); the rest goes on. The log has more: please report it.`
+    if (this.#internalErrors.has(what)) return
+    this.#internalErrors.add(what)
+    this.#parts.log('error', `Internal error in the alert path (${what}): ${words}`)
+    const sentence = `A part of the alert path (${what}) has an internal error; the rest keeps working. The log has the details: please report it.`
     this.#parts.observe({ code: 'alert-path-mistake', sentence })
   }
 }

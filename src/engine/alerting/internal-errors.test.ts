@@ -3,15 +3,15 @@ import { AlertBench } from '../testing/alert-bench.ts'
 import { refusedWith } from '../testing/alert-channel.ts'
 import { alertUpdate, MINUTE } from '../testing/alert-samples.ts'
 
-describe('a mistake of ours', () => {
-  test('with one row of the inbox keeps no other from its way, and is told', async () => {
+describe('an internal error', () => {
+  test('with one row of the inbox keeps no other from its way, and is reported', async () => {
     const bench = await new AlertBench().start()
     const broken = { ...alertUpdate('Broken'), annotations: undefined as never }
     await bench.path.accept([alertUpdate('One')])
     await bench.path.accept([broken])
     await bench.path.accept([alertUpdate('Two')])
     await bench.pass(1_000)
-    expect(bench.channel('chat').told).toEqual(['firing One', 'firing Two'])
+    expect(bench.channel('chat').received).toEqual(['firing One', 'firing Two'])
     expect(bench.path.status().inbox).toBe(1)
     expect(bench.observed.filter(({ code }) => code === 'alert-path-mistake')).toHaveLength(1)
     await bench.stop()
@@ -27,7 +27,7 @@ describe('a mistake of ours', () => {
     await bench.pass(MINUTE)
     await bench.take(alertUpdate('Two'))
     await bench.pass(MINUTE)
-    expect(bench.channel('chat').told).toEqual(['firing Two'])
+    expect(bench.channel('chat').received).toEqual(['firing Two'])
     expect(bench.store.listDeliveries({ states: ['dead'], limit: 9 })).toMatchObject([
       { lastError: { code: 'mistake' } },
     ])

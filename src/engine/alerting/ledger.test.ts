@@ -19,9 +19,9 @@ describe('a wall clock that is set', () => {
       expect(bench.path.deliveries({ states: ['dead'], limit: 9 })).toEqual([])
       bench.channel('chat').answer = () => undefined
       await bench.pass(5 * MINUTE)
-      expect([...bench.channel('chat').told].sort()).toEqual(['firing Held', 'firing Queued'])
+      expect([...bench.channel('chat').received].sort()).toEqual(['firing Held', 'firing Queued'])
       await bench.pass(5 * HOUR)
-      expect([...bench.channel('chat').told].sort().slice(2)).toEqual(['reminder Held', 'reminder Queued'])
+      expect([...bench.channel('chat').received].sort().slice(2)).toEqual(['reminder Held', 'reminder Queued'])
       expect(bench.logged).toContainEqual(expect.stringContaining('The wall clock jumped'))
       await bench.stop()
     },
@@ -41,7 +41,7 @@ describe('a wall clock that is set', () => {
       clock.wallErrorMs = 0
       const next = await new AlertBench({ clock, store: bench.store, policy: { groupWaitMs: 30_000 } }).start()
       await next.pass(1_000)
-      expect(next.channel('chat').told).toEqual(['firing Queued', 'firing Held'])
+      expect(next.channel('chat').received).toEqual(['firing Queued', 'firing Held'])
       await next.stop()
     },
   )

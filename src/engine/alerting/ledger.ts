@@ -14,13 +14,13 @@ export type Work = {
   readonly setup: Setup
   readonly muting: Muting
   readonly listDeliveries: (query: DeliveryQuery) => readonly Delivery[]
-  readonly hands: Hands
+  readonly effects: Effects
   /** Runs after the commit, and not at all where there is none. */
   readonly after: (effect: () => void) => void
 }
 
 /** What may follow a commit. */
-export type Hands = {
+export type Effects = {
   /** There is something to send. `urgent`: try at once, even where the channel is waiting to be tried again. */
   readonly wakeChannel: (channel: string, urgent: boolean) => void
   readonly observe: (observation: AlertObservation) => void
@@ -35,7 +35,7 @@ export type LedgerParts = {
   readonly muting: Muting
   readonly inflow: Inflow
   readonly setup: () => Setup
-  readonly hands: Hands
+  readonly effects: Effects
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
@@ -44,7 +44,7 @@ export const STORE_RETRY_MS = 5_000
 
 /** In a storm of alerts so much longer than its own turn the rest of the path lets them come in. */
 const GIVE_WAY = 9
-/** What is acknowledged must be told soon all the same. */
+/** What is acknowledged must be sent soon all the same. */
 const MAX_WAY_MS = 250
 
 type Task<T> = (work: Work) => T
@@ -52,7 +52,7 @@ type Waiting = { readonly run: () => void; readonly task: Task<void>; readonly e
 
 /**
  * Every transaction of the alert path goes through here: the wall clock is looked at before, effects follow after. What a
- * task throws is a mistake of ours: nothing of its transaction is written, and it is thrown on.
+ * task throws is an internal error: nothing of its transaction is written, and it is thrown on.
  */
 export class Ledger {
   readonly #parts: LedgerParts
@@ -72,25 +72,25 @@ export class Ledger {
   }
 
   run<T>(task: Task<T>): Transacted<T> {
-    const { store, muting, setup, hands } = this.#parts
+    const { store, muting, setup, effects } = this.#parts
     const moved = this.#followClock()
     if (!moved.ok) return moved
     const nowMs = this.nowMs()
-    const effects: (() => void)[] = []
+    const afterCommit: (() => void)[] = []
     let done: Transacted<T> | undefined
     muting.begin()
     try {
       done = store.transact((rows) => {
         if (!muting.isFresh) muting.reload(rows, setup().routing, nowMs)
         const listDeliveries: Work['listDeliveries'] = (query) => store.listDeliveries(query)
-        const after: Work['after'] = (effect) => effects.push(effect)
-        return task({ rows, nowMs, setup: setup(), muting, listDeliveries, hands, after })
+        const after: Work['after'] = (effect) => afterCommit.push(effect)
+        return task({ rows, nowMs, setup: setup(), muting, listDeliveries, effects, after })
       })
     } finally {
       if (done?.ok !== true) muting.rollBack()
     }
     this.#note(done)
-    if (done.ok) for (const effect of effects) effect()
+    if (done.ok) for (const effect of afterCommit) effect()
     return done
   }
 
@@ -143,7 +143,7 @@ export class Ledger {
         for (const { task } of waiting) task(work)
       })
     } catch {
-      // One of them is a mistake; each by itself shows which.
+      // One of them threw; each by itself shows which.
       for (const { run } of waiting) run()
       return
     }
@@ -158,18 +158,15 @@ export class Ledger {
     this.#note(done)
     if (!done.ok) return done
     this.#wall.settle(jump)
-    this.#parts.log(
-      'warn',
-      `The wall clock jumped by ${Math.round(jump.byMs / 1000)} s; what is due was moved with it.`,
-    )
+    this.#parts.log('warn', `The wall clock jumped by ${Math.round(jump.byMs / 1000)} s; due times were moved with it.`)
     return done
   }
 
   #note(done: Transacted<unknown>): void {
     if (done.ok === this.#writable) return
     this.#writable = done.ok
-    if (done.ok) this.#parts.log('info', 'The alert path can be written again.')
-    else this.#parts.log('error', `The alert path cannot be written: ${done.sentence}`)
+    if (done.ok) this.#parts.log('info', 'Alerts can be stored again.')
+    else this.#parts.log('error', `Alert processing is paused: ${done.sentence}`)
   }
 }
 

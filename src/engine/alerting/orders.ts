@@ -12,14 +12,16 @@ import { writeStep } from './intake/incidents.ts'
 import { addLines, type Ledger, type Work } from './ledger.ts'
 import type { AlertObservation, Setup } from './parts.ts'
 
+// What people ask of the alert path: acknowledge, silence, replay. The answer follows the commit.
+
 /** A person has it: what waits for a person's word goes no further. */
 export function acknowledge(work: Work, id: number, by: string, comment: string): AlertAnswer {
   const [incident] = work.rows.incidents([id])
   if (incident === undefined) return failure('unknown-alert', `There is no alert ${id}.`)
   const what = summaryOf(incident)
-  if (incident.status !== 'firing') return failure('not-firing', `It does not fire any more: ${what}.`)
+  if (incident.status !== 'firing') return failure('not-firing', `The alert is not firing: ${what}.`)
   if (incident.acknowledged !== undefined) {
-    return answer('already-acknowledged', `${incident.acknowledged.by} has it already: ${what}.`)
+    return answer('already-acknowledged', `${incident.acknowledged.by} has already acknowledged it: ${what}.`)
   }
   writeStep(work, acknowledged(incident, by, comment, work.nowMs))
   reviewNotificationsOf(work, id)
@@ -31,36 +33,33 @@ const MAX_MATCHERS = 50
 
 type Silenced = AlertAnswer & { readonly id?: number }
 
-/** From now on what matches is recorded and told to nobody. */
+/** From now on what matches is recorded and sent to nobody. */
 export function silence(work: Work, { matchers, forMs, by, comment }: SilenceRequest): Silenced {
   if (matchers.length === 0) return failure('invalid-matcher', 'A silence without a matcher would silence everything.')
   if (matchers.length > MAX_MATCHERS)
-    return failure(
-      'invalid-matcher',
-      `A silence takes at most ${MAX_MATCHERS} matchers, and these are ${matchers.length}.`,
-    )
+    return failure('invalid-matcher', `A silence takes at most ${MAX_MATCHERS} matchers, not ${matchers.length}.`)
   for (const text of matchers) {
     const parsed = parseMatcher(text)
     if (!parsed.ok) return failure('invalid-matcher', parsed.sentence)
   }
   if (!(forMs > 0 && forMs <= MAX_SILENCE_MS)) {
-    return failure('invalid-time', `A silence lasts longer than nothing and at most ${spell(MAX_SILENCE_MS)}.`)
+    return failure('invalid-time', `A silence must last more than 0 s and at most ${spell(MAX_SILENCE_MS)}.`)
   }
-  const { rows, nowMs, hands } = work
+  const { rows, nowMs, effects } = work
   const { id } = rows.insertSilence({ matchers, startsMs: nowMs, endsMs: nowMs + Math.round(forMs), by, comment })
-  work.after(() => hands.lookAgain('firing'))
+  work.after(() => effects.lookAgain('firing'))
   const what = matchers.join(' and ')
-  return { ...answer('silenced', `What matches ${what} is told to nobody for ${spell(forMs)} (silence ${id}).`), id }
+  return { ...answer('silenced', `Alerts that match ${what} are silenced for ${spell(forMs)} (silence ${id}).`), id }
 }
 
-/** What it muted and still fires is told. */
+/** What it muted and still fires is sent. */
 export function endSilence(work: Work, id: number, by: string): AlertAnswer {
-  const { rows, nowMs, hands } = work
+  const { rows, nowMs, effects } = work
   const found = rows.silences(nowMs).find((each) => each.id === id && each.endsMs > nowMs)
-  if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it is over.`)
+  if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it has expired.`)
   rows.updateSilence({ ...found, endsMs: nowMs })
-  work.after(() => hands.lookAgain('muted'))
-  return answer('silence-ended', `${by} ended silence ${id}: what it muted and still fires is told.`)
+  work.after(() => effects.lookAgain('muted'))
+  return answer('silence-ended', `${by} ended silence ${id}: muted alerts that are still firing will be sent.`)
 }
 
 const MAX_REPLAYED = 10_000
@@ -87,8 +86,8 @@ export function replay(
   const replayed = ids === undefined ? replayAll(parts, channel, by) : replaySome(parts, ids, channel, by)
   if (typeof replayed !== 'number') return replayed
   reportGone(parts)
-  if (replayed === 0) return failure('nothing-to-replay', 'There is no such dead letter whose channel is configured.')
-  const rest = replayed < MAX_REPLAYED ? '' : ' No more are taken at once: ask again for the rest.'
+  if (replayed === 0) return failure('nothing-to-replay', 'There is no matching dead letter on a configured channel.')
+  const rest = replayed < MAX_REPLAYED ? '' : ' That is the limit for one replay: run it again for the rest.'
   return answer('replayed', `${replayed} dead ${replayed === 1 ? 'letter is' : 'letters are'} on the way again.${rest}`)
 }
 
@@ -132,12 +131,12 @@ function replayAll(parts: ReplayParts, channel: string | undefined, by: string):
 function reportGone(parts: ReplayParts): void {
   for (const { channel, dead } of parts.store.queues()) {
     if (dead > 0) continue
-    const sentence = `No dead letter of ${channel} is left.`
+    const sentence = `${channel} has no dead letters left.`
     parts.observe({ code: 'dead-letter-gone', channel, sentence })
   }
 }
 
-/** Puts dead letters back into their queues, to be told whole and as things are now. Answers how many. */
+/** Puts dead letters back into their queues, to be sent whole and as things are now. Answers how many. */
 function replayLetters(work: Work, letters: readonly Delivery[], by: string): number {
   const { rows, nowMs, setup } = work
   let count = 0
@@ -145,7 +144,7 @@ function replayLetters(work: Work, letters: readonly Delivery[], by: string): nu
     const [letter] = rows.deliveries([id])
     if (letter?.state !== 'dead' || !setup.isThere(letter.channel)) continue
     rows.updateDelivery({
-      // Who has it already is not told again.
+      // Who has it already is not notified again.
       ...(letter.deliveredMs === undefined ? withoutParts(letter) : letter),
       state: 'queued',
       dueMs: nowMs,
@@ -155,7 +154,7 @@ function replayLetters(work: Work, letters: readonly Delivery[], by: string): nu
     })
     const sentence = `${by} put it back into the queue of ${letter.channel}.`
     addLines(work, incidentsOf(rows.deliveryEvents(id)), [{ kind: 'note', sentence }])
-    work.after(() => work.hands.wakeChannel(letter.channel, true))
+    work.after(() => work.effects.wakeChannel(letter.channel, true))
     count += 1
   }
   return count

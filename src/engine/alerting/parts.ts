@@ -75,7 +75,7 @@ export type Setup = {
   readonly isThere: (channel: string) => boolean
   readonly loops: (channel: string) => boolean
   readonly edits: (channel: string) => Notifier['edits']
-  /** It keeps alerts as states, and forgets what it is not told again. */
+  /** It keeps alerts as states, and forgets what it is not sent again. */
   readonly keepsStates: (channel: string) => boolean
   /** Of the local day in which the quiet hours are meant. */
   readonly quietMinute: (nowMs: number) => number

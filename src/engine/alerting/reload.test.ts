@@ -15,7 +15,7 @@ describe('a reload', () => {
     const without = { ...bench.policy, channels: CHANNELS.slice(1) }
     bench.path.reconfigure({ policy: without, channels: [bench.channel('mail'), bench.channel('siren')] })
     await bench.pass(1_000)
-    expect(bench.channel('mail').told).toEqual(['firing HostDown'])
+    expect(bench.channel('mail').received).toEqual(['firing HostDown'])
     expect(bench.channel('chat').closed).toBe(true)
     expect(bench.path.deliveries({ states: ['dead'], limit: 9 })).toMatchObject([
       {
@@ -41,7 +41,7 @@ describe('a reload', () => {
     bench.path.reconfigure({ policy: bench.policy, channels: [chat] })
     expect(bench.path.replay({}, 'anna')).toMatchObject({ ok: true })
     await bench.pass(1_000)
-    expect(chat.told).toEqual(['firing HostDown'])
+    expect(chat.received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 
@@ -56,7 +56,7 @@ describe('a reload', () => {
       policy: { ...POLICY, channels: CHANNELS.slice(1) },
     }).start()
     await next.pass(1_000)
-    expect(next.channel('mail').told).toEqual(['firing HostDown'])
+    expect(next.channel('mail').received).toEqual(['firing HostDown'])
     await next.stop()
   })
 
@@ -87,7 +87,7 @@ describe('a reload', () => {
     const fresh = new FakeChannel('chat')
     bench.path.reconfigure({ policy: bench.policy, channels: [fresh] })
     await bench.pass(1_000)
-    expect(fresh.told).toEqual(['firing HostDown'])
+    expect(fresh.received).toEqual(['firing HostDown'])
     expect(bench.channel('chat').closed).toBe(true)
     await bench.stop()
     expect(fresh.closed).toBe(true)
@@ -105,9 +105,9 @@ describe('a reload', () => {
     arrive()
     await bench.pass(1_000)
     expect(bench.channel('chat').closed).toBe(true)
-    expect([bench.channel('chat').told, fresh.told]).toEqual([['firing HostDown'], []])
+    expect([bench.channel('chat').received, fresh.received]).toEqual([['firing HostDown'], []])
     await bench.take(alertUpdate('Disk'))
-    expect(fresh.told).toEqual(['firing Disk'])
+    expect(fresh.received).toEqual(['firing Disk'])
     await bench.stop()
   })
 
@@ -120,7 +120,7 @@ describe('a reload', () => {
     })
     bench.path.reconfigure({ policy, channels: [...bench.channels.values()] })
     await bench.pass(MINUTE)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 
@@ -132,7 +132,7 @@ describe('a reload', () => {
       channels: [...bench.channels.values()],
     })
     await bench.pass(5 * HOUR)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown', 'reminder HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown', 'reminder HostDown'])
     await bench.stop()
   })
 })
@@ -149,13 +149,13 @@ describe('the first channel', () => {
     const chat = new FakeChannel('chat')
     bench.path.reconfigure({ policy: somebody, channels: [chat] })
     await bench.pass(1_000)
-    expect([...chat.told].sort()).toEqual(['reminder Disk', 'reminder Old'])
+    expect([...chat.received].sort()).toEqual(['reminder Disk', 'reminder Old'])
     bench.path.reconfigure({ policy: somebody, channels: [chat] })
     await bench.pass(MINUTE)
-    expect(chat.told).toHaveLength(2)
+    expect(chat.received).toHaveLength(2)
     expect(bench.path.status().channels).toMatchObject([{ channel: 'chat', dead: 0 }])
     await bench.take(alertUpdate('Disk', { status: 'resolved' }))
-    expect(chat.told.at(-1)).toBe('resolved Disk')
+    expect(chat.received.at(-1)).toBe('resolved Disk')
     await bench.stop()
   })
 
@@ -165,8 +165,8 @@ describe('the first channel', () => {
     await bench.stop()
     const next = await new AlertBench({ store: bench.store, clock: bench.clock, policy: somebody }).start()
     await next.pass(MINUTE)
-    expect(new Set(next.channel('chat').told).size).toBe(120)
-    expect(next.channel('chat').told).toHaveLength(120)
+    expect(new Set(next.channel('chat').received).size).toBe(120)
+    expect(next.channel('chat').received).toHaveLength(120)
     await next.stop()
   })
 })

@@ -45,7 +45,7 @@ export class FakeChannel implements Notifier {
   }
 
   /** `firing HostDown`, `resolved HostDown`: what arrived, as words. */
-  get told(): readonly string[] {
+  get received(): readonly string[] {
     return this.alerts.map(({ event, labels }) => `${event} ${labels.alertname}`)
   }
 }

@@ -8,13 +8,13 @@ import type {
   TimelineEntry,
 } from '../../core/alerts/types.ts'
 import { ALERT_SEVERITIES } from '../../core/alerts/types.ts'
-import type { AlertRows, InboxRow, KeptKind, MostAhead, ShownMessage } from '../../ports/alert-store.ts'
+import type { AlertRows, InboxRow, KeptKind, MaxAhead, ShownMessage } from '../../ports/alert-store.ts'
 import { find, first, least, MemoryTable, UndoLog, where } from './alert-tables.ts'
 import { shifted } from './alert-times.ts'
 
 type Placed = AlertEvent & { readonly id: number; readonly of: number }
 type OfReceiver = Placed & { readonly receiver: string }
-type OfChannel = Placed & { readonly channel: string; readonly toldBy?: number }
+type OfChannel = Placed & { readonly channel: string; readonly sentBy?: number }
 type Line = TimelineEntry & { readonly id: number }
 type Shown = ShownMessage & { readonly id: number; readonly channel: string }
 type Kept = { readonly id: number; readonly kind: KeptKind; readonly key: string; readonly value: string }
@@ -98,7 +98,7 @@ export class MemoryAlertRows implements AlertRows {
       .map(({ id: _, ...entry }) => entry)
   }
 
-  foldedInto(incident: number) {
+  countInhibitedBy(incident: number) {
     return where(
       this.incidentRows.all(),
       ({ status, muted }) => status === 'firing' && muted?.by === 'inhibition' && muted.id === incident,
@@ -204,7 +204,7 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   deliveryEvents(id: number) {
-    return where(this.delivered.all(), ({ of, toldBy }) => of === id && toldBy === undefined).map(eventOf)
+    return where(this.delivered.all(), ({ of, sentBy }) => of === id && sentBy === undefined).map(eventOf)
   }
 
   nextDelivery(channel: string, nowMs: number) {
@@ -227,7 +227,7 @@ export class MemoryAlertRows implements AlertRows {
 
   queuedAbout(channel: string, incidents: readonly number[], except: number, limit: number) {
     const about = new Set(
-      where(this.delivered.all(), ({ incident, toldBy }) => toldBy === undefined && incidents.includes(incident)).map(
+      where(this.delivered.all(), ({ incident, sentBy }) => sentBy === undefined && incidents.includes(incident)).map(
         ({ of }) => of,
       ),
     )
@@ -238,8 +238,8 @@ export class MemoryAlertRows implements AlertRows {
 
   removeDeliveryEvents(delivery: number, incidents: readonly number[], into = 0) {
     for (const event of where(this.delivered.all(), ({ incident }) => incidents.includes(incident))) {
-      const own = event.of === delivery && event.toldBy === undefined
-      if (own || event.toldBy === delivery) this.delivered.put({ ...event, toldBy: into })
+      const own = event.of === delivery && event.sentBy === undefined
+      if (own || event.sentBy === delivery) this.delivered.put({ ...event, sentBy: into })
     }
     return this.deliveryEvents(delivery).length
   }
@@ -253,12 +253,12 @@ export class MemoryAlertRows implements AlertRows {
   keyOn(channel: string, key: string) {
     const event = find(this.delivered.all(), (each) => each.key === key && each.channel === channel)
     if (event === undefined) return undefined
-    return event.toldBy === 0 ? 'dropped' : this.deliveryRows.get(event.toldBy ?? event.of)?.state
+    return event.sentBy === 0 ? 'dropped' : this.deliveryRows.get(event.sentBy ?? event.of)?.state
   }
 
   keyState(key: string) {
     const states = where(this.delivered.all(), (event) => event.key === key).map(
-      ({ of, toldBy }) => this.deliveryRows.get(toldBy ?? of)?.state,
+      ({ of, sentBy }) => this.deliveryRows.get(sentBy ?? of)?.state,
     )
     if (states.includes('delivered')) return 'delivered'
     if (states.includes('queued') || states.includes('sending')) return 'held'
@@ -330,19 +330,19 @@ export class MemoryAlertRows implements AlertRows {
     shift(this.delivered)
   }
 
-  clampDue(nowMs: number, most: MostAhead) {
-    const clamp = (dueMs: number, mostAheadMs: number) => (dueMs > nowMs + mostAheadMs ? nowMs : dueMs)
+  clampDue(nowMs: number, max: MaxAhead) {
+    const clamp = (dueMs: number, maxAheadMs: number) => (dueMs > nowMs + maxAheadMs ? nowMs : dueMs)
     for (const row of where(this.held.all())) {
-      this.held.put({ ...row, dueMs: clamp(row.dueMs, row.why === 'quiet-hours' ? most.quietMs : most.heldMs) })
+      this.held.put({ ...row, dueMs: clamp(row.dueMs, row.why === 'quiet-hours' ? max.quietMs : max.heldMs) })
     }
     for (const row of where(this.deliveryRows.all(), ({ state }) => state === 'queued')) {
-      this.deliveryRows.put({ ...row, dueMs: clamp(row.dueMs, most.deliveryMs) })
+      this.deliveryRows.put({ ...row, dueMs: clamp(row.dueMs, max.deliveryMs) })
     }
     for (const row of where(this.notifications.all(), ({ nextStepMs }) => nextStepMs !== undefined)) {
-      this.notifications.put({ ...row, nextStepMs: clamp(row.nextStepMs ?? 0, most.stepMs) })
+      this.notifications.put({ ...row, nextStepMs: clamp(row.nextStepMs ?? 0, max.stepMs) })
     }
     for (const row of where(this.incidentRows.all(), ({ remindAtMs }) => remindAtMs !== undefined)) {
-      this.incidentRows.put({ ...row, remindAtMs: clamp(row.remindAtMs ?? 0, most.reminderMs) })
+      this.incidentRows.put({ ...row, remindAtMs: clamp(row.remindAtMs ?? 0, max.reminderMs) })
     }
   }
 

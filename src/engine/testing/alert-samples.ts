@@ -5,7 +5,7 @@ import type { AlertUpdate, Incident, Labels } from '../../core/alerts/types.ts'
 export const MINUTE = 60_000
 export const HOUR = 60 * MINUTE
 
-/** An alert as a source sends it: of ours, firing and critical, unless told otherwise. */
+/** An alert as a source sends it: by default the watchdog's own, firing and critical. */
 export function alertUpdate(name: string, more: Partial<AlertUpdate> & { readonly labels?: Labels } = {}): AlertUpdate {
   const labels = { alertname: name, ...more.labels }
   return {
@@ -41,7 +41,7 @@ export function receiverPolicy(name: string, more: Partial<ReceiverPolicy> = {})
   }
 }
 
-/** One channel, one receiver, no waiting, unless told otherwise. */
+/** By default one channel, one receiver, no waiting. */
 export function alertPolicy(more: Partial<AlertPolicy> = {}): AlertPolicy {
   return {
     channels: [channelPolicy('chat')],

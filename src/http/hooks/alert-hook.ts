@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { isRecord } from '../../core/json.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
-import { type Converted, isFields, type Part, rejectedWhole } from './converted.ts'
+import { type Converted, type Part, rejectedWhole } from './converted.ts'
 import { accepted, type Excess, type Hook, type HookReply, type HookTaking, refusal, unavailable } from './hook.ts'
 import { parseBody } from './parse-body.ts'
 import { excessAlert, excessSentence, isLossy, type Unread, unreadAlert } from './unread.ts'
@@ -57,7 +58,7 @@ async function takeAlerts(hook: Source, convert: Convert, comesAgain: boolean, t
     ours.push(unreadAlert({ hook, why: taken.reasons.join('; '), text, comesAgain }, call, nowMs))
   }
   if (outcome.ok && ours.length > 0) outcome = await alerting.accept(ours)
-  return outcome.ok ? replyTo(taken, excess) : unavailable(`It could not be written down: ${outcome.sentence}`)
+  return outcome.ok ? replyTo(taken, excess) : unavailable(`It could not be stored: ${outcome.sentence}`)
 }
 
 function note(taken: Taken, { incoming, rejected, reasons, unread = [] }: Converted): void {
@@ -71,7 +72,7 @@ function replyTo({ accepted: count, rejected, reasons }: Taken, excess: Excess |
   if (excess !== undefined && isLossy(excess, count)) {
     return refusal('too-large', excessSentence(excess, count), 'too-large', { connection: 'close' })
   }
-  if (count === 0) return refusal('bad-request', `${reasons.join('; ')}. It was handed on as text.`, 'invalid')
+  if (count === 0) return refusal('bad-request', `${reasons.join('; ')}. It was forwarded as text.`, 'invalid')
   const long = excess === undefined ? [] : [excessSentence(excess, count)]
   const body = { accepted: count, rejected, reasons: [...long, ...reasons] }
   return accepted(body, ...(rejected === 0 ? [] : (['invalid'] as const)))
@@ -84,7 +85,7 @@ type Convert = (payload: unknown, nowMs: number, part?: Part) => Converted
 
 /** The alerts of a payload, converted a part at a time. */
 async function* inParts(convert: Convert, payload: unknown, nowMs: number): AsyncGenerator<Converted> {
-  const around = isFields(payload) ? payload : undefined
+  const around = isRecord(payload) ? payload : undefined
   const alerts = around === undefined ? payload : around.alerts
   if (!Array.isArray(alerts) || alerts.length <= MAX_AT_ONCE) {
     yield convert(payload, nowMs)
@@ -93,7 +94,7 @@ async function* inParts(convert: Convert, payload: unknown, nowMs: number): Asyn
   for (let first = 0; first < alerts.length; first += MAX_AT_ONCE) {
     const some = alerts.slice(first, first + MAX_AT_ONCE)
     const isLast = first + MAX_AT_ONCE >= alerts.length
-    // What Alertmanager left out is told once.
+    // What Alertmanager left out is reported once.
     const part = around === undefined ? some : { ...around, alerts: some, ...(isLast ? {} : { truncatedAlerts: 0 }) }
     yield convert(part, nowMs, { first, of: alerts.length })
     await nextTurn()

@@ -147,7 +147,7 @@ describe('a payload of Alertmanager', () => {
     expect(reason({ startsAt: 'yesterday' })).toMatch(/^alerts\.0\.startsAt: a time such as/)
     expect(reason({ endsAt: [] })).toMatch(/^alerts\.0\.endsAt: a time such as/)
     expect(reason({ status: 'maybe' })).toBe('alerts.0.status: firing or resolved is expected')
-    expect(reason({ annotations: 'x' })).toBe('alerts.0.annotations: an object of texts is expected')
+    expect(reason({ annotations: 'x' })).toBe('alerts.0.annotations: an object of strings is expected')
     expect(reason({ status: 'Resolved', startsAt: 1_740_830_400, labels: { a: 1 } })).toBeUndefined()
     expect(one({ status: 'RESOLVED', labels: { alertname: 'X', percent: 98 } })).toMatchObject({
       status: 'resolved',
@@ -166,7 +166,7 @@ describe('a payload of Alertmanager', () => {
     expect(fromAlertmanager(value, NOW)).toEqual({ incoming: [], rejected: 1, reasons: [reason] })
   })
 
-  it('that was cut by max_alerts tells so, the same each time', () => {
+  it('that was cut by max_alerts says so, the same each time', () => {
     const cut = () => fromAlertmanager({ ...payload(alert()), truncatedAlerts: 12 }, NOW + 5000).incoming[1]
     expect(cut()).toMatchObject({
       status: 'notice',

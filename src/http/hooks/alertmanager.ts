@@ -1,12 +1,13 @@
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import type { AlertUpdate, Labels } from '../../core/alerts/types.ts'
+import { isRecord } from '../../core/json.ts'
+import { type Result } from '../../core/result.ts'
 import {
   bounded,
   boundedExtra,
   type Converted,
   type Fields,
   instantOf,
-  isFields,
   linkOf,
   type Part,
   rejectedWhole,
@@ -36,13 +37,11 @@ const MAX_REASONS = 5
 const MAX_SHARED_LENGTH = 1024 * 1024
 
 /** `notes`: what was wrong with it, and did not keep it from being taken. */
-type One =
-  | { readonly ok: true; readonly update: AlertUpdate; readonly notes: readonly string[] }
-  | { readonly ok: false; readonly reason: string }
+type One = Result<{ update: AlertUpdate; notes: readonly string[] }>
 
 /** The alerts of an Alertmanager's webhook, each by itself: one that is wrong keeps no other from its way. */
 export function fromAlertmanager(payload: unknown, nowMs: number, part?: Part): Converted {
-  if (!isFields(payload)) return rejectedWhole('an object is expected')
+  if (!isRecord(payload)) return rejectedWhole('an object is expected')
   const { alerts, truncatedAlerts } = payload
   if (!Array.isArray(alerts)) return rejectedWhole('alerts: a list is expected')
   const { first, of } = part ?? { first: 0, of: alerts.length }
@@ -55,13 +54,13 @@ export function fromAlertmanager(payload: unknown, nowMs: number, part?: Part): 
     if (reasons.length < MAX_REASONS) reasons.push(`alerts.${first + index}${why}`)
   }
   for (const [index, alert] of alerts.entries()) {
-    const one = isFields(alert) ? alertOf(alert, payload.status, shared, nowMs) : no(': an object is expected')
+    const one = isRecord(alert) ? alertOf(alert, payload.status, shared, nowMs) : no(': an object is expected')
     if (one.ok) {
       incoming.push(one.update)
       for (const note of one.notes) reason(index, note)
     } else {
       unread.push(alert)
-      reason(index, one.reason)
+      reason(index, one.sentence)
     }
   }
   if (typeof truncatedAlerts === 'number' && truncatedAlerts > 0) {
@@ -73,7 +72,7 @@ export function fromAlertmanager(payload: unknown, nowMs: number, part?: Part): 
 
 function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined, nowMs: number): One {
   const labels = textsOf(alert.labels)
-  if (labels === undefined) return no('.labels: an object of texts is expected')
+  if (labels === undefined) return no('.labels: an object of strings is expected')
   if (Object.keys(labels).length === 0) return no('.labels: at least one is expected')
   const annotations = textsOf(alert.annotations)
   const status = statusOf(alert.status ?? groupStatus)
@@ -85,7 +84,7 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
   return {
     ok: true,
     notes: [
-      ...(annotations === undefined ? ['.annotations: an object of texts is expected'] : []),
+      ...(annotations === undefined ? ['.annotations: an object of strings is expected'] : []),
       ...(status === undefined ? ['.status: firing or resolved is expected'] : []),
       ...(starts === 'wrong' ? [`.startsAt: ${TIME_EXPECTED}`] : []),
       ...(ends === 'wrong' ? [`.endsAt: ${TIME_EXPECTED}`] : []),
@@ -140,15 +139,15 @@ function unknownOf(fields: Fields, known: ReadonlySet<string>): Fields | undefin
  * `max_alerts` of the receiver cut the payload. Its time is that of the newest alert that is left, so that a repeated
  * payload is the same notice again, here and at the other relay.
  */
-function truncationOf(payload: Fields, count: number, told: readonly AlertUpdate[], nowMs: number): AlertUpdate {
+function truncationOf(payload: Fields, count: number, taken: readonly AlertUpdate[], nowMs: number): AlertUpdate {
   const group = textsOf(payload.groupLabels) ?? {}
   const labels = {
     ...group,
     alertname: 'AlertmanagerTruncated',
     ...(typeof payload.receiver === 'string' ? { receiver: payload.receiver } : {}),
   }
-  const newestMs = told.reduce((newest, { startsMs }) => Math.max(newest, startsMs), 0)
-  const summary = `Alertmanager left out ${count} alerts of a group: raise max_alerts of its webhook, or set it to 0`
+  const newestMs = taken.reduce((newest, { startsMs }) => Math.max(newest, startsMs), 0)
+  const summary = `Alertmanager left out ${count} ${count === 1 ? 'alert' : 'alerts'} of a group: raise max_alerts of its webhook, or set it to 0`
   return {
     kind: 'alert',
     source: 'alertmanager',
@@ -160,6 +159,6 @@ function truncationOf(payload: Fields, count: number, told: readonly AlertUpdate
   }
 }
 
-function no(reason: string): One {
-  return { ok: false, reason }
+function no(sentence: string): One {
+  return { ok: false, sentence }
 }

@@ -1,4 +1,5 @@
 import type { AlertSeverity, Incoming, Labels } from '../../core/alerts/types.ts'
+import { isRecord } from '../../core/json.ts'
 import { grouped } from '../body-size.ts'
 
 /**
@@ -21,10 +22,6 @@ export function rejectedWhole(...reasons: string[]): Converted {
 
 export type Fields = Readonly<Record<string, unknown>>
 
-export function isFields(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
-
 /** What a script meant as a text: `98` and `true` are words, too. Empty where there is nothing. */
 export function wordOf(value: unknown): string {
   if (typeof value === 'string') return value
@@ -34,7 +31,7 @@ export function wordOf(value: unknown): string {
 /** An object of texts; undefined where it is no object. A missing one is empty. */
 export function textsOf(value: unknown): Labels | undefined {
   if (value === undefined || value === null) return {}
-  if (!isFields(value)) return undefined
+  if (!isRecord(value)) return undefined
   // The usual case costs nothing: a burst of an Alertmanager is thousands of posts a second.
   for (const name of Object.keys(value)) if (typeof value[name] !== 'string') return wordsOf(value)
   return value as Labels
@@ -69,7 +66,7 @@ export function knownSeverity(word: string): AlertSeverity | undefined {
   return SEVERITY_WORDS.get(word) ?? SEVERITY_WORDS.get(word.trim().toLowerCase())
 }
 
-/** The same where something must be thought: a word that nobody knows is no reason to stay silent, nor to wake people. */
+/** The same with a default: an unknown word is no reason to drop an alert, nor to wake people. */
 export function severityOf(word: unknown): AlertSeverity {
   return (typeof word === 'string' ? knownSeverity(word) : undefined) ?? 'warning'
 }
@@ -97,13 +94,13 @@ export function instantOf(value: unknown): number | 'none' | 'wrong' {
   return ms <= 0 ? 'none' : ms
 }
 
-type Bounds = { readonly most: number; readonly nameLength: number; readonly valueLength: number }
+type Bounds = { readonly max: number; readonly nameLength: number; readonly valueLength: number }
 
-const OF_LABELS: Bounds = { most: 64, nameLength: 128, valueLength: 1024 }
-const OF_ANNOTATIONS: Bounds = { most: 32, nameLength: 128, valueLength: 8192 }
+const OF_LABELS: Bounds = { max: 64, nameLength: 128, valueLength: 1024 }
+const OF_ANNOTATIONS: Bounds = { max: 32, nameLength: 128, valueLength: 8192 }
 const MAX_EXTRA_LENGTH = 16 * 1024
 
-/** These stay whatever else has to go: everything that routes, folds or names an alert. */
+/** These stay whatever else has to go: everything that routes, inhibits or names an alert. */
 const FIRST = [
   'alertname',
   'severity',
@@ -140,25 +137,25 @@ export function boundedExtra(
   room = MAX_EXTRA_LENGTH,
 ): Readonly<Record<string, unknown>> {
   const { length } = JSON.stringify(extra)
-  const most = Math.floor(Math.min(room, MAX_EXTRA_LENGTH))
-  if (length <= most) return extra
+  const max = Math.floor(Math.min(room, MAX_EXTRA_LENGTH))
+  if (length <= max) return extra
   const fields = `${Object.keys(extra).length} fields of ${grouped(length)} characters`
-  return { [CUT_NOTE]: `${fields} were left out: there is room for ${grouped(most)}` }
+  return { [CUT_NOTE]: `${fields} were left out: there is room for ${grouped(max)}` }
 }
 
 /** At most `most` characters, the last of them an ellipsis where something was cut; never half a character. */
-export function shortened(text: string, most: number): string {
-  if (text.length <= most) return text
-  const end = /[\uD800-\uDBFF]$/.test(text.slice(0, most - 1)) ? most - 2 : most - 1
+export function shortened(text: string, max: number): string {
+  if (text.length <= max) return text
+  const end = /[\uD800-\uDBFF]$/.test(text.slice(0, max - 1)) ? max - 2 : max - 1
   return `${text.slice(0, end)}…`
 }
 
 type Within = { readonly map: Labels; readonly left: number; readonly cut: number }
 
-function within(map: Labels, { most, nameLength, valueLength }: Bounds): Within {
+function within(map: Labels, { max, nameLength, valueLength }: Bounds): Within {
   const names = Object.keys(map)
   const fits =
-    names.length <= most &&
+    names.length <= max &&
     names.every((name) => name.length <= nameLength && (map[name] as string).length <= valueLength)
   if (fits) return { map, left: 0, cut: 0 }
   const inOrder = [
@@ -166,7 +163,7 @@ function within(map: Labels, { most, nameLength, valueLength }: Bounds): Within 
     ...names.filter((name) => !FIRST.includes(name)),
   ]
   let cut = 0
-  const kept = inOrder.slice(0, most).map((name) => {
+  const kept = inOrder.slice(0, max).map((name) => {
     const value = map[name] as string
     if (name.length > nameLength || value.length > valueLength) cut += 1
     return [shortened(name, nameLength), shortened(value, valueLength)] as const
@@ -174,9 +171,9 @@ function within(map: Labels, { most, nameLength, valueLength }: Bounds): Within 
   return { map: Object.fromEntries(kept), left: names.length - kept.length, cut }
 }
 
-function noteOf({ left, cut }: Within, what: string, { most, valueLength }: Bounds): string[] {
+function noteOf({ left, cut }: Within, what: string, { max, valueLength }: Bounds): string[] {
   return [
-    ...(left === 0 ? [] : [`${what} left out: ${left} (${most} are kept)`]),
+    ...(left === 0 ? [] : [`${what} left out: ${left} (${max} are kept)`]),
     ...(cut === 0 ? [] : [`${what} shortened: ${cut} (to ${grouped(valueLength)} characters)`]),
   ]
 }

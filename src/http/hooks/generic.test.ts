@@ -4,11 +4,11 @@ import type { AlertUpdate } from '../../core/alerts/types.ts'
 import { fromGeneric } from './generic.ts'
 
 const NOW = Date.UTC(2025, 2, 1, 12)
-const told = (payload: object) => fromGeneric(payload, NOW).incoming[0] as AlertUpdate
+const converted = (payload: object) => fromGeneric(payload, NOW).incoming[0] as AlertUpdate
 
 describe('an alert of a script', () => {
   it('needs no more than a title', () => {
-    expect(told({ title: 'Disk full' })).toEqual({
+    expect(converted({ title: 'Disk full' })).toEqual({
       kind: 'alert',
       source: 'generic',
       status: 'notice',
@@ -21,7 +21,7 @@ describe('an alert of a script', () => {
   })
 
   it('may say everything', () => {
-    const update = told({
+    const update = converted({
       status: 'resolved',
       title: 'Disk full',
       labels: { alertname: 'DiskFull', host: 'nas' },
@@ -51,14 +51,14 @@ describe('an alert of a script', () => {
   })
 
   it('is resolved by the same title and labels, whatever its severity', () => {
-    const fired = told({ title: 'X', labels: { host: 'a' }, severity: 'critical', status: 'firing' })
-    const resolved = told({ labels: { host: 'a' }, title: 'X', status: 'resolved' })
+    const fired = converted({ title: 'X', labels: { host: 'a' }, severity: 'critical', status: 'firing' })
+    const resolved = converted({ labels: { host: 'a' }, title: 'X', status: 'resolved' })
     expect(resolved).toMatchObject({ fingerprint: fired.fingerprint, endsMs: NOW })
     expect(fired.endsMs).toBeUndefined()
   })
 
   it('is cut rather than refused where it is long', () => {
-    expect(told({ title: 'X', description: 'y'.repeat(20_000) }).annotations.watchdog_cut).toBeDefined()
+    expect(converted({ title: 'X', description: 'y'.repeat(20_000) }).annotations.watchdog_cut).toBeDefined()
   })
 
   it.each([[null], [[]], [{}], [{ title: '' }], [{ labels: { alertname: '' } }]])(
@@ -102,11 +102,11 @@ describe('an alert of a script', () => {
 
   it('may come in the form of an Alertmanager', () => {
     const alerts = [{ status: 'firing', labels: { alertname: 'X', severity: 'critical' } }]
-    expect(told({ version: '4', alerts })).toMatchObject({ status: 'firing', severity: 'critical' })
+    expect(converted({ version: '4', alerts })).toMatchObject({ status: 'firing', severity: 'critical' })
   })
 
   it('is resolved by the same labels, though they are numbers', () => {
-    const fired = told({ title: 'X', labels: { percent: 98 }, status: 'firing' })
-    expect(told({ title: 'X', labels: { percent: '98' }, status: 'resolved' }).fingerprint).toBe(fired.fingerprint)
+    const fired = converted({ title: 'X', labels: { percent: 98 }, status: 'firing' })
+    expect(converted({ title: 'X', labels: { percent: '98' }, status: 'resolved' }).fingerprint).toBe(fired.fingerprint)
   })
 })

@@ -1,5 +1,6 @@
 import { type GenericAlert, genericAlert } from '../../api/hooks.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
+import { isRecord } from '../../core/json.ts'
 import { parse } from '../answers.ts'
 import { fromAlertmanager } from './alertmanager.ts'
 import {
@@ -7,7 +8,6 @@ import {
   type Converted,
   type Fields,
   instantOf,
-  isFields,
   knownSeverity,
   linkOf,
   type Part,
@@ -22,7 +22,7 @@ const MAX_TITLE = 255
 /** One alert, or a list of them, each looked at by itself. */
 export function fromGeneric(payload: unknown, nowMs: number, { first }: Pick<Part, 'first'> = { first: 0 }): Converted {
   // Grafana and others send the form of an Alertmanager wherever they are pointed to.
-  if (isFields(payload) && payload.title === undefined && Array.isArray(payload.alerts)) {
+  if (isRecord(payload) && payload.title === undefined && Array.isArray(payload.alerts)) {
     return fromAlertmanager(payload, nowMs)
   }
   if (!Array.isArray(payload) || payload.length === 0) return oneOf(payload, nowMs)
@@ -68,7 +68,7 @@ function oneOf(payload: unknown, nowMs: number): Converted {
     severity: severity ?? 'warning',
     startsMs,
     ...(status === 'resolved' ? { endsMs: typeof ends === 'number' ? ends : Math.max(nowMs, startsMs) } : {}),
-    ...(link === undefined ? {} : { link }),
+    link,
   }
   const unknown = severity === undefined ? ['severity: info, warning, critical or emergency is expected'] : []
   return { incoming: [update], rejected: 0, reasons: [...reasons, ...unknown] }
@@ -81,7 +81,7 @@ const OF_IDENTITY = ['host', 'hostname', 'instance', 'cluster', 'node', 'service
 
 /** What a script meant; undefined where there is no name to be found. What has no place of its own stays as a text. */
 function looselyRead(written: unknown): GenericAlert | undefined {
-  if (!isFields(written)) return undefined
+  if (!isRecord(written)) return undefined
   const payload = inOurLetters(written)
   const text = (name: string) => wordOf(payload[name]).trim() || undefined
   const given = textsOf(payload.labels)

@@ -1,8 +1,9 @@
 import { heartbeatBody } from '../../api/hooks.ts'
+import { isRecord } from '../../core/json.ts'
 import type { HeartbeatIn } from '../../ports/alerting.ts'
 import { parse } from '../answers.ts'
 import { bodyTooLarge } from '../body-size.ts'
-import { isFields, shortened, wordOf } from './converted.ts'
+import { shortened, wordOf } from './converted.ts'
 import type { Hook, HookTaking } from './hook.ts'
 import { accepted, type HookReply, refusal, unavailable } from './hook.ts'
 import { parseBody } from './parse-body.ts'
@@ -46,7 +47,7 @@ function beatIn(bytes: Buffer, { form }: HookTaking['call']): { readonly beat: H
     return { beat: { well: status !== 'ill', reasons, sender } }
   }
   const wrong = `Its body was not understood: ${said.ok ? strict.sentence : said.sentence}`
-  const fields = said.ok && isFields(said.value) ? said.value : {}
+  const fields = said.ok && isRecord(said.value) ? said.value : {}
   // A body that broke off may still have said it.
   const status = wordOf(fields.status) || (/status["']?\s*[:=]\s*["']?([\w ]+)/i.exec(said.text)?.[1] ?? '')
   const reasons = (Array.isArray(fields.reasons) ? fields.reasons : [fields.reasons])

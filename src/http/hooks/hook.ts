@@ -41,7 +41,7 @@ export type Hook = {
   admits(gate: HookGate, call: HookCall): boolean | undefined
   take(taking: HookTaking): HookReply | Promise<HookReply>
   /**
-   * Told of a call that may hand something in and is refused before it is read; `bytes` is what there is of its body.
+   * Gets a call that may hand something in and is refused before it is read; `bytes` is what there is of its body.
    * `isWhole`: it did not break off on its way.
    */
   lost?(taking: HookTaking, why: string, isWhole: boolean): Promise<void>
@@ -77,7 +77,7 @@ export function refusal(
   }
 }
 
-/** A caller that can wait is told how long: what could not be written now may be in a few seconds. */
+/** A caller that can wait learns how long: what could not be written now may be in a few seconds. */
 export function unavailable(sentence: string): HookReply {
   return refusal('unavailable', sentence, 'unavailable', { 'retry-after': '5' })
 }

@@ -126,7 +126,7 @@ describe('any body on a real socket', () => {
   afterAll(() => served.close())
 
   it.each(['/hooks/alertmanager', '/hooks/proxmox', '/hooks/generic', '/heartbeats/home'])(
-    'to %s is taken or refused with a reason, and never a mistake of ours',
+    'to %s is taken or refused with a reason, and never an internal error',
     async (path) => {
       const body = fc.oneof(
         anything.map((text) => Buffer.from(text)),

@@ -11,7 +11,7 @@ describe('the body of a hook', () => {
     expect(parse('\uFEFF[1]')).toMatchObject({ ok: true, value: [1], notes: [] })
   })
 
-  it.each(['', ' \n', '\uFEFF'])('that is empty is told from one that is wrong', (text) => {
+  it.each(['', ' \n', '\uFEFF'])('that is empty is distinguished from one that is wrong', (text) => {
     expect(parse(text)).toMatchObject({ ok: false, sentence: expect.stringContaining('is empty') })
   })
 

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { unzipSync } from 'node:zlib'
+import { parseJson } from '../../core/json.ts'
 import type { Failure, Result } from '../../core/result.ts'
 
 /** Deeper than any payload that means something, and shallow enough for whoever walks it. */
@@ -8,11 +9,10 @@ export const MAX_NESTING = 32
 /** `notes`: what was wrong with it all the same. `text`: what there is, for people. */
 export type ParsedBody = Result<{ value: unknown; notes: readonly string[]; text: string }, Failure<{ text: string }>>
 
-const REPAIRED =
-  'the body is not JSON: within its texts are raw line breaks or lone backslashes, which were taken as they are meant'
+const REPAIRED = 'the body is not JSON: its strings contain raw line breaks or lone backslashes, which were repaired'
 
 const LOOSE =
-  'the body is not JSON: it has other quotes than ", a comma too many, or words of another language, which were taken as they are meant'
+  'the body is not JSON: it has quotes other than ", a trailing comma, or unquoted words, which were repaired'
 
 /**
  * What a body says: JSON, whatever its content type, or the fields of a form. JSON is read also where somebody put text
@@ -29,9 +29,9 @@ export function parseBody(bytes: Buffer, form: BodyForm = {}): ParsedBody {
   try {
     return { ok: true, value: JSON.parse(text), notes: [], text }
   } catch (error) {
-    const repaired = parsed(escaped(text))
+    const repaired = parseJson(escaped(text))
     if (repaired !== undefined) return { ok: true, value: repaired, notes: [REPAIRED], text }
-    const loose = text.length <= MAX_LOOSE && /^\s*[[{]/.test(text) ? parsed(strict(text)) : undefined
+    const loose = text.length <= MAX_LOOSE && /^\s*[[{]/.test(text) ? parseJson(strict(text)) : undefined
     if (loose !== undefined) return { ok: true, value: loose, notes: [LOOSE], text }
     const fields = partsIn(text, form.type) ?? formIn(text)
     if (fields !== undefined) return { ok: true, value: fields, notes: [], text }
@@ -106,14 +106,6 @@ function strict(text: string): string {
   })
 }
 
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
-}
-
 /** The fields of `multipart/form-data`, as `curl --form` sends them. */
 function partsIn(text: string, type = ''): Readonly<Record<string, unknown>> | undefined {
   const boundary = /^multipart\/form-data\b.*\bboundary="?([^";]+)/i.exec(type)?.[1]
@@ -146,7 +138,7 @@ function nested(given: Iterable<readonly [string, string]>): Readonly<Record<str
     else fields.set(outer, new Map([[inner, value]]))
   }
   const payload = fields.get('payload')
-  const inner = fields.size === 1 && typeof payload === 'string' ? parsed(payload) : undefined
+  const inner = fields.size === 1 && typeof payload === 'string' ? parseJson(payload) : undefined
   if (typeof inner === 'object' && inner !== null) return { ...inner }
   const entries = [...fields].map(([name, value]) => {
     return [name, value instanceof Map ? Object.fromEntries(value) : value] as const

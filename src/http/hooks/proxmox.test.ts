@@ -34,12 +34,12 @@ const notification = (over: Partial<Notification> = {}): Notification => ({
   ...over,
 })
 
-const told = (over: Partial<Notification> = {}) =>
+const converted = (over: Partial<Notification> = {}) =>
   fromProxmox(JSON.parse(rendered(notification(over))), NOW).incoming[0] as AlertUpdate
 
 describe('a notification of Proxmox', () => {
   it('comes through the template of the documentation as it was', () => {
-    expect(told()).toEqual({
+    expect(converted()).toEqual({
       kind: 'alert',
       source: 'proxmox',
       status: 'notice',
@@ -70,7 +70,7 @@ describe('a notification of Proxmox', () => {
     ['unknown', 'warning'],
     ['something new', 'warning'],
   ])('of severity %s is %s', (severity, meant) => {
-    expect(told({ severity }).severity).toBe(meant)
+    expect(converted({ severity }).severity).toBe(meant)
   })
 
   it.each([
@@ -84,11 +84,11 @@ describe('a notification of Proxmox', () => {
     ['', 'info', 'ProxmoxNotification'],
     ['__proto__', 'info', 'ProxmoxProto'],
   ])('of type %s and severity %s is called %s', (type, severity, name) => {
-    expect(told({ severity, fields: { type } }).labels.alertname).toBe(name)
+    expect(converted({ severity, fields: { type } }).labels.alertname).toBe(name)
   })
 
   it('is another one where only the title differs', () => {
-    const mail = (title: string) => told({ title, fields: { type: 'system-mail' } }).fingerprint
+    const mail = (title: string) => converted({ title, fields: { type: 'system-mail' } }).fingerprint
     expect(mail('SMART error on sda')).not.toBe(mail('SMART error on sdb'))
   })
 
@@ -102,7 +102,7 @@ describe('a notification of Proxmox', () => {
   })
 
   it('keeps a long log within bounds', () => {
-    const { annotations } = told({ message: 'line\n'.repeat(100_000) })
+    const { annotations } = converted({ message: 'line\n'.repeat(100_000) })
     expect(annotations.description?.length).toBe(8192)
     expect(annotations.watchdog_cut).toBe('annotations shortened: 1 (to 8,192 characters)')
   })

@@ -1,11 +1,11 @@
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import type { AlertUpdate } from '../../core/alerts/types.ts'
+import { isRecord } from '../../core/json.ts'
 import {
   bounded,
   boundedExtra,
   type Converted,
   type Fields,
-  isFields,
   rejectedWhole,
   severityOf,
   shortened,
@@ -27,10 +27,10 @@ const NAMES = new Map<string, readonly [string, string]>([
 /**
  * A notification of Proxmox VE (8.3 and later) or Proxmox Backup Server in the form of our template (docs/hooks.md):
  * `title`, `message`, `severity` (info, notice, warning, error, unknown), `timestamp` in seconds, and `fields`, of which
- * `type`, `hostname` and `job-id` are the usual ones. It becomes a notice: Proxmox tells what happened, never an end.
+ * `type`, `hostname` and `job-id` are the usual ones. It becomes a notice: Proxmox reports what happened, never an end.
  */
 export function fromProxmox(payload: unknown, nowMs: number): Converted {
-  if (!isFields(payload))
+  if (!isRecord(payload))
     return rejectedWhole('an object is expected: paste the template of docs/hooks.md into the target')
   const text = wordOf(payload.message).trim()
   const title = titleOf(payload.title, text)
@@ -94,7 +94,7 @@ function nameOf(type: string | undefined, severity: string): string {
 /** `job-id` becomes `job_id`: names of labels as every part of the way takes them. */
 function fieldLabels(fields: unknown): Record<string, string> | undefined {
   if (fields === undefined || fields === null) return {}
-  if (!isFields(fields)) return undefined
+  if (!isRecord(fields)) return undefined
   const entries = Object.entries(fields).map(([name, value]) => {
     return [name.replace(/^(?=\d)|[^A-Za-z0-9_]/g, '_'), wordOf(value)] as const
   })

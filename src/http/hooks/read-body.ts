@@ -11,7 +11,7 @@ export type Body = {
   readonly bytes: Buffer
   /** Of the whole body, as far as it was read. */
   readonly size: number
-  /** Alerts that had no room; missing where that cannot be told. */
+  /** Alerts that had no room; missing where they cannot be counted. */
   readonly skipped?: number
 }
 

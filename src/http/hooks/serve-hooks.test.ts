@@ -80,7 +80,7 @@ describe('a hook for alerts', () => {
     expect(alerting.counted).toEqual({ alertmanager: { unauthorized: 1 } })
     await post(`/hooks/alertmanager${query}`, payload(alert), headers as Record<string, string>)
     const sentence =
-      '127.0.0.1 calls the hook alertmanager and is not heard: The token or the password is missing or wrong.'
+      '127.0.0.1 called the hook alertmanager and was refused: The token or the password is missing or wrong.'
     expect(served.notices).toEqual([sentence])
   })
 
@@ -93,7 +93,7 @@ describe('a hook for alerts', () => {
     expect(alerting.counted).toEqual({ alertmanager: { unavailable: 1 } })
   })
 
-  it.each(['GET', 'HEAD', 'PUT', 'DELETE', 'OPTIONS', 'PATCH'])('counts a %s as a mistake', async (method) => {
+  it.each(['GET', 'HEAD', 'PUT', 'DELETE', 'OPTIONS', 'PATCH'])('counts a %s as invalid', async (method) => {
     const answer = await fetch(`${served.url}/hooks/alertmanager`, { method, headers: BEARER })
     expect(answer.status).toBe(405)
     expect(answer.headers.get('allow')).toBe('POST')
@@ -376,10 +376,10 @@ describe('what is secret', () => {
   })
 
   it('is in no fault of ours that is logged', async () => {
-    alerting.accept = () => Promise.reject(new Error('a mistake of ours'))
+    alerting.accept = () => Promise.reject(new Error('a bug in the code'))
     const answer = await post('/hooks/alertmanager', payload(alert))
     expect(answer.status).toBe(500)
-    expect(await answer.text()).not.toContain('mistake of ours')
+    expect(await answer.text()).not.toContain('bug in the code')
     await until(() => served.faults.length === 1)
     expect(String((served.faults.splice(0)[0] as Error).stack)).not.toContain(HOOK_TOKEN)
   })

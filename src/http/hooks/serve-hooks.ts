@@ -15,9 +15,9 @@ export type HookParts = {
   readonly daemon: Daemon
   /** Asked at each call, so that a reload takes effect. */
   readonly gate: () => HookGate
-  /** Told of a mistake of ours that became a 500. */
+  /** Called with an internal error that became a 500. */
   readonly onFault?: ((error: unknown) => void) | undefined
-  /** Told, in a sentence for the log, who is not let in. */
+  /** Called with a sentence for the log that says who was refused. */
   readonly onNotice?: ((sentence: string) => void) | undefined
 }
 
@@ -69,7 +69,7 @@ async function serve(
     }
   } catch (error) {
     parts.onFault?.(error)
-    reply = refusal('internal', 'The watchdog made a mistake while answering; its log has the details.')
+    reply = refusal('internal', 'Internal error; the log of the watchdog has the details.')
   }
   if (reply !== undefined) sendReply(outgoing, reply)
 }
@@ -91,22 +91,22 @@ async function replyOf(
   const method = incoming.method ?? ''
   if (!hook.methods.includes(method)) {
     if (admitted && alerting !== undefined && !QUESTIONS.includes(method)) {
-      const why = `It came as ${method} and without a body that is read: the method is wrong, or a redirect changed it`
+      const why = `It came as ${method}, so its body was not read: the method is wrong, or a redirect changed it`
       await hook.lost?.(taking(Buffer.alloc(0)), why, true)
     }
     const allow = hook.methods.join(', ')
-    return refusal('method-not-allowed', `Only ${allow} is taken here.`, 'invalid', { allow })
+    return refusal('method-not-allowed', `Only ${allow} is allowed here.`, 'invalid', { allow })
   }
   if (!admitted) {
     const sentence = 'The token or the password is missing or wrong.'
     const reply = refusal('unauthorized', sentence, 'unauthorized', { 'www-authenticate': CHALLENGE })
     return { ...reply, refusesCaller: sentence }
   }
-  if (alerting === undefined) return unavailable('No alert path runs here.')
+  if (alerting === undefined) return unavailable('Alerting is not running in this watchdog.')
   const maxBytes = hook.maxBodyBytes ?? doors.maxBodyBytes
   const { kind, bytes, size, skipped } = await readBody(incoming, maxBytes)
   if (kind === 'gone') {
-    if (bytes.length > 0) await hook.lost?.(taking(bytes), 'It broke off on its way', false)
+    if (bytes.length > 0) await hook.lost?.(taking(bytes), 'The request was cut off', false)
     return undefined
   }
   return hook.take(taking(bytes, kind === 'too-large' ? { size, maxBytes, skipped } : undefined))
@@ -170,6 +170,6 @@ class RefusedCallers {
     const caller = `${hook} ${from} ${why}`
     if (this.#known.has(caller) || this.#known.size >= MAX_AN_HOUR) return
     this.#known.add(caller)
-    this.#onNotice?.(`${from} calls the hook ${hook} and is not heard: ${why}`)
+    this.#onNotice?.(`${from} called the hook ${hook} and was refused: ${why}`)
   }
 }

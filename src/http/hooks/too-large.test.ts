@@ -29,7 +29,7 @@ const alerts = (count: number) =>
   Array.from({ length: count }, (_, index) => ({ labels: { alertname: 'NodeDown', host: `pve${index}` } }))
 
 describe('more alerts than fit', () => {
-  it('of Alertmanager are taken as far as they fit, and people are told who sent them and what to set', async () => {
+  it('of Alertmanager are taken as far as they fit, and people learn who sent them and what to set', async () => {
     const body = JSON.stringify({ receiver: 'watchdog', status: 'firing', alerts: alerts(5_000), version: '4' })
     const [status, text] = await post('/hooks/alertmanager', body, { 'user-agent': 'Alertmanager/0.28.0' })
     const taken = alerting.alerts.length - 1

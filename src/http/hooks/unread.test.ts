@@ -40,7 +40,7 @@ describe('a call that cannot be read whole', () => {
     ['/hooks/alertmanager', `{"alerts": ["Backup failed severity: error"]}`],
   ])('of %s reaches people as text: %s', async (path, body) => {
     const answer = await call(path, body)
-    expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining('handed on as text')])
+    expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining('forwarded as text')])
     expect(alerting.alerts).toMatchObject([
       {
         status: 'notice',
@@ -51,7 +51,7 @@ describe('a call that cannot be read whole', () => {
     ])
   })
 
-  it('tells nothing that is called a secret, nor the token, and no more than a page', async () => {
+  it('shows nothing that is called a secret, nor the token, and no more than a page', async () => {
     const pair = Buffer.from(`am:${HOOK_TOKEN}`).toString('base64')
     const secrets = [
       `token is ${HOOK_TOKEN} ${pair}`,
@@ -65,9 +65,9 @@ describe('a call that cannot be read whole', () => {
     await call('/hooks/generic', `Disk full\n${secrets}\n\u0007${'x'.repeat(50_000)}`, {
       headers: { authorization: `Basic ${pair}` },
     })
-    const [told] = alerting.alerts
-    expect(JSON.stringify(told)).not.toMatch(new RegExp(`s3cret|${HOOK_TOKEN}|${pair}|u0007`))
-    expect(told?.annotations.description).toHaveLength(2000)
+    const [alert] = alerting.alerts
+    expect(JSON.stringify(alert)).not.toMatch(new RegExp(`s3cret|${HOOK_TOKEN}|${pair}|u0007`))
+    expect(alert?.annotations.description).toHaveLength(2000)
   })
 
   it('that is empty, too large, or no POST reaches people all the same', async () => {
@@ -82,7 +82,7 @@ describe('a call that cannot be read whole', () => {
     ])
   })
 
-  it('that breaks off on its way is told where nobody sends it again', async () => {
+  it('that breaks off on its way is reported where nobody sends it again', async () => {
     const body = careless('x')
     const head = (path: string) =>
       `POST ${path} HTTP/1.1\r\nhost: w\r\nauthorization: Bearer ${HOOK_TOKEN}\r\ncontent-length: 5000\r\n\r\n`
@@ -97,7 +97,7 @@ describe('a call that cannot be read whole', () => {
     expect(alerting.alerts).toMatchObject([{ source: 'proxmox', severity: 'critical' }])
   })
 
-  it('is told once an hour where its sender tries again', async () => {
+  it('is reported once an hour where its sender tries again', async () => {
     await call('/hooks/alertmanager', 'x')
     await call('/hooks/alertmanager', 'x')
     const [first, second] = alerting.alerts

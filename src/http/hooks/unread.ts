@@ -43,7 +43,7 @@ export function unreadAlert({ hook, why, text, comesAgain }: Unread, call: HookC
     fingerprint: fingerprintOf({ ...labels, text: clean }),
     labels,
     annotations: {
-      summary: title === '' ? what : `${what} (a call of the hook ${hook} that could not be read whole)`,
+      summary: title === '' ? what : `${what} (a call of the hook ${hook} that could not be fully read)`,
       description: shortened([`${why}.`, clean].filter((part) => part !== '').join('\n'), MAX_TEXT),
     },
     severity: severityIn(clean),
@@ -51,7 +51,7 @@ export function unreadAlert({ hook, why, text, comesAgain }: Unread, call: HookC
   }
 }
 
-/** What begins at the same time is the same notice: it is told once an hour. */
+/** What begins at the same time is the same notice: it is reported once an hour. */
 function hourOf(nowMs: number): number {
   return Math.floor(nowMs / HOUR_MS) * HOUR_MS || nowMs
 }
@@ -87,7 +87,7 @@ function severityIn(text: string): AlertSeverity {
 const REMEDIES: Readonly<Record<Unread['hook'], string>> = {
   alertmanager:
     'Raise hooks.maxBodyBytes of the watchdog, or let Alertmanager make smaller groups (group_by). With max_alerts in ' +
-    'its webhook_configs it sends no more than so many of a group.',
+    'its webhook_configs it limits the number of alerts sent for a group.',
   proxmox: 'Raise hooks.maxBodyBytes of the watchdog.',
   generic: 'Raise hooks.maxBodyBytes of the watchdog, or send fewer alerts at once.',
 }
@@ -101,12 +101,14 @@ export function isLossy({ skipped = 1 }: Excess, accepted: number): boolean {
 export function excessSentence(excess: Excess, accepted: number): string {
   const size = bodyTooLarge(excess.size, excess.maxBytes)
   if (accepted === 0) return `${size}: no alert could be read in what fits.`
-  const left = isLossy(excess, accepted) ? `${excess.skipped ?? 'others'} were left out` : 'long texts were shortened'
-  return `${size}: ${accepted} of its alerts were taken, and ${left}.`
+  const left = isLossy(excess, accepted)
+    ? `${excess.skipped ?? 'others'} ${excess.skipped === 1 ? 'was' : 'were'} left out`
+    : 'long texts were shortened'
+  return `${size}: ${accepted} of its alerts ${accepted === 1 ? 'was' : 'were'} taken, and ${left}.`
 }
 
 /**
- * Tells people of a body that was too large: whoever sent it may never send it again, and may have nobody who looks at
+ * Notifies people of a body that was too large: whoever sent it may never send it again, and may have nobody who looks at
  * its answers. `comesAgain`: it is sent again and again, so once an hour is enough.
  */
 export function excessAlert(
@@ -120,8 +122,8 @@ export function excessAlert(
   const sender = agent === undefined ? from : `${from} (${agent})`
   const isLost = isLossy(excess, accepted)
   const later = comesAgain
-    ? 'It comes again with the next call for the group, and is too large again until this is changed.'
-    : 'What was left out does not come again.'
+    ? 'The group will be sent again, and will stay too large until this is changed.'
+    : 'What was left out will not be sent again.'
   return {
     kind: 'alert',
     source: hook,

@@ -4,8 +4,8 @@ import { DatabaseSync } from 'node:sqlite'
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Incoming } from '../../core/alerts/types.ts'
+import { failure } from '../../core/result.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
-import { failure } from '../failure.ts'
 import { openOffline } from '../offline.ts'
 import { atOf, openOrFail, putHost, removeDirectory, temporaryDirectory, told } from '../samples.ts'
 import type { Store } from '../store.ts'
@@ -84,7 +84,7 @@ describe('what comes in', () => {
     const [before, refused, after] = await outcomes
     expect([before, after]).toEqual([{ ok: true }, { ok: true }])
     expect(refused).toMatchObject({ ok: false, code: 'invalid' })
-    expect(refused).toHaveProperty('sentence', expect.stringContaining('has not its shape'))
+    expect(refused).toHaveProperty('sentence', expect.stringContaining('is malformed'))
     expect(inbox()).toHaveLength(2)
   })
 
@@ -199,7 +199,7 @@ describe('a transaction', () => {
     expect(() =>
       store.alerts.transact((rows) => {
         rows.insertIncident(incident('f1'))
-        throw new RangeError('a mistake of ours')
+        throw new RangeError('a bug in the code')
       }),
     ).toThrow(RangeError)
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
@@ -329,7 +329,7 @@ describe('beside the state', () => {
     expect(store.alerts.listIncidents({ limit: 9 }).map(({ fingerprint }) => fingerprint)).toEqual(['e', 'd'])
   })
 
-  test('a damaged row does not hold up the start, and is told once it is met', async () => {
+  test('a damaged row does not hold up the start, and is reported once it is met', async () => {
     await store.alerts.accept([note], 1)
     await store.alerts.accept([note], 2)
     store.close()

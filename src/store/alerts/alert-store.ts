@@ -1,4 +1,5 @@
 import type { Delivery, Incident, Incoming } from '../../core/alerts/types.ts'
+import { failure } from '../../core/result.ts'
 import type {
   AlertRows,
   AlertStore,
@@ -9,7 +10,6 @@ import type {
   Transacted,
 } from '../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
-import { failure } from '../failure.ts'
 import type { Writer } from '../writer.ts'
 import { channelQueues, deliveryRows, listDeliveries, queueRows } from './deliveries.ts'
 import { dueTimeRows } from './due-times.ts'
@@ -25,7 +25,7 @@ const WHAT = 'The alerts cannot be written'
 
 type Settings = {
   readonly wallMs: () => number
-  /** Told of every row that could not be used, once it was moved to the quarantine. */
+  /** Called for every row that could not be used, once it was moved to the quarantine. */
   readonly onUnreadable: (row: UnreadableAlert) => void
 }
 
@@ -53,8 +53,8 @@ export class SqliteAlertStore implements AlertStore {
     if (incoming.length === 0) return Promise.resolve({ ok: true })
     const encoded = encodeIncoming(incoming)
     if ('json' in encoded && Number.isFinite(receivedMs)) return this.#group.add(encoded.json, receivedMs)
-    const reason = 'invalid' in encoded ? encoded.invalid : 'the time is no number'
-    return Promise.resolve(failure('invalid', `${WHAT}: one has not its shape (${reason}).`))
+    const reason = 'invalid' in encoded ? encoded.invalid : 'the time is not a number'
+    return Promise.resolve(failure('invalid', `${WHAT}: one is malformed (${reason}).`))
   }
 
   /** Adds to the inbox inside the caller's transaction. `json` is that of `encodeIncoming`. */
@@ -128,7 +128,7 @@ function alertRows(sql: AlertSql): AlertRows {
   }
 }
 
-/** Looking further would cost more than it could tell: by then the first of them is long overdue. */
+/** Looking further would cost more than it could show: by then the first of them is long overdue. */
 const MAX_LOOKED_AT = 2_000
 
 /** What has waited longest, in the inbox and among critical messages that no channel has taken yet. */

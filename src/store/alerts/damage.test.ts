@@ -35,7 +35,7 @@ const DAMAGE: [string, string][] = [
 ]
 
 describe('a row of the inbox that cannot be read', () => {
-  test.each(DAMAGE)('%s: set aside as it was found, told, and the others are dispatched', async (_, value) => {
+  test.each(DAMAGE)('%s: set aside as it was found, reported, and the others are dispatched', async (_, value) => {
     for (let index = 0; index < 4; index += 1) await store.alerts.accept([note], index)
     for (const id of [1, 2]) set('inbox', 'incoming', value, id)
     expect(rows((all) => all.inbox(2)).map(({ id }) => id)).toEqual([3, 4])
@@ -58,7 +58,7 @@ describe('a row of the inbox that cannot be read', () => {
     expect(quarantined()).toHaveLength(5)
   })
 
-  test('stays where it is when the transaction fails, and nobody is told', async () => {
+  test('stays where it is when the transaction fails, and nobody is notified', async () => {
     await store.alerts.accept([note], 1)
     set('inbox', 'incoming', `'x'`)
     expect(() =>
@@ -75,7 +75,7 @@ describe('a row of the inbox that cannot be read', () => {
 })
 
 describe('an incident that cannot be read', () => {
-  test.each(['labels', 'annotations', 'extra'])('%s: set aside, its alert can fire anew', (column) => {
+  test.each(['labels', 'annotations', 'extra'])('%s: set aside, its alert can fire again', (column) => {
     rows((all) => all.insertIncident(incident('f', { link: 'kept', extra: {} })))
     rows((all) => all.insertIncident(incident('g')))
     set('incident', column, `'{"a":'`)
@@ -111,7 +111,7 @@ test('a silence and a record that cannot be read are set aside', () => {
   expect(quarantined()).toHaveLength(3)
 })
 
-test('a word that nobody knows: the louder reading counts, and what is to be told is told', () => {
+test('a word that nobody knows: the louder reading counts, and what is to be sent is sent', () => {
   rows((all) => {
     all.insertIncident(incident('f'))
     all.hold(heldEvent('k', { severity: 'info' }))

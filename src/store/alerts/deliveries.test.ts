@@ -89,7 +89,7 @@ describe('a channel is never given a key twice', () => {
     expect(give('discord', 'a')).toBeUndefined()
   })
 
-  test('nor what was taken out of a delivery because another tells it', () => {
+  test('nor what was taken out of a delivery because another covers it', () => {
     const first = give('discord', 'a')
     rows((all) => all.removeDeliveryEvents(first?.id ?? 0, [1]))
     expect(keys(1)).toEqual([])
@@ -224,7 +224,7 @@ describe('where a key stands', () => {
     expect(state()).toBe('unknown')
   })
 
-  test('of what was merged, where the one stands that tells it; unknown where nobody said which', () => {
+  test('of what was merged, where the one stands that covers it; unknown where nobody said which', () => {
     const first = give('discord', {}, 'first')
     const second = give('discord', {}, 'k')
     const third = give('discord', {}, 'third')

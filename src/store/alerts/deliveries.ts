@@ -198,7 +198,7 @@ function nextDeliveryMs(sql: AlertSql, channel: string): number | undefined {
   return earliest.reduce((a, b) => (a === undefined || (b !== undefined && b < a) ? b : a))
 }
 
-/** The rows stay: the channel must not be given their keys again, and where a key stands depends on who tells it. */
+/** The rows stay: the channel must not be given their keys again, and where a key stands depends on who covers it. */
 function removeDeliveryEvents(sql: AlertSql, delivery: number, incidents: readonly number[], into = 0): number {
   const about = idList(incidents)
   sql.run(
@@ -228,7 +228,7 @@ function keyOn(sql: AlertSql, channel: string, key: string): Delivery['state'] |
 }
 
 /**
- * What the other relay is told, so in doubt `unknown`: it then delivers, too. A dead letter is not on its way, and one
+ * The answer to the other relay, so in doubt `unknown`: it then delivers, too. A dead letter is not on its way, and one
  * that was dropped was left to somebody else.
  */
 function keyState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' {

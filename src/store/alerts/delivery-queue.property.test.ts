@@ -100,7 +100,7 @@ function change(rows: AlertRows, known: Known, more: Partial<Delivery>): void {
   rows.updateDelivery(known.delivery)
 }
 
-/** Events of a queued one are told by another of the same channel, which may be merged later itself. */
+/** Events of a queued one are covered by another of the same channel, which may be merged later itself. */
 function merge(rows: AlertRows, model: Model, nth: number, about: readonly number[]): void {
   const into = model.all[nth % model.all.length]
   if (into === undefined) return

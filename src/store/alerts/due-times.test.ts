@@ -61,7 +61,7 @@ describe('when there is something to do', () => {
           incident('f', { told: true, remindAtMs: 5, acknowledged: { by: 'a', atMs: 1, comment: '' } }),
         ),
     ],
-    ['what was never told', (all) => all.insertIncident(incident('f', { remindAtMs: 5 }))],
+    ['what was never sent', (all) => all.insertIncident(incident('f', { remindAtMs: 5 }))],
     ['a silence that has ended', (all) => all.insertSilence(silence(0, 10))],
     ['what was delivered', (all) => all.insertDelivery(delivery({ state: 'delivered', expiresMs: 5 }), [eventOn(1)])],
   ])('not for %s', (_, make) => {

@@ -1,4 +1,4 @@
-import type { AlertRows, MostAhead } from '../../ports/alert-store.ts'
+import type { AlertRows, MaxAhead } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 
 /** Each walks to the end of an index. */
@@ -13,7 +13,7 @@ const NEXT_AFTER = [
   'select min(starts_ms) from silence where starts_ms > ?',
 ]
 
-type Clamp = readonly [what: keyof MostAhead, statement: string]
+type Clamp = readonly [what: keyof MaxAhead, statement: string]
 /** What can be due too far ahead. The end of a silence can rightly be any time away, and an expiry does no harm there. */
 const CLAMPED: readonly Clamp[] = [
   ['stepMs', `update notification set next_step_ms = ? where state = 'open' and next_step_ms > ?`],
@@ -58,8 +58,8 @@ export function dueTimeRows(sql: AlertSql): Pick<AlertRows, 'nextDueMs' | 'shift
       return known.length === 0 ? undefined : Math.min(...known)
     },
     shiftTimes: (sinceMs, byMs) => shiftTimes(sql, before, sinceMs, byMs),
-    clampDue(nowMs, most) {
-      const clamp = ([what, statement]: Clamp) => sql.run(statement, nowMs, nowMs + most[what])
+    clampDue(nowMs, max) {
+      const clamp = ([what, statement]: Clamp) => sql.run(statement, nowMs, nowMs + max[what])
       CLAMPED.forEach(clamp)
       if (CLAMPED_HELD.map(clamp).some((changed) => changed > 0)) sumUpGroups(sql)
     },

@@ -91,7 +91,7 @@ function eventsOf(sql: AlertSql, { receiver, group }: Group, limit: number): Hel
     .map(heldEventOf)
 }
 
-/** The row of a group, anew from what it holds. */
+/** Rebuilds the row of a group from what it holds. */
 function sumUp(sql: AlertSql, { receiver, group }: Group): void {
   sql.run('delete from held_group where receiver = ? and group_key = ?', receiver, group)
   sql.run(

@@ -1,9 +1,10 @@
 import { z } from 'zod'
 import { ALERT_SEVERITIES, ALERT_SOURCES, type Incoming, type Labels } from '../../core/alerts/types.ts'
+import { isRecord } from '../../core/json.ts'
+import { failure } from '../../core/result.ts'
 import type { AlertRows, InboxRow } from '../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
-import { failure } from '../failure.ts'
-import { type AlertSql, idList, isRecord, isTextRecord, page, parsed, type Row, type Unreadable } from './sql.ts'
+import { type AlertSql, idList, isTextRecord, page, parsed, type Row, type Unreadable } from './sql.ts'
 
 /** Adds one row to the inbox, inside the caller's transaction. `json` is that of `encodeIncoming`. */
 export function putIntoInbox(sql: AlertSql, json: string, receivedMs: number): void {
@@ -120,8 +121,8 @@ export class GroupCommit {
 
   add(json: string, receivedMs: number): Promise<CommitOutcome> {
     if (this.#waiting.length >= MAX_WAITING_ROWS || this.#characters + json.length > MAX_WAITING_CHARACTERS) {
-      const waiting = `${this.#waiting.length} calls with ${this.#characters} characters wait to be written`
-      return Promise.resolve(failure('busy', `${waiting}, and no more are held at once: try again.`))
+      const waiting = `${this.#waiting.length} calls with ${this.#characters} characters are waiting to be written`
+      return Promise.resolve(failure('busy', `${waiting}, which is the limit: try again.`))
     }
     const { promise, resolve } = Promise.withResolvers<CommitOutcome>()
     this.#waiting.push({ json, receivedMs, answer: resolve })

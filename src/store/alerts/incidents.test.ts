@@ -106,7 +106,7 @@ describe('those that', () => {
     expect(found({ host: 'pve3' })).toEqual([1])
   })
 
-  test('are muted while they fire; and how many fold into one', () => {
+  test('are muted while they fire; and how many one inhibits', () => {
     const by = (kind: 'silence' | 'inhibition', id: number) => ({ muted: { by: kind, id, sinceMs: 1 } })
     insert(
       incident('host'),
@@ -117,10 +117,10 @@ describe('those that', () => {
     )
     expect(ids(rows((all) => all.mutedIncidents(0, 10)))).toEqual([2, 3, 5])
     expect(ids(rows((all) => all.mutedIncidents(2, 1)))).toEqual([3])
-    expect(rows((all) => [all.foldedInto(1), all.foldedInto(2)])).toEqual([2, 0])
+    expect(rows((all) => [all.countInhibitedBy(1), all.countInhibitedBy(2)])).toEqual([2, 0])
   })
 
-  test('are to be told again: firing, told, not acknowledged, not muted, due; the one that waited longest first', () => {
+  test('are to be sent again: firing, sent, not acknowledged, not muted, due; the one that waited longest first', () => {
     const due = { told: true, remindAtMs: 100 }
     insert(
       incident('a', { ...due, remindAtMs: 90 }),

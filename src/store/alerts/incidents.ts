@@ -6,6 +6,7 @@ import {
   type TimelineEntry,
   type TimelineKind,
 } from '../../core/alerts/types.ts'
+import { isRecord } from '../../core/json.ts'
 import type { AlertRows, Fresh, IncidentQuery } from '../../ports/alert-store.ts'
 import {
   type AlertSql,
@@ -13,7 +14,6 @@ import {
   given,
   idList,
   insertInto,
-  isRecord,
   isTextRecord,
   orNull,
   page,
@@ -65,7 +65,7 @@ type IncidentRows = Pick<
   | 'remindersDue'
   | 'insertIncident'
   | 'updateIncident'
-  | 'foldedInto'
+  | 'countInhibitedBy'
 >
 
 export function incidentRows(sql: AlertSql): IncidentRows {
@@ -102,7 +102,7 @@ export function incidentRows(sql: AlertSql): IncidentRows {
     updateIncident(incident) {
       sql.run(UPDATE, ...valuesOf(incident), incident.id)
     },
-    foldedInto: (incident) =>
+    countInhibitedBy: (incident) =>
       sql.number(
         `select count(*) from incident indexed by incident_folded where status = 'firing' and muted_by = 'inhibition' and muted_by_id = ?`,
         incident,
@@ -203,7 +203,7 @@ function mutedOf(row: Row): Incident['muted'] {
   }
 }
 
-/** An incident that goes on for years tells its newest story. */
+/** An incident that goes on for years keeps only its newest lines. */
 const MAX_LINES = 1_000
 const TIMELINE_KINDS: readonly TimelineKind[] = [
   'fired',

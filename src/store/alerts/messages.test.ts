@@ -25,7 +25,7 @@ test('an edit replaces what it shows', () => {
   expect([shown(1), shown(4)]).toEqual([undefined, { ref: 'm1', incidents: [2, 4] }])
 })
 
-test('what was posted anew is the one, also when the older one is edited afterwards', () => {
+test('what was posted again is the one, also when the older one is edited afterwards', () => {
   rows((all) => {
     all.putMessage('discord', 'm1', [1, 2], 1)
     all.putMessage('discord', 'm2', [1], 2)

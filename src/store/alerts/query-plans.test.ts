@@ -27,7 +27,7 @@ const CALLS: Record<keyof AlertRows, (rows: AlertRows) => unknown> = {
   updateIncident: (rows) => rows.updateIncident({ ...incident('f'), id: 1 }),
   addTimeline: (rows) => rows.addTimeline([{ incident: 1, atMs: 1, kind: 'fired', sentence: 's' }]),
   timeline: (rows) => rows.timeline(1, 10),
-  foldedInto: (rows) => rows.foldedInto(1),
+  countInhibitedBy: (rows) => rows.countInhibitedBy(1),
   silences: (rows) => rows.silences(1),
   insertSilence: (rows) => rows.insertSilence({ matchers: [], startsMs: 1, endsMs: 2, by: 'b', comment: 'c' }),
   updateSilence: (rows) => rows.updateSilence({ id: 1, matchers: [], startsMs: 1, endsMs: 2, by: 'b', comment: 'c' }),

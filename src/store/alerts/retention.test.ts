@@ -43,7 +43,7 @@ const ids = (table: string) =>
 const count = (table: string) => Number(database.prepare(`select count(*) as count from ${table}`).get()?.count)
 
 let names = 0
-/** An alert that came, was told and ended, and everything that is left of it. */
+/** An alert that came, was sent and ended, and everything that is left of it. */
 function over(atMs: number, more: Partial<Incident> = {}, how: Partial<Delivery> = {}): number {
   names += 1
   const name = `f${names}`
@@ -62,11 +62,11 @@ function over(atMs: number, more: Partial<Incident> = {}, how: Partial<Delivery>
   })
 }
 
-/** Something young behind what is old: only then can old things be told from a clock that stands wrong. */
+/** Something young behind what is old: only then can old things be distinguished from a clock that stands wrong. */
 const another = () => over(YOUNG)
 
 describe('by age', () => {
-  test('what is over goes with all that hangs on it, and what is young stays', () => {
+  test('what is over goes with all that belongs to it, and what is young stays', () => {
     const [first, second] = [over(OLD), over(OLD)]
     const third = another()
     settle()

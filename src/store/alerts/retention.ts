@@ -12,7 +12,7 @@ export type AlertLimits = {
 
 export const DEFAULT_MAX_ALERTS = 200_000
 
-/** One transaction removes at most this many rows of a kind, with what hangs on them: a few milliseconds. */
+/** One transaction removes at most this many rows of a kind, with what belongs to them: a few milliseconds. */
 const BATCH = 100
 const MAX_BATCHES = 10
 
@@ -125,7 +125,7 @@ export class AlertRetention {
 /** One kind of rows that is removed when it is over and old, and what goes with it. */
 type Kind = {
   readonly table: string
-  /** When a row was made. With the ids this tells in which order they came, whatever the clocks said. */
+  /** When a row was made. With the ids this says in which order they came, whatever the clocks said. */
   readonly madeMs: string
   /** When it was last of use. */
   readonly lastMs: string
@@ -135,7 +135,7 @@ type Kind = {
   readonly along?: { readonly table: string; readonly column: string }
 }
 
-/** What tells a channel or a receiver that it knows of an alert stays as long as that fires. */
+/** The record that a channel or a receiver knows of an alert stays as long as that fires. */
 const knownFiring = (table: string, of: string) =>
   `exists (
      select 1 from ${table} join incident on incident.id = ${table}.incident

@@ -1,5 +1,6 @@
 import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 'node:sqlite'
 import { ALERT_EVENT_KINDS, type AlertEvent } from '../../core/alerts/types.ts'
+import { isRecord } from '../../core/json.ts'
 
 /** A row of the alert path that could not be used and was moved to the table `quarantine`. */
 export type UnreadableAlert = { readonly table: string; readonly id: number; readonly reason: string }
@@ -148,16 +149,12 @@ export function parsed(text: SQLOutputValue | undefined): { readonly value: unkn
   }
 }
 
-export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
-
 /** Labels and annotations. */
 export function isTextRecord(value: unknown): value is Readonly<Record<string, string>> {
   return isRecord(value) && Object.values(value).every((text) => typeof text === 'string')
 }
 
-/** An event of a row of `held`, `notification_event` or `delivery_event`. Damage must not keep it from being told. */
+/** An event of a row of `held`, `notification_event` or `delivery_event`. Damage must not keep it from being sent. */
 export function eventOf(row: Row): AlertEvent {
   return {
     incident: row.incident as number,

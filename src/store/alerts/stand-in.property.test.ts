@@ -58,7 +58,7 @@ const incidents: fc.Arbitrary<Fresh<Incident>> = fc.record({
   muted: maybe(fc.record({ by: fc.constantFrom('silence', 'inhibition'), id, sinceMs: time })),
 })
 
-/** At most one of a fingerprint fires, and only that is told again: whoever writes sees to that. */
+/** At most one of a fingerprint fires, and only that is sent again: whoever writes sees to that. */
 function allowed(rows: AlertRows, one: Fresh<Incident>, own?: number): Fresh<Incident> {
   const firing = rows.firingIncident(one.fingerprint)
   const status = one.status === 'firing' && firing !== undefined && firing.id !== own ? 'resolved' : one.status
@@ -161,7 +161,7 @@ function everythingOf(rows: AlertRows): unknown {
   }))
   const byId = IDS.map((id) => ({
     timeline: rows.timeline(id, 3),
-    folded: rows.foldedInto(id),
+    folded: rows.countInhibitedBy(id),
     notification: rows.notification(id),
     notificationEvents: rows.notificationEvents(id),
     open: rows.openNotificationsOf(id),

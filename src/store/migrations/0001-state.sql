@@ -16,7 +16,7 @@ create table quarantine (
   found_wall_ms real not null
 ) strict;
 
--- What was told, oldest first by id. Times are reals because the monotonic clock has fractions of a millisecond.
+-- What was reported, oldest first by id. Times are reals because the monotonic clock has fractions of a millisecond.
 create table event (
   id integer primary key autoincrement,
   wall_ms real not null,

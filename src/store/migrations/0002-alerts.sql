@@ -169,7 +169,7 @@ create index delivery_due on delivery (channel, waiting, due_ms) where state = '
 create index delivery_critical on delivery (id) where state = 'queued' and severity in ('critical', 'emergency');
 create index delivery_expiry on delivery (expires_ms, id) where state = 'queued';
 
--- What a channel was given, each key once. `told_by`: taken out of its delivery because another one tells it, or 0
+-- What a channel was given, each key once. `told_by`: taken out of its delivery because another one covers it, or 0
 -- where nobody said which; the row stays, for the key must stay known.
 create table delivery_event (
   id integer primary key autoincrement,

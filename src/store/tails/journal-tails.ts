@@ -6,7 +6,7 @@ import { FLUSH_CHARACTERS, LIMITS, newest } from './limits.ts'
 import { MemoryTails, type Part } from './memory-tails.ts'
 import { TailRows } from './tail-rows.ts'
 
-const WHAT = 'The ends of journals cannot be written'
+const WHAT = 'The journal tails cannot be written'
 
 /** The tails in the file of the state, through its one writer: what is not flushed yet is in memory. */
 export class SqliteJournalTails implements JournalTails {

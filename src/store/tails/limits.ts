@@ -17,12 +17,12 @@ export const LIMITS = {
 export const FLUSH_CHARACTERS = 256 * 1024
 
 /** The newest lines that fit. */
-export function newest(lines: readonly string[], most: { readonly lines: number; readonly characters: number }) {
-  let from = Math.max(0, lines.length - most.lines)
+export function newest(lines: readonly string[], max: { readonly lines: number; readonly characters: number }) {
+  let from = Math.max(0, lines.length - max.lines)
   let characters = 0
   for (let index = lines.length - 1; index >= from; index -= 1) {
     characters += lines[index]?.length ?? 0
-    if (characters > most.characters) from = index + 1
+    if (characters > max.characters) from = index + 1
   }
   return from === 0 ? lines : lines.slice(from)
 }

@@ -117,11 +117,11 @@ export function keyOf({ cluster, node }: NodeKey): string {
 }
 
 /** Makes room by dropping the key that was first used the longest ago. */
-function entryOf<T>(map: Map<string, T>, key: string, most: number, make: () => T): T {
+function entryOf<T>(map: Map<string, T>, key: string, max: number, make: () => T): T {
   const known = map.get(key)
   if (known !== undefined) return known
   const [oldest] = map.keys()
-  if (map.size >= most && oldest !== undefined) map.delete(oldest)
+  if (map.size >= max && oldest !== undefined) map.delete(oldest)
   const made = make()
   map.set(key, made)
   return made

@@ -1,4 +1,5 @@
-import type { DatabaseSync, SQLOutputValue } from 'node:sqlite'
+import type { DatabaseSync } from 'node:sqlite'
+import { parseJsonObject } from '../../core/json.ts'
 import { REBOOT_CAUSES } from '../../core/reboots/types.ts'
 import type { JudgedReboot, KernelLine, NodeKey, SeenNode } from '../../ports/journal-tails.ts'
 import { LIMITS } from './limits.ts'
@@ -66,7 +67,7 @@ export class TailRows {
 
   seen({ cluster, node }: NodeKey): SeenNode | undefined {
     const row = this.#prepare('select value from seen_node where cluster = ? and node = ?').get(cluster, node)
-    const value = parsed(row?.value)
+    const value = parseJsonObject(String(row?.value))
     if (typeof value?.bootedMs !== 'number' || typeof value.seenMs !== 'number') return undefined
     return { ...(value as unknown as SeenNode), cluster, node }
   }
@@ -85,7 +86,7 @@ export class TailRows {
     return this.#prepare(sql)
       .all(cluster, node, Math.max(0, Math.trunc(limit)))
       .flatMap((row) => {
-        const value = parsed(row.value)
+        const value = parseJsonObject(String(row.value))
         return isJudged(value) ? [{ ...value, cluster, node, id: Number(row.id) }] : []
       })
   }
@@ -119,16 +120,6 @@ export class TailRows {
       `delete from journal_piece where (cluster, node) in
        (select cluster, node from journal_piece group by cluster, node order by max(id) desc limit -1 offset ?)`,
     ).run(LIMITS.nodes)
-  }
-}
-
-/** One damaged row must not hide the others. */
-function parsed(text: SQLOutputValue | undefined): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const value: unknown = JSON.parse(String(text))
-    return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : undefined
-  } catch {
-    return undefined
   }
 }
 

@@ -10,7 +10,7 @@ import { AlertmanagerNotifier } from '../../../src/notify/alertmanager/notifier.
 const DAY = 24 * HOUR
 const AWAY: HttpFailure = { ok: false, code: 'unreachable', sentence: 'the connection failed', mayHaveArrived: false }
 
-/** An Alertmanager on virtual time, its clock as wrong as a test wants, and what its people are told. */
+/** An Alertmanager on virtual time, its clock as wrong as a test wants, and what its people receive. */
 class Server {
   readonly manners: AlertmanagerManners
   isAway = false
@@ -38,7 +38,7 @@ class Server {
   }
 
   /** `firing: HostDown` for each notification: the alerts that it shows as firing, and those that it shows as over. */
-  get told(): readonly string[] {
+  get received(): readonly string[] {
     const names = (alerts: readonly { labels: Readonly<Record<string, string>> }[]) =>
       alerts.map(({ labels }) => labels.alertname).join(' ')
     return this.manners.notified.flatMap(({ firing, resolved }) => [
@@ -93,8 +93,8 @@ class Site {
     this.bench = undefined
   }
 
-  get told(): readonly (readonly string[])[] {
-    return this.servers.map(({ told }) => told)
+  get received(): readonly (readonly string[])[] {
+    return this.servers.map(({ received }) => received)
   }
 
   fires(name = 'HostDown', more: Parameters<typeof alertUpdate>[1] = {}): Incoming {
@@ -111,7 +111,7 @@ const FIRED = 'firing: HostDown'
 const ENDED = 'resolved: HostDown'
 
 describe('people behind an Alertmanager', () => {
-  test('are told of an alert until it ends, through quiet hours, a silence and though somebody has it', async () => {
+  test('are notified of an alert until it ends, through quiet hours, a silence and though somebody has it', async () => {
     const quietHours = { fromMinute: 22 * 60, toMinute: 7 * 60 }
     const site = await new Site({ quietHours, remindEveryMs: 4 * HOUR }).start()
     const severity = 'warning'
@@ -122,10 +122,10 @@ describe('people behind an Alertmanager', () => {
     site.bench?.path.acknowledge(id, 'anna', '')
     site.bench?.path.silence({ matchers: ['alertname=HostDown'], forMs: 12 * HOUR, by: 'anna', comment: '' })
     await site.pass(15 * HOUR)
-    for (const told of site.told) expect(new Set(told)).toEqual(new Set([FIRED]))
+    for (const received of site.received) expect(new Set(received)).toEqual(new Set([FIRED]))
     await site.take(site.ends('HostDown', { severity }))
     await site.pass(10 * MINUTE)
-    for (const told of site.told) expect(told.filter((each) => each === ENDED)).toHaveLength(1)
+    for (const received of site.received) expect(received.filter((each) => each === ENDED)).toHaveLength(1)
     await site.stop()
   })
 
@@ -137,7 +137,7 @@ describe('people behind an Alertmanager', () => {
     await site.pass(4 * MINUTE)
     await site.start()
     await site.pass(20 * MINUTE)
-    expect(site.told).toEqual([
+    expect(site.received).toEqual([
       ['firing: HostDown', 'firing: DiskFull'],
       ['firing: HostDown', 'firing: DiskFull'],
     ])
@@ -149,11 +149,11 @@ describe('people behind an Alertmanager', () => {
     await site.start()
     await site.take(site.ends('DiskFull'))
     await site.pass(10 * MINUTE)
-    for (const told of site.told) expect(told.slice(2).sort()).toEqual(['resolved: DiskFull', ENDED])
+    for (const received of site.received) expect(received.slice(2).sort()).toEqual(['resolved: DiskFull', ENDED])
     await site.stop()
   })
 
-  test.each(['begin', 'end', 'middle'])('are told by both, though one was away at the %s', async (when) => {
+  test.each(['begin', 'end', 'middle'])('are notified by both, though one was away at the %s', async (when) => {
     const site = await new Site().start()
     const [, other] = site.servers
     const away = async (is: boolean) => {
@@ -175,14 +175,14 @@ describe('people behind an Alertmanager', () => {
     if (when === 'end') other.manners.restart()
     other.isAway = false
     await site.pass(10 * MINUTE)
-    expect(site.told).toEqual([
+    expect(site.received).toEqual([
       [FIRED, ENDED],
       [FIRED, ENDED],
     ])
     await site.stop()
   })
 
-  test('are told at once by the one, however long the other takes, and soon after it is back by that', async () => {
+  test('are notified at once by the one, however long the other takes, and soon after it is back by that', async () => {
     const site = await new Site().start()
     site.servers[1].hangs = true
     const begunMs = site.clock.now().wallMs
@@ -193,7 +193,7 @@ describe('people behind an Alertmanager', () => {
     expect(site.bench?.path.status().channels).toMatchObject([
       { queued: 0, servers: [{ name: 'a:9093' }, { name: 'b:9093', trouble: { code: 'timeout' } }] },
     ])
-    expect(site.bench?.path.status().channels[0]).not.toHaveProperty('failingSinceMs')
+    expect(site.bench?.path.status().channels[0]).toHaveProperty('failingSinceMs', undefined)
     site.servers[1].hangs = false
     await site.pass(90_000)
     expect(site.servers[1].manners.alerts.size).toBe(20)
@@ -203,7 +203,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('are told within two minutes once none of them is away any more', async () => {
+  test('are notified within two minutes once none of them is away any more', async () => {
     const site = await new Site().start()
     for (const server of site.servers) server.isAway = true
     await site.take(site.fires(), site.fires('DiskFull'))
@@ -211,11 +211,11 @@ describe('people behind an Alertmanager', () => {
     expect(site.bench?.path.status().channels).toMatchObject([{ failingSinceMs: expect.any(Number) }])
     for (const server of site.servers) server.isAway = false
     await site.pass(2 * MINUTE)
-    for (const told of site.told) expect([...told].sort()).toEqual(['firing: DiskFull', FIRED])
+    for (const received of site.received) expect([...received].sort()).toEqual(['firing: DiskFull', FIRED])
     await site.stop()
   })
 
-  test('are told of what fired and ended while nobody could be told', async () => {
+  test('are notified of what fired and ended while nobody could be notified', async () => {
     const site = await new Site().start()
     for (const server of site.servers) server.isAway = true
     await site.take(site.fires())
@@ -224,18 +224,18 @@ describe('people behind an Alertmanager', () => {
     await site.pass(10 * MINUTE)
     for (const server of site.servers) server.isAway = false
     await site.pass(5 * MINUTE)
-    expect(site.told).toEqual([[FIRED], [FIRED]])
+    expect(site.received).toEqual([[FIRED], [FIRED]])
     const [alert] = [...site.servers[0].manners.alerts.values()]
     expect(alert?.annotations.summary).toMatch(/^HostDown fires \(fired .*, resolved .* \(after 10 min\)\)$/)
     await site.pass(HOUR)
-    expect(site.told).toEqual([
+    expect(site.received).toEqual([
       [FIRED, ENDED],
       [FIRED, ENDED],
     ])
     await site.stop()
   })
 
-  test('are told of each failed backup, though the last one was a minute ago', async () => {
+  test('are notified of each failed backup, though the last one was a minute ago', async () => {
     const site = await new Site().start()
     const fails = () => site.take(site.fires('BackupFailed', { status: 'notice', source: 'proxmox' }))
     await fails()
@@ -243,13 +243,14 @@ describe('people behind an Alertmanager', () => {
     await fails()
     site.servers[1].manners.restart()
     await site.pass(10 * MINUTE)
-    for (const told of site.told) expect(told).toEqual(['firing: BackupFailed', 'firing: BackupFailed BackupFailed'])
+    for (const received of site.received)
+      expect(received).toEqual(['firing: BackupFailed', 'firing: BackupFailed BackupFailed'])
     await site.pass(HOUR)
     for (const { manners } of site.servers) expect(manners.notified.at(-1)?.firing).toEqual([])
     await site.stop()
   })
 
-  test('are told once of what comes back by the hook of the Alertmanager', async () => {
+  test('are notified once of what comes back by the hook of the Alertmanager', async () => {
     const site = await new Site().start()
     await site.take(site.fires('BackupFailed', { status: 'notice', source: 'proxmox' }))
     await site.take(site.fires('Disk', { source: 'generic' }))
@@ -267,34 +268,34 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('are told of what fires already when the channel is new, or has another name', async () => {
+  test('are notified of what fires already when the channel is new, or has another name', async () => {
     const site = await new Site({ channels: [channelPolicy('chat')], receivers: [receiverPolicy('all')] }).start()
     await site.take(site.fires())
     await site.stop()
     const renamed = new Site(undefined, site)
     await renamed.start()
     await renamed.pass(10 * MINUTE)
-    expect(renamed.told).toEqual([[FIRED], [FIRED]])
+    expect(renamed.received).toEqual([[FIRED], [FIRED]])
     await renamed.stop()
   })
 
-  test.each([-3, 3])('are told the truth by one whose clock is %s h off', async (hours) => {
+  test.each([-3, 3])('are notified correctly by one whose clock is %s h off', async (hours) => {
     const site = new Site()
     site.servers[1].clockErrorMs = hours * HOUR
     await site.start()
     await site.take(site.fires())
     await site.pass(20 * MINUTE)
-    expect(site.told).toEqual([[FIRED], [FIRED]])
+    expect(site.received).toEqual([[FIRED], [FIRED]])
     await site.take(site.ends())
     await site.pass(10 * MINUTE)
-    expect(site.told).toEqual([
+    expect(site.received).toEqual([
       [FIRED, ENDED],
       [FIRED, ENDED],
     ])
     await site.stop()
   })
 
-  test('hear that it fires anew, and not its last end after that', async () => {
+  test('hear that it fires again, and not its last end after that', async () => {
     const site = await new Site().start()
     await site.take(site.fires())
     await site.pass(10 * MINUTE)
@@ -302,11 +303,11 @@ describe('people behind an Alertmanager', () => {
     await site.pass(6 * MINUTE)
     await site.take(site.fires())
     await site.pass(30 * MINUTE)
-    for (const told of site.told) expect(told).toEqual([FIRED, ENDED, FIRED])
+    for (const received of site.received) expect(received).toEqual([FIRED, ENDED, FIRED])
     await site.stop()
   })
 
-  test('hear of no end of what fires again by the time that they can be told', async () => {
+  test('hear of no end of what fires again by the time that they can be notified', async () => {
     const site = await new Site().start()
     await site.take(site.fires())
     await site.pass(10 * MINUTE)
@@ -325,7 +326,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('hear of the end within minutes when the watchdog is gone for good', async () => {
+  test('hear of the end within minutes when the watchdog is gone permanently', async () => {
     const site = await new Site().start()
     await site.take(site.fires())
     void site.bench?.path.test(undefined)
@@ -334,10 +335,10 @@ describe('people behind an Alertmanager', () => {
     await site.pass(10 * MINUTE)
     const firing = site.servers.flatMap(({ manners }) => [...manners.alerts.values()].map(({ endsMs }) => endsMs))
     expect(Math.max(...firing)).toBeLessThan(site.clock.now().wallMs)
-    for (const told of site.told) expect(told).toContain(ENDED)
+    for (const received of site.received) expect(received).toContain(ENDED)
   })
 
-  test('are told of hundreds of alerts again and again, in few calls', async () => {
+  test('are notified of hundreds of alerts again and again, in few calls', async () => {
     const site = await new Site({ groupBy: [] }).start()
     const all = Array.from({ length: 500 }, (_, index) => site.fires(`Alert${index}`))
     await site.take(...all)
@@ -357,7 +358,7 @@ describe('people behind an Alertmanager', () => {
     await site.pass(MINUTE)
     site.store.full = true
     await site.pass(30 * MINUTE)
-    expect(site.told).toEqual([[FIRED], [FIRED]])
+    expect(site.received).toEqual([[FIRED], [FIRED]])
     site.store.full = false
     await site.stop()
   })
@@ -374,7 +375,7 @@ test('an alert of a script has its severity there, and is no second one when it 
   expect(site.bench?.path.list({ limit: 9 })).toHaveLength(1)
   await site.take(site.ends('DiskFull', { ...script, severity: 'warning' }))
   await site.pass(10 * MINUTE)
-  expect(site.told).toEqual([0, 1].map(() => ['firing: DiskFull', 'resolved: DiskFull']))
+  expect(site.received).toEqual([0, 1].map(() => ['firing: DiskFull', 'resolved: DiskFull']))
   await site.stop()
 })
 

@@ -77,7 +77,7 @@ export const arbitraryMonth: fc.Arbitrary<Month> = fc.record({
   quietHours: fc.boolean(),
   groupWaitS: fc.constantFrom(0, 30),
   remindHours: fc.constantFrom(0, 6),
-  folds: fc.boolean(),
+  inhibits: fc.boolean(),
   untilAcknowledged: fc.boolean(),
   lengthMin: fc.constant(LENGTH_MIN),
   squeeze: fc.constantFrom(1, 10, 100, 400),

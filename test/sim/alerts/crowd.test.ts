@@ -13,7 +13,7 @@ const RACKS = 500
 /** As ntfy has it: so many at once, then one in five seconds. */
 const RATE = { burst: 60, refillMs: 5_000 }
 
-/** Counts what it is told, and keeps nothing else. */
+/** Counts what it is sent, and keeps nothing else. */
 class CountingChannel implements Notifier {
   readonly type = 'counting'
   readonly edits = false

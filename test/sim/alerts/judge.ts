@@ -4,13 +4,13 @@ import type { Site } from './site.ts'
 import type { Sources } from './sources.ts'
 
 const ALL = 1_000_000
-/** What is told at most once of one firing, on each channel. */
+/** What is sent at most once of one firing, on each channel. */
 const ONCE = ['firing', 'resolved', 'notice']
 
-/** What is wrong after a month that ended well: nothing, or a list of sentences. */
+/** What is wrong after a month that ended healthy: nothing, or a list of sentences. */
 export function judge(site: Site, sources: Sources): readonly string[] {
   return [
-    ...site.mistakes.map((sentence) => `a mistake: ${sentence}`),
+    ...site.internalErrors.map((sentence) => `internal error: ${sentence}`),
     ...unfinished(site),
     ...lost(site, sources),
     ...disordered(site.arrivals),
@@ -31,15 +31,15 @@ function unfinished({ store }: Site): string[] {
   return wrong
 }
 
-/** Every alert that was acknowledged was told to somebody, is a dead letter, or was muted, and that is written down. */
+/** Every alert that was acknowledged was sent to somebody, is a dead letter, or was muted, and that is written down. */
 function lost({ store, arrivals }: Site, sources: Sources): string[] {
   const incidents = new Map<string, Incident[]>()
   for (const incident of store.listIncidents({ limit: ALL })) {
     const run = incident.annotations.run ?? ''
     incidents.set(run, [...(incidents.get(run) ?? []), incident])
   }
-  const told = new Set(arrivals.map(({ run }) => run))
-  const toldOver = new Set(arrivals.filter(({ status }) => status === 'resolved').map(({ run }) => run))
+  const arrivedRuns = new Set(arrivals.map(({ run }) => run))
+  const sentOver = new Set(arrivals.filter(({ status }) => status === 'resolved').map(({ run }) => run))
   const wrong: string[] = []
   for (const run of sources.runs.values()) {
     if (run.accepted.size === 0) continue
@@ -49,9 +49,9 @@ function lost({ store, arrivals }: Site, sources: Sources): string[] {
       continue
     }
     if (known.some((incident) => isExcused(store, incident))) continue
-    if (!told.has(run.id)) wrong.push(`${run.id} was told to nobody`)
-    else if (run.accepted.has('resolved') && !toldOver.has(run.id))
-      wrong.push(`the end of ${run.id} was told to nobody`)
+    if (!arrivedRuns.has(run.id)) wrong.push(`${run.id} was sent to nobody`)
+    else if (run.accepted.has('resolved') && !sentOver.has(run.id))
+      wrong.push(`the end of ${run.id} was sent to nobody`)
   }
   return wrong
 }
@@ -74,7 +74,7 @@ function disordered(arrivals: readonly Arrival[]): string[] {
   return wrong
 }
 
-/** No channel is told twice what it surely has. */
+/** No channel is sent twice what it surely has. */
 function doubled(arrivals: readonly Arrival[]): string[] {
   const sure = new Set<string>()
   const wrong: string[] = []
@@ -82,7 +82,7 @@ function doubled(arrivals: readonly Arrival[]): string[] {
     const { channel, run, event, severity, edit } = arrival
     if (edit || !(ONCE.includes(event) || event === 'escalated')) continue
     const key = `${event} ${event === 'escalated' ? severity : ''} of ${run} on ${channel}`
-    if (sure.has(key)) wrong.push(`${key} was told twice`)
+    if (sure.has(key)) wrong.push(`${key} was sent twice`)
     if (arrival.sure) sure.add(key)
   }
   return wrong

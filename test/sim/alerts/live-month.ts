@@ -4,12 +4,12 @@ import type { Happening, Month } from './month.ts'
 import { MINUTE, Site } from './site.ts'
 import { Sources } from './sources.ts'
 
-/** After the month all is well for so long: what is on its way must arrive or expire by then. */
+/** After the month nothing fails for so long: what is on its way must arrive or expire by then. */
 const HEALED_MS = 14 * 24 * 60 * MINUTE
 
 export type Lived = { readonly site: Site; readonly sources: Sources; readonly wrong: readonly string[] }
 
-/** Lives through a month, heals the world, and tells what went wrong. */
+/** Lives through a month, heals the world, and reports what went wrong. */
 export async function liveMonth(month: Month, open: () => AlertStore): Promise<Lived> {
   const site = new Site(month, open)
   const sources = new Sources(site)

@@ -66,7 +66,7 @@ export type Month = {
   readonly quietHours: boolean
   readonly groupWaitS: number
   readonly remindHours: number
-  readonly folds: boolean
+  readonly inhibits: boolean
   readonly untilAcknowledged: boolean
   readonly lengthMin: number
   /** All happens in the first part of the month, so that much comes together: 10 for a tenth of it. */

@@ -11,7 +11,7 @@ const RUNS = Number(process.env.SIM_RUNS ?? 40)
 const REAL_RUNS = Math.ceil(RUNS / 5)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test(`${RUNS} random months: every alert is told or a dead letter, in order, and once`, {
+test(`${RUNS} random months: every alert is delivered or a dead letter, in order, and once`, {
   timeout: 3_600_000,
 }, async () => {
   await fc.assert(

@@ -14,7 +14,7 @@ export type Arrival = {
   readonly atMs: number
   /** The process heard that it arrived. */
   heard: boolean
-  /** It has noted that, too: to tell it again would be a mistake. */
+  /** It has noted that, too: to send it again would be wrong. */
   sure: boolean
 }
 export type Seen = Omit<Arrival, 'atMs' | 'heard' | 'sure'> & {
@@ -97,7 +97,7 @@ export class MoodyChannel implements Notifier {
       case 'part':
         return this.#takePart(request)
       case 'throws':
-        throw new RangeError('a mistake of the integration')
+        throw new RangeError('a bug in the integration')
     }
   }
 

@@ -13,7 +13,7 @@ export class MortalStore implements AlertStore {
   readonly #isFull: () => boolean
   readonly #onWork: () => void
 
-  /** `onWork`: told of everything that is to be written. */
+  /** `onWork`: called for everything that is to be written. */
   constructor(store: AlertStore, life: Life, isFull: () => boolean, onWork: () => void = () => undefined) {
     this.#store = store
     this.#life = life

@@ -28,7 +28,7 @@ function rowsThat(change: (rows: AlertRows) => Partial<AlertRows>): Flaw {
   }
 }
 
-/** What the simulation must notice: each is a way to lose an alert, to tell it twice, or to tell it in disorder. */
+/** What the simulation must notice: each is a way to lose an alert, to send it twice, or to send it in disorder. */
 const MUTANTS: Record<string, Flaw> = {
   'acknowledged before it is written': (store) => {
     const accept = store.accept.bind(store)

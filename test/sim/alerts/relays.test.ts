@@ -77,12 +77,12 @@ class RelaySite {
 class Pair {
   readonly time = new VirtualTime()
   readonly chat = new MoodyService('chat', false)
-  readonly told: string[] = []
+  readonly received: string[] = []
   readonly a: RelaySite = new RelaySite(this, 0, () => this.b)
   readonly b: RelaySite = new RelaySite(this, 30_000, () => this.a)
 
   arrived(event: string) {
-    this.told.push(event)
+    this.received.push(event)
     return { channel: '', run: '', event, status: '', severity: '', edit: false, atMs: 0, heard: false, sure: false }
   }
 
@@ -97,7 +97,7 @@ class Pair {
   }
 
   times(event: string): number {
-    return this.told.filter((each) => each === event).length
+    return this.received.filter((each) => each === event).length
   }
 }
 
@@ -118,43 +118,43 @@ async function withCrash(
 const POINTS: readonly CrashPoint[] = ['before-commit', 'after-commit', 'before-arrival', 'after-arrival']
 
 describe('two relays', () => {
-  test('tell everything once while both live', async () => {
+  test('deliver everything once while both live', async () => {
     const pair = new Pair()
     pair.a.begin()
     pair.b.begin()
     await pair.liveThrough()
-    expect(pair.told).toEqual(['firing', 'resolved'])
+    expect(pair.received).toEqual(['firing', 'resolved'])
     expect(pair.b.store.listDeliveries({ limit: 9 })).toEqual([])
   })
 
   test.each(POINTS.flatMap((point) => [[point, undefined] as const, [point, 10] as const]))(
-    'the first killed %s, at every step, down for %s min: what it knew is told all the same',
+    'the first killed %s, at every step, down for %s min: what it knew is delivered all the same',
     async (point, downMin) => {
       let killed = 0
       for (let after = 0; after < MAX_STEPS; after += 1) {
         const pair = await withCrash('a', point, after, downMin)
         if (pair.a.crashes === 0) break
         killed += 1
-        const what = `${point} ${after}: ${pair.told}`
+        const what = `${point} ${after}: ${pair.received}`
         for (const event of ['firing', 'resolved']) {
-          // Told whole where it was over before anybody told it; twice where nobody can know that it was told.
+          // Sent whole where it was over before anybody sent it; twice where nobody can know that it was sent.
           expect(pair.times(event), what).toBeLessThanOrEqual(2)
         }
         expect(pair.times('resolved'), what).toBeGreaterThanOrEqual(1)
-        expect(pair.told.indexOf('firing'), what).toBe(0)
-        expect(pair.told.lastIndexOf('firing'), what).toBeLessThan(pair.told.indexOf('resolved'))
+        expect(pair.received.indexOf('firing'), what).toBe(0)
+        expect(pair.received.lastIndexOf('firing'), what).toBeLessThan(pair.received.indexOf('resolved'))
       }
       expect(killed).toBeGreaterThan(1)
     },
   )
 
   test.each(POINTS.flatMap((point) => [[point, undefined] as const, [point, 10] as const]))(
-    'the second killed %s, at every step, down for %s min: everything is told once',
+    'the second killed %s, at every step, down for %s min: everything is delivered once',
     async (point, downMin) => {
       for (let after = 0; after < MAX_STEPS; after += 1) {
         const pair = await withCrash('b', point, after, downMin)
         if (pair.b.crashes === 0) break
-        expect(pair.told, `${point} ${after}`).toEqual(['firing', 'resolved'])
+        expect(pair.received, `${point} ${after}`).toEqual(['firing', 'resolved'])
       }
     },
   )

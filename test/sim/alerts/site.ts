@@ -23,7 +23,7 @@ export class Site {
   /** As the process that lives now has it open. */
   store: AlertStore
   readonly arrivals: Arrival[] = []
-  readonly mistakes: string[] = []
+  readonly internalErrors: string[] = []
   readonly services = ['chat', 'mail', 'siren'].map((name) => new MoodyService(name, name === 'chat'))
   full = false
   path: AlertPath | undefined
@@ -69,10 +69,10 @@ export class Site {
       random: this.#random,
       sender: 'watchdog',
       onObserved: ({ code, sentence }) => {
-        if (code === 'alert-path-mistake') this.mistakes.push(sentence)
+        if (code === 'alert-path-mistake') this.internalErrors.push(sentence)
       },
       log: (level, sentence) => {
-        if (level === 'error' && sentence.includes('mistake')) this.mistakes.push(sentence)
+        if (level === 'error' && sentence.includes('Internal error')) this.internalErrors.push(sentence)
       },
     })
     this.path.start()
@@ -109,7 +109,7 @@ export class Site {
   }
 
   #policy(): AlertPolicy {
-    const { quietHours, groupWaitS, remindHours, folds, untilAcknowledged } = this.#month
+    const { quietHours, groupWaitS, remindHours, inhibits, untilAcknowledged } = this.#month
     const policy = alertPolicy({
       channels: [
         channelPolicy('chat', { rate: { burst: 5, refillMs: 2_000 } }),
@@ -127,7 +127,9 @@ export class Site {
       groupWaitMs: groupWaitS * 1_000,
       remindEveryMs: remindHours * 60 * MINUTE,
       expireAfterMs: 3 * 24 * 60 * MINUTE,
-      inhibitions: folds ? [{ source: ['alertname=HostDown'], target: ['alertname!=HostDown'], equal: ['host'] }] : [],
+      inhibitions: inhibits
+        ? [{ source: ['alertname=HostDown'], target: ['alertname!=HostDown'], equal: ['host'] }]
+        : [],
       ...(quietHours ? { quietHours: { fromMinute: 22 * 60, toMinute: 7 * 60 } } : {}),
     })
     return { ...policy, channels: policy.channels.filter(({ name }) => name !== this.without) }
@@ -154,12 +156,12 @@ export class Site {
     return arrival
   }
 
-  /** Where all has been well since before the message came to be, it must not have waited. */
+  /** Where nothing has failed since before the message came to be, it must not have waited. */
   #demandPrompt({ run, channel, edit }: Arrival, createdMs: number): void {
     const { time, services, full } = this
     const waitedMs = time.wallMs - createdMs
     const calm = !full && services.every(({ mood }) => mood === undefined)
     if (edit || !calm || waitedMs <= PROMPT_MS || time.monoMs - waitedMs < this.#troubledMs + CALM_AFTER_MS) return
-    this.mistakes.push(`${run} waited ${Math.round(waitedMs / MINUTE)} min for ${channel}, and all was well`)
+    this.internalErrors.push(`${run} waited ${Math.round(waitedMs / MINUTE)} min for ${channel}, and all was well`)
   }
 }

@@ -20,7 +20,7 @@ export type Run = {
 
 const RETRY_MS = MINUTE
 
-/** Those who tell us of alerts: each says a thing until it is acknowledged, and one thing after the other. */
+/** The sources of alerts: each says a thing until it is acknowledged, and one thing after the other. */
 export class Sources {
   readonly runs = new Map<string, Run>()
   readonly #site: Site

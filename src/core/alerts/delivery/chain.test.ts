@@ -76,9 +76,9 @@ describe('what becomes of a notification', () => {
   test.each<[string, ChainView, ReturnType<typeof moveOf>]>([
     ['it waits while it is on its way', view([delivery('queued')]), 'wait'],
     ['one channel that has it is enough', view([delivery('delivered'), delivery('queued', 'mail')]), 'confirmed'],
-    ['what was merged was told', view([delivery('merged')]), 'confirmed'],
-    ['what the other relay told was told', view([delivery('dropped')]), 'confirmed'],
-    ['that it was told counts after its time, too', view([delivery('delivered')], LATER), 'confirmed'],
+    ['what was merged has arrived', view([delivery('merged')]), 'confirmed'],
+    ['what the other relay delivered has arrived', view([delivery('dropped')]), 'confirmed'],
+    ['that it was sent counts after its time, too', view([delivery('delivered')], LATER), 'confirmed'],
     ['nobody confirmed it in time', view([delivery('queued')], LATER), 'next-step'],
     ['all of a step are dead', view([delivery('dead'), delivery('dead', 'mail')]), 'next-step'],
     ['one of a step is not dead', view([delivery('dead'), delivery('sending', 'mail')]), 'wait'],
@@ -92,23 +92,23 @@ describe('what becomes of a notification', () => {
     ['Alertmanager’s word is nobody’s', view([delivery('delivered', 'alertmanager')]), 'wait'],
     ['nor is it in the end', view([delivery('delivered', 'alertmanager')], LATER), 'next-step'],
     ['nor beside one that is dead', view([delivery('delivered', 'alertmanager'), delivery('dead')]), 'next-step'],
-    ['another receiver’s notification told it', view([], { elsewhere: true }), 'confirmed'],
-    ['nothing was made, and nobody told it', view([], LATER), 'next-step'],
+    ['another receiver’s notification delivered it', view([], { elsewhere: true }), 'confirmed'],
+    ['nothing was made, and nobody delivered it', view([], LATER), 'next-step'],
     ['nothing was made yet', view([]), 'wait'],
     ['a person is waited for', view([delivery('delivered')], { waitsForPerson: true }), 'wait'],
     ['and does not come', view([delivery('delivered')], { waitsForPerson: true, ...LATER }), 'next-step'],
     ['and has come', view([delivery('queued')], { acknowledged: true }), 'confirmed'],
     ['the last step is still under way', view([delivery('queued', 'siren', 2)], { ...LAST, ...LATER }), 'wait'],
-    ['the last step told it to nobody', view([delivery('dead', 'siren', 2)], LAST), 'exhausted'],
+    ['the last step delivered it to nobody', view([delivery('dead', 'siren', 2)], LAST), 'exhausted'],
     [
-      'the last step told it, and a person is waited for',
+      'the last step delivered it, and a person is waited for',
       view([delivery('delivered', 'siren', 2)], {
         ...LAST,
         waitsForPerson: true,
       }),
       'wait',
     ],
-    ['an earlier step may still tell it', view([delivery('queued'), delivery('dead', 'siren', 2)], LAST), 'wait'],
+    ['an earlier step may still deliver it', view([delivery('queued'), delivery('dead', 'siren', 2)], LAST), 'wait'],
   ])('%s', (_, given, expected) => {
     expect(moveOf(given)).toBe(expected)
   })

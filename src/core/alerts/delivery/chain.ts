@@ -25,7 +25,7 @@ export function postsOf(
 
 /**
  * The last step that is begun with: the first one; all where that is wanted for what is critical, and for every emergency;
- * and for an end as many as were told of the begin.
+ * and for an end as many as were notified of the begin.
  */
 export function firstLast(receiver: ReceiverPolicy, severity: AlertSeverity, reachedStep: number): number {
   const last = receiver.chain.length - 1
@@ -57,9 +57,9 @@ export type ChainView = {
   readonly loops: (channel: string) => boolean
   /** A channel of the chain has it by another receiver's notification. */
   readonly elsewhere: boolean
-  /** Something that it tells still fires, nobody acknowledged it, and the chain ends with a person's word only. */
+  /** Something that it reports still fires, nobody acknowledged it, and the chain ends with a person's word only. */
   readonly waitsForPerson: boolean
-  /** People have acknowledged all that it tells. */
+  /** People have acknowledged all that it reports. */
   readonly acknowledged: boolean
   readonly nowMs: number
 }
@@ -78,7 +78,7 @@ export function moveOf(view: ChainView): ChainMove {
   return lost && current.some(({ state }) => state === 'dead') ? 'next-step' : 'wait'
 }
 
-/** `dropped`: the other relay told it, or nobody needs to be told any more. */
+/** `dropped`: the other relay delivered it, or nobody needs it any more. */
 export function hasArrived({ state }: Delivery): boolean {
   return state === 'delivered' || state === 'merged' || state === 'dropped'
 }

@@ -4,7 +4,7 @@ import { descriptionOf, loudest, summaryOf } from '../incidents/incident.ts'
 import type { MessageAlert } from '../message.ts'
 import type { AlertEventKind, Delivery, Incident, TimelineEntry, TimelineKind } from '../types.ts'
 
-/** One incident that is told, and what of it. */
+/** One incident in a message, and what happened to it. */
 export type NotifiedIncident = {
   readonly incident: Incident
   readonly event: AlertEventKind
@@ -30,11 +30,11 @@ const MAX_NAMED = 2
 /** The message of a delivery, about incidents as they are now. There is at least one. */
 export function compose(
   delivery: Pick<Delivery, 'id' | 'createdMs' | 'digest'>,
-  told: readonly NotifiedIncident[],
+  shown: readonly NotifiedIncident[],
   { thread, late }: { readonly thread: string; readonly late: string | undefined },
   { sender, timeZone, runbookUrl }: Speaker,
 ): Message {
-  const alerts = told.map((each) => alertOf(each, runbookUrl))
+  const alerts = shown.map((each) => alertOf(each, runbookUrl))
   const firing = alerts.filter(({ status }) => status === 'firing')
   return {
     key: `d-${delivery.id}-${Math.round(delivery.createdMs).toString(36)}`,
@@ -47,7 +47,7 @@ export function compose(
     late,
     createdMs: delivery.createdMs,
     sender,
-    ...(timeZone === undefined ? {} : { timeZone }),
+    timeZone,
   }
 }
 
@@ -76,7 +76,7 @@ function alertOf({ incident, event, story, folded, state }: NotifiedIncident, ba
     annotations,
     startsMs: incident.startsMs,
     endsMs,
-    ...(runbookUrl === undefined ? {} : { runbookUrl }),
+    runbookUrl,
     link,
     acknowledgedBy: acknowledged?.by,
     timeline: story
@@ -115,16 +115,16 @@ export function lateSentence(
 ): string | undefined {
   const lateMs = nowMs - createdMs
   if (lateMs < LATE_MS) return undefined
-  const why = lastError?.sentence.replace(/\.$/, '') ?? 'it waited for its turn'
+  const why = lastError?.sentence.replace(/\.$/, '') ?? 'it was waiting in the queue'
   return `Delivered ${spell(Math.round(lateMs / 60_000) * 60_000)} late: ${why}.`
 }
 
 const CANARY_TITLES = {
-  drill: 'Drill: the alert path is tried; nothing has happened',
-  test: 'Test message: somebody tries this channel',
+  drill: 'Drill: testing alert delivery; no action is needed',
+  test: 'Test message: somebody is testing this channel',
 } as const
 
-/** A marked message that tells of nothing. `id`: letters and digits; the same is never used twice. */
+/** The message of a drill or a test: it holds no alert. `id`: letters and digits; the same is never used twice. */
 export function canaryMessage(
   kind: 'drill' | 'test',
   id: string,
@@ -141,6 +141,6 @@ export function canaryMessage(
     alerts: [],
     createdMs: nowMs,
     sender,
-    ...(timeZone === undefined ? {} : { timeZone }),
+    timeZone,
   }
 }

@@ -53,12 +53,12 @@ describe('chunks', () => {
       maxLength: 120,
     })
     fc.assert(
-      fc.property(events, fc.integer({ min: 1, max: 10 }), (pairs, most) => {
+      fc.property(events, fc.integer({ min: 1, max: 10 }), (pairs, max) => {
         const given = pairs.map(([incident, kind]) => event(incident, kind))
-        const chunks = chunksOf(given, most)
+        const chunks = chunksOf(given, max)
         expect(chunks.flat().sort(byKey)).toEqual([...given].sort(byKey))
         const incidents = chunks.map((chunk) => incidentsOf(chunk))
-        for (const ids of incidents) expect(ids.length).toBeLessThanOrEqual(most)
+        for (const ids of incidents) expect(ids.length).toBeLessThanOrEqual(max)
         expect(new Set(incidents.flat()).size).toBe(incidents.flat().length)
       }),
     )
@@ -67,7 +67,7 @@ describe('chunks', () => {
 
 const byKey = (a: AlertEvent, b: AlertEvent) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0)
 
-describe('what is told of an incident', () => {
+describe('what is sent of an incident', () => {
   test('is the event that says the most', () => {
     const events = [event(1, 'firing'), event(2, 'update'), event(1, 'resolved'), event(2, 'reminder')]
     expect(weightiest(events)).toEqual([event(1, 'resolved'), event(2, 'reminder')])
@@ -84,8 +84,8 @@ describe('what is told of an incident', () => {
     ['reminder', 'resolved', false, false],
     ['update', 'resolved', true, true],
     ['notice', 'notice', false, true],
-  ])('%s of one that is %s, its end told: %s -> %s', (kind, status, endIsTold, expected) => {
-    expect(isWorthNotifying(event(1, kind), { status } as Incident, endIsTold)).toBe(expected)
+  ])('%s of one that is %s, its end sent: %s -> %s', (kind, status, endIsSent, expected) => {
+    expect(isWorthNotifying(event(1, kind), { status } as Incident, endIsSent)).toBe(expected)
   })
 })
 
@@ -121,7 +121,7 @@ describe('a message that comes late', () => {
     expect(lateSentence({ createdMs: 0, lastError: { code: 'x', sentence: 'It is full.' } }, 360_000)).toBe(
       'Delivered 6 min late: It is full.',
     )
-    expect(lateSentence({ createdMs: 0 }, 360_000)).toBe('Delivered 6 min late: it waited for its turn.')
+    expect(lateSentence({ createdMs: 0 }, 360_000)).toBe('Delivered 6 min late: it was waiting in the queue.')
   })
 })
 

@@ -1,6 +1,6 @@
 import type { AlertEvent, AlertEventKind, AlertSeverity, Incident } from '../types.ts'
 
-/** What is told of an incident where one message has several events of it: the one that says the most. */
+/** What is said of an incident where one message has several events of it: the one that says the most. */
 const WEIGHT: readonly AlertEventKind[] = ['update', 'reminder', 'notice', 'firing', 'escalated', 'resolved']
 
 /** One event an incident, in the order in which the incidents first appear. */
@@ -20,22 +20,22 @@ export function incidentsOf(events: readonly AlertEvent[]): readonly number[] {
 }
 
 /**
- * Whether an event still has something to say: that something fires has not once its end was told, and a reminder or a
+ * Whether an event still has something to say: that something fires has not once its end was sent, and a reminder or a
  * mere change has not once it is over.
  */
-export function isWorthNotifying(event: AlertEvent, incident: Incident, endIsTold: boolean): boolean {
+export function isWorthNotifying(event: AlertEvent, incident: Incident, endIsSent: boolean): boolean {
   if (incident.status !== 'resolved' || event.kind === 'resolved') return true
   if (event.kind === 'reminder') return false
-  return event.kind === 'update' || !endIsTold
+  return event.kind === 'update' || !endIsSent
 }
 
 /** More alerts than this make several messages. */
 export const MAX_ALERTS = 50
 
 /** Events of at most so many incidents a chunk; all events of an incident stay together. */
-export function chunksOf(events: readonly AlertEvent[], most = MAX_ALERTS): readonly (readonly AlertEvent[])[] {
+export function chunksOf(events: readonly AlertEvent[], max = MAX_ALERTS): readonly (readonly AlertEvent[])[] {
   const incidents = incidentsOf(events)
-  const place = new Map(incidents.map((incident, index) => [incident, Math.floor(index / most)]))
+  const place = new Map(incidents.map((incident, index) => [incident, Math.floor(index / max)]))
   const chunks: AlertEvent[][] = []
   for (const event of events) {
     const at = place.get(event.incident) ?? 0
@@ -60,11 +60,11 @@ const UPDATE = 70
 export const URGENT = FIRING.critical
 
 export function priorityOf(
-  told: readonly { readonly kind: AlertEventKind; readonly severity: AlertSeverity }[],
+  shown: readonly { readonly kind: AlertEventKind; readonly severity: AlertSeverity }[],
   digest: boolean,
 ): number {
   if (digest) return DIGEST
-  return told.reduce((most, { kind, severity }) => Math.min(most, priority(kind, severity)), UPDATE)
+  return shown.reduce((lowest, { kind, severity }) => Math.min(lowest, priority(kind, severity)), UPDATE)
 }
 
 function priority(kind: AlertEventKind, severity: AlertSeverity): number {
@@ -73,7 +73,7 @@ function priority(kind: AlertEventKind, severity: AlertSeverity): number {
   return FIRING[severity] + (kind === 'reminder' ? REMINDER : 0)
 }
 
-/** What is said by changing the message that is there already. Whatever fires or gets louder is posted anew. */
+/** What is said by changing the message that is there already. Whatever fires or gets louder is a new message. */
 export function mayEdit(events: readonly AlertEvent[]): boolean {
   return events.every(({ kind }) => kind === 'resolved' || kind === 'update')
 }

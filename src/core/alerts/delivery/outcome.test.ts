@@ -73,7 +73,7 @@ describe('after a try', () => {
     })
   })
 
-  test('of an edit whose message is gone it goes anew at once, but not again and again', () => {
+  test('of an edit whose message is gone it goes as a new message at once, but not again and again', () => {
     const anew = failed({ advice: 'anew' })
     expect(afterOne(anew, delivery({ progress: '1', frozen: 'x' }))).toEqual({
       delivery: expect.not.objectContaining({ progress: '1' }),

@@ -96,7 +96,7 @@ export function withoutParts(delivery: Delivery): Delivery {
   return whole
 }
 
-/** Nobody is told by it any more. The sentence says why. */
+/** The delivery as a dead letter. The sentence says why. */
 export function dead(delivery: Delivery, code: string, sentence: string): Delivery {
   return { ...delivery, state: 'dead', lastError: { code, sentence } }
 }
@@ -116,8 +116,8 @@ const JITTER = 0.25
 export function waitMs(failures: number, random: number, retryAfterMs?: number): number {
   const doublings = Math.min(20, Math.max(0, failures - 1))
   if (retryAfterMs !== undefined) {
-    const leastMs = Math.min(MAX_RETRY_MS, MIN_ASKED_MS * 2 ** doublings)
-    return Math.min(MAX_ASKED_MS, Math.max(leastMs, retryAfterMs)) + Math.round(random * MIN_ASKED_MS)
+    const minMs = Math.min(MAX_RETRY_MS, MIN_ASKED_MS * 2 ** doublings)
+    return Math.min(MAX_ASKED_MS, Math.max(minMs, retryAfterMs)) + Math.round(random * MIN_ASKED_MS)
   }
   const baseMs = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** doublings)
   return Math.round(baseMs * (1 - JITTER + random * 2 * JITTER))

@@ -19,7 +19,7 @@ export function takeOne(bucket: Bucket, rate: Rate, nowMs: number): Bucket {
 }
 
 function refilled({ tokens, atMs }: Bucket, { burst, refillMs }: Rate, nowMs: number): Bucket {
-  const most = Math.max(1, burst)
-  const more = refillMs <= 0 ? most : Math.max(0, nowMs - atMs) / refillMs
-  return { tokens: Math.min(most, tokens + more), atMs: nowMs }
+  const max = Math.max(1, burst)
+  const more = refillMs <= 0 ? max : Math.max(0, nowMs - atMs) / refillMs
+  return { tokens: Math.min(max, tokens + more), atMs: nowMs }
 }

@@ -4,8 +4,8 @@ import { matchedLabels } from '../routing/matchers.ts'
 import type { AlertEvent, AlertUpdate, Incident, Labels } from '../types.ts'
 
 /**
- * Alertmanager keeps alerts as states: it forgets what is not pushed again, knows no moments, and tells nobody of the end of
- * what it told nobody of. How Prometheus deals with that is what it expects of everybody (prometheus/prometheus 3.14).
+ * Alertmanager keeps alerts as states: it forgets what is not pushed again, knows no moments, and notifies nobody of the end of
+ * what it notified nobody of. How Prometheus deals with that is what it expects of everybody (prometheus/prometheus 3.14).
  */
 
 /** How often what fires is pushed again: `--rules.alert.resend-delay`. */
@@ -14,7 +14,7 @@ export const RESEND_MS = 60_000
 export const RESEND_END_MS = 900_000
 /**
  * How long a moment is shown as an alert that fires. Alertmanager looks at a group every `group_interval` (5 min where
- * nothing else is said), and what is over by then is not told at all.
+ * nothing else is said), and what is over by then is not sent at all.
  */
 export const MOMENT_MS = 900_000
 /** What nobody pushes again must last. */
@@ -33,7 +33,7 @@ export function isRepeated({ source }: Pick<Incident, 'source'>): boolean {
   return source !== 'alertmanager'
 }
 
-/** How an incident is shown that is told with these events; undefined where its own begin and end say it. */
+/** How an incident is shown that is sent with these events; undefined where its own begin and end say it. */
 export function stateOf(
   incident: Pick<Incident, 'id' | 'status' | 'source'>,
   events: readonly AlertEvent[],
@@ -45,7 +45,7 @@ export function stateOf(
   return isMoment ? { isMoment, forMs: MOMENT_MS } : undefined
 }
 
-/** Of what is told straight from memory, while nothing can be written down that would be pushed again. */
+/** Of what is sent straight from memory, while nothing can be written down that would be pushed again. */
 export function stateInPassing(status: Incident['status']): MessageAlert['state'] {
   return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_MS } : undefined
 }

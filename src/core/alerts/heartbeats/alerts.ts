@@ -10,7 +10,7 @@ const MAX_REASONS = 10
 const MAX_REASON = 300
 const MAX_SENDER = 100
 
-/** A sender fell silent. It began when it was last heard of. `usualMs`: its period, where that is known. */
+/** A sender's heartbeats stopped. It began when it was last heard of. `usualMs`: its period, where that is known. */
 export function missingAlert(
   expectation: Expectation,
   watched: Watched,
@@ -26,14 +26,14 @@ export function missingAlert(
         ? `Does the sender call /heartbeats/${name}?`
         : `Is the alert that matches ${alertMatchers.join(' and ')} routed to /hooks/alertmanager?`
     return alert(expectation, HEARTBEAT_MISSING, nowMs - quietMs, {
-      summary: `${name} was never heard of`,
-      description: `No sign of life of ${name} has come since it is expected, for ${quiet}. ${where} It may never have been configured.`,
+      summary: `${name} has never sent a heartbeat`,
+      description: `${name} has been expected for ${quiet} and has not sent a heartbeat. ${where} It may never have been configured.`,
     })
   }
-  const usual = usualMs === undefined ? 'How often it comes was not learned yet.' : `It comes every ${spell(usualMs)}.`
+  const usual = usualMs === undefined ? 'Its interval is not known yet.' : `One is expected every ${spell(usualMs)}.`
   return alert(expectation, HEARTBEAT_MISSING, nowMs - quietMs, {
-    summary: `${name} has fallen silent`,
-    description: `No sign of life of ${called(name, watched)} for ${quiet}. ${usual} It is down, or its way to us is: it can tell nobody itself.`,
+    summary: `${name} has stopped sending heartbeats`,
+    description: `No heartbeat from ${called(name, watched)} for ${quiet}. ${usual} It is down or cannot reach this watchdog, and may be unable to send its own alerts.`,
   })
 }
 
@@ -48,7 +48,7 @@ export function illAlert(
   const more = said.length > MAX_REASONS ? ` And ${said.length - MAX_REASONS} more.` : ''
   const words = said.length === 0 ? 'It gives no reason.' : `${said.slice(0, MAX_REASONS).join(' ')}${more}`
   return alert(expectation, HEARTBEAT_ILL, startsMs, {
-    summary: `${expectation.name} says that it is not well`,
+    summary: `${expectation.name} reports that it is unhealthy`,
     description: `${called(expectation.name, watched)} reports: ${words}`,
   })
 }
@@ -81,7 +81,7 @@ function called(name: string, { sender }: Watched): string {
 }
 
 /** What came from outside as one line without control characters, direction marks or line separators. */
-function oneLine(text: string, most: number): string {
+function oneLine(text: string, max: number): string {
   const line = text.replace(/[\p{Cc}\p{Zl}\p{Zp}\u202a-\u202e\u2066-\u2069]+/gu, ' ').trim()
-  return [...line.slice(0, 2 * most)].slice(0, most).join('')
+  return [...line.slice(0, 2 * max)].slice(0, max).join('')
 }

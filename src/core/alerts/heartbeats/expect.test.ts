@@ -47,12 +47,12 @@ function run(
 
 const every = (ms: number, count: number, fromMs = 0) =>
   Array.from({ length: count }, (_, index) => fromMs + index * ms)
-const told = ({ owed }: Watched) => owed.map(({ status, labels }) => `${status} ${labels.alertname}`)
+const alertsOf = ({ owed }: Watched) => owed.map(({ status, labels }) => `${status} ${labels.alertname}`)
 
-describe('a sender that falls silent', () => {
+describe('a sender whose heartbeats stop', () => {
   test('is missing after three periods, and back with its next beat', () => {
     const quiet = run(SITE, every(5 * MINUTE, 6), 25 * MINUTE + 3 * 5 * MINUTE)
-    expect(told(quiet)).toEqual(['firing HeartbeatMissing'])
+    expect(alertsOf(quiet)).toEqual(['firing HeartbeatMissing'])
     expect(run(SITE, every(5 * MINUTE, 6), 25 * MINUTE + 3 * 5 * MINUTE - 5_000).owed).toEqual([])
     const alert = quiet.missing
     expect(alert).toMatchObject({
@@ -63,7 +63,7 @@ describe('a sender that falls silent', () => {
     })
     expect(alert?.fingerprint).toBe(fingerprintOf(alert?.labels ?? {}))
     expect(alert?.annotations.description).toBe(
-      'No sign of life of site for 15 min. It comes every 5 min. It is down, or its way to us is: it can tell nobody itself.',
+      'No heartbeat from site for 15 min. One is expected every 5 min. It is down or cannot reach this watchdog, and may be unable to send its own alerts.',
     )
     const back = takeBeat(SITE, quiet, HEALTHY, past(50 * MINUTE))
     expect(back.missing).toBeUndefined()
@@ -71,20 +71,20 @@ describe('a sender that falls silent', () => {
   })
 
   test('has at least a minute and a half more than its period', () => {
-    expect(told(run(SITE, every(30_000, 10), 4.5 * MINUTE + 115_000))).toEqual([])
-    expect(told(run(SITE, every(30_000, 10), 4.5 * MINUTE + 120_000))).toEqual(['firing HeartbeatMissing'])
+    expect(alertsOf(run(SITE, every(30_000, 10), 4.5 * MINUTE + 115_000))).toEqual([])
+    expect(alertsOf(run(SITE, every(30_000, 10), 4.5 * MINUTE + 120_000))).toEqual(['firing HeartbeatMissing'])
   })
 
-  test('is told once, however long it lasts', () => {
-    expect(told(run(SITE, every(MINUTE, 5), 6 * 60 * MINUTE))).toEqual(['firing HeartbeatMissing'])
+  test('is reported once, however long it lasts', () => {
+    expect(alertsOf(run(SITE, every(MINUTE, 5), 6 * 60 * MINUTE))).toEqual(['firing HeartbeatMissing'])
   })
 
   test('is given a quarter of an hour while its period is not known', () => {
     expect(allowedMs(SITE, run(SITE, [0, MINUTE], MINUTE))).toBe(UNKNOWN_PERIOD_MS)
-    expect(told(run(SITE, [0, MINUTE], 16 * MINUTE - 5_000))).toEqual([])
+    expect(alertsOf(run(SITE, [0, MINUTE], 16 * MINUTE - 5_000))).toEqual([])
     const quiet = run(SITE, [0, MINUTE], 16 * MINUTE)
-    expect(told(quiet)).toEqual(['firing HeartbeatMissing'])
-    expect(quiet.missing?.annotations.description).toContain('was not learned yet')
+    expect(alertsOf(quiet)).toEqual(['firing HeartbeatMissing'])
+    expect(quiet.missing?.annotations.description).toContain('interval is not known yet')
   })
 
   test('is measured by what is configured, where something is', () => {
@@ -96,13 +96,13 @@ describe('a sender that falls silent', () => {
 })
 
 describe('a sender that was never heard of', () => {
-  test('is missing after half an hour, and told as forgotten', () => {
-    expect(told(run(SITE, [], NEVER_SEEN_MS - 5_000))).toEqual([])
+  test('is missing after half an hour, and reported as forgotten', () => {
+    expect(alertsOf(run(SITE, [], NEVER_SEEN_MS - 5_000))).toEqual([])
     const forgotten = run(SITE, [], NEVER_SEEN_MS)
     expect(forgotten.missing?.annotations).toEqual({
-      summary: 'site was never heard of',
+      summary: 'site has never sent a heartbeat',
       description:
-        'No sign of life of site has come since it is expected, for 30 min. Does the sender call /heartbeats/site? It may never have been configured.',
+        'site has been expected for 30 min and has not sent a heartbeat. Does the sender call /heartbeats/site? It may never have been configured.',
     })
     const byAlert = { ...SITE, alertMatchers: ['alertname="Watchdog"', 'cluster="a"'] }
     expect(run(byAlert, [], NEVER_SEEN_MS).missing?.annotations.description).toContain(
@@ -111,7 +111,7 @@ describe('a sender that was never heard of', () => {
   })
 
   test('is back with its first beat', () => {
-    expect(told(run(SITE, [40 * MINUTE], 40 * MINUTE))).toEqual([
+    expect(alertsOf(run(SITE, [40 * MINUTE], 40 * MINUTE))).toEqual([
       'firing HeartbeatMissing',
       'resolved HeartbeatMissing',
     ])
@@ -121,30 +121,30 @@ describe('a sender that was never heard of', () => {
 describe('a sender that is ill', () => {
   const ill = (...reasons: string[]): Beat => ({ well: false, reasons, sender: 'pve-watch-1' })
 
-  test('is told with its reasons, anew when they change, and resolved when it is well', () => {
+  test('is reported with its reasons, again when they change, and resolved when it is healthy', () => {
     let watched = takeBeat(SITE, expected('site', START), ill('The outbox is stuck.', 'A drill failed.'), past(0))
     expect(watched.ill?.annotations).toEqual({
-      summary: 'site says that it is not well',
+      summary: 'site reports that it is unhealthy',
       description: 'site (pve-watch-1) reports: The outbox is stuck. A drill failed.',
     })
     watched = takeBeat(SITE, watched, ill('The outbox is stuck.'), past(MINUTE))
     expect(watched.owed).toHaveLength(2)
     expect(watched.ill?.startsMs).toBe(START.wallMs)
     watched = takeBeat(SITE, watched, HEALTHY, past(2 * MINUTE))
-    expect(told(watched)).toEqual(['firing HeartbeatIll', 'firing HeartbeatIll', 'resolved HeartbeatIll'])
+    expect(alertsOf(watched)).toEqual(['firing HeartbeatIll', 'firing HeartbeatIll', 'resolved HeartbeatIll'])
     expect(watched.ill).toBeUndefined()
   })
 
-  test('is not told again only because the trouble lasts longer', () => {
+  test('is not reported again only because the trouble lasts longer', () => {
     const first = takeBeat(SITE, expected('site', START), ill('Nobody was reached for 11 min.'), past(0))
     expect(takeBeat(SITE, first, ill('Nobody was reached for 12 min.'), past(MINUTE)).owed).toHaveLength(1)
   })
 
-  test('can fall silent on top of it, and is back ill', () => {
+  test('can go missing on top of it, and is back ill', () => {
     let watched = takeBeat(SITE, expected('site', START), ill('x'), past(0))
     watched = look(SITE, watched, START, past(UNKNOWN_PERIOD_MS))
     watched = takeBeat(SITE, watched, ill('x'), past(UNKNOWN_PERIOD_MS + MINUTE))
-    expect(told(watched)).toEqual(['firing HeartbeatIll', 'firing HeartbeatMissing', 'resolved HeartbeatMissing'])
+    expect(alertsOf(watched)).toEqual(['firing HeartbeatIll', 'firing HeartbeatMissing', 'resolved HeartbeatMissing'])
     expect(watched.ill).toBeDefined()
   })
 
@@ -227,13 +227,13 @@ describe('clocks', () => {
 describe('a period that changes', () => {
   test('to a longer one pages once and no more', () => {
     const beats = [...every(MINUTE, 30), ...every(5 * MINUTE, 30, 34 * MINUTE)]
-    expect(told(run(SITE, beats, 150 * MINUTE))).toEqual(['firing HeartbeatMissing', 'resolved HeartbeatMissing'])
+    expect(alertsOf(run(SITE, beats, 150 * MINUTE))).toEqual(['firing HeartbeatMissing', 'resolved HeartbeatMissing'])
   })
 
   test('is learned though it is longer than what is allowed at first', () => {
     const beats = every(4 * 60 * MINUTE, 12)
-    expect(told(run(SITE, beats, 40 * 60 * MINUTE, undefined, 60_000)).length).toBeLessThanOrEqual(4)
-    expect(told(run(SITE, beats, 44 * 60 * MINUTE + 12 * 60 * MINUTE, undefined, 60_000)).at(-1)).toBe(
+    expect(alertsOf(run(SITE, beats, 40 * 60 * MINUTE, undefined, 60_000)).length).toBeLessThanOrEqual(4)
+    expect(alertsOf(run(SITE, beats, 44 * 60 * MINUTE + 12 * 60 * MINUTE, undefined, 60_000)).at(-1)).toBe(
       'firing HeartbeatMissing',
     )
   })
@@ -244,7 +244,7 @@ describe('rows', () => {
     let watched = takeBeat(SITE, expected('site', START), { well: false, reasons: [] }, past(0))
     watched = look(SITE, watched, START, past(UNKNOWN_PERIOD_MS))
     const ended = expectedNoMore(watched, past(UNKNOWN_PERIOD_MS).wallMs)
-    expect(told(ended).slice(-2)).toEqual(['resolved HeartbeatMissing', 'resolved HeartbeatIll'])
+    expect(alertsOf(ended).slice(-2)).toEqual(['resolved HeartbeatMissing', 'resolved HeartbeatIll'])
     expect(handedOver(ended, new Set(ended.owed.slice(0, 3))).owed).toEqual(ended.owed.slice(3))
     expect(handedOver(ended, new Set())).toBe(ended)
   })
@@ -254,18 +254,18 @@ describe('rows', () => {
     expect(JSON.parse(JSON.stringify(watched))).toEqual(watched)
   })
 
-  test('tell how they stand', () => {
+  test('report how they stand', () => {
     const at = past(10 * MINUTE)
     const sentence = (watched: Watched, expectation = SITE) => statusOf(expectation, watched, START, at).sentence
     expect(sentence(expected('site', START))).toBe(
-      'site was not heard of yet. Without a sign of life it is missing in 20 min.',
+      'site has not sent a heartbeat yet. Without a heartbeat it counts as missing in 20 min.',
     )
     const usual = run(SITE, every(MINUTE, 10), 9 * MINUTE)
     expect(sentence(usual)).toBe(
-      'site is well; it comes every 1 min (learned). Without a sign of life it is missing in 2 min.',
+      'site is healthy; it sends a heartbeat every 1 min (learned). Without a heartbeat it counts as missing in 2 min.',
     )
     expect(sentence(usual, { name: 'site', everyMs: 120_000 })).toContain('every 2 min (configured)')
-    expect(sentence(run(SITE, [0], 0))).toContain('its period is being learned')
+    expect(sentence(run(SITE, [0], 0))).toContain('its interval is being learned')
     expect(statusOf(SITE, usual, START, at)).toMatchObject({
       state: 'well',
       lastMs: past(9 * MINUTE).wallMs,
@@ -311,8 +311,8 @@ describe('whatever a sender does', () => {
     const living = run(SITE, beats, 387_003, undefined, 4_300)
     expect(living.last).toEqual(past(387_003))
     expect(allowedMs(SITE, living)).toBe(3 * 45_866)
-    expect(told(run(SITE, beats, 387_003 + 3 * 45_866 - 1, undefined, 4_300))).toEqual([])
-    expect(told(run(SITE, beats, 387_003 + 3 * 45_866, undefined, 4_300))).toEqual(['firing HeartbeatMissing'])
+    expect(alertsOf(run(SITE, beats, 387_003 + 3 * 45_866 - 1, undefined, 4_300))).toEqual([])
+    expect(alertsOf(run(SITE, beats, 387_003 + 3 * 45_866, undefined, 4_300))).toEqual(['firing HeartbeatMissing'])
   })
 
   test('one lost beat, jitter and copies never page; and a true stop does, in its time', () => {
@@ -322,12 +322,12 @@ describe('whatever a sender does', () => {
         const lastMs = Math.max(...beats)
         const stepMs = Math.max(1_000, Math.floor(ms / 10))
         const living = run(SITE, beats, lastMs, undefined, stepMs)
-        expect(told(living)).toEqual([])
+        expect(alertsOf(living)).toEqual([])
         const allowed = allowedMs(SITE, { ...living, last: START })
         // Ours to promise: three true periods, or a minute and a half over one, with the jitter on top.
         expect(allowed).toBeLessThanOrEqual(Math.max(UNKNOWN_PERIOD_MS, 3 * 1.3 * ms, 1.3 * ms + 90_000))
         const dead = run(SITE, beats, lastMs + allowed + 2 * stepMs, undefined, stepMs)
-        expect(told(dead)).toEqual(['firing HeartbeatMissing'])
+        expect(alertsOf(dead)).toEqual(['firing HeartbeatMissing'])
       }),
       { numRuns: 300 },
     )

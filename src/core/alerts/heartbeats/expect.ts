@@ -12,7 +12,7 @@ export type Expectation = {
   readonly graceMs?: number
   /** An alert that matches all of these is a sign of life: Alertmanager's `Watchdog`. */
   readonly alertMatchers?: readonly string[]
-  /** How loud it is told when the sender falls silent or ill; `critical` where missing. */
+  /** Of the alert when the sender is missing or ill; `critical` by default. */
   readonly severity?: AlertSeverity
 }
 
@@ -30,7 +30,7 @@ export type Watched = {
   readonly intervalsMs: readonly number[]
   /** Who it last said it is. */
   readonly sender?: string
-  /** The alerts about it that fire, as they were told. */
+  /** The alerts about it that fire, as they were sent. */
   readonly missing?: AlertUpdate
   readonly ill?: AlertUpdate
   /** What is decided and not handed over yet, oldest first. */
@@ -91,7 +91,7 @@ export function look(expectation: Expectation, watched: Watched, graceFrom: At, 
 export function takeBeat(expectation: Expectation, watched: Watched, beat: Beat, at: At): Watched {
   const last = watched.last !== undefined && elapsedMs(watched.last, at) < 0 ? watched.last : at
   const { sender = watched.sender } = beat
-  let next: Watched = { ...watched, last, ...rhythm(watched, at), ...(sender === undefined ? {} : { sender }) }
+  let next: Watched = { ...watched, last, ...rhythm(watched, at), sender }
   if (next.missing !== undefined) next = withoutAlert(next, 'missing', at.wallMs)
   if (beat.well) return next.ill === undefined ? next : withoutAlert(next, 'ill', at.wallMs)
   const ill = illAlert(expectation, next, beat.reasons, next.ill?.startsMs ?? at.wallMs)
@@ -112,7 +112,7 @@ function rhythm(watched: Watched, at: At): Pick<Watched, 'burst' | 'intervalsMs'
 
 /**
  * The row at a start, or after we stood still. Its times are counted on the clock of this boot from now on, since a wall
- * clock that was set meanwhile tells nothing; and the interval that holds our own absence is not the sender's.
+ * clock that was set meanwhile says nothing; and the interval that holds our own absence is not the sender's.
  */
 export function resumed(watched: Watched, now: At): Watched {
   const { burst: _, last, ...rest } = watched
@@ -121,7 +121,7 @@ export function resumed(watched: Watched, now: At): Watched {
     bootId: now.bootId,
     monoMs: now.monoMs - Math.max(0, elapsedMs(at, now)),
   })
-  return { ...rest, since: here(watched.since), ...(last === undefined ? {} : { last: here(last) }) }
+  return { ...rest, since: here(watched.since), last: last && here(last) }
 }
 
 /** The row of a sender that is expected no more: what fires about it ends. */

@@ -23,7 +23,7 @@ describe('the period', () => {
     expect(periodOf(intervals)).toBe(period)
   })
 
-  test('is learned anew after a change to a longer one, and found again after an outage', () => {
+  test('is learned again after a change to a longer one, and found again after an outage', () => {
     const usual = times(KEPT_INTERVALS, 60_000)
     const longer = afterSilence(usual, 300_000)
     expect(periodOf(longer)).toBeUndefined()
@@ -47,10 +47,10 @@ describe('the period', () => {
     })
     fc.assert(
       fc.property(period, course, (ms, steps) => {
-        const mostLost = Math.floor(steps.length / 3)
+        const maxLost = Math.floor(steps.length / 3)
         let lost = 0
         const intervals = steps.map((step) => {
-          const double = step.lost && lost < mostLost
+          const double = step.lost && lost < maxLost
           if (double) lost += 1
           return ms * (double ? 2 : 1) * (1 + step.off / 100)
         })

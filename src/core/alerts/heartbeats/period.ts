@@ -9,7 +9,7 @@ const REPLICAS_MS = 45_000
 const REPLICAS_PART = 0.4
 /** Until beats have come over so long a time, their rhythm is not known: somebody may be trying the address out. */
 const MIN_SPAN_MS = 90_000
-/** Three beats tell it if their two intervals agree to this factor; four always do. */
+/** Three beats show it if their two intervals agree to this factor; four always do. */
 const AGREE_FACTOR = 2
 
 /**
@@ -50,7 +50,7 @@ export function withInterval(intervalsMs: readonly number[], ms: number): readon
 
 /**
  * The intervals after a beat that ended a silence of `ms`. It was an outage, or the sender has a longer period now:
- * the next beats tell. What was much shorter is forgotten, so that a longer period is learned at once instead of being
+ * the next beats show. What was much shorter is forgotten, so that a longer period is learned at once instead of being
  * taken for an outage again and again.
  */
 export function afterSilence(intervalsMs: readonly number[], ms: number): readonly number[] {

@@ -17,7 +17,7 @@ const HEALTHY: HealthFacts = {
 const prove = (facts: Partial<HealthFacts>, counts?: readonly HealthPart[]) =>
   proveHealth({ ...HEALTHY, ...facts }, NOW, counts)
 
-test('all is well where everything was seen to work', () => {
+test('it is healthy where everything was seen to work', () => {
   expect(prove({})).toEqual({ well: true, early: false, reasons: [] })
 })
 
@@ -26,16 +26,16 @@ test('what is not configured proves nothing and is not asked for: a pure dead ma
   expect(proveHealth({ ...rest, devices: [] }, NOW)).toEqual({ well: true, early: false, reasons: [] })
 })
 
-describe('it is not well where', () => {
+describe('it is not healthy where', () => {
   test.each<[HealthPart, string, Partial<HealthFacts>]>([
     [
       'rounds',
-      'No round of probes was done for 1 min 31 s; one is due every 30 s.',
+      'No round of probes has finished for 1 min 31 s; one is due every 30 s.',
       { rounds: { intervalMs: 30_000, lastDoneMs: NOW - 91_000, lost: 0 } },
     ],
     [
       'rounds',
-      'No round of probes was done since the start; one is due every 30 s.',
+      'No round of probes has finished since the start; one is due every 30 s.',
       { startedMs: NOW - 91_000, rounds: { intervalMs: 30_000, lost: 0 } },
     ],
     [
@@ -45,7 +45,7 @@ describe('it is not well where', () => {
     ],
     [
       'store',
-      'The state cannot be written: alerts cannot be kept, and no power cycle is begun.',
+      'The state cannot be written: alerts cannot be stored, and no power cycle is started.',
       { storeWritable: false },
     ],
     [
@@ -55,17 +55,17 @@ describe('it is not well where', () => {
     ],
     [
       'outbox',
-      'Alerts that came in have waited for 3 min to be looked at.',
+      'Incoming alerts have waited 3 min to be processed.',
       { outbox: { oldestCriticalMs: NOW - MINUTE, oldestInboxMs: NOW - 3 * MINUTE } },
     ],
     [
       'power-devices',
-      'The power device strip has not answered for 11 min.',
+      'The power device strip has not responded for 11 min.',
       { devices: [{ name: 'strip', unreachableSinceMs: NOW - 11 * MINUTE }, { name: 'bmc' }] },
     ],
     [
       'power-devices',
-      'The power devices a and b have not answered for 2 h.',
+      'The power devices a and b have not responded for 2 h.',
       {
         devices: [
           { name: 'a', unreachableSinceMs: NOW - 11 * MINUTE },
@@ -76,7 +76,7 @@ describe('it is not well where', () => {
     ],
     [
       'drill',
-      'The last drill, 1 h ago, did not arrive by mail and ntfy.',
+      'The last drill, 1 h ago, did not arrive on mail and ntfy.',
       {
         drill: {
           everyMs: DAY,
@@ -95,7 +95,7 @@ describe('it is not well where', () => {
       'No drill has arrived for 3 d 0 h; one is due every 24 h.',
       { drill: { everyMs: DAY, expectedSinceMs: NOW - 3 * DAY } },
     ],
-    ['receivers', 'There is nobody to tell: no channel is configured.', { tellsSomebody: false }],
+    ['receivers', 'Nobody can be notified: no channel is configured.', { tellsSomebody: false }],
   ])('%s: %s', (part, sentence, facts) => {
     expect(prove(facts)).toEqual({ well: false, early: false, reasons: [sentence] })
     const others = HEALTH_PARTS.filter((each) => each !== part)
@@ -103,12 +103,12 @@ describe('it is not well where', () => {
     expect(prove(facts, others)).toMatchObject({ well: true, reasons: [] })
   })
 
-  test('several things are wrong at once, all of them told', () => {
+  test('several things are wrong at once, all of them reported', () => {
     expect(prove({ storeWritable: false, tellsSomebody: false }).reasons).toHaveLength(2)
   })
 })
 
-describe('it is well still where', () => {
+describe('it is still healthy where', () => {
   test.each<[string, Partial<HealthFacts>]>([
     ['a round is late by one', { rounds: { intervalMs: 30_000, lastDoneMs: NOW - 90_000, lost: 1 } }],
     ['a critical alert is on its way', { outbox: { oldestCriticalMs: NOW - 10 * MINUTE } }],
@@ -131,7 +131,7 @@ describe('it is well still where', () => {
 describe('right after the start', () => {
   const fresh = { startedMs: NOW - 20_000, rounds: { intervalMs: 30_000, lost: 0 } }
 
-  test('neither well nor ill may be claimed', () => {
+  test('it is neither healthy nor ill yet', () => {
     expect(prove(fresh)).toEqual({
       well: false,
       early: true,
@@ -145,7 +145,7 @@ describe('right after the start', () => {
     expect(prove(resumed)).toMatchObject({ well: false, early: true })
   })
 
-  test('what is wrong already is told all the same', () => {
+  test('what is wrong already is reported all the same', () => {
     expect(prove({ ...fresh, storeWritable: false })).toMatchObject({ well: false, early: false })
   })
 })

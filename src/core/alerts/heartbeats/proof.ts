@@ -9,7 +9,7 @@ export type HealthPart = (typeof HEALTH_PARTS)[number]
  * compared with. What is not configured is missing.
  */
 export type HealthFacts = {
-  /** When this process began to watch, or began anew after it had stood still: what is older proves nothing. */
+  /** When this process began to watch, or began again after it had stood still: what is older proves nothing. */
   readonly startedMs: number
   /** `lastDoneMs`: when the last round of probes was done with. `lost`: rounds in a row that could not begin. */
   readonly rounds?: { readonly intervalMs: number; readonly lastDoneMs?: number; readonly lost: number }
@@ -33,7 +33,7 @@ export type HealthFacts = {
 
 /**
  * `well`: everything that counts was seen to work. `early`: nothing is wrong, but since the start not everything was
- * seen yet, and neither may be claimed. `reasons` are sentences for people; they hold no secret.
+ * seen yet, so it is neither healthy nor ill. `reasons` are sentences for people; they hold no secret.
  */
 export type HealthProof = { readonly well: boolean; readonly early: boolean; readonly reasons: readonly string[] }
 
@@ -41,11 +41,11 @@ export type HealthProof = { readonly well: boolean; readonly early: boolean; rea
 const ROUNDS_LATE = 3
 const CRITICAL_STUCK_MS = 600_000
 const INBOX_STUCK_MS = 120_000
-const DEVICE_SILENT_MS = 600_000
+const DEVICE_UNREACHABLE_MS = 600_000
 /** A drill may be late by as much as its period. */
 const DRILL_PERIODS = 2
 
-/** Whether we may say of ourselves that all is well. `counts`: the parts that are looked at. */
+/** Whether the watchdog may report itself healthy. `counts`: the parts that are looked at. */
 export function proveHealth(
   facts: HealthFacts,
   nowMs: number,
@@ -72,13 +72,13 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
     const ageMs = nowMs - (lastMs ?? startedMs)
     if (ageMs > ROUNDS_LATE * rounds.intervalMs) {
       const since = lastMs === undefined ? 'since the start' : `for ${spell(ageMs)}`
-      return [`No round of probes was done ${since}; one is due every ${spell(rounds.intervalMs)}.`]
+      return [`No round of probes has finished ${since}; one is due every ${spell(rounds.intervalMs)}.`]
     }
     // One lost round is made up for by the next; a second one in a row means that a probe is stuck.
     return rounds.lost > 1 ? [`${rounds.lost} rounds of probes in a row were lost: a probe is stuck.`] : []
   },
   store: ({ storeWritable }) =>
-    storeWritable ? [] : ['The state cannot be written: alerts cannot be kept, and no power cycle is begun.'],
+    storeWritable ? [] : ['The state cannot be written: alerts cannot be stored, and no power cycle is started.'],
   outbox: ({ outbox }, nowMs) => {
     const { oldestCriticalMs, oldestInboxMs } = outbox
     const reasons: string[] = []
@@ -86,31 +86,32 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
       reasons.push(`A critical alert has reached nobody for ${spell(nowMs - oldestCriticalMs)}.`)
     }
     if (oldestInboxMs !== undefined && nowMs - oldestInboxMs > INBOX_STUCK_MS) {
-      reasons.push(`Alerts that came in have waited for ${spell(nowMs - oldestInboxMs)} to be looked at.`)
+      reasons.push(`Incoming alerts have waited ${spell(nowMs - oldestInboxMs)} to be processed.`)
     }
     return reasons
   },
   'power-devices': ({ devices }, nowMs) => {
-    const silent = devices.filter(
-      ({ unreachableSinceMs }) => unreachableSinceMs !== undefined && nowMs - unreachableSinceMs > DEVICE_SILENT_MS,
+    const unreachable = devices.filter(
+      ({ unreachableSinceMs }) =>
+        unreachableSinceMs !== undefined && nowMs - unreachableSinceMs > DEVICE_UNREACHABLE_MS,
     )
-    if (silent.length === 0) return []
-    const names = list(silent.map(({ name }) => name))
-    const since = Math.min(...silent.map(({ unreachableSinceMs = nowMs }) => unreachableSinceMs))
-    const are = silent.length === 1 ? 'The power device' : 'The power devices'
-    const have = silent.length === 1 ? 'has' : 'have'
-    return [`${are} ${names} ${have} not answered for ${spell(nowMs - since)}.`]
+    if (unreachable.length === 0) return []
+    const names = list(unreachable.map(({ name }) => name))
+    const since = Math.min(...unreachable.map(({ unreachableSinceMs = nowMs }) => unreachableSinceMs))
+    const are = unreachable.length === 1 ? 'The power device' : 'The power devices'
+    const have = unreachable.length === 1 ? 'has' : 'have'
+    return [`${are} ${names} ${have} not responded for ${spell(nowMs - since)}.`]
   },
   drill: ({ drill }, nowMs) => {
     if (drill === undefined) return []
     const { last, everyMs, expectedSinceMs } = drill
     if (last?.ok === false) {
-      const by = last.failed.length === 0 ? '' : ` by ${list(last.failed)}`
+      const by = last.failed.length === 0 ? '' : ` on ${list(last.failed)}`
       return [`The last drill, ${spell(nowMs - last.atMs)} ago, did not arrive${by}.`]
     }
     const ageMs = nowMs - (last?.atMs ?? expectedSinceMs)
     if (ageMs <= DRILL_PERIODS * everyMs) return []
     return [`No drill has arrived for ${spell(ageMs)}; one is due every ${spell(everyMs)}.`]
   },
-  receivers: ({ tellsSomebody }) => (tellsSomebody ? [] : ['There is nobody to tell: no channel is configured.']),
+  receivers: ({ tellsSomebody }) => (tellsSomebody ? [] : ['Nobody can be notified: no channel is configured.']),
 }

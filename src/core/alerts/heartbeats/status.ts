@@ -37,10 +37,10 @@ function sentenceOf(state: WatchedStatus['state'], expectation: Expectation, wat
   const { name, missing, ill } = watched
   if (state === 'missing') return missing?.annotations.description ?? ''
   if (state === 'ill') return ill?.annotations.description ?? ''
-  const until = `Without a sign of life it is missing in ${spell(left)}.`
-  if (state === 'waiting') return `${name} was not heard of yet. ${until}`
+  const until = `Without a heartbeat it counts as missing in ${spell(left)}.`
+  if (state === 'waiting') return `${name} has not sent a heartbeat yet. ${until}`
   const period = periodMs(expectation, watched)
-  if (period === undefined) return `${name} is well; its period is being learned. ${until}`
+  if (period === undefined) return `${name} is healthy; its interval is being learned. ${until}`
   const known = expectation.everyMs === undefined ? 'learned' : 'configured'
-  return `${name} is well; it comes every ${spell(period)} (${known}). ${until}`
+  return `${name} is healthy; it sends a heartbeat every ${spell(period)} (${known}). ${until}`
 }

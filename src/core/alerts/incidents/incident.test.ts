@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { muted, reviewed, tellable, whyMuted } from '../routing/muting.ts'
+import { muted, notifiable, reviewed, whyMuted } from '../routing/muting.ts'
 import type { AlertEventKind, Incident } from '../types.ts'
 import {
   acknowledged,
@@ -8,8 +8,8 @@ import {
   eventOf,
   loudest,
   nextReminderMs,
+  notifiedNow,
   summaryOf,
-  toldNow,
 } from './incident.ts'
 import { takeNote } from './take-update.ts'
 
@@ -97,10 +97,12 @@ describe('muting', () => {
   })
 
   test('into another alert names it', () => {
-    expect(whyMuted({ by: 'inhibition', source: incident() })).toBe('It is folded into another alert: HostDown (pve1).')
+    expect(whyMuted({ by: 'inhibition', source: incident() })).toBe(
+      'It is inhibited by another alert: HostDown (pve1).',
+    )
   })
 
-  test('and its end tells what still fires: for the first time, or again', () => {
+  test('and its end sends what still fires: for the first time, or again', () => {
     const silenced = muted(incident({ told: false }), cause, NOW)
     expect(reviewed(silenced, undefined, NOW)).toMatchObject({ events: ['firing'] })
     expect(reviewed({ ...silenced, told: true }, undefined, NOW)).toMatchObject({ events: ['reminder'] })
@@ -112,17 +114,17 @@ describe('muting', () => {
   test.each<[string, Partial<Incident>, AlertEventKind[], AlertEventKind[]]>([
     ['nothing keeps anything back', {}, ['firing', 'resolved', 'update'], ['firing', 'resolved', 'update']],
     [
-      'silenced and never told',
+      'silenced and never sent',
       { told: false, muted: { by: 'silence', id: 3, sinceMs: 1 } },
       ['firing', 'resolved'],
       [],
     ],
-    ['silenced after it was told', { muted: { by: 'silence', id: 3, sinceMs: 1 } }, ['resolved'], ['update']],
-    ['folded after it was told', { muted: { by: 'inhibition', id: 3, sinceMs: 1 } }, ['resolved'], ['resolved']],
+    ['silenced after it was sent', { muted: { by: 'silence', id: 3, sinceMs: 1 } }, ['resolved'], ['update']],
+    ['inhibited after it was sent', { muted: { by: 'inhibition', id: 3, sinceMs: 1 } }, ['resolved'], ['resolved']],
     ['louder while it is silenced', { muted: { by: 'silence', id: 3, sinceMs: 1 } }, ['escalated', 'reminder'], []],
     ['changed while it is folded', { muted: { by: 'inhibition', id: 3, sinceMs: 1 } }, ['update'], ['update']],
   ])('%s', (_, more, events, expected) => {
-    expect(tellable(incident(more), events)).toEqual(expected)
+    expect(notifiable(incident(more), events)).toEqual(expected)
   })
 })
 
@@ -134,7 +136,7 @@ describe('a reminder', () => {
     expect(at(0)).toBe(4 * HOUR)
     expect(at(HOUR)).toBe(4 * HOUR)
     expect(at(4 * HOUR)).toBe(8 * HOUR)
-    // Not soon after it was told late.
+    // Not soon after it was sent late.
     expect(at(3 * HOUR)).toBe(8 * HOUR)
     // A clock of its source that is ahead.
     expect(nextReminderMs(incident({ startsMs: 10 * HOUR }), 4 * HOUR, 0)).toBe(14 * HOUR)
@@ -146,9 +148,9 @@ describe('a reminder', () => {
     expect(nextReminderMs(incident({ acknowledged: { by: 'a', atMs: 1, comment: '' } }), HOUR, NOW)).toBeUndefined()
   })
 
-  test('is noted when it is told', () => {
-    expect(toldNow(incident({ told: false }), HOUR, 100)).toMatchObject({ told: true, remindAtMs: 100 + HOUR })
-    expect(toldNow(incident({ told: false, remindAtMs: 5 }), 0, 100).remindAtMs).toBeUndefined()
+  test('is noted when it is sent', () => {
+    expect(notifiedNow(incident({ told: false }), HOUR, 100)).toMatchObject({ told: true, remindAtMs: 100 + HOUR })
+    expect(notifiedNow(incident({ told: false, remindAtMs: 5 }), 0, 100).remindAtMs).toBeUndefined()
   })
 })
 
@@ -156,9 +158,9 @@ test('an acknowledgement ends reminders, and changes the messages', () => {
   const step = acknowledged(incident({ remindAtMs: 5 }), 'anna', 'on my way', NOW)
   expect(step.incident).toMatchObject({ acknowledged: { by: 'anna', atMs: NOW, comment: 'on my way' } })
   expect(step.incident).not.toHaveProperty('remindAtMs')
-  expect(step.lines).toEqual([{ kind: 'acknowledged', sentence: 'anna has it: on my way' }])
+  expect(step.lines).toEqual([{ kind: 'acknowledged', sentence: 'anna acknowledged it: on my way' }])
   expect(step.events).toEqual(['update'])
-  expect(acknowledged(incident(), 'anna', '', NOW).lines[0]?.sentence).toBe('anna has it.')
+  expect(acknowledged(incident(), 'anna', '', NOW).lines[0]?.sentence).toBe('anna acknowledged it.')
 })
 
 test('a note is a line for each incident that it is about', () => {

@@ -16,7 +16,7 @@ export type NewIncident = Omit<Incident, 'id'>
 
 export type Line = { readonly kind: TimelineKind; readonly sentence: string }
 
-/** What comes of something for one incident: the row to write, new lines of its story, and what is to be told, in order. */
+/** What comes of something for one incident: the row to write, new lines of its story, and what is to be sent, in order. */
 export type IncidentStep = {
   /** A new one has no id. */
   readonly incident: Incident | NewIncident
@@ -39,8 +39,8 @@ export function newIncident(update: AlertUpdate, status: Incident['status'], now
     severity,
     labels,
     annotations,
-    ...(link === undefined ? {} : { link }),
-    ...(extra === undefined ? {} : { extra }),
+    link,
+    extra,
     startsMs,
     updatedMs: nowMs,
     told: false,
@@ -52,13 +52,13 @@ export function acknowledged(incident: Incident, by: string, comment: string, no
   const { remindAtMs: _, ...rest } = incident
   return {
     incident: { ...rest, acknowledged: { by, atMs: nowMs, comment }, updatedMs: nowMs },
-    lines: [{ kind: 'acknowledged', sentence: `${by} has it${comment === '' ? '.' : `: ${comment}`}` }],
+    lines: [{ kind: 'acknowledged', sentence: `${by} acknowledged it${comment === '' ? '.' : `: ${comment}`}` }],
     events: ['update'],
   }
 }
 
 /**
- * When an incident is told again if it still fires then: at a multiple of the period after its begin, so that two relays
+ * When an incident is sent again if it still fires then: at a multiple of the period after its begin, so that two relays
  * mean the same reminder, and not before half a period. Undefined where nobody wants that.
  */
 export function nextReminderMs(
@@ -71,8 +71,8 @@ export function nextReminderMs(
   return startsMs + Math.max(1, Math.ceil((earliestMs - startsMs) / everyMs)) * everyMs
 }
 
-/** The incident after it was put on its way: told, and when it is told again. */
-export function toldNow(incident: Incident, everyMs: number, nowMs: number): Incident {
+/** The incident once its notification is on its way, with the time of the next reminder. */
+export function notifiedNow(incident: Incident, everyMs: number, nowMs: number): Incident {
   const { remindAtMs: _, ...rest } = incident
   const remindAtMs = nextReminderMs(incident, everyMs, nowMs)
   return { ...rest, told: true, remindAtMs }
@@ -88,8 +88,8 @@ export function isFromHook({ source }: Pick<Incident, 'source'>): boolean {
 }
 
 /**
- * The key of a fact, the same whoever tells it: two relays that got the same hook agree on it. Of what was decided here
- * nobody else tells, and its begin may be moved when the clock is set: there the incident stands for it. What may be told
+ * The key of a fact, the same whoever sends it: two relays that got the same hook agree on it. Of what was decided here
+ * nobody else knows, and its begin may be moved when the clock is set: there the incident stands for it. What may be sent
  * more than once has what tells one time from the other: an escalation its severity, a reminder or an update its time.
  */
 export function eventKey(incident: Keyed, kind: AlertEventKind, atMs: number): string {
@@ -105,7 +105,7 @@ export function eventOf(incident: Keyed, kind: AlertEventKind, atMs: number): Al
 
 type Described = { readonly labels: Labels; readonly annotations: Labels }
 
-/** Labels that tell best what an alert without a summary is about, in this order. */
+/** Labels that say best what an alert without a summary is about, in this order. */
 const SUBJECTS = ['host', 'node', 'instance', 'device', 'guest', 'job']
 
 /** One line that says what it is; its name and subject where the source gave no summary. */

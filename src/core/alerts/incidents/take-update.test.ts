@@ -29,12 +29,12 @@ type Known = {
   readonly firing?: Incident
   readonly last?: Incident
   readonly story?: readonly TimelineEntry[]
-  readonly wasTold?: boolean
+  readonly wasNotified?: boolean
 }
 
 /** What comes of an update: `new`, or the id of the incident; its status; its events; its lines. */
-function taken(what: AlertUpdate, { firing, last = firing, story = [], wasTold = false }: Known = {}) {
-  return takeUpdate(what, { firing, last, story: () => story, wasTold: () => wasTold }, NOW).map((step) => ({
+function taken(what: AlertUpdate, { firing, last = firing, story = [], wasNotified = false }: Known = {}) {
+  return takeUpdate(what, { firing, last, story: () => story, wasNotified: () => wasNotified }, NOW).map((step) => ({
     of: hasRow(step.incident) ? step.incident.id : 'new',
     status: step.incident.status,
     startsMs: step.incident.startsMs,
@@ -66,13 +66,13 @@ describe('an alert that fires', () => {
     expect(taken(update({ startsMs: 400_000 }), { firing: incident() })).toMatchObject([{ of: 7, startsMs: 500_000 }])
   })
 
-  test('and gets louder is told anew, and needs a word again', () => {
+  test('and gets louder is sent again, and needs a word again', () => {
     const acknowledged = { by: 'anna', atMs: 1, comment: '' }
     const firing = incident({ severity: 'warning', acknowledged })
     const [step] = taken(update(), { firing })
     expect(step).toMatchObject({ of: 7, events: ['escalated'] })
     expect(step?.lines).toEqual([
-      'escalated: It was warning and is critical now. It was acknowledged when it was quieter, so that it needs a word again.',
+      'escalated: It was warning and is critical now. It was acknowledged at a lower severity and must be acknowledged again.',
     ])
     expect(step?.incident.acknowledged).toBeUndefined()
     expect(step?.incident.severity).toBe('critical')
@@ -83,7 +83,7 @@ describe('an alert that fires', () => {
     expect(step).toMatchObject({ events: ['update'], lines: ['changed: It was critical and is info now.'] })
   })
 
-  test('anew ends the old, whose end was lost, and opens another', () => {
+  test('again ends the old, whose end was lost, and opens another', () => {
     const source = 'alertmanager'
     const [old, fresh] = taken(update({ source, startsMs: 700_000 }), { firing: incident({ source }) })
     expect(old).toMatchObject({ of: 7, status: 'resolved', endsMs: 700_000, events: ['resolved'] })
@@ -103,7 +103,7 @@ describe('an alert that fires', () => {
     expect(taken(update({ startsMs: 700_000 }), { last: over() })).toMatchObject([{ of: 'new', startsMs: 700_000 }])
   })
 
-  test('after its end with the old begin is told all the same: it begins after that end', () => {
+  test('after its end with the old begin is sent all the same: it begins after that end', () => {
     expect(taken(update(), { last: over() })).toMatchObject([{ of: 'new', startsMs: 600_001, events: ['firing'] }])
   })
 
@@ -133,7 +133,7 @@ describe('an alert that is over', () => {
     expect(taken(ended({ startsMs: 900_000 }), { firing })).toMatchObject([{ status: 'resolved', endsMs: 900_000 }])
   })
 
-  test('but long before it fired anew says nothing of that', () => {
+  test('but long before it fired again says nothing of that', () => {
     const late = ended({ source: 'alertmanager', endsMs: 600_000 })
     expect(taken(late, { firing: incident({ source: 'alertmanager', startsMs: 700_000 }) })).toEqual([])
   })
@@ -149,13 +149,13 @@ describe('an alert that is over', () => {
     expect(taken(ended({ startsMs: 500_000, endsMs: 900_000 }), { last: over() })).toEqual([])
   })
 
-  test('and was never known is told whole', () => {
+  test('and was never known is sent whole', () => {
     const [step] = taken(ended())
     expect(step).toMatchObject({ of: 'new', status: 'resolved', endsMs: 800_000, events: ['firing', 'resolved'] })
     expect(step?.lines).toEqual(['fired: pve1 is down', 'resolved: It is over after 5 min.'])
   })
 
-  test('and fired unseen after the last end is told whole', () => {
+  test('and fired unseen after the last end is sent whole', () => {
     expect(taken(ended({ startsMs: 700_000 }), { last: over() })).toMatchObject([
       { of: 'new', startsMs: 700_000, endsMs: 800_000, events: ['firing', 'resolved'] },
     ])
@@ -170,14 +170,14 @@ describe('an alert that is over', () => {
 describe('a notice', () => {
   const notice = update({ status: 'notice' })
 
-  test('is told once', () => {
+  test('is sent once', () => {
     const [step] = taken(notice)
     expect(step).toMatchObject({ of: 'new', status: 'notice', events: ['notice'], lines: ['fired: pve1 is down'] })
     const last = incident({ status: 'notice' })
     expect(taken(notice, { last })).toEqual([])
     expect(taken({ ...notice, startsMs: 600_000 }, { last })).toMatchObject([{ of: 'new' }])
     // Sent again by one who did not hear our answer, after another.
-    expect(taken({ ...notice, startsMs: 400_000 }, { last, wasTold: true })).toEqual([])
+    expect(taken({ ...notice, startsMs: 400_000 }, { last, wasNotified: true })).toEqual([])
     expect(taken({ ...notice, startsMs: 400_000 }, { last })).toMatchObject([{ of: 'new' }])
   })
 
@@ -206,7 +206,7 @@ describe('an alert of ours that comes back by Alertmanager', () => {
     expect(steps).toMatchObject([{ of: 7, status: 'firing', events: [] }])
   })
 
-  test('as firing after its end is not told: an end comes last', () => {
+  test('as firing after its end is not reported: an end comes last', () => {
     expect(taken(back, { last: over() })).toMatchObject([{ status: 'resolved', events: [] }])
     const ended = { ...back, status: 'resolved' as const, endsMs: 600_000 }
     expect(taken(ended, { last: over() })).toMatchObject([{ events: ['resolved'] }])

@@ -5,8 +5,8 @@ import { type IncidentStep, type Line, loudness, newIncident, overAfter, summary
 export type Known = {
   readonly firing: Incident | undefined
   readonly last: Incident | undefined
-  /** Whether somebody was told of it, or is to be: of a notice that came before the last one. */
-  readonly wasTold: () => boolean
+  /** Whether somebody was notified of it, or is to be: of a notice that came before the last one. */
+  readonly wasNotified: () => boolean
   /** An Alertmanager is given alerts, and may bring them back. */
   readonly mayReturn?: boolean
   /** The newest lines of an incident's story; asked for only where they matter. */
@@ -39,15 +39,15 @@ export function takeUpdate(update: AlertUpdate, known: Known, nowMs: number): re
 }
 
 /** One who did not hear our answer sends it again, perhaps after another one of the same kind. */
-function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasTold }: Known): boolean {
-  return startsMs === last.startsMs || (startsMs < last.startsMs && wasTold())
+function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }: Known): boolean {
+  return startsMs === last.startsMs || (startsMs < last.startsMs && wasNotified())
 }
 
 /**
  * Sources that say when an alert began, and of which an end may have been lost. What is decided here comes whole and in
  * its order; others only send again what they sent.
  */
-const MAY_BEGIN_ANEW: readonly AlertSource[] = ['alertmanager']
+const MAY_BEGIN_AGAIN: readonly AlertSource[] = ['alertmanager']
 
 /** An alert fires. */
 function takeFiring(
@@ -57,11 +57,11 @@ function takeFiring(
   nowMs: number,
 ): readonly IncidentStep[] {
   if (firing === undefined) return [opened({ ...update, startsMs: beginAfter(last, update.startsMs) }, nowMs)]
-  if (update.startsMs <= firing.startsMs || !MAY_BEGIN_ANEW.includes(update.source)) {
+  if (update.startsMs <= firing.startsMs || !MAY_BEGIN_AGAIN.includes(update.source)) {
     return [goesOn(firing, update, nowMs)]
   }
   const endsMs = Math.max(firing.startsMs, Math.min(update.startsMs, nowMs))
-  const unnoticed = `Its end was not reported; it fires anew. ${overAfter(firing.startsMs, endsMs)}`
+  const unnoticed = `Its end was not reported; it is firing again. ${overAfter(firing.startsMs, endsMs)}`
   return [
     {
       incident: { ...firing, status: 'resolved', endsMs, updatedMs: nowMs },
@@ -72,7 +72,7 @@ function takeFiring(
   ]
 }
 
-/** The end of something that was never heard of: it is told whole, since nothing may be lost. */
+/** The end of something that was never heard of: it is sent whole, since nothing may be lost. */
 function openedAndOver(update: AlertUpdate, endsMs: number, nowMs: number): IncidentStep {
   const { incident, lines, events } = opened(update, nowMs)
   return {
@@ -92,14 +92,14 @@ function opened(update: AlertUpdate, nowMs: number): IncidentStep {
 
 /**
  * What fires after its end with a begin from before it (an Alertmanager that lost sight of it for a while sends the old
- * begin again) is a new incident all the same. It begins after that end, or it would pass for one that was told.
+ * begin again) is a new incident all the same. It begins after that end, or it would pass for one that was sent.
  */
 function beginAfter(last: Incident | undefined, startsMs: number): number {
   const endedMs = last?.status === 'resolved' ? last.endsMs : undefined
   return endedMs !== undefined && startsMs <= endedMs ? endedMs + 1 : startsMs
 }
 
-/** The same again: what it says is kept, and only a louder voice is told. */
+/** The same again: what it says is kept, and only a higher severity notifies. */
 function goesOn(firing: Incident, update: AlertUpdate, nowMs: number): IncidentStep {
   const { severity, annotations, labels, link, extra } = update
   const incident: Incident = {
@@ -117,12 +117,12 @@ function goesOn(firing: Incident, update: AlertUpdate, nowMs: number): IncidentS
   if (louder === 0) return { incident, lines: [], events: [] }
   const change = `It was ${firing.severity} and is ${severity} now.`
   if (louder < 0) return { incident, lines: [{ kind: 'changed', sentence: change }], events: ['update'] }
-  const { acknowledged, ...anew } = incident
+  const { acknowledged, ...unacknowledged } = incident
   const line: Line = { kind: 'escalated', sentence: `${change}${acknowledged === undefined ? '' : ` ${AGAIN}`}` }
-  return { incident: anew, lines: [line], events: ['escalated'] }
+  return { incident: unacknowledged, lines: [line], events: ['escalated'] }
 }
 
-const AGAIN = 'It was acknowledged when it was quieter, so that it needs a word again.'
+const AGAIN = 'It was acknowledged at a lower severity and must be acknowledged again.'
 
 /** An alert is over. */
 function takeResolved(
@@ -165,8 +165,8 @@ function isOfEarlier({ source, startsMs }: AlertUpdate, endsMs: number, firing: 
 }
 
 /**
- * The end that is known already, told again; or one without a begin of its own, which a source that always says that all
- * is well sends again and again.
+ * The end that is known already, reported again; or one without a begin of its own, which a source that always says that all
+ * is fine sends again and again.
  */
 function isOldNews(update: AlertUpdate, endsMs: number, last: Incident | undefined): boolean {
   if (last?.status !== 'resolved') return false

@@ -47,10 +47,10 @@ describe('a matcher', () => {
   })
 
   test.each([
-    ['host', "'host' is no matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
-    ['', "'' is no matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
-    ['=pve1', "'=pve1' is no matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
-    ['a b=c', "'a b=c' is no matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
+    ['host', "'host' is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
+    ['', "'' is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
+    ['=pve1', "'=pve1' is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
+    ['a b=c', "'a b=c' is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected."],
     ['host="pve1', `'host="pve1' has a quote that is not closed, or text after one.`],
     ['host="pve1" x', `'host="pve1" x' has a quote that is not closed, or text after one.`],
     ['host=pv"e', `'host=pv"e' has a quote that is not closed, or text after one.`],

@@ -24,7 +24,7 @@ const MAX_MATCHED = 4_096
 export function parseMatcher(text: string): ParsedMatcher {
   const form = FORM.exec(text)
   if (form === null) {
-    return refused(text, 'is no matcher: name=value, name!=value, name=~regex or name!~regex is expected')
+    return refused(text, 'is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected')
   }
   const [, label = '', op = '=', raw = ''] = form
   const value = unquoted(raw)

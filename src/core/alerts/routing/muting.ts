@@ -3,7 +3,7 @@ import type { AlertEventKind, AlertSeverity, Incident, Labels, Silence } from '.
 import { type Matcher, matchedLabels, matchesAll } from './matchers.ts'
 import { type Inhibition, type Routing, readAll } from './routing.ts'
 
-/** Why an incident is told to nobody now. */
+/** Why an incident is sent to nobody now. */
 export type MuteCause =
   | { readonly by: 'silence'; readonly silence: Silence }
   | { readonly by: 'inhibition'; readonly source: Incident }
@@ -25,22 +25,26 @@ export function reviewed(incident: Incident, cause: MuteCause | undefined, nowMs
   const next = muted(incident, cause, nowMs)
   if (next === incident) return undefined
   if (cause !== undefined) return { incident: next, lines: [{ kind: 'muted', sentence: whyMuted(cause) }], events: [] }
-  // What was told before it was muted still fires: that is said again.
+  // What was sent before it was muted still fires: that is said again.
   const events: AlertEventKind[] = !incident.told ? ['firing'] : incident.acknowledged === undefined ? ['reminder'] : []
-  return { incident: next, lines: [{ kind: 'unmuted', sentence: 'It is told again: it still fires.' }], events }
+  return {
+    incident: next,
+    lines: [{ kind: 'unmuted', sentence: 'It is no longer muted and is still firing.' }],
+    events,
+  }
 }
 
 export function whyMuted(cause: MuteCause): string {
-  if (cause.by === 'inhibition') return `It is folded into another alert: ${summaryOf(cause.source)}.`
+  if (cause.by === 'inhibition') return `It is inhibited by another alert: ${summaryOf(cause.source)}.`
   const { id, by, comment } = cause.silence
   return `It is silenced by ${by} (silence ${id}${comment === '' ? '' : `: ${comment}`}).`
 }
 
 /**
- * What of these is told of an incident as it is. Of one that is muted nothing is, but for the end of what was told
- * before it was folded; under a silence that end only changes the messages that are there.
+ * What of these is sent of an incident as it is. Of one that is muted nothing is, but for the end of what was sent
+ * before it was inhibited; under a silence that end only changes the messages that are there.
  */
-export function tellable(
+export function notifiable(
   incident: Incident | NewIncident,
   events: readonly AlertEventKind[],
 ): readonly AlertEventKind[] {
@@ -87,10 +91,10 @@ type Matched = { readonly labels: Labels; readonly severity: AlertSeverity }
 const SEPARATOR = '\u0000'
 
 /**
- * What an alert folds while it fires, as keys: it folds an alert that has one of them among its `foldedBy`. Empty for
+ * What an alert inhibits while it fires, as keys: it inhibits an alert that has one of them among its `targetKeys`. Empty for
  * one that is no source. By keys, so that thousands of sources cost a target no more than one does.
  */
-export function foldsBy(routing: Routing, alert: Matched): readonly string[] {
+export function sourceKeys(routing: Routing, alert: Matched): readonly string[] {
   const labels = matchedLabels(alert)
   return routing.inhibitions.flatMap((inhibition, rule) =>
     matchesAll(inhibition.source, labels) ? keysOf(inhibition, rule, 'source', labels) : [],
@@ -98,10 +102,10 @@ export function foldsBy(routing: Routing, alert: Matched): readonly string[] {
 }
 
 /**
- * The keys by which an alert can be folded. An emergency never is; nor is one by a rule of which it is a source itself,
+ * The keys by which an alert can be inhibited. An emergency never is; nor is one by a rule of which it is a source itself,
  * or two dead hosts could silence each other.
  */
-export function foldedBy(routing: Routing, alert: Matched): readonly string[] {
+export function targetKeys(routing: Routing, alert: Matched): readonly string[] {
   if (alert.severity === 'emergency') return []
   const labels = matchedLabels(alert)
   return routing.inhibitions.flatMap((inhibition, rule) => {
@@ -120,7 +124,7 @@ function keysOf(inhibition: Inhibition, rule: number, side: 'source' | 'target',
   })
 }
 
-/** An `instance` is `name:port` of an exporter; it is the name that tells of which machine. */
+/** An `instance` is `name:port` of an exporter; the name identifies the machine. */
 function comparable(label: string, labels: Labels): string {
   const value = (Object.hasOwn(labels, label) ? labels[label] : undefined) ?? ''
   if (label !== 'instance') return value

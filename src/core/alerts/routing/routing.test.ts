@@ -25,7 +25,7 @@ const policy = (...routes: Partial<RoutePolicy>[]): AlertPolicy => ({
 
 const host = { labels: { alertname: 'HostDown', host: 'pve1' }, severity: 'critical' as const }
 
-describe('who is told', () => {
+describe('who is notified', () => {
   test('the first route that matches', () => {
     const routing = routingOf(policy({ matchers: ['host=pve2'], receivers: ['boss'] }, { receivers: ['night'] }, {}))
     expect(receiversFor(routing, host)).toEqual(['night'])

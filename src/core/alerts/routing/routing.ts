@@ -19,7 +19,7 @@ type Matched = { readonly labels: Labels; readonly severity: AlertSeverity }
 
 /**
  * A matcher that cannot be read was refused with the configuration; should one come here all the same, a route with it
- * takes everything and an inhibition with it folds nothing: rather too loud than silent.
+ * takes everything and an inhibition with it inhibits nothing: better too many alerts than none.
  */
 export function routingOf(policy: AlertPolicy): Routing {
   return {
@@ -30,7 +30,7 @@ export function routingOf(policy: AlertPolicy): Routing {
 }
 
 /**
- * Who is told: the receivers of the first route that matches, and with `goOn` those of the next that matches as well. An
+ * Who is notified: the receivers of the first route that matches, and with `goOn` those of the next that matches as well. An
  * emergency goes to everybody.
  */
 export function receiversFor(routing: Routing, alert: Matched): readonly string[] {
@@ -43,7 +43,7 @@ export function receiversFor(routing: Routing, alert: Matched): readonly string[
     for (const receiver of route.receivers) receivers.add(receiver)
     if (!route.goOn) return [...receivers]
   }
-  // The last route takes everything; a policy without one tells everybody rather than nobody.
+  // The last route takes everything; a policy without one notifies everybody rather than nobody.
   return receivers.size > 0 ? [...receivers] : routing.receivers
 }
 

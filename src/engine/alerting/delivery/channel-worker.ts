@@ -22,7 +22,7 @@ export type WorkerParts = RepeaterParts & {
 
 /** The longest sleep of a channel that has nothing to send. Whoever has something for it wakes it; should nobody, it looks. */
 const IDLE_MS = 3_600_000
-const MISTAKE_MS = 60_000
+const ERROR_PAUSE_MS = 60_000
 /** What is urgent tries a channel that waits to be tried again, but not more often than this. */
 const URGENT_EVERY_MS = 30_000
 const MAX_JOBS = 200
@@ -57,7 +57,7 @@ export class ChannelWorker {
     this.#bucket = fullBucket(channel.rate, this.#nowMs())
     this.#outbox = new Outbox(channel.name, {
       ...parts,
-      onInternalError: (error, sentence) => this.#mistake(error, sentence),
+      onInternalError: (error, sentence) => this.#internalError(error, sentence),
     })
     this.#repeater = new Repeater(
       channel.name,
@@ -167,7 +167,7 @@ export class ChannelWorker {
     try {
       await job.run(this.#line())
     } catch (error) {
-      this.#mistake(error, `Something for ${this.#channel.name} could not be done.`)
+      this.#internalError(error, `An internal error kept a message from being sent to ${this.#channel.name}.`)
       job.cancel()
     }
   }
@@ -175,7 +175,7 @@ export class ChannelWorker {
   async #deliver(): Promise<number> {
     const taken = await this.#outbox.take()
     if (taken === 'unwritable') return STORE_RETRY_MS
-    if (taken === 'mistaken') return MISTAKE_MS
+    if (taken === 'internal-error') return ERROR_PAUSE_MS
     switch (taken.kind) {
       case 'idle':
         return taken.dueMs === undefined ? IDLE_MS : Math.max(1, taken.dueMs - this.#parts.ledger.nowMs())
@@ -246,9 +246,9 @@ export class ChannelWorker {
     return outcome
   }
 
-  #mistake(error: unknown, sentence: string): void {
+  #internalError(error: unknown, sentence: string): void {
     const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    this.#parts.log('error', `The alert path made a mistake (${this.#channel.name}): ${words}`)
+    this.#parts.log('error', `Internal error in the alert path (${this.#channel.name}): ${words}`)
     this.#parts.observe({ code: 'alert-path-mistake', channel: this.#channel.name, sentence })
   }
 
@@ -283,14 +283,12 @@ export async function callNotifier(
   stop: AbortSignal,
 ): Promise<SendOutcome> {
   const outcome = await limited(clock, stop, (signal) => notifier.send(request, signal))
-  if (outcome === 'stopped') return uncertain('aborted', 'It was given up: the watchdog stops.')
-  if (outcome === 'overdue') return uncertain('timeout', `It gave no answer for ${CALL_MS / 1000} s.`)
+  if (outcome === 'stopped') return uncertain('aborted', 'Sending was cancelled: the watchdog is stopping.')
+  if (outcome === 'overdue') return uncertain('timeout', `No reply within ${CALL_MS / 1000} s.`)
   if ('failed' in outcome) return uncertain('agent-failed', `The integration failed: ${outcome.failed}`)
   // Our own deadline, as the notifier saw it.
   if (!outcome.ok && outcome.code === 'aborted') {
-    return stop.aborted
-      ? outcome
-      : { ...outcome, code: 'timeout', sentence: `It gave no answer for ${CALL_MS / 1000} s.` }
+    return stop.aborted ? outcome : { ...outcome, code: 'timeout', sentence: `No reply within ${CALL_MS / 1000} s.` }
   }
   return outcome
 }
@@ -325,7 +323,7 @@ async function limited<T>(
   try {
     return await Promise.race([call(AbortSignal.any([giveUp.signal, stop])), overdue, stopped])
   } catch (error) {
-    // A notifier that throws is a mistake of ours; its words may hold what it was sent, so that only its kind is told.
+    // A notifier that throws is an internal error; its words may hold what it was sent, so only its kind is reported.
     return { failed: error instanceof Error ? error.name : 'unknown' }
   } finally {
     ended.abort('ended')

@@ -50,7 +50,7 @@ describe('a channel that fails', () => {
     await bench.take(alertUpdate('OutletNotOn', { severity: 'emergency' }))
     await bench.pass(HOUR)
     expect(gaps(times)[0]).toBe(40_125)
-    expect(bench.channel('chat').told).toEqual(['firing OutletNotOn', 'firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing OutletNotOn', 'firing HostDown'])
     await bench.stop()
   })
 
@@ -62,7 +62,7 @@ describe('a channel that fails', () => {
     bench.channel('chat').answer = () => undefined
     await bench.take(alertUpdate('HostDown'))
     await bench.pass(100)
-    expect(bench.channel('chat').told[0]).toBe('firing HostDown')
+    expect(bench.channel('chat').received[0]).toBe('firing HostDown')
     await bench.stop()
   })
 
@@ -79,11 +79,11 @@ describe('a channel that fails', () => {
       failingSinceMs: expect.any(Number),
     })
     await next.pass(30 * MINUTE)
-    expect(next.channel('chat').told).toEqual(['firing HostDown'])
+    expect(next.channel('chat').received).toEqual(['firing HostDown'])
     await next.stop()
   })
 
-  test.each(['hangs', 'throws', 'never answers, though it is told to give up'])(
+  test.each(['hangs', 'throws', 'never answers, though it is asked to give up'])(
     'and %s keeps no other waiting',
     async (how) => {
       const bench = await new AlertBench({ policy: BOTH }).start()
@@ -95,7 +95,7 @@ describe('a channel that fails', () => {
         })
       }
       for (let index = 0; index < 20; index += 1) await bench.take(alertUpdate(`Alert${index}`))
-      expect(bench.channel('mail').told).toHaveLength(20)
+      expect(bench.channel('mail').received).toHaveLength(20)
       await bench.pass(HOUR)
       expect(bench.channel('chat').requests.length).toBeGreaterThan(3)
       const [status] = bench.path.status().channels
@@ -107,7 +107,7 @@ describe('a channel that fails', () => {
       expect(JSON.stringify([bench.logged, bench.path.deliveries({ limit: 99 })])).not.toContain('secret-token')
       bench.channel('chat').answer = () => undefined
       await bench.pass(HOUR)
-      expect(bench.channel('chat').told).toHaveLength(20)
+      expect(bench.channel('chat').received).toHaveLength(20)
       await bench.stop()
     },
   )
@@ -119,7 +119,7 @@ describe('a channel that fails', () => {
     await bench.take(alertUpdate('Poison', { severity: 'critical' }))
     for (let index = 0; index < 10; index += 1) await bench.take(alertUpdate(`Alert${index}`, { severity: 'warning' }))
     await bench.pass(2 * MINUTE)
-    expect(bench.channel('chat').told).toHaveLength(10)
+    expect(bench.channel('chat').received).toHaveLength(10)
     await bench.stop()
   })
 })
@@ -131,7 +131,7 @@ describe('a message', () => {
     bench.channel('chat').answer = ({ plain }) => (plain ? undefined : refusedWith('rejected', { advice: 'plain' }))
     await bench.take(alertUpdate('HostDown'))
     expect(bench.channel('chat').requests.map(({ plain }) => plain)).toEqual([false, true])
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     bench.channel('chat').answer = () => refusedWith('rejected', { advice: 'plain' })
     await bench.take(alertUpdate('Disk'))
     expect(bench.path.deliveries({ states: ['dead'], limit: 9 })).toMatchObject([{ plain: true, attempts: 2 }])
@@ -156,7 +156,7 @@ describe('a message', () => {
     expect(bench.path.replay({ ids: [99] }, 'anna')).toMatchObject({ ok: false, code: 'nothing-to-replay' })
     expect(bench.path.replay({}, 'anna')).toMatchObject({ ok: true, sentence: '1 dead letter is on the way again.' })
     await bench.pass(1_000)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     expect(bench.observed.slice(-3).map(({ code }) => code)).toEqual([
       'dead-letter-gone',
       'uplink-back',
@@ -175,15 +175,15 @@ describe('a message', () => {
     for (const name of ['chat', 'mail']) bench.channel(name).answer = () => undefined
     bench.path.replay({ channel: 'mail' }, 'anna')
     await bench.pass(1_000)
-    expect([bench.channel('mail').told, bench.channel('chat').told]).toEqual([['firing A', 'firing B'], []])
+    expect([bench.channel('mail').received, bench.channel('chat').received]).toEqual([['firing A', 'firing B'], []])
     const letters = bench.path.deliveries({ states: ['dead'], limit: 9 })
     bench.path.replay({ ids: letters.slice(0, 1).map(({ id }) => id) }, 'anna')
     await bench.pass(1_000)
-    expect(bench.channel('chat').told).toEqual(['firing B'])
+    expect(bench.channel('chat').received).toEqual(['firing B'])
     await bench.stop()
   })
 
-  test('tells what fired and was over while its channel was down, in one', async () => {
+  test('reports what fired and was over while its channel was down, in one', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs, severity: 'warning' }))
@@ -205,7 +205,7 @@ describe('a message', () => {
     await bench.stop()
   })
 
-  test('that left in part is told to its end as it was begun, before anything else of the same', async () => {
+  test('that left in part is sent to its end as it was begun, before anything else of the same', async () => {
     const bench = await new AlertBench({ policy: { groupBy: [] } }).start()
     bench.channel('chat').answer = ({ progress }) =>
       progress === undefined
@@ -235,7 +235,7 @@ describe('a message', () => {
     await bench.take(alertUpdate('HostDown'))
     bench.channel('chat').answer = () => undefined
     await bench.pass(HOUR)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown', 'resolved Old', 'firing Disk', 'firing Info'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown', 'resolved Old', 'firing Disk', 'firing Info'])
     await bench.stop()
   })
 
@@ -290,7 +290,7 @@ describe('a message that some of those behind a channel have', () => {
       'resolved HostDown fires',
       'firing Disk fires',
     ])
-    expect(bench.path.status().channels[0]).not.toHaveProperty('failingSinceMs')
+    expect(bench.path.status().channels[0]).toHaveProperty('failingSinceMs', undefined)
     await bench.stop()
   })
 })

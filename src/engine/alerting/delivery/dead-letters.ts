@@ -4,6 +4,8 @@ import { announce } from '../grouping/groups.ts'
 import { bury, NO_CHANNEL } from '../grouping/notifications.ts'
 import type { Work } from '../ledger.ts'
 
+// What becomes of deliveries that no worker will send: they expired, their channel is gone, or there never was one.
+
 const MAX_EXPIRED = 50
 
 /** What has waited too long becomes a dead letter. Answers whether more may be left. */
@@ -11,7 +13,7 @@ export function expire(work: Work): boolean {
   const expired = work.rows.expiredDeliveries(work.nowMs, MAX_EXPIRED)
   for (const delivery of expired) {
     const { lastError, expiresMs, createdMs } = delivery
-    const why = lastError === undefined ? 'It waited for its turn.' : lastError.sentence
+    const why = lastError === undefined ? 'It was still waiting in the queue.' : lastError.sentence
     bury(work, delivery, 'expired', `Not delivered within ${spell(expiresMs - createdMs)}: ${why}`)
   }
   return expired.length === MAX_EXPIRED
@@ -47,9 +49,9 @@ export class GoneChannels {
   }
 }
 
-const PAGE = 50
+const MAX_TAKEN_UP = 50
 
-/** While no channel is configured nobody hears anything. Whoever is the first to can be told hears at once what still fires. */
+/** While no channel is configured nobody is notified. The first channel to be added gets at once what still fires. */
 export class FirstChannel {
   /** Since when it is looked for; what is announced then has one key, however many letters it left. */
   #sinceMs: number | undefined = 0
@@ -64,7 +66,7 @@ export class FirstChannel {
     if (this.#sinceMs === undefined) return false
     const { rows, setup, nowMs } = work
     const isThere = setup.policy.channels.some(({ name }) => setup.isThere(name))
-    const letters = isThere ? work.listDeliveries({ channel: NO_CHANNEL, states: ['dead'], limit: PAGE }) : []
+    const letters = isThere ? work.listDeliveries({ channel: NO_CHANNEL, states: ['dead'], limit: MAX_TAKEN_UP }) : []
     const sinceMs = this.#sinceMs || nowMs
     const ids = letters.flatMap(({ id }) => incidentsOf(rows.deliveryEvents(id)))
     for (const letter of letters) rows.updateDelivery({ ...letter, state: 'dropped' })
@@ -73,7 +75,7 @@ export class FirstChannel {
         incident.status !== 'firing' || incident.muted !== undefined || incident.acknowledged !== undefined
       if (!isHeard) announce(work, incident, 'reminder', sinceMs)
     }
-    const more = letters.length === PAGE
+    const more = letters.length === MAX_TAKEN_UP
     work.after(() => {
       this.#sinceMs = more ? sinceMs : undefined
     })

@@ -8,28 +8,30 @@ const CHANNELS = [channelPolicy('chat'), channelPolicy('mail'), channelPolicy('s
 const POLICY = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: [['chat'], ['mail']] })] }
 
 describe('while the state cannot be written', () => {
-  test('alerts of ours are told from memory, and not a second time afterwards', async () => {
+  test('alerts of ours are sent from memory, and not a second time afterwards', async () => {
     const bench = await new AlertBench({ policy: POLICY }).start()
     bench.store.full = true
     const alert = alertUpdate('StoreUnavailable', { startsMs: bench.wallMs })
     bench.path.notifyDirectly([alert, { kind: 'note', code: 'x', sentence: 'y', atMs: 1 }])
     bench.path.notifyDirectly([alert])
     await bench.pass(1_000)
-    expect(bench.channel('chat').told).toEqual(['firing StoreUnavailable'])
+    expect(bench.channel('chat').received).toEqual(['firing StoreUnavailable'])
     bench.store.full = false
     await bench.take(alert)
     await bench.pass(HOUR)
-    expect(bench.channel('chat').told).toEqual(['firing StoreUnavailable'])
-    expect(bench.channel('mail').told).toEqual([])
+    expect(bench.channel('chat').received).toEqual(['firing StoreUnavailable'])
+    expect(bench.channel('mail').received).toEqual([])
     expect(bench.path.deliveries({ limit: 9 })).toMatchObject([{ channel: 'chat', state: 'delivered' }])
-    expect(bench.story('StoreUnavailable')).toContain('sent: It was told by chat while the state could not be written.')
-    // Its end is told like any other.
+    expect(bench.story('StoreUnavailable')).toContain(
+      'sent: It was delivered by chat while the state could not be written.',
+    )
+    // Its end is sent like any other.
     await bench.take({ ...alert, status: 'resolved' })
-    expect(bench.channel('chat').told).toEqual(['firing StoreUnavailable', 'resolved StoreUnavailable'])
+    expect(bench.channel('chat').received).toEqual(['firing StoreUnavailable', 'resolved StoreUnavailable'])
     await bench.stop()
   })
 
-  test('a channel that fails is tried a few times, and what it was not told is left to the state', async () => {
+  test('a channel that fails is tried a few times, and what it was not sent is left to the state', async () => {
     const bench = await new AlertBench().start()
     bench.store.full = true
     bench.channel('chat').answer = () => refusedWith('unreachable')
@@ -42,7 +44,7 @@ describe('while the state cannot be written', () => {
     bench.channel('chat').answer = () => undefined
     await bench.take(alert)
     await bench.pass(HOUR)
-    expect(bench.channel('chat').told).toEqual(['firing StoreUnavailable'])
+    expect(bench.channel('chat').received).toEqual(['firing StoreUnavailable'])
     await bench.stop()
   })
 
@@ -54,7 +56,7 @@ describe('while the state cannot be written', () => {
     await bench.pass(HOUR)
     expect(bench.channel('chat').requests.length).toBeLessThanOrEqual(200 * 6)
     expect(
-      bench.logged.filter((line) => line.includes('could neither be written down nor told')).length,
+      bench.logged.filter((line) => line.includes('could be neither stored nor delivered')).length,
     ).toBeGreaterThan(700)
     await bench.stop()
   })
@@ -71,11 +73,8 @@ describe('while the state cannot be written', () => {
     bench.channel('chat').answer = () => undefined
     bench.store.full = false
     await bench.pass(MINUTE)
-    expect(bench.channel('chat').told).toEqual(['firing One', 'firing Two'])
-    expect(bench.logged).toEqual([
-      'The alert path cannot be written: The disk is full.',
-      'The alert path can be written again.',
-    ])
+    expect(bench.channel('chat').received).toEqual(['firing One', 'firing Two'])
+    expect(bench.logged).toEqual(['Alert processing is paused: The disk is full.', 'Alerts can be stored again.'])
     await bench.stop()
   })
 
@@ -87,7 +86,7 @@ describe('while the state cannot be written', () => {
     store.full = false
     await bench.pass(10_000)
     await bench.take(alertUpdate('HostDown'))
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 })

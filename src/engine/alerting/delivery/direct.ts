@@ -39,11 +39,11 @@ const MAX_REMEMBERED = 2_000
 /** What happened to an alert, as its source said it. */
 export type Fact = Pick<Incident, 'fingerprint' | 'startsMs'> & { readonly kind: AlertEventKind }
 
-type State = 'waiting' | 'told' | 'left'
+type State = 'waiting' | 'sent' | 'left'
 
 /**
- * Tells alerts of ours straight from memory while the state cannot be written. Who was told is remembered, so that the
- * delivery which follows once it can be written again is not told a second time.
+ * Notifies alerts of ours straight from memory while the state cannot be written. Who was notified is remembered, so that the
+ * delivery which follows once it can be written again is not sent a second time.
  */
 export class DirectDelivery {
   readonly #parts: DirectParts
@@ -59,15 +59,15 @@ export class DirectDelivery {
   }
 
   /**
-   * Whether a channel was told of an event of an incident. To be asked before a delivery of it leaves: what still waits in
+   * Whether a channel was notified of an event of an incident. To be asked before a delivery of it leaves: what still waits in
    * memory is left to that delivery.
    */
-  told(channel: string, fact: Fact): boolean {
+  wasSent(channel: string, fact: Fact): boolean {
     if (this.#states.size === 0) return false
     const id = idOf(channel, factOf(fact))
     const state = this.#states.get(id)
     if (state === 'waiting') this.#states.set(id, 'left')
-    return state === 'told'
+    return state === 'sent'
   }
 
   #report(update: AlertUpdate): void {
@@ -100,18 +100,18 @@ export class DirectDelivery {
     })
     if (given) return
     this.#states.delete(id)
-    this.#parts.log('error', `${message.title}: it could neither be written down nor told by ${channel}.`)
+    this.#parts.log('error', `${message.title}: it could be neither stored nor delivered by ${channel}.`)
   }
 
   async #send(channel: string, key: string, message: Message, attempt: number, line: Line): Promise<void> {
     const id = idOf(channel, key)
     if (this.#states.get(id) !== 'waiting') return
     const outcome = await line.send({ message, plain: attempt > 1 && attempt % 2 === 0 })
-    if (outcome.ok) return this.#remember(id, 'told')
+    if (outcome.ok) return this.#remember(id, 'sent')
     if (this.#states.get(id) !== 'waiting') return
     if (outcome.advice === 'never' || attempt >= MAX_TRIES) {
       this.#states.delete(id)
-      this.#parts.log('error', `${message.title}: it could not be told by ${channel}: ${outcome.sentence}`)
+      this.#parts.log('error', `${message.title}: it could not be delivered by ${channel}: ${outcome.sentence}`)
       return
     }
     const inMs = waitMs(attempt, this.#parts.random(), outcome.retryAfterMs)
@@ -132,7 +132,7 @@ function messageOf(update: AlertUpdate, { speaker }: Setup, wallMs: number, isSt
   const { endsMs } = update
   const incident: Incident = {
     ...newIncident(update, update.status, wallMs),
-    ...(endsMs === undefined ? {} : { endsMs }),
+    endsMs,
     id: 0,
   }
   const state = isState ? stateInPassing(update.status) : undefined

@@ -21,7 +21,7 @@ describe('a channel that can edit', () => {
     await bench.stop()
   })
 
-  test('posts anew what gets louder, and changes that one from then on', async () => {
+  test('posts a new message for what gets louder, and changes that one from then on', async () => {
     const bench = await site()
     await bench.take(alertUpdate('HostDown', { severity: 'warning' }))
     await bench.take(alertUpdate('HostDown'))
@@ -30,7 +30,7 @@ describe('a channel that can edit', () => {
     await bench.stop()
   })
 
-  test('posts the end of one of several anew', async () => {
+  test('posts the end of one of several as a new message', async () => {
     const bench = await site()
     await bench.take(alertUpdate('A'), alertUpdate('B'))
     await bench.take(alertUpdate('A', { status: 'resolved' }))
@@ -62,13 +62,13 @@ describe('a channel that can edit', () => {
     await bench.stop()
   })
 
-  test('posts anew where the message is gone', async () => {
+  test('posts again where the message is gone', async () => {
     const bench = await site()
     await bench.take(alertUpdate('HostDown'))
     bench.channel('chat').answer = ({ edit }) =>
       edit === undefined ? undefined : refusedWith('not-found', { advice: 'anew' })
     await bench.take(alertUpdate('HostDown', { status: 'resolved' }))
-    expect(bench.channel('chat').told).toEqual(['firing HostDown', 'resolved HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown', 'resolved HostDown'])
     await bench.stop()
   })
 
@@ -87,7 +87,7 @@ describe('a channel that can edit', () => {
     expect(alert?.timeline.map(({ sentence }) => sentence)).toEqual([
       'Its power is cut.',
       'Its power is back.',
-      'anna has it.',
+      'anna acknowledged it.',
       'It was critical and is warning now.',
     ])
     await bench.stop()
@@ -105,7 +105,7 @@ describe('a channel that can edit', () => {
     await bench.stop()
   })
 
-  test('shows the end of what was silenced after it was told', async () => {
+  test('shows the end of what was silenced after it was sent', async () => {
     const bench = await site()
     await bench.take(alertUpdate('HostDown', { labels: { host: 'pve1' } }))
     bench.path.silence({ matchers: ['host=pve1'], forMs: HOUR, by: 'anna', comment: '' })
@@ -141,7 +141,7 @@ describe('a channel that can only take its messages back', () => {
     await bench.stop()
   })
 
-  test('is asked to as soon as somebody has all that a message tells', async () => {
+  test('is asked to as soon as all alerts of a message are acknowledged', async () => {
     const bench = await site()
     await bench.take(alertUpdate('A'), alertUpdate('B'))
     bench.path.acknowledge(1, 'anna', '')

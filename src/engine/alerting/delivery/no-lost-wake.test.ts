@@ -5,7 +5,7 @@ import { alertUpdate } from '../../testing/alert-samples.ts'
 /** Turns of the microtask queue between a channel's answer and the next alert: far more than a settled call takes. */
 const MAX_MICROTASKS = 60
 
-test('an alert that comes at any moment around the end of a message is told at once', async () => {
+test('an alert that comes at any moment around the end of a message is sent at once', async () => {
   const late: number[] = []
   for (let turns = 0; turns < MAX_MICROTASKS; turns += 1) {
     const bench = await new AlertBench().start()
@@ -19,7 +19,7 @@ test('an alert that comes at any moment around the end of a message is told at o
     }
     await bench.take(alertUpdate('First', { severity: 'emergency' }))
     await bench.pass(1_000)
-    if (channel.told.length < 2) late.push(turns)
+    if (channel.received.length < 2) late.push(turns)
     await bench.stop()
   }
   expect(late).toEqual([])

@@ -18,14 +18,14 @@ export type OutboxParts = {
   readonly ledger: Ledger
   readonly elsewhere: NotifiedElsewhere
   readonly random: () => number
-  /** A mistake of ours, in words for people; the log has the rest. */
+  /** An internal error, in words for people; the log has the rest. */
   readonly onInternalError: (error: unknown, sentence: string) => void
 }
 
 type ReadyToSend = Extract<Prepared, { readonly kind: 'send' }>
 
-/** After a mistake with one message it is left alone for so long. */
-const MISTAKE_MS = 60_000
+/** After an internal error with one message it is left alone for so long. */
+const ERROR_PAUSE_MS = 60_000
 
 /** The durable queue of one channel: what is taken out of it is written down as being sent, and then what came of that. */
 export class Outbox {
@@ -54,7 +54,7 @@ export class Outbox {
     this.#hurry = true
   }
 
-  async take(): Promise<Prepared | 'unwritable' | 'mistaken'> {
+  async take(): Promise<Prepared | 'unwritable' | 'internal-error'> {
     const next = this.#next
     this.#next = undefined
     if (next !== undefined) return next
@@ -77,7 +77,7 @@ export class Outbox {
     } catch (error) {
       // The next one may be what fails.
       if (goOn) return this.settle(delivery, sent, outcome, false)
-      onInternalError(error, `What came of a message to ${this.#channel} could not be noted.`)
+      onInternalError(error, `The result of a message to ${this.#channel} could not be recorded.`)
       return this.#noteOnly(delivery, outcome)
     }
   }
@@ -112,7 +112,7 @@ export class Outbox {
       this.#health = fared.health
       // That there was nothing to send is not kept: something may have been queued since, and whoever did that woke us then.
       this.#next = next?.kind === 'send' ? next : undefined
-      if (fared.observation !== undefined) work.hands.observe(fared.observation)
+      if (fared.observation !== undefined) work.effects.observe(fared.observation)
     })
     return settled
   }
@@ -123,23 +123,24 @@ export class Outbox {
     const nowMs = ledger.nowMs()
     const next: Delivery = outcome.ok
       ? { ...delivery, state: 'delivered', deliveredMs: nowMs }
-      : { ...delivery, state: 'queued', dueMs: nowMs + MISTAKE_MS }
+      : { ...delivery, state: 'queued', dueMs: nowMs + ERROR_PAUSE_MS }
     const done = ledger.run((work) => work.rows.updateDelivery(next))
     return done.ok ? { failures: this.#health.failures, pauseMs: 0, asked: false } : undefined
   }
 
   /** A delivery that cannot even be composed must not keep the others waiting. */
-  #putAside(error: unknown): Prepared | 'mistaken' {
+  #putAside(error: unknown): Prepared | 'internal-error' {
     const { ledger, onInternalError } = this.#parts
     onInternalError(error, `A message for ${this.#channel} could not be composed.`)
     try {
       const done = ledger.run((work) => {
         const delivery = work.rows.nextDelivery(this.#channel, work.nowMs)
-        if (delivery !== undefined) bury(work, delivery, 'mistake', 'It could not be composed: a mistake of ours.')
+        if (delivery !== undefined)
+          bury(work, delivery, 'mistake', 'It could not be composed because of an internal error.')
       })
-      return done.ok ? { kind: 'again' } : 'mistaken'
+      return done.ok ? { kind: 'again' } : 'internal-error'
     } catch {
-      return 'mistaken'
+      return 'internal-error'
     }
   }
 }
@@ -187,9 +188,9 @@ function arrived(work: Work, delivery: Delivery, sent: Sent, outcome: Extract<Se
   rows.updateDelivery(withoutParts(delivery))
   const isDone = isDoneWith(sent, setup.edits(channel))
   remember(work, channel, sent, isDone ? undefined : (outcome.ref ?? sent.edit))
-  const note = outcome.note === undefined ? '.' : `, but not wholly: ${outcome.note}`
+  const note = outcome.note === undefined ? '.' : `, but only in part: ${outcome.note}`
   addLines(work, sent.incidents, [
-    { kind: 'sent', sentence: `${howTold(sent, setup.edits(channel))} ${channel}${note}` },
+    { kind: 'sent', sentence: `${howSent(sent, setup.edits(channel))} ${channel}${note}` },
   ])
   for (const merged of sent.merged) merge(work, merged, delivery.id)
   // A reminder, or an alert that came with others, has left an older message that still says that it fires.
@@ -197,7 +198,7 @@ function arrived(work: Work, delivery: Delivery, sent: Sent, outcome: Extract<Se
   reviewNotification(work, delivery.notification)
 }
 
-/** Nothing about it will ever have to be changed: it tells the end of all that it shows, or was taken back. */
+/** Nothing about it will ever have to be changed: it reports the end of all that it shows, or was taken back. */
 function isDoneWith({ message, update }: Sent, edits: Notifier['edits']): boolean {
   if (edits === false) return false
   return (edits === 'end' && update === true) || message.alerts.every(({ status }) => status === 'resolved')
@@ -208,9 +209,9 @@ function remember({ rows, nowMs }: Work, channel: string, { edit, incidents }: S
   if (ref !== undefined) rows.putMessage(channel, ref, incidents, nowMs)
 }
 
-function howTold({ edit, update }: Sent, edits: Notifier['edits']): string {
-  if (edit === undefined || (edits === 'end' && update !== true)) return 'Told by'
-  return edits === 'end' ? 'Its message was taken back:' : 'Its message was changed:'
+function howSent({ edit, update }: Sent, edits: Notifier['edits']): string {
+  if (edit === undefined || (edits === 'end' && update !== true)) return 'Delivered by'
+  return edits === 'end' ? 'Its message was withdrawn on' : 'Its message was updated on'
 }
 
 /**
@@ -228,7 +229,7 @@ function keepRest(work: Work, delivery: Delivery, sent: Sent, progress: string, 
   )
 }
 
-/** Another delivery of the channel whose incidents were told with this one. */
+/** Another delivery of the channel whose incidents were sent with this one. */
 function merge(work: Work, { delivery: id, incidents }: Merged, into: number): void {
   const { rows } = work
   const [other] = rows.deliveries([id])

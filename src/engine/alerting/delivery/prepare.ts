@@ -11,13 +11,14 @@ import { isRest, withoutParts } from '../../../core/alerts/delivery/outcome.ts'
 import { asState, stateOf } from '../../../core/alerts/delivery/states.ts'
 import { eventOf, isFromHook } from '../../../core/alerts/incidents/incident.ts'
 import type { AlertEvent, Delivery, Incident } from '../../../core/alerts/types.ts'
+import { parseJson } from '../../../core/json.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { reviewNotification } from '../grouping/notifications.ts'
 import { addLines, type Work } from '../ledger.ts'
 import type { Fact } from './direct.ts'
 import type { Relay } from './relay.ts'
 
-/** Queued deliveries that are told by the one that is sent: these incidents of them. */
+/** Queued deliveries that are covered by the one that is sent: these incidents of them. */
 export type Merged = { readonly delivery: number; readonly incidents: readonly number[] }
 
 /** A message as it leaves, and what else it says; kept as `frozen` where only a part of it has left. */
@@ -56,7 +57,7 @@ export function prepareDelivery(work: Work, channel: string, elsewhere: Notified
   if (begun !== undefined) return sending(work, delivery, begun)
   const ask = keysToAsk(work, delivery, elsewhere)
   if (ask.length > 0) return { kind: 'ask', keys: ask }
-  if (dropTold(work, delivery, elsewhere)) return AGAIN
+  if (dropSentElsewhere(work, delivery, elsewhere)) return AGAIN
   const events = rows.deliveryEvents(delivery.id)
   const others = rows
     .queuedAbout(channel, incidentsOf(events), delivery.id, MAX_MERGED)
@@ -64,7 +65,7 @@ export function prepareDelivery(work: Work, channel: string, elsewhere: Notified
   const before = others.find(({ progress }) => progress !== undefined)
   if (before !== undefined) return behind(work, delivery, before)
   const updates = onlyUpdates(events)
-  // A message that is yet to come tells it anyway.
+  // A message that is yet to come covers it anyway.
   if (updates && others.length > 0) return drop(work, delivery)
   return prepareMessage(work, delivery, events, others)
 }
@@ -89,36 +90,36 @@ function prepareMessage(
   const shownBy = (incident: number) => rows.messageOf(channel, incident)
   const edit = setup.edits(channel) !== false && mayEdit(all) ? editOf(events, shownBy) : undefined
   if (edit === undefined && onlyUpdates(all)) return drop(work, delivery)
-  const told = toldIncidents(work, all, setup.keepsStates(channel))
-  if (told.length === 0) return drop(work, delivery)
-  const thread = threadOf(firstShown(work, channel, told))
+  const notified = shownIncidents(work, all, setup.keepsStates(channel))
+  if (notified.length === 0) return drop(work, delivery)
+  const thread = threadOf(firstShown(work, channel, notified))
   const late = edit === undefined && !delivery.digest ? lateSentence(delivery, work.nowMs) : undefined
-  const message = compose(delivery, told, { thread, late }, setup.speaker)
+  const message = compose(delivery, notified, { thread, late }, setup.speaker)
   return sending(work, delivery, {
     message,
-    incidents: told.map(({ incident }) => incident.id),
+    incidents: notified.map(({ incident }) => incident.id),
     merged: [
       ...merged.map((other) => ({
         delivery: other.id,
         incidents: incidentsOf(other.events).filter((incident) => incidents.has(incident)),
       })),
-      ...endsToldWith(work, delivery, all, told),
+      ...endsSentWith(work, delivery, all, notified),
     ],
     ...(edit === undefined ? {} : { edit, update: onlyUpdates(all) }),
   })
 }
 
 /**
- * A message about something that is over by now tells its end, too. That is noted like any other delivery that is told
- * with this one, or the end would be told a second time when its turn comes.
+ * A message about something that is over by now reports its end, too. That is noted like any other delivery that is merged
+ * with this one, or the end would be sent a second time when its turn comes.
  */
-function endsToldWith(
+function endsSentWith(
   { rows, nowMs }: Work,
   delivery: Delivery,
   events: readonly AlertEvent[],
-  told: readonly NotifiedIncident[],
+  notified: readonly NotifiedIncident[],
 ): readonly Merged[] {
-  const ends = told
+  const ends = notified
     .filter(({ incident }) => incident.status === 'resolved')
     .map(({ incident }) => eventOf(incident, 'resolved', incident.endsMs ?? incident.updatedMs))
     .filter(({ key }) => !events.some((event) => event.key === key))
@@ -129,15 +130,15 @@ function endsToldWith(
   return end === undefined ? [] : [{ delivery: end.id, incidents: incidentsOf(ends) }]
 }
 
-function toldIncidents({ rows }: Work, events: readonly AlertEvent[], asStates: boolean): readonly NotifiedIncident[] {
+function shownIncidents({ rows }: Work, events: readonly AlertEvent[], asStates: boolean): readonly NotifiedIncident[] {
   const shown = weightiest(events)
   const incidents = new Map(rows.incidents(incidentsOf(shown)).map((incident) => [incident.id, incident]))
   return shown.flatMap(({ incident: id, kind }): NotifiedIncident[] => {
     const incident = incidents.get(id)
     if (incident === undefined) return []
-    const folded = incident.status === 'firing' ? rows.foldedInto(id) : 0
+    const folded = incident.status === 'firing' ? rows.countInhibitedBy(id) : 0
     const state = asStates ? stateOf(incident, events) : undefined
-    if (asStates && state === undefined && firesAnew(rows, incident)) return []
+    if (asStates && state === undefined && firesAgain(rows, incident)) return []
     const story = rows.timeline(id, STORY_LINES)
     return [
       {
@@ -152,15 +153,18 @@ function toldIncidents({ rows }: Work, events: readonly AlertEvent[], asStates: 
 }
 
 /** Where alerts are states, the end of one that fires again by now would end that. */
-function firesAnew(rows: Work['rows'], { id, status, fingerprint }: Incident): boolean {
+function firesAgain(rows: Work['rows'], { id, status, fingerprint }: Incident): boolean {
   const last = status === 'resolved' ? rows.lastIncident(fingerprint) : undefined
   return last !== undefined && last.id !== id && last.status === 'firing' && last.told
 }
 
 /** The oldest incident of the message that shows one of these already; so that a thread stays one as alerts join and end. */
-function firstShown({ rows }: Work, channel: string, told: readonly NotifiedIncident[]) {
-  const ids = told.flatMap(({ incident }) => [incident.id, ...(rows.messageOf(channel, incident.id)?.incidents ?? [])])
-  const first = told[0]?.incident
+function firstShown({ rows }: Work, channel: string, notified: readonly NotifiedIncident[]) {
+  const ids = notified.flatMap(({ incident }) => [
+    incident.id,
+    ...(rows.messageOf(channel, incident.id)?.incidents ?? []),
+  ])
+  const first = notified[0]?.incident
   return rows.incidents([Math.min(...ids)])[0] ?? first ?? { fingerprint: 'none', startsMs: 0 }
 }
 
@@ -170,7 +174,7 @@ function sending(work: Work, delivery: Delivery, sent: Sent): Prepared {
   return { kind: 'send', delivery: next, sent }
 }
 
-/** What is half told is told to its end before anything else is said of the same. */
+/** What is half sent is sent to its end before anything else is said of the same. */
 function behind(work: Work, delivery: Delivery, before: Delivery): Prepared {
   work.rows.updateDelivery({ ...delivery, dueMs: Math.max(before.dueMs, work.nowMs) + BEHIND_MS })
   return AGAIN
@@ -183,34 +187,30 @@ function drop(work: Work, delivery: Delivery): Prepared {
 
 function sentBefore({ frozen, progress }: Delivery): Sent | undefined {
   if (frozen === undefined || progress === undefined) return undefined
-  try {
-    return JSON.parse(frozen) as Sent
-  } catch {
-    return undefined
-  }
+  return parseJson(frozen) as Sent | undefined
 }
 
-/** Who may have told an event already, other than by a delivery of ours. */
+/** Who may have sent an event already, other than by a delivery of ours. */
 export type NotifiedElsewhere = {
   readonly relay: Relay
-  /** Told straight from memory while the state could not be written. What was not told yet is left to the delivery. */
-  readonly toldDirectly: (channel: string, fact: Fact) => boolean
+  /** Sent straight from memory while the state could not be written. What was not sent yet is left to the delivery. */
+  readonly sentDirectly: (channel: string, fact: Fact) => boolean
 }
 
-/** We were down for that long, or the channel was: the other relay may have told it meanwhile. */
+/** We were down for that long, or the channel was: the other relay may have delivered it meanwhile. */
 const OLD_MS = 60_000
 
-/** The events of a delivery that the other relay must be asked about before they are told. */
+/** The events of a delivery that the other relay must be asked about before they are sent. */
 function keysToAsk(work: Work, delivery: Delivery, { relay }: NotifiedElsewhere): readonly string[] {
   return hookEvents(work, delivery, relay)
     .filter(({ key }) => relay.verdict(key) === 'ask' || relay.verdict(key) === 'asking')
     .map(({ key }) => key)
 }
 
-/** Takes out of a delivery what was told elsewhere. Answers whether nothing of it is left to tell. */
-function dropTold(work: Work, delivery: Delivery, elsewhere: NotifiedElsewhere): boolean {
+/** Takes out of a delivery what was sent elsewhere. Answers whether nothing of it is left to send. */
+function dropSentElsewhere(work: Work, delivery: Delivery, elsewhere: NotifiedElsewhere): boolean {
   const { rows } = work
-  const { relay, toldDirectly } = elsewhere
+  const { relay, sentDirectly } = elsewhere
   const events = rows.deliveryEvents(delivery.id)
   const byOther = new Set(
     hookEvents(work, delivery, relay)
@@ -220,17 +220,17 @@ function dropTold(work: Work, delivery: Delivery, elsewhere: NotifiedElsewhere):
   const incidents = new Map(rows.incidents(incidentsOf(events)).map((incident) => [incident.id, incident]))
   const isDirect = ({ incident: id, kind }: AlertEvent) => {
     const incident = incidents.get(id)
-    return incident !== undefined && toldDirectly(delivery.channel, { ...incident, kind })
+    return incident !== undefined && sentDirectly(delivery.channel, { ...incident, kind })
   }
   const directly = new Set(events.filter(isDirect).map(({ key }) => key))
   if (byOther.size + directly.size === 0) return false
-  const told = incidentsOf(events).filter((incident) =>
+  const notified = incidentsOf(events).filter((incident) =>
     events.every((event) => event.incident !== incident || byOther.has(event.key) || directly.has(event.key)),
   )
-  if (told.length === 0) return false
-  addLines(work, told, [{ kind: 'sent', sentence: sentenceOf(delivery.channel, byOther.size > 0) }])
-  if (told.length < incidentsOf(events).length) {
-    rows.removeDeliveryEvents(delivery.id, told)
+  if (notified.length === 0) return false
+  addLines(work, notified, [{ kind: 'sent', sentence: sentenceOf(delivery.channel, byOther.size > 0) }])
+  if (notified.length < incidentsOf(events).length) {
+    rows.removeDeliveryEvents(delivery.id, notified)
     return false
   }
   const state = byOther.size > 0 ? 'dropped' : 'delivered'
@@ -241,8 +241,8 @@ function dropTold(work: Work, delivery: Delivery, elsewhere: NotifiedElsewhere):
 
 function sentenceOf(channel: string, byOther: boolean): string {
   return byOther
-    ? `The other relay has told it; ${channel} is not given it again.`
-    : `It was told by ${channel} while the state could not be written.`
+    ? `The other relay has delivered it, so it is not sent to ${channel}.`
+    : `It was delivered by ${channel} while the state could not be written.`
 }
 
 function hookEvents({ rows, nowMs }: Work, delivery: Delivery, relay: Relay): readonly AlertEvent[] {

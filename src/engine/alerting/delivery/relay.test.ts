@@ -25,21 +25,21 @@ const all = (state: 'delivered' | 'held' | 'unknown') => (keys: readonly string[
 const second = { relayWaitMs: 30_000 }
 
 describe('the second relay', () => {
-  test('drops what the first has told, and notes it', async () => {
+  test('drops what the first has delivered, and notes it', async () => {
     const peer = new Peer()
     peer.answer = all('delivered')
     const bench = await new AlertBench({ peer, policy: second }).start()
     await bench.take(hooked('HostDown'))
     await bench.pass(HOUR)
-    expect(bench.channel('chat').told).toEqual([])
+    expect(bench.channel('chat').received).toEqual([])
     expect(peer.asked).toEqual([[expect.stringMatching(/^[0-9a-f]{16}:firing:1000$/)]])
-    expect(bench.story('HostDown')).toContain('sent: The other relay has told it (firing).')
+    expect(bench.story('HostDown')).toContain('sent: The other relay has delivered it (firing).')
     expect(bench.path.list({ limit: 9 })).toMatchObject([{ told: true }])
     // Its end is another fact.
     peer.answer = all('unknown')
     await bench.take(hooked('HostDown', { status: 'resolved' }))
     await bench.pass(MINUTE)
-    expect(bench.channel('chat').told).toEqual(['resolved HostDown'])
+    expect(bench.channel('chat').received).toEqual(['resolved HostDown'])
     await bench.stop()
   })
 
@@ -50,24 +50,24 @@ describe('the second relay', () => {
     ['hangs', () => new Promise(() => undefined)],
     ['fails', () => Promise.reject(new TypeError('x'))],
     ['answers nonsense', () => ({ ok: true, states: {} })],
-  ])('tells what the first %s, after its time', async (_, answer) => {
+  ])('delivers what the first %s, after its time', async (_, answer) => {
     const peer = new Peer()
     peer.answer = answer
     const bench = await new AlertBench({ peer, policy: second }).start()
     await bench.take(hooked('HostDown'))
     await bench.pass(29_000)
-    expect(bench.channel('chat').told).toEqual([])
+    expect(bench.channel('chat').received).toEqual([])
     await bench.pass(7_000)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 
-  test('does not ask one that is silent again and again', async () => {
+  test('does not ask one that is not responding again and again', async () => {
     const peer = new Peer()
     const bench = await new AlertBench({ peer, policy: second }).start()
     for (let index = 0; index < 20; index += 1) await bench.take(hooked(`Alert${index}`))
     await bench.pass(35_000)
-    expect(bench.channel('chat').told).toHaveLength(20)
+    expect(bench.channel('chat').received).toHaveLength(20)
     expect(peer.asked).toHaveLength(1)
     await bench.stop()
   })
@@ -79,7 +79,7 @@ describe('the second relay', () => {
     await bench.take(hooked('Hooked'))
     await bench.pass(30_000)
     await bench.take(alertUpdate('Own', { severity: 'info' }))
-    expect(bench.channel('chat').told).toEqual(['firing Own'])
+    expect(bench.channel('chat').received).toEqual(['firing Own'])
     await bench.stop()
   })
 
@@ -91,7 +91,7 @@ describe('the second relay', () => {
     await bench.take(hooked('Disk', { severity: 'warning' }))
     await bench.pass(9 * HOUR)
     expect(peer.asked).toHaveLength(1)
-    expect(bench.channel('chat').told).toEqual([])
+    expect(bench.channel('chat').received).toEqual([])
     await bench.stop()
   })
 
@@ -103,13 +103,13 @@ describe('the second relay', () => {
     await bench.take(hooked('HostDown', { startsMs }))
     await bench.pass(5 * HOUR)
     expect(peer.asked.flat()[1]).toMatch(new RegExp(`:reminder:${startsMs}:${startsMs + 4 * HOUR}$`))
-    expect(bench.channel('chat').told).toEqual([])
+    expect(bench.channel('chat').received).toEqual([])
     await bench.stop()
   })
 })
 
 describe('a relay that was down, or whose channel was', () => {
-  test('asks before it tells what is old, and leaves what the other told', async () => {
+  test('asks before it delivers what is old, and leaves what the other delivered', async () => {
     const peer = new Peer()
     const bench = await new AlertBench({ peer }).start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
@@ -118,13 +118,13 @@ describe('a relay that was down, or whose channel was', () => {
     peer.answer = all('delivered')
     bench.channel('chat').answer = () => undefined
     await bench.pass(20 * MINUTE)
-    expect(bench.channel('chat').told).toEqual(['firing Own'])
+    expect(bench.channel('chat').received).toEqual(['firing Own'])
     expect(bench.path.deliveries({ states: ['dropped'], limit: 9 })).toHaveLength(1)
-    expect(bench.story('HostDown').at(-1)).toBe('sent: The other relay has told it; chat is not given it again.')
+    expect(bench.story('HostDown').at(-1)).toBe('sent: The other relay has delivered it, so it is not sent to chat.')
     await bench.stop()
   })
 
-  test('tells what the other does not know, in the same message less what it told', async () => {
+  test('delivers what the other does not know, in the same message less what it delivered', async () => {
     const peer = new Peer()
     const bench = await new AlertBench({ peer, policy: { groupBy: [] } }).start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
@@ -136,12 +136,12 @@ describe('a relay that was down, or whose channel was', () => {
     })
     bench.channel('chat').answer = () => undefined
     await bench.pass(20 * MINUTE)
-    expect(bench.channel('chat').told).toEqual(['firing A'])
+    expect(bench.channel('chat').received).toEqual(['firing A'])
     await bench.stop()
   })
 })
 
-test('the other relay is told where events stand', async () => {
+test('the other relay learns where events stand', async () => {
   const bench = await new AlertBench({ policy: { groupWaitMs: 30_000 } }).start()
   await bench.take(hooked('HostDown'))
   const key = `${bench.incident('HostDown').fingerprint}:firing:1000`
@@ -153,7 +153,7 @@ test('the other relay is told where events stand', async () => {
   await bench.stop()
 })
 
-test('two relays tell a hook once, while both live', async () => {
+test('two relays deliver a hook once, while both live', async () => {
   const clock = new BenchClock()
   const first: { bench?: AlertBench } = {}
   const askFirst: RelayPeer = {
@@ -169,8 +169,8 @@ test('two relays tell a hook once, while both live', async () => {
     ])
     await clock.pass(5 * MINUTE)
   }
-  expect(a.channel('chat').told).toEqual(['firing HostDown', 'resolved HostDown'])
-  expect(b.channel('chat').told).toEqual([])
+  expect(a.channel('chat').received).toEqual(['firing HostDown', 'resolved HostDown'])
+  expect(b.channel('chat').received).toEqual([])
   await a.stop()
   await b.stop()
 })

@@ -1,11 +1,11 @@
 import type { Clock } from '../../../ports/clock.ts'
 import type { KeyState, RelayAnswer, RelayPeer } from '../../../ports/relay-peer.ts'
 
-/** `ask` it first; `asking`: its answer is on its way; `delivered` by it; `deliver`: it is ours to tell. */
+/** `ask` it first; `asking`: its answer is on its way; `delivered` by it; `deliver`: it is ours to deliver. */
 export type Verdict = 'ask' | 'asking' | 'delivered' | 'deliver'
 
 const ANSWER_MS = 5_000
-/** One that did not answer is not asked again for so long: what waits for it is told. */
+/** One that did not answer is not asked again for so long: what waits for it is sent. */
 const NO_REPLY_PAUSE_MS = 30_000
 /** An answer is old after this; what it said may have changed. */
 const FRESH_MS = 60_000
@@ -21,7 +21,7 @@ export class Relay {
   readonly #known = new Map<string, Known>()
   readonly #asking = new Map<string, Promise<void>>()
   #peer: RelayPeer | undefined
-  #silentUntilMs = Number.NEGATIVE_INFINITY
+  #skipUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(clock: Clock, peer: RelayPeer | undefined, closing: AbortSignal) {
     this.#clock = clock
@@ -40,7 +40,7 @@ export class Relay {
 
   usePeer(peer: RelayPeer | undefined): void {
     this.#peer = peer
-    this.#silentUntilMs = Number.NEGATIVE_INFINITY
+    this.#skipUntilMs = Number.NEGATIVE_INFINITY
   }
 
   verdict(key: string): Verdict {
@@ -48,7 +48,7 @@ export class Relay {
     const nowMs = this.#clock.now().monoMs
     const known = this.#known.get(key)
     if (known !== undefined && nowMs - known.atMs < FRESH_MS) return known.delivered ? 'delivered' : 'deliver'
-    return this.#peer === undefined || nowMs < this.#silentUntilMs ? 'deliver' : 'ask'
+    return this.#peer === undefined || nowMs < this.#skipUntilMs ? 'deliver' : 'ask'
   }
 
   /** Asks about these; afterwards their verdicts are known. Never rejects. */
@@ -81,10 +81,10 @@ export class Relay {
     // Not before the caller has noted that it is asked.
     await undefined
     const peer = this.#peer
-    if (peer === undefined || this.#clock.now().monoMs < this.#silentUntilMs) return undefined
+    if (peer === undefined || this.#clock.now().monoMs < this.#skipUntilMs) return undefined
     const answer = await this.#answerOf(peer, keys)
     if (answer.ok) return answer.states
-    this.#silentUntilMs = this.#clock.now().monoMs + NO_REPLY_PAUSE_MS
+    this.#skipUntilMs = this.#clock.now().monoMs + NO_REPLY_PAUSE_MS
     return undefined
   }
 

@@ -27,11 +27,11 @@ const LOOK_MS = 5_000
 const LATEST_ANSWER_MS = 90_000
 /** Alerts a call: Prometheus' notifier has 256 (`DefaultMaxBatchSize`). */
 const BATCH = 200
-/** What fires is read anew from the store this often: before an Alertmanager forgets what somebody else told it for us. */
+/** What fires is read again from the store this often: before an Alertmanager forgets what the other relay sent it. */
 const READ_EVERY_MS = 4 * RESEND_MS
 
 /**
- * Tells each server of a channel that keeps alerts as states all that it should know, every minute, and as soon as one that was
+ * Sends each server of a channel that keeps alerts as states all that it should know, every minute, and as soon as one that was
  * away is back. Each server has its own time: one that is slow or gone keeps no other waiting. Does nothing for other channels.
  */
 export class Repeater {
@@ -44,7 +44,7 @@ export class Repeater {
   readonly #known = new WeakMap<StateServer, Known>()
   readonly #stopping = new AbortController()
   #running: Promise<void> | undefined
-  #toldMs = Number.NEGATIVE_INFINITY
+  #sentMs = Number.NEGATIVE_INFINITY
 
   /** `onBack`: a server takes alerts again that did not. */
   constructor(channel: string, parts: RepeaterParts, notifier: () => Notifier, onBack: () => void) {
@@ -64,7 +64,7 @@ export class Repeater {
   }
 
   leaving(alerts: readonly MessageAlert[]): void {
-    this.#toldMs = this.#parts.clock.now().monoMs
+    this.#sentMs = this.#parts.clock.now().monoMs
     this.#held.replace(alerts)
   }
 
@@ -74,7 +74,7 @@ export class Repeater {
     this.begin()
   }
 
-  /** Only of a channel with servers that have to be told again. */
+  /** Only of a channel whose servers need alerts pushed again. */
   get status(): readonly ServerStatus[] | undefined {
     const { servers } = this.#notifier()
     return servers?.map((server) => {
@@ -118,7 +118,7 @@ export class Repeater {
       }
       const dueMs = this.#servers.map((server) => this.#look(server))
       const { monoMs } = clock.now()
-      const isQuiet = monoMs - this.#toldMs > LATEST_ANSWER_MS
+      const isQuiet = monoMs - this.#sentMs > LATEST_ANSWER_MS
       await this.#sleeper.sleep(isQuiet ? Math.max(LOOK_MS, Math.min(monoMs + RESEND_MS, ...dueMs) - monoMs) : LOOK_MS)
     }
   }
@@ -150,7 +150,7 @@ export class Repeater {
     const begunMs = clock.now().monoMs
     const { missed } = server
     const wasAway = known.failures > 0 || server.trouble !== undefined
-    if (await this.#careful(() => this.#tellAll(server))) {
+    if (await this.#careful(() => this.#pushAll(server))) {
       known.missed = missed
       known.failures = 0
       known.dueMs = begunMs + Math.min(RESEND_MS, server.forgetsMs / 4)
@@ -162,36 +162,36 @@ export class Repeater {
     }
   }
 
-  async #tellAll(server: StateServer): Promise<boolean> {
+  async #pushAll(server: StateServer): Promise<boolean> {
     const keepEndMs = Math.max(RESEND_END_MS, server.forgetsMs)
     const { keys } = this.#held
     for (let at = 0; at < keys.length; at += BATCH) {
-      const told = this.#held.read(keys.slice(at, at + BATCH), keepEndMs)
-      if (told.length > 0 && !(await this.#report(server, told))) return false
+      const shown = this.#held.read(keys.slice(at, at + BATCH), keepEndMs)
+      if (shown.length > 0 && !(await this.#push(server, shown))) return false
     }
-    return server.trouble === undefined || this.#report(server, [])
+    return server.trouble === undefined || this.#push(server, [])
   }
 
   /** Answers whether the server takes alerts. What it finds wrong with one of them must not cost the others their place. */
-  async #report(server: StateServer, told: readonly NotifiedIncident[], plain = false): Promise<boolean> {
+  async #push(server: StateServer, shown: readonly NotifiedIncident[], plain = false): Promise<boolean> {
     const { clock, setup } = this.#parts
     const delivery = { id: 0, createdMs: clock.now().wallMs, digest: false }
-    const message = compose(delivery, told, { thread: 'states', late: undefined }, setup().speaker)
+    const message = compose(delivery, shown, { thread: 'states', late: undefined }, setup().speaker)
     const outcome = await server.send({ message, plain }, this.#stopping.signal)
     if (outcome.ok) return true
     if (outcome.advice !== 'plain') return plain && outcome.advice === 'never'
-    if (told.length <= 1) return this.#report(server, told, true)
-    const half = Math.ceil(told.length / 2)
-    return (await this.#report(server, told.slice(0, half))) && this.#report(server, told.slice(half))
+    if (shown.length <= 1) return this.#push(server, shown, true)
+    const half = Math.ceil(shown.length / 2)
+    return (await this.#push(server, shown.slice(0, half))) && this.#push(server, shown.slice(half))
   }
 
-  /** Nobody waits for what is done here, so that a mistake of ours would end the process. */
+  /** Nobody waits for what is done here, so that an internal error would end the process. */
   async #careful<T>(work: () => Promise<T>): Promise<T | undefined> {
     try {
       return await work()
     } catch (error) {
       const words = error instanceof Error ? error.stack : String(error)
-      this.#parts.log('error', `The alert path made a mistake (${this.#channel}): ${words}`)
+      this.#parts.log('error', `Internal error in the alert path (${this.#channel}): ${words}`)
       return undefined
     }
   }
@@ -200,11 +200,11 @@ export class Repeater {
     if ((trouble === undefined) === (known.awaySinceMs === undefined)) return
     known.awaySinceMs = trouble === undefined ? undefined : wallMs
     const { log } = this.#parts
-    if (trouble === undefined) log('info', `${this.#channel}: ${name} takes alerts again, and has all of them.`)
+    if (trouble === undefined) log('info', `${this.#channel}: ${name} is accepting alerts again and is up to date.`)
     else
       log(
         'warn',
-        `${this.#channel}: ${name} takes no alerts: ${trouble.sentence}. It is told all of them once it does.`,
+        `${this.#channel}: ${name} is not accepting alerts: ${trouble.sentence}. All alerts will be sent again when it is back.`,
       )
   }
 }
@@ -224,7 +224,7 @@ const HAS: readonly Delivery['state'][] = ['delivered', 'merged', 'dropped']
 
 /**
  * The alerts that a channel holds as states: which they are, and for how much longer. How each of them is now is read when it
- * is told, so that ten thousand cost little memory; and read without a transaction, since what fires must not be taken for
+ * is sent, so that ten thousand cost little memory; and read without a transaction, since what fires must not be taken for
  * resolved because a disk is full.
  */
 class HeldAlerts {
@@ -238,12 +238,12 @@ class HeldAlerts {
     this.#parts = parts
   }
 
-  /** In the order in which they are told. */
+  /** In the order in which they are sent. */
   get keys(): readonly string[] {
     return [...this.#held.keys()]
   }
 
-  /** These are about to leave: the end of an alert that fires anew must not follow its new begin. */
+  /** These are about to leave: the end of an alert that fires again must not follow its new begin. */
   replace(alerts: readonly MessageAlert[]): void {
     for (const { fingerprint, incident, state } of alerts) {
       if (state?.isMoment !== true && this.#isNewer(fingerprint, incident)) this.#held.delete(fingerprint)
@@ -261,16 +261,16 @@ class HeldAlerts {
 
   /**
    * These of them as they are now, what fires first: where a server has lost them all, the end of one alert would else be
-   * told before it is known that others of its group go on.
+   * sent before it is known that others of its group go on.
    */
   read(keys: readonly string[], keepEndMs: number): readonly NotifiedIncident[] {
-    const told = keys.flatMap((key) => this.#read(key, keepEndMs))
-    return told.sort((a, b) => Number(a.incident.status !== 'firing') - Number(b.incident.status !== 'firing'))
+    const shown = keys.flatMap((key) => this.#read(key, keepEndMs))
+    return shown.sort((a, b) => Number(a.incident.status !== 'firing') - Number(b.incident.status !== 'firing'))
   }
 
   /**
-   * What fires and was told here, by us or by somebody for us: after a start, and now and then, since the other relay or a
-   * message from memory may have told it.
+   * What fires and was sent here, by us or by somebody for us: after a start, and now and then, since the other relay or a
+   * message from memory may have sent it.
    */
   async readFiring(signal: AbortSignal): Promise<void> {
     const { store } = this.#parts
@@ -288,7 +288,7 @@ class HeldAlerts {
     }
   }
 
-  /** What an earlier process told of a short while ago, and what ended since. `about`: the incidents of a delivery. */
+  /** What an earlier process sent of a short while ago, and what ended since. `about`: the incidents of a delivery. */
   async readRecent(about: (delivery: number) => readonly Incident[], signal: AbortSignal): Promise<void> {
     const { clock, store } = this.#parts
     const { wallMs, monoMs } = clock.now()
@@ -314,7 +314,7 @@ class HeldAlerts {
 
   #addRecent({ id, status, fingerprint, updatedMs }: Incident, shownUntilMs: number): void {
     if (status === 'notice') this.#held.set(`#${id}`, { incident: id, shownUntilMs })
-    // One that was over before it was told was shown as a moment, and ends by itself.
+    // One that was over before it was sent was shown as a moment, and ends by itself.
     else if (
       status === 'resolved' &&
       this.#deliveriesOf(id).every(({ deliveredMs = updatedMs }) => deliveredMs >= updatedMs)
@@ -344,7 +344,7 @@ class HeldAlerts {
   }
 
   /**
-   * Where the channel never had a message about it and is the first to be told by now, it is told as well: the channel may
+   * A channel that never had a message about it, but is now first in its chain, gets it as well: the channel may
    * be new, or have another name.
    */
   #isHere(incident: Incident): boolean {

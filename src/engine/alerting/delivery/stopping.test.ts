@@ -14,10 +14,10 @@ describe('a process that ends', () => {
     arrive()
     await bench.pass(0)
     await stopped
-    expect(bench.channel('chat').told).toEqual(['firing One'])
+    expect(bench.channel('chat').received).toEqual(['firing One'])
     const next = await new AlertBench({ store: bench.store, clock: bench.clock }).start()
     await next.pass(1_000)
-    expect(next.channel('chat').told).toEqual(['firing Two'])
+    expect(next.channel('chat').received).toEqual(['firing Two'])
     await next.stop()
   })
 
@@ -29,11 +29,11 @@ describe('a process that ends', () => {
     expect(bench.path.deliveries({ limit: 9 })).toMatchObject([{ state: 'queued', attempts: 1 }])
     const next = await new AlertBench({ store: bench.store, clock: bench.clock }).start()
     await next.pass(1_000)
-    expect(next.channel('chat').told).toEqual(['firing HostDown'])
+    expect(next.channel('chat').received).toEqual(['firing HostDown'])
     await next.stop()
   })
 
-  test('waits only some seconds for a service that is silent, and says which', async () => {
+  test('waits only some seconds for a service that is not responding, and says which', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => new Promise(() => undefined)
     await bench.take(alertUpdate('HostDown'))
@@ -41,7 +41,7 @@ describe('a process that ends', () => {
     await bench.pass(5_000)
     await stopped
     expect(bench.path.deliveries({ limit: 9 })).toMatchObject([{ state: 'queued', attempts: 1 }])
-    expect(bench.logged.at(-1)).toContain('No answer from chat')
+    expect(bench.logged.at(-1)).toContain('No reply from chat')
   })
 
   test('without a word leaves what it was sending to the next', async () => {
@@ -50,7 +50,7 @@ describe('a process that ends', () => {
     await bench.take(alertUpdate('HostDown'))
     const next = await new AlertBench({ store: bench.store, clock: bench.clock }).start()
     await next.pass(1_000)
-    expect(next.channel('chat').told).toEqual(['firing HostDown'])
+    expect(next.channel('chat').received).toEqual(['firing HostDown'])
     await next.stop()
     await bench.stop()
   })

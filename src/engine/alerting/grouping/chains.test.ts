@@ -14,14 +14,14 @@ function bench(more: Parameters<typeof receiverPolicy>[1] = {}, options: BenchOp
   }
   return new AlertBench({ ...options, policy }).start()
 }
-const told = (of: AlertBench) => ['chat', 'mail', 'phone'].map((name) => of.channel(name).told.length)
+const counts = (of: AlertBench) => ['chat', 'mail', 'phone'].map((name) => of.channel(name).received.length)
 
 describe('a chain', () => {
   test('ends with the channel that has it', async () => {
     const site = await bench()
     await site.take(alertUpdate('HostDown'))
     await site.pass(HOUR)
-    expect(told(site)).toEqual([1, 0, 0])
+    expect(counts(site)).toEqual([1, 0, 0])
     await site.stop()
   })
 
@@ -34,18 +34,18 @@ describe('a chain', () => {
     expect(site.channel('mail').requests).toHaveLength(0)
     await site.pass(2 * MINUTE)
     expect(site.channel('mail').requests.length).toBeGreaterThan(0)
-    expect(told(site)).toEqual([0, 0, 0])
+    expect(counts(site)).toEqual([0, 0, 0])
     await site.pass(5 * MINUTE)
-    expect(told(site)).toEqual([0, 0, 1])
+    expect(counts(site)).toEqual([0, 0, 1])
     expect(site.story('HostDown')).toContain('failed: Nobody has confirmed it for 5 min: the next step is mail.')
     await site.stop()
   })
 
-  test('takes the next step at once where the message is refused for good', async () => {
+  test('takes the next step at once where the message is refused permanently', async () => {
     const site = await bench()
     site.channel('chat').answer = () => refusedWith('not-found', { advice: 'never' })
     await site.take(alertUpdate('HostDown'))
-    expect(told(site)).toEqual([0, 1, 0])
+    expect(counts(site)).toEqual([0, 1, 0])
     expect(site.path.deliveries({ states: ['dead'], limit: 9 })).toMatchObject([
       { channel: 'chat', lastError: { code: 'not-found' } },
     ])
@@ -55,7 +55,7 @@ describe('a chain', () => {
   test('begins everywhere for what is critical, where that is wanted', async () => {
     const site = await bench({ criticalAllAtOnce: true })
     await site.take(alertUpdate('HostDown'), alertUpdate('Disk', { severity: 'warning' }))
-    expect(told(site)).toEqual([2, 1, 1])
+    expect(counts(site)).toEqual([2, 1, 1])
     await site.stop()
   })
 
@@ -66,20 +66,20 @@ describe('a chain', () => {
     ]
     const site = await bench({}, { policy: { receivers, groupWaitMs: HOUR } })
     await site.take(alertUpdate('OutletNotOn', { severity: 'emergency' }))
-    expect(told(site)).toEqual([1, 1, 1])
+    expect(counts(site)).toEqual([1, 1, 1])
     await site.stop()
   })
 
-  test('tells the end to as many as were told of the begin', async () => {
+  test('sends the end to as many as were notified of the begin', async () => {
     const site = await bench()
     site.channel('chat').answer = () => refusedWith('unreachable')
     await site.take(alertUpdate('HostDown'))
     await site.pass(6 * MINUTE)
     await site.take(alertUpdate('HostDown', { status: 'resolved' }))
     await site.pass(MINUTE)
-    expect(site.channel('mail').told).toEqual(['firing HostDown', 'resolved HostDown'])
-    expect(told(site)).toEqual([0, 2, 0])
-    // And once the first works again, one message tells it all.
+    expect(site.channel('mail').received).toEqual(['firing HostDown', 'resolved HostDown'])
+    expect(counts(site)).toEqual([0, 2, 0])
+    // And once the first works again, one message says it all.
     site.channel('chat').answer = () => undefined
     await site.pass(20 * MINUTE)
     expect(site.channel('chat').taken).toMatchObject([
@@ -88,7 +88,7 @@ describe('a chain', () => {
     await site.stop()
   })
 
-  test('that is about something over by now is not told of its begin and its end in turn', async () => {
+  test('that is about something over by now does not send its begin and its end in turn', async () => {
     const site = await bench()
     site.channel('chat').answer = () => refusedWith('unreachable')
     await site.take(alertUpdate('HostDown', { severity: 'warning' }))
@@ -97,7 +97,7 @@ describe('a chain', () => {
     await site.pass(MINUTE)
     await site.take(alertUpdate('HostDown', { status: 'resolved' }))
     await site.pass(HOUR)
-    expect(site.channel('mail').told).toEqual(['resolved HostDown'])
+    expect(site.channel('mail').received).toEqual(['resolved HostDown'])
     await site.stop()
   })
 
@@ -110,11 +110,11 @@ describe('a chain', () => {
     const site = await bench({}, { policy: { receivers, routes } })
     await site.take(alertUpdate('HostDown'))
     await site.pass(HOUR)
-    expect(told(site)).toEqual([1, 0, 0])
+    expect(counts(site)).toEqual([1, 0, 0])
     site.channel('chat').answer = () => refusedWith('unreachable')
     await site.take(alertUpdate('Disk'))
     await site.pass(6 * MINUTE)
-    expect(told(site)).toEqual([1, 0, 1])
+    expect(counts(site)).toEqual([1, 0, 1])
     await site.stop()
   })
 })
@@ -124,13 +124,13 @@ describe('a chain that waits for a person', () => {
     const site = await bench({ until: 'acknowledged' })
     await site.take(alertUpdate('HostDown'))
     await site.pass(6 * MINUTE)
-    expect(told(site)).toEqual([1, 1, 0])
+    expect(counts(site)).toEqual([1, 1, 0])
     expect(site.path.acknowledge(site.incident('HostDown').id, 'anna', 'on my way')).toMatchObject({
       ok: true,
       code: 'acknowledged',
     })
     await site.pass(HOUR)
-    expect(told(site)).toEqual([1, 1, 0])
+    expect(counts(site)).toEqual([1, 1, 0])
     await site.stop()
   })
 
@@ -138,7 +138,7 @@ describe('a chain that waits for a person', () => {
     const site = await bench({ until: 'acknowledged' })
     await site.take(alertUpdate('HostDown'))
     await site.pass(HOUR)
-    expect(told(site)).toEqual([1, 1, 1])
+    expect(counts(site)).toEqual([1, 1, 1])
     await site.stop()
   })
 
@@ -147,7 +147,7 @@ describe('a chain that waits for a person', () => {
     await site.take(alertUpdate('HostDown'))
     await site.take(alertUpdate('HostDown', { status: 'resolved' }))
     await site.pass(HOUR)
-    expect(told(site)).toEqual([2, 0, 0])
+    expect(counts(site)).toEqual([2, 0, 0])
     await site.stop()
   })
 
@@ -155,17 +155,17 @@ describe('a chain that waits for a person', () => {
     const site = await bench({ until: 'acknowledged' })
     await site.take(alertUpdate('CycleDone', { status: 'notice' }))
     await site.pass(HOUR)
-    expect(told(site)).toEqual([1, 0, 0])
+    expect(counts(site)).toEqual([1, 0, 0])
     await site.stop()
   })
 
-  test('begins anew when the alert gets louder', async () => {
+  test('begins again when the alert gets louder', async () => {
     const site = await bench({ until: 'acknowledged' })
     await site.take(alertUpdate('HostDown', { severity: 'warning' }))
     site.path.acknowledge(site.incident('HostDown').id, 'anna', '')
     await site.take(alertUpdate('HostDown', { severity: 'critical' }))
     await site.pass(6 * MINUTE)
-    expect(site.channel('mail').told).toEqual(['escalated HostDown'])
+    expect(site.channel('mail').received).toEqual(['escalated HostDown'])
     await site.stop()
   })
 })
@@ -189,7 +189,7 @@ describe('an acknowledgement', () => {
     const site = await bench({}, { policy: { remindEveryMs: 4 * HOUR } })
     await site.take(alertUpdate('HostDown', { startsMs: site.wallMs }))
     await site.pass(9 * HOUR)
-    expect(site.channel('chat').told).toEqual(['firing HostDown', 'reminder HostDown', 'reminder HostDown'])
+    expect(site.channel('chat').received).toEqual(['firing HostDown', 'reminder HostDown', 'reminder HostDown'])
     site.path.acknowledge(site.incident('HostDown').id, 'anna', '')
     await site.pass(24 * HOUR)
     expect(site.channel('chat').taken).toHaveLength(3)

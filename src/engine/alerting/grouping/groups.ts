@@ -1,5 +1,5 @@
 import { isWorthNotifying } from '../../../core/alerts/delivery/events.ts'
-import { eventKey, eventOf, isFromHook, toldNow } from '../../../core/alerts/incidents/incident.ts'
+import { eventKey, eventOf, isFromHook, notifiedNow } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { muted, whyMuted } from '../../../core/alerts/routing/muting.ts'
 import { groupOf, isQuiet, nextMinuteMs, receiversFor } from '../../../core/alerts/routing/routing.ts'
@@ -13,6 +13,8 @@ import {
 import type { Relay } from '../delivery/relay.ts'
 import { addLines, type Work } from '../ledger.ts'
 import { announceUpdate, openNotifications } from './notifications.ts'
+
+// An event is held for each of its receivers (`announce`) until its group is due (`flushDue`).
 
 /** Puts an event on its way: it waits for its group, for the morning or for the other relay, once for each receiver. */
 export function announce(work: Work, incident: Incident, kind: AlertEventKind, atMs: number): void {
@@ -45,7 +47,7 @@ export function quietEndMs({ nowMs, setup }: Work): number {
   return nextMinuteMs(setup.policy.quietHours?.toMinute ?? 0, setup.quietMinute(nowMs), nowMs)
 }
 
-/** An end is told to whoever was told of the begin, however loud it was then. */
+/** An end is notified to whoever was notified of the begin, however loud it was then. */
 function receiversOf({ rows, setup }: Work, incident: Incident, kind: AlertEventKind): readonly string[] {
   const receivers = receiversFor(setup.routing, incident)
   if (kind !== 'resolved') return receivers
@@ -53,14 +55,14 @@ function receiversOf({ rows, setup }: Work, incident: Incident, kind: AlertEvent
     eventKey(incident, 'firing', 0),
     ...ALERT_SEVERITIES.map((severity) => eventKey({ ...incident, severity }, 'escalated', 0)),
   ]
-  const told = setup.routing.receivers.filter(
+  const notified = setup.routing.receivers.filter(
     (receiver) => !receivers.includes(receiver) && keys.some((key) => rows.knowsEvent(receiver, key)),
   )
-  return [...receivers, ...told]
+  return [...receivers, ...notified]
 }
 
 /** Events a turn: what is looked at in one transaction. */
-export const MAX_FLUSHED = 100
+const MAX_FLUSHED = 100
 
 export type Flushed = {
   /** More may be due. */
@@ -100,7 +102,7 @@ function groupsOf(due: readonly HeldEvent[]): Iterable<readonly HeldEvent[]> {
   return groups.values()
 }
 
-/** The receiver was taken out of the configuration: whoever has its alerts now is told. */
+/** The receiver was taken out of the configuration: whoever has its alerts now is notified. */
 function reroute(work: Work, held: readonly HeldEvent[]): void {
   work.rows.removeHeld(held.map(({ id }) => id))
   for (const { incident: id, kind, atMs } of held) {
@@ -119,10 +121,10 @@ function flushGroup(
   const done: number[] = []
   const ask: string[] = []
   let waiting = 0
-  const report: AlertEvent[] = []
+  const toSend: AlertEvent[] = []
   for (const event of held) {
     const incident = incidents.get(event.incident)
-    if (incident === undefined || !isStillTold(work, receiver, event, incident, held)) {
+    if (incident === undefined || !isStillNews(work, receiver, event, incident, held)) {
       done.push(event.id)
       continue
     }
@@ -138,13 +140,13 @@ function flushGroup(
       continue
     }
     done.push(event.id)
-    if (verdict === 'deliver') report.push(eventOnly(event))
-    else toldByOther(work, incident, event)
+    if (verdict === 'deliver') toSend.push(eventOnly(event))
+    else sentByOtherRelay(work, incident, event)
   }
   work.rows.removeHeld(done)
   const [first] = held
-  if (report.length > 0 && first !== undefined) {
-    openNotifications(work, { receiver, group: first.group, digest: first.why === 'quiet-hours' }, report, incidents)
+  if (toSend.length > 0 && first !== undefined) {
+    openNotifications(work, { receiver, group: first.group, digest: first.why === 'quiet-hours' }, toSend, incidents)
   }
   return { ask, waiting }
 }
@@ -154,7 +156,7 @@ function heardIncidents(work: Work, held: readonly HeldEvent[]): readonly Incide
   return work.rows.incidents([...new Set(held.map(({ incident }) => incident))]).map((incident) => {
     if (incident.status === 'resolved' && incident.told) return incident
     const cause = work.muting.causeOf(work.rows, incident, work.nowMs)
-    // One that is over is not told any more what it was not told before.
+    // One that ended while it was muted stays muted.
     if (cause === undefined && incident.status === 'resolved') return incident
     const next = muted(incident, cause, work.nowMs)
     if (next === incident) return incident
@@ -162,14 +164,14 @@ function heardIncidents(work: Work, held: readonly HeldEvent[]): readonly Incide
     work.muting.note(next)
     addLines(work, incident.id, [
       cause === undefined
-        ? { kind: 'unmuted', sentence: 'It is told: nothing mutes it any more.' }
+        ? { kind: 'unmuted', sentence: 'It is no longer muted.' }
         : { kind: 'muted', sentence: whyMuted(cause) },
     ])
     return next
   })
 }
 
-function isStillTold(
+function isStillNews(
   { rows }: Work,
   receiver: ReceiverPolicy,
   event: AlertEvent,
@@ -178,19 +180,19 @@ function isStillTold(
 ): boolean {
   if (incident.muted !== undefined && !(incident.told && event.kind === 'resolved')) return false
   const end = eventKey(incident, 'resolved', 0)
-  const endIsTold =
+  const endIsSent =
     incident.status === 'resolved' && !held.some(({ key }) => key === end) && rows.knowsEvent(receiver.name, end)
-  return isWorthNotifying(event, incident, endIsTold)
+  return isWorthNotifying(event, incident, endIsSent)
 }
 
 function staysQuiet({ nowMs, setup }: Work, { severity }: Incident): boolean {
   return isQuiet(setup.policy.quietHours, severity, setup.quietMinute(nowMs))
 }
 
-/** Told all the same: its end has to be, too. */
-function toldByOther(work: Work, incident: Incident, event: AlertEvent): void {
-  addLines(work, incident.id, [{ kind: 'sent', sentence: `The other relay has told it (${event.kind}).` }])
-  if (!incident.told) work.rows.updateIncident(toldNow(incident, work.setup.policy.remindEveryMs, work.nowMs))
+/** It counts as notified all the same: its end has to be sent, too. */
+function sentByOtherRelay(work: Work, incident: Incident, event: AlertEvent): void {
+  addLines(work, incident.id, [{ kind: 'sent', sentence: `The other relay has delivered it (${event.kind}).` }])
+  if (!incident.told) work.rows.updateIncident(notifiedNow(incident, work.setup.policy.remindEveryMs, work.nowMs))
 }
 
 function eventOnly({ incident, kind, atMs, key }: HeldEvent): AlertEvent {

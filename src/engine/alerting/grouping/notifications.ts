@@ -1,7 +1,7 @@
 import { firstLast, moveOf, type Post, postsOf, stepAfter } from '../../../core/alerts/delivery/chain.ts'
 import { chunksOf, incidentsOf, isWorthNotifying, priorityOf, URGENT } from '../../../core/alerts/delivery/events.ts'
 import { dead } from '../../../core/alerts/delivery/outcome.ts'
-import { eventKey, eventOf, loudest, toldNow } from '../../../core/alerts/incidents/incident.ts'
+import { eventKey, eventOf, loudest, notifiedNow } from '../../../core/alerts/incidents/incident.ts'
 import type { OwnAlertName } from '../../../core/alerts/own/table.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import type {
@@ -15,13 +15,16 @@ import type {
 import { list, spell } from '../../../core/phrase.ts'
 import { addLines, type Work } from '../ledger.ts'
 
+// A notification takes a group of events along a receiver's chain: it opens, queues a delivery for each channel of a
+// step, and is reviewed whenever a delivery ends or its time is up.
+
 export type Group = { readonly receiver: ReceiverPolicy; readonly group: string; readonly digest: boolean }
 
 /** More deliveries about one incident than a chain ever has steps and channels. */
 const MAX_DELIVERIES = 100
 const UPLINK_DOWN: OwnAlertName = 'WatchdogUplinkDown'
 
-/** Puts events of a group on their way along the chain of its receiver, and notes that their incidents are told. */
+/** Puts events of a group on their way along the chain of its receiver, and notes that their incidents are sent. */
 export function openNotifications(
   work: Work,
   group: Group,
@@ -32,7 +35,7 @@ export function openNotifications(
     const about = incidentsOf(chunk).flatMap((id) => incidents.get(id) ?? [])
     openNotification(work, group, chunk, about)
     for (const incident of about) {
-      work.rows.updateIncident(toldNow(incident, work.setup.policy.remindEveryMs, work.nowMs))
+      work.rows.updateIncident(notifiedNow(incident, work.setup.policy.remindEveryMs, work.nowMs))
     }
   }
 }
@@ -58,7 +61,7 @@ function openNotification(
       severity,
       digest,
       createdMs: work.nowMs,
-      ...(next === undefined ? {} : { nextStepMs: work.nowMs + receiver.escalateAfterMs }),
+      nextStepMs: next === undefined ? undefined : work.nowMs + receiver.escalateAfterMs,
       state: 'open',
     },
     events,
@@ -68,7 +71,7 @@ function openNotification(
   if (post(work, notification, posts, events, about) === 0) reviewNotification(work, notification.id)
 }
 
-/** That our own uplink is down can be told by what needs no uplink, whoever else is to have it. */
+/** That our own uplink is down can be reported by what needs no uplink, whoever else is to have it. */
 function withLocal({ setup }: Work, posts: readonly Post[], about: readonly Incident[]): readonly Post[] {
   if (!about.some(({ source, labels }) => source === 'own' && labels.alertname === UPLINK_DOWN)) return posts
   const local = setup.policy.channels.filter(
@@ -165,7 +168,7 @@ function takeStep(
   const next = {
     ...rest,
     step,
-    ...(further === undefined ? {} : { nextStepMs: nowMs + receiver.escalateAfterMs }),
+    nextStepMs: further === undefined ? undefined : nowMs + receiver.escalateAfterMs,
   }
   rows.updateNotification(next)
   const posts = postsOf(receiver, step, step, setup.isThere)
@@ -191,7 +194,7 @@ function ended(notification: Notification, state: 'confirmed' | 'exhausted'): No
   return { ...rest, state }
 }
 
-/** What it tells of as begun, and that still fires and is heard. */
+/** The incidents whose begin it reports, and that still fire and are not muted. */
 function begunAndOn(events: readonly AlertEvent[], about: readonly Incident[]): readonly Incident[] {
   const begun = new Set(events.filter(({ kind }) => BEGINS.includes(kind)).map(({ incident }) => incident))
   return about.filter(({ id, status, muted }) => begun.has(id) && status === 'firing' && muted === undefined)
@@ -235,13 +238,13 @@ function post(
   let made = 0
   const all = withEnds(events, about)
   for (const { channel, step } of posts) {
-    const told = worthTellingOn(work, channel, all, about)
-    if (told.length === 0) continue
-    const fresh = { ...newDelivery(work, notification, channel, step, told, about), state: 'queued' as const }
-    const delivery = work.rows.insertDelivery(fresh, told)
+    const toSend = worthSendingOn(work, channel, all, about)
+    if (toSend.length === 0) continue
+    const fresh = { ...newDelivery(work, notification, channel, step, toSend, about), state: 'queued' as const }
+    const delivery = work.rows.insertDelivery(fresh, toSend)
     if (delivery === undefined) continue
     made += 1
-    work.after(() => work.hands.wakeChannel(channel, delivery.priority <= URGENT))
+    work.after(() => work.effects.wakeChannel(channel, delivery.priority <= URGENT))
   }
   return made
 }
@@ -255,7 +258,7 @@ function newDelivery(
   about: readonly Incident[],
 ): Omit<Delivery, 'id' | 'state'> {
   const severityOf = new Map(about.map(({ id, severity }) => [id, severity]))
-  const told = events.map(({ kind, incident }) => ({
+  const toSend = events.map(({ kind, incident }) => ({
     kind,
     severity: severityOf.get(incident) ?? notification.severity,
   }))
@@ -265,7 +268,7 @@ function newDelivery(
     receiver: notification.receiver,
     step,
     severity: notification.severity,
-    priority: priorityOf(told, notification.digest),
+    priority: priorityOf(toSend, notification.digest),
     createdMs: nowMs,
     dueMs: nowMs,
     expiresMs: nowMs + setup.policy.expireAfterMs,
@@ -275,7 +278,7 @@ function newDelivery(
   }
 }
 
-/** Whoever is told now of a begin whose end is known is told of both, so that the end is not told a second time. */
+/** Whoever is notified now of a begin whose end is known is notified of both, so that the end is not notified a second time. */
 function withEnds(events: readonly AlertEvent[], about: readonly Incident[]): readonly AlertEvent[] {
   const ends = about
     .filter(({ status, muted }) => status === 'resolved' && muted === undefined)
@@ -283,8 +286,8 @@ function withEnds(events: readonly AlertEvent[], about: readonly Incident[]): re
   return [...events, ...ends.filter(({ key }) => !events.some((event) => event.key === key))]
 }
 
-/** A channel that has the end of an incident, or is to have it, is told nothing else of it any more. */
-function worthTellingOn(
+/** A channel that has the end of an incident, or is to have it, gets nothing else about it any more. */
+function worthSendingOn(
   { rows }: Work,
   channel: string,
   events: readonly AlertEvent[],
@@ -308,7 +311,7 @@ const NOBODY = ''
 
 /**
  * Changes the messages about an incident where channels can do that, with all incidents that they show. A message that
- * is still on its way tells it anyway. `only`: on this channel.
+ * is still on its way covers it anyway. `only`: on this channel.
  */
 export function announceUpdate(work: Work, incident: Incident, only?: string): void {
   const { rows, setup, nowMs } = work
@@ -350,7 +353,7 @@ export function announceUpdate(work: Work, incident: Incident, only?: string): v
       },
       events,
     )
-    work.after(() => work.hands.wakeChannel(name, false))
+    work.after(() => work.effects.wakeChannel(name, false))
   }
 }
 
@@ -361,7 +364,7 @@ function needsSomebody({ status, acknowledged }: Incident): boolean {
 /** Stands for a channel where none is configured at all. */
 export const NO_CHANNEL = 'none'
 
-/** A delivery ends among the dead letters: it is told there why, and the next step of the chain takes over. */
+/** A delivery becomes a dead letter: the timeline says why, and the next step of the chain takes over. */
 export function bury(work: Work, delivery: Delivery, code: string, sentence: string): void {
   work.rows.updateDelivery(dead(delivery, code, sentence))
   const isNobodys = delivery.channel === NO_CHANNEL
@@ -371,10 +374,10 @@ export function bury(work: Work, delivery: Delivery, code: string, sentence: str
   // Whoever has no channel knows that; `config check` says so as well.
   if (!isNobodys) {
     work.after(() =>
-      work.hands.observe({
+      work.effects.observe({
         code: 'dead-letter',
         channel,
-        sentence: `A message could not be delivered by ${channel} and is among the dead letters: ${sentence}`,
+        sentence: `A message could not be delivered by ${channel} and is now a dead letter: ${sentence}`,
       }),
     )
   }

@@ -13,26 +13,26 @@ describe('a restart', () => {
     await watch.clock.pass(60 * MINUTE)
     watch.restart()
     await watch.clock.pass(2 * MINUTE - 1)
-    expect(watch.told()).toEqual([])
+    expect(watch.received()).toEqual([])
     expect(watch.switch.status()).toMatchObject([{ state: 'well', periodMs: MINUTE }])
     await watch.clock.pass(1)
-    expect(watch.told()).toEqual(['firing HeartbeatMissing site'])
+    expect(watch.received()).toEqual(['firing HeartbeatMissing site'])
     await watch.switch.close()
   })
 
-  test('by a crash loses neither the period nor who is missing, and tells it no second time', async () => {
+  test('by a crash loses neither the period nor who is missing, and reports it no second time', async () => {
     const watch = new Watch({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     await watch.clock.pass(5 * MINUTE)
-    expect(watch.told()).toEqual(['firing HeartbeatMissing site'])
+    expect(watch.received()).toEqual(['firing HeartbeatMissing site'])
     watch.clock.boot = 'next'
     watch.restart()
     await watch.clock.pass(60 * MINUTE)
-    expect(watch.told()).toHaveLength(1)
+    expect(watch.received()).toHaveLength(1)
     expect(watch.switch.status()).toMatchObject([{ state: 'missing', periodMs: MINUTE }])
     watch.beat('site')
     await watch.clock.settle()
-    expect(watch.told().at(-1)).toBe('resolved HeartbeatMissing site')
+    expect(watch.received().at(-1)).toBe('resolved HeartbeatMissing site')
     expect(watch.emitted[1]?.startsMs).toBe(watch.emitted[0]?.startsMs)
     await watch.switch.close()
   })
@@ -44,7 +44,7 @@ describe('a restart', () => {
       watch.restart()
     }
     await watch.clock.pass(UNKNOWN_PERIOD_MS)
-    expect(watch.told()).toContain('firing HeartbeatMissing site')
+    expect(watch.received()).toContain('firing HeartbeatMissing site')
     await watch.switch.close()
   })
 
@@ -55,18 +55,18 @@ describe('a restart', () => {
     await watch.clock.pass(5 * MINUTE)
     watch.beat('site')
     await watch.clock.pass(MINUTE)
-    expect(watch.told()).toEqual([])
+    expect(watch.received()).toEqual([])
     watch.accepts = async () => ({ ok: true })
     watch.restart()
     await watch.clock.settle()
-    expect(watch.told()).toEqual(['firing HeartbeatMissing site', 'resolved HeartbeatMissing site'])
+    expect(watch.received()).toEqual(['firing HeartbeatMissing site', 'resolved HeartbeatMissing site'])
     watch.restart()
     await watch.clock.settle()
-    expect(watch.told()).toHaveLength(2)
+    expect(watch.received()).toHaveLength(2)
     await watch.switch.close()
   })
 
-  test('with rows of another form begins anew', async () => {
+  test('with rows of another form starts afresh', async () => {
     const watch = new Watch({ name: 'site' })
     for (const value of [1, null, [], { name: 'site' }, { name: 'other', since: {}, intervalsMs: [], owed: [] }]) {
       watch.disk.put('site', value)
@@ -83,7 +83,7 @@ describe('a disk that takes nothing', () => {
     watch.disk.writable = false
     watch.beat('site', { well: false, reasons: ['x'] })
     await watch.clock.settle()
-    expect(watch.told()).toEqual(['firing HeartbeatIll site'])
+    expect(watch.received()).toEqual(['firing HeartbeatIll site'])
     watch.disk.writable = true
     await watch.clock.pass(MINUTE)
     watch.restart()
@@ -97,12 +97,12 @@ describe('a disk that takes nothing', () => {
     watch.disk.writable = false
     watch.accepts = async () => ({ ok: false, code: 'full', sentence: 'the disk is full' })
     await watch.clock.pass(30 * MINUTE)
-    expect(watch.told()).toEqual([])
+    expect(watch.received()).toEqual([])
     expect(watch.switch.status()).toMatchObject([{ state: 'missing' }])
     watch.disk.writable = true
     watch.accepts = async () => ({ ok: true })
     await watch.clock.pass(MINUTE)
-    expect(watch.told()).toEqual(['firing HeartbeatMissing site'])
+    expect(watch.received()).toEqual(['firing HeartbeatMissing site'])
     await watch.switch.close()
   })
 
@@ -116,15 +116,15 @@ describe('a disk that takes nothing', () => {
     watch.accepts = async () => ({ ok: true })
     take({ ok: true })
     await watch.clock.settle()
-    expect(watch.told()).toEqual(['firing HeartbeatIll a', 'firing HeartbeatIll b'])
+    expect(watch.received()).toEqual(['firing HeartbeatIll a', 'firing HeartbeatIll b'])
     watch.accepts = async () => {
-      throw new TypeError('a mistake')
+      throw new TypeError('a bug')
     }
     watch.beat('a')
     await watch.clock.settle()
     watch.accepts = async () => ({ ok: true })
     await watch.clock.pass(MINUTE)
-    expect(watch.told().at(-1)).toBe('resolved HeartbeatIll a')
+    expect(watch.received().at(-1)).toBe('resolved HeartbeatIll a')
     await watch.switch.close()
   })
 })

@@ -22,29 +22,29 @@ function alertOf(labels: Record<string, string>, more: Partial<AlertUpdate> = {}
 }
 
 describe('a sender', () => {
-  test('that falls silent is told, and again when it is back', async () => {
+  test('whose heartbeats stop is reported, and again when it is back', async () => {
     const watch = new Watch({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     expect(watch.switch.status()).toMatchObject([{ name: 'site', state: 'well', periodMs: MINUTE }])
     await watch.clock.pass(2 * MINUTE - 1)
-    expect(watch.told()).toEqual([])
+    expect(watch.received()).toEqual([])
     await watch.clock.pass(1)
-    expect(watch.told()).toEqual(['firing HeartbeatMissing site'])
+    expect(watch.received()).toEqual(['firing HeartbeatMissing site'])
     expect(watch.switch.status()).toMatchObject([{ state: 'missing' }])
     await watch.clock.pass(24 * 60 * MINUTE)
     watch.beat('site')
     await watch.clock.settle()
-    expect(watch.told()).toEqual(['firing HeartbeatMissing site', 'resolved HeartbeatMissing site'])
+    expect(watch.received()).toEqual(['firing HeartbeatMissing site', 'resolved HeartbeatMissing site'])
     expect(watch.changes).toEqual(['site waiting', 'site well', 'site missing', 'site well'])
     await watch.switch.close()
   })
 
-  test('that is ill is told at once', async () => {
+  test('that is ill is reported at once', async () => {
     const watch = new Watch({ name: 'site', severity: 'warning' })
     expect(watch.beat('site', { well: false, reasons: ['The outbox is stuck.'] })).toEqual({
       ok: true,
       code: 'taken',
-      sentence: 'The sign of life of site was taken.',
+      sentence: 'The heartbeat from site was received.',
     })
     await watch.clock.settle()
     expect(watch.emitted).toMatchObject([
@@ -52,7 +52,7 @@ describe('a sender', () => {
     ])
     watch.beat('site')
     await watch.clock.settle()
-    expect(watch.told()).toEqual(['firing HeartbeatIll site', 'resolved HeartbeatIll site'])
+    expect(watch.received()).toEqual(['firing HeartbeatIll site', 'resolved HeartbeatIll site'])
     await watch.switch.close()
   })
 
@@ -68,12 +68,12 @@ describe('a sender', () => {
     watch.beat('a')
     watch.beat('b')
     await watch.clock.pass(NEVER_SEEN_MS)
-    expect(watch.told()).toEqual([
+    expect(watch.received()).toEqual([
       'firing HeartbeatMissing a',
       'firing HeartbeatMissing b',
       'firing HeartbeatMissing c',
     ])
-    expect(watch.emitted[2]?.annotations.summary).toBe('c was never heard of')
+    expect(watch.emitted[2]?.annotations.summary).toBe('c has never sent a heartbeat')
     await watch.switch.close()
   })
 })
@@ -105,9 +105,9 @@ describe("Alertmanager's Watchdog", () => {
     }
     expect(watch.switch.status()[0]?.periodMs).toBe(10 * MINUTE)
     await watch.clock.pass(20 * MINUTE)
-    expect(watch.told()).toEqual([])
+    expect(watch.received()).toEqual([])
     await watch.clock.pass(MINUTE)
-    expect(watch.told()).toEqual(['firing HeartbeatMissing prometheus'])
+    expect(watch.received()).toEqual(['firing HeartbeatMissing prometheus'])
     await watch.switch.close()
   })
 
@@ -116,11 +116,11 @@ describe("Alertmanager's Watchdog", () => {
     take(watch, alertOf(WATCHDOG))
     expect(take(watch, alertOf(WATCHDOG, { status: 'resolved' }))).toBe(true)
     await watch.clock.settle()
-    expect(watch.told()).toEqual(['firing HeartbeatIll prometheus'])
+    expect(watch.received()).toEqual(['firing HeartbeatIll prometheus'])
     expect(watch.emitted[0]?.annotations.description).toContain('its Prometheus has stopped')
     take(watch, alertOf(WATCHDOG))
     await watch.clock.settle()
-    expect(watch.told()).toEqual(['firing HeartbeatIll prometheus', 'resolved HeartbeatIll prometheus'])
+    expect(watch.received()).toEqual(['firing HeartbeatIll prometheus', 'resolved HeartbeatIll prometheus'])
     await watch.switch.close()
   })
 
@@ -139,10 +139,10 @@ describe('clocks', () => {
       await watch.beats('site', 10, MINUTE)
       watch.clock.aheadMs = byMs
       await watch.beats('site', 10, MINUTE)
-      expect(watch.told()).toEqual([])
+      expect(watch.received()).toEqual([])
       expect(watch.switch.status()).toMatchObject([{ periodMs: MINUTE }])
       await watch.clock.pass(2 * MINUTE)
-      expect(watch.told()).toEqual(['firing HeartbeatMissing site'])
+      expect(watch.received()).toEqual(['firing HeartbeatMissing site'])
       await watch.switch.close()
     },
   )
@@ -151,13 +151,13 @@ describe('clocks', () => {
     const watch = new Watch({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     await watch.clock.standStill(60 * MINUTE)
-    expect(watch.told()).toEqual([])
+    expect(watch.received()).toEqual([])
     await watch.beats('site', 10, MINUTE)
-    expect(watch.told()).toEqual([])
+    expect(watch.received()).toEqual([])
     expect(watch.switch.status()).toMatchObject([{ periodMs: MINUTE }])
     await watch.clock.standStill(60 * MINUTE)
     await watch.clock.pass(2 * MINUTE)
-    expect(watch.told()).toEqual(['firing HeartbeatMissing site'])
+    expect(watch.received()).toEqual(['firing HeartbeatMissing site'])
     await watch.switch.close()
   })
 
@@ -166,9 +166,9 @@ describe('clocks', () => {
     await watch.beats('site', 10, MINUTE)
     await watch.clock.standStill(100_000)
     await watch.clock.pass(100_000)
-    expect(watch.told()).toEqual([])
+    expect(watch.received()).toEqual([])
     await watch.clock.pass(20_000)
-    expect(watch.told()).toEqual(['firing HeartbeatMissing site'])
+    expect(watch.received()).toEqual(['firing HeartbeatMissing site'])
     await watch.switch.close()
   })
 
@@ -205,7 +205,7 @@ describe('a reload', () => {
     await watch.clock.settle()
     watch.switch.reconfigure([{ name: 'b' }, { name: 'c' }])
     await watch.clock.settle()
-    expect(watch.told()).toEqual(['firing HeartbeatIll a', 'resolved HeartbeatIll a'])
+    expect(watch.received()).toEqual(['firing HeartbeatIll a', 'resolved HeartbeatIll a'])
     expect(watch.switch.status().map(({ name, state }) => [name, state])).toEqual([
       ['b', 'well'],
       ['c', 'waiting'],
@@ -222,7 +222,7 @@ describe('a reload', () => {
     await watch.switch.close()
     watch.restart([])
     await watch.clock.settle()
-    expect(watch.told()).toEqual(['firing HeartbeatIll a', 'resolved HeartbeatIll a'])
+    expect(watch.received()).toEqual(['firing HeartbeatIll a', 'resolved HeartbeatIll a'])
     expect(watch.disk.keys()).toEqual([])
     await watch.switch.close()
   })

@@ -34,9 +34,9 @@ export const LOOK_EVERY_MS = 15_000
 /** A look that is later than this was kept from running: what was sent to us meanwhile may be lost. */
 export const STOOD_STILL_MS = 30_000
 
-const GONE_QUIET = 'Alertmanager says that the alert which shows its life fires no more: its Prometheus has stopped.'
+const GONE_QUIET = 'Alertmanager reports that its heartbeat alert is no longer firing: its Prometheus has stopped.'
 
-/** The dead man's switch: whose signs of life are expected, and what is to be told when they stop. */
+/** The dead man's switch: whose signs of life are expected, and what is to be reported when they stop. */
 export class HeartbeatsIn implements Port {
   readonly #parts: HeartbeatsInParts
   readonly #timer: WakeTimer
@@ -88,7 +88,7 @@ export class HeartbeatsIn implements Port {
     if (expectation === undefined) return undefined
     this.#takeFor(expectation, beat, atWallMs)
     this.#look()
-    return { ok: true, code: 'taken', sentence: `The sign of life of ${name} was taken.` }
+    return { ok: true, code: 'taken', sentence: `The heartbeat from ${name} was received.` }
   }
 
   takesAlert(update: AlertUpdate, atWallMs: number): boolean {
@@ -219,7 +219,7 @@ class KeptRows {
     this.#store = store
   }
 
-  /** A row that another version left in another form is left out: its sender is expected anew. */
+  /** A row that another version left in another form is left out: its sender counts as new. */
   load(): readonly Watched[] {
     const read = this.#store.transact((rows) => rows.kept('heartbeat'))
     if (!read.ok) return []

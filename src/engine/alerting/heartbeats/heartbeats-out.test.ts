@@ -47,7 +47,7 @@ function setUp(proof: HealthProof, everyMs = MINUTE, maxPerMinute = MAX_PER_MINU
   return { clock, sender, failing, health, out, become, beats, startMs }
 }
 
-describe('while all is well', () => {
+describe('while the watchdog is healthy', () => {
   test('the begin is said once, and then a heartbeat comes each minute', async () => {
     const { clock, sender, out, beats } = setUp(HEALTHY)
     await clock.pass(3 * MINUTE)
@@ -90,7 +90,7 @@ describe('while all is well', () => {
 })
 
 describe('before anything is proved', () => {
-  test('neither is claimed, and the first proof is told at once', async () => {
+  test('neither is reported, and the first proof is sent at once', async () => {
     const { clock, out, become, beats } = setUp(EARLY)
     await clock.pass(40_000)
     expect(beats()).toEqual([])
@@ -100,7 +100,7 @@ describe('before anything is proved', () => {
     await out.close()
   })
 
-  test('what is known bad is told', async () => {
+  test('what is known bad is reported', async () => {
     const { clock, out, become, beats } = setUp(EARLY)
     await clock.pass(5_000)
     become(ILL)
@@ -111,7 +111,7 @@ describe('before anything is proved', () => {
 })
 
 describe('when health changes', () => {
-  test('it is told at once, goes on at its rhythm, and is told at once when it is over', async () => {
+  test('it is reported at once, goes on at its rhythm, and is reported at once when it is over', async () => {
     const { clock, sender, out, become, beats } = setUp(HEALTHY)
     await clock.pass(20_000)
     become(ILL)
@@ -151,7 +151,7 @@ describe('when health changes', () => {
     await out.close()
   })
 
-  test('while a heartbeat is on its way, it is told after that', async () => {
+  test('while a heartbeat is on its way, it is reported after that', async () => {
     const { clock, sender, out, become, beats } = setUp(HEALTHY)
     sender.answer = async () => {
       await clock.sleep(5_000)
@@ -165,13 +165,13 @@ describe('when health changes', () => {
       [true, 60],
       [false, 65],
     ])
-    expect(sender.most).toBe(1)
+    expect(sender.max).toBe(1)
     await out.close()
   })
 })
 
 describe('a heartbeat that fails', () => {
-  test('is tried again a few times, told once, and told again when it works', async () => {
+  test('is tried again a few times, reported once, and reported again when it works', async () => {
     const { clock, sender, failing, out, beats } = setUp(HEALTHY)
     await clock.pass(30_000)
     sender.answer = async () => DOWN
@@ -212,7 +212,7 @@ describe('a heartbeat that fails', () => {
       return DOWN
     }
     await clock.pass(29_000)
-    expect(sender.most).toBe(1)
+    expect(sender.max).toBe(1)
     expect(beats().map(([, second]) => second)).toEqual([0, 8, 15, 23])
     await out.close()
   })
@@ -247,12 +247,12 @@ describe('a heartbeat that fails', () => {
     await clock.pass(10 * MINUTE)
     expect(beats().length).toBeGreaterThan(3)
     expect(other.said.filter(({ kind }) => kind === 'beat')).toHaveLength(11)
-    expect(failing).toEqual([['outside', { code: 'timeout', sentence: 'the heartbeat did not end' }]])
+    expect(failing).toEqual([['outside', { code: 'timeout', sentence: 'the heartbeat timed out' }]])
     expect(CALL_LIMIT_MS).toBeLessThan(2 * MINUTE)
     await out.close()
   })
 
-  test('by a mistake of ours neither ends the others nor shows what was thrown', async () => {
+  test('by an internal error neither ends the others nor shows what was thrown', async () => {
     const { clock, sender, failing, out, beats } = setUp(HEALTHY)
     sender.answer = async () => {
       throw new TypeError('https://hc-ping.com/hunter2')
@@ -260,13 +260,13 @@ describe('a heartbeat that fails', () => {
     await clock.pass(5 * MINUTE)
     expect(beats().length).toBeGreaterThan(5)
     expect(failing).toEqual([
-      ['outside', { code: 'sender-failed', sentence: 'the fake heartbeat failed by a mistake of its own' }],
+      ['outside', { code: 'sender-failed', sentence: 'the fake heartbeat failed with an internal error' }],
     ])
     await out.close()
   })
 })
 
-test('where silence tells it, nothing counts as sent', async () => {
+test('where silence shows it, nothing counts as sent', async () => {
   const { clock, sender, out, become } = setUp(HEALTHY)
   await clock.pass(1_000)
   const before = out.status()
@@ -277,7 +277,7 @@ test('where silence tells it, nothing counts as sent', async () => {
   await out.close()
 })
 
-test('after a standstill what looks bad is not told before it had time to be looked at again', async () => {
+test('after a standstill what looks bad is not reported before it had time to be looked at again', async () => {
   const { clock, out, health, become, beats } = setUp(HEALTHY)
   await clock.pass(30_000)
   health.proof = ILL
@@ -369,7 +369,7 @@ test('whatever befalls, no more than five leave in a minute, one at a time, and 
           const sixth = times[index + MAX_PER_MINUTE]
           if (sixth !== undefined) expect(sixth - ms).toBeGreaterThanOrEqual(MINUTE)
         }
-        expect(sender.most).toBe(1)
+        expect(sender.max).toBe(1)
         expect(sender.said.at(-1)?.well).toBe(truth)
         await out.close()
       },

@@ -27,7 +27,7 @@ type HeartbeatsOutParts = {
 /** News of our health within this time are one: what goes wrong seldom does so alone. */
 export const GATHER_MS = 250
 
-/** Tells those outside regularly that all is well, while that is proved; and at once when it is not. */
+/** Reports to outside services regularly that the watchdog is healthy, while that is proved; and at once when it is not. */
 export class HeartbeatsOut {
   readonly #parts: HeartbeatsOutParts
   readonly #gather: WakeTimer
@@ -49,7 +49,7 @@ export class HeartbeatsOut {
     for (const out of this.#parts.senders) this.#begin(out, undefined)
   }
 
-  /** Something has happened that may be good or bad for our health: whoever would be told otherwise now is told. */
+  /** Something has happened that may affect health: if it has changed, a heartbeat leaves now. */
   healthMayHaveChanged(): void {
     if (this.#gathering || !this.#started) return
     this.#gathering = true
@@ -233,16 +233,16 @@ class HeartbeatLoop {
     if (this.#closing.signal.aborted) end()
     const limit = this.#parts.clock
       .sleep(CALL_LIMIT_MS, call.signal)
-      .then((): BeatOutcome => ({ ok: false, code: 'timeout', sentence: 'the heartbeat did not end' }))
+      .then((): BeatOutcome => ({ ok: false, code: 'timeout', sentence: 'the heartbeat timed out' }))
     const sending = kind === 'start' ? sender.start?.(report, call.signal) : sender.beat(report, call.signal)
     try {
       return await Promise.race([sending ?? limit, limit])
     } catch {
-      // A mistake of ours in one sender: the others and its next try are not to suffer. What it threw may hold a secret.
+      // An internal error in one sender: the others and its next try are not to suffer. What it threw may hold a secret.
       return {
         ok: false,
         code: 'sender-failed',
-        sentence: `the ${sender.type} heartbeat failed by a mistake of its own`,
+        sentence: `the ${sender.type} heartbeat failed with an internal error`,
       }
     } finally {
       end()
@@ -259,16 +259,16 @@ const MAX_HOLD_MS = 300_000
 
 /** When one sender may send again. Times are of the monotonic clock, in milliseconds. */
 class Pace {
-  readonly #most: number
+  readonly #max: number
   #sentMs: readonly number[] = []
   #heldUntilMs = 0
 
-  constructor(most = MAX_PER_MINUTE) {
-    this.#most = most
+  constructor(max = MAX_PER_MINUTE) {
+    this.#max = max
   }
 
   sent(atMs: number): void {
-    this.#sentMs = [...this.#sentMs, atMs].slice(-this.#most)
+    this.#sentMs = [...this.#sentMs, atMs].slice(-this.#max)
   }
 
   /** The service said when it wants to hear of us again. */
@@ -278,7 +278,7 @@ class Pace {
 
   freeAtMs(nowMs: number): number {
     const [oldest] = this.#sentMs
-    const full = this.#sentMs.length === this.#most && oldest !== undefined
+    const full = this.#sentMs.length === this.#max && oldest !== undefined
     return Math.max(nowMs, this.#heldUntilMs, full ? oldest + MINUTE_MS : 0)
   }
 }

@@ -16,7 +16,7 @@ import { KeptStore } from './testing/kept-store.ts'
 const MINUTE = 60_000
 const HEALTHY: HealthProof = { well: true, early: false, reasons: [] }
 
-/** A watchdog as far as heartbeats go: it expects the other, and tells the other of itself. */
+/** A watchdog as far as heartbeats go: it expects those of the other, and sends it its own. */
 class Instance {
   readonly emitted: AlertUpdate[] = []
   readonly disk = new KeptStore()
@@ -45,7 +45,7 @@ class Instance {
     this.out.start()
   }
 
-  told(): string[] {
+  received(): string[] {
     return this.emitted.map(({ status, labels }) => `${status} ${labels.alertname} ${labels.heartbeat}`)
   }
 
@@ -77,38 +77,38 @@ function pair() {
 }
 
 describe('two that watch each other', () => {
-  test('are quiet while both are well', async () => {
+  test('are quiet while both are healthy', async () => {
     const { clock, a, b } = pair()
     await clock.pass(60 * MINUTE)
-    expect([a.told(), b.told()]).toEqual([[], []])
+    expect([a.received(), b.received()]).toEqual([[], []])
     expect(a.in.status()).toMatchObject([{ name: 'b', state: 'well', periodMs: MINUTE }])
     await Promise.all([a.die(), b.die()])
   })
 
-  test('the one that is left tells that the other fell silent', async () => {
+  test('the one that is left reports that the other is missing', async () => {
     const { clock, a, b } = pair()
     await clock.pass(10 * MINUTE)
     await b.die()
     await clock.pass(3 * MINUTE)
-    expect(a.told()).toEqual(['firing HeartbeatMissing b'])
-    expect(b.told()).toEqual([])
+    expect(a.received()).toEqual(['firing HeartbeatMissing b'])
+    expect(b.received()).toEqual([])
     await a.die()
   })
 
-  test('the illness of one is told by the other, and makes it not ill as well', async () => {
+  test('the illness of one is reported by the other, which stays healthy', async () => {
     const { clock, a, b } = pair()
     await clock.pass(10 * MINUTE)
     a.proof = { well: false, early: false, reasons: ['A critical alert has reached nobody for 11 min.'] }
     a.out.healthMayHaveChanged()
     await clock.pass(1_000)
-    expect(b.told()).toEqual(['firing HeartbeatIll a'])
+    expect(b.received()).toEqual(['firing HeartbeatIll a'])
     expect(b.emitted[0]?.annotations.description).toBe('a reports: A critical alert has reached nobody for 11 min.')
     await clock.pass(60 * MINUTE)
     a.proof = HEALTHY
     a.out.healthMayHaveChanged()
     await clock.pass(1_000)
-    expect(b.told()).toEqual(['firing HeartbeatIll a', 'resolved HeartbeatIll a'])
-    expect(a.told()).toEqual([])
+    expect(b.received()).toEqual(['firing HeartbeatIll a', 'resolved HeartbeatIll a'])
+    expect(a.received()).toEqual([])
     await Promise.all([a.die(), b.die()])
   })
 })

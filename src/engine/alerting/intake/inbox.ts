@@ -17,7 +17,7 @@ const MAX_SKIPPED = 100
 export class InboxSlice {
   readonly #clock: Clock
   readonly #skipped = new Set<number>()
-  /** After a mistake: so many rows, one a turn, to find the one that makes it. */
+  /** After an internal error: so many rows, one a turn, to find the one that causes it. */
   #singly = 0
   #at: number | undefined
 
@@ -47,7 +47,7 @@ export class InboxSlice {
   }
 
   /**
-   * After a turn that threw: `looking` for the row that makes the mistake, or which it was; that one is skipped until the
+   * After a turn that threw: `looking` for the row that causes the error, or which it was; that one is skipped until the
    * next start. Undefined where it is no row.
    */
   failed(): number | 'looking' | undefined {
@@ -64,25 +64,22 @@ export class InboxSlice {
 
 const STORY_LINES = 50
 
-/** Turns a row of the inbox into incidents and what is to be told of them, and removes it. */
+/** Turns a row of the inbox into incidents and their events, and removes it. */
 function takeRow(work: Work, row: InboxRow): void {
   const heardMs = Math.min(row.receivedMs, work.nowMs)
   for (const incoming of row.incoming) takeIncoming(work, incoming, heardMs)
   work.rows.removeInbox([row.id])
 }
 
-export function takeIncoming(work: Work, incoming: Incoming, heardMs: number): void {
+function takeIncoming(work: Work, incoming: Incoming, heardMs: number): void {
   const { rows } = work
   if (incoming.kind === 'note') {
     const { host, device } = incoming
-    const about = rows.ownIncidentsAbout({
-      ...(host === undefined ? {} : { host }),
-      ...(device === undefined ? {} : { device }),
-    })
+    const about = rows.ownIncidentsAbout({ host, device })
     for (const step of takeNote(incoming, about)) writeStep(work, step, heardMs)
     return
   }
-  if (incoming.source === 'drill') return work.after(() => work.hands.canaryReturned(incoming))
+  if (incoming.source === 'drill') return work.after(() => work.effects.canaryReturned(incoming))
   for (const step of stepsOf(work, incoming, heardMs)) writeStep(work, step, heardMs)
 }
 
@@ -100,7 +97,7 @@ function stepsOf(work: Work, heard: AlertUpdate, heardMs: number) {
   const known = {
     firing: rows.firingIncident(fingerprint),
     last: rows.lastIncident(fingerprint),
-    wasTold: () => {
+    wasNotified: () => {
       const key = eventKey({ ...update, id: 0 }, status, heardMs)
       return setup.routing.receivers.some((receiver) => rows.knowsEvent(receiver, key))
     },

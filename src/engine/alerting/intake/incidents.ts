@@ -1,15 +1,17 @@
 import { hasArrived } from '../../../core/alerts/delivery/chain.ts'
 import { hasRow, type IncidentStep, type Line, nextReminderMs } from '../../../core/alerts/incidents/incident.ts'
-import { muted, reviewed, tellable, whyMuted } from '../../../core/alerts/routing/muting.ts'
+import { muted, notifiable, reviewed, whyMuted } from '../../../core/alerts/routing/muting.ts'
 import { isQuiet } from '../../../core/alerts/routing/routing.ts'
 import type { Incident } from '../../../core/alerts/types.ts'
 import { announce, quietEndMs } from '../grouping/groups.ts'
 import { reviewNotificationsOf } from '../grouping/notifications.ts'
 import { addLines, type Work } from '../ledger.ts'
 
-const DISABLED: Line = { kind: 'muted', sentence: 'It is told to nobody: the configuration has switched it off.' }
+// Incidents are written here, and looked at again when a reminder is due or what mutes them has changed.
 
-/** Writes down what came of something for one incident, and puts on its way what is to be told of it. */
+const DISABLED: Line = { kind: 'muted', sentence: 'Nobody is notified: the alert is disabled in the configuration.' }
+
+/** Writes down what came of something for one incident, and puts its events on their way. */
 export function writeStep(work: Work, step: IncidentStep, atMs = work.nowMs): Incident {
   const fresh = !hasRow(step.incident)
   const cause = fresh ? work.muting.causeOf(work.rows, step.incident, work.nowMs) : undefined
@@ -23,11 +25,11 @@ export function writeStep(work: Work, step: IncidentStep, atMs = work.nowMs): In
     ...(off && fresh ? [DISABLED] : []),
   ]
   addLines(work, incident.id, lines, atMs)
-  const folded = work.muting.folds(incident)
+  const inhibitedOthers = work.muting.inhibits(incident)
   work.muting.note(incident)
-  lookAgain(work, incident, folded)
+  lookAgain(work, incident, inhibitedOthers)
   if (off) return incident
-  for (const kind of tellable(incident, step.events)) announce(work, incident, kind, atMs)
+  for (const kind of notifiable(incident, step.events)) announce(work, incident, kind, atMs)
   if (incident.status === 'resolved' && !fresh) reviewNotificationsOf(work, incident.id)
   return incident
 }
@@ -36,18 +38,18 @@ function isDisabled({ setup }: Work, { source, labels }: Incident): boolean {
   return source === 'own' && setup.policy.disabled.includes(labels.alertname ?? '')
 }
 
-/** A source that begins folds what fires already; one that ends gives back what it had folded. */
-function lookAgain(work: Work, incident: Incident, folded: boolean): void {
-  const folds = work.muting.folds(incident)
-  if (folds && !folded) work.after(() => work.hands.lookAgain('firing'))
-  if (incident.status === 'resolved' && work.rows.foldedInto(incident.id) > 0) {
-    work.after(() => work.hands.lookAgain('muted'))
+/** A source that begins inhibits what fires already; one that ends gives back what it had inhibited. */
+function lookAgain(work: Work, incident: Incident, inhibitedOthers: boolean): void {
+  const inhibits = work.muting.inhibits(incident)
+  if (inhibits && !inhibitedOthers) work.after(() => work.effects.lookAgain('firing'))
+  if (incident.status === 'resolved' && work.rows.countInhibitedBy(incident.id) > 0) {
+    work.after(() => work.effects.lookAgain('muted'))
   }
 }
 
 const MAX_REMINDED = 100
 
-/** Tells again what still fires and nobody has acknowledged. Answers whether more may be due. */
+/** Sends again what still fires and nobody has acknowledged. Answers whether more may be due. */
 export function remind(work: Work): boolean {
   const due = work.rows.remindersDue(work.nowMs, MAX_REMINDED)
   for (const incident of due) remindOf(work, incident)
@@ -67,18 +69,18 @@ function remindOf(work: Work, incident: Incident): void {
   }
   const nextMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)
   rows.updateIncident({ ...rest, remindAtMs: nextMs })
-  if (nextMs !== undefined && !isStillBeingTold(work, incident)) announce(work, incident, 'reminder', remindAtMs)
+  if (nextMs !== undefined && !isStillOnItsWay(work, incident)) announce(work, incident, 'reminder', remindAtMs)
 }
 
 /** Nobody is reminded of what has not reached anybody yet. */
-function isStillBeingTold({ rows }: Work, { id }: Incident): boolean {
+function isStillOnItsWay({ rows }: Work, { id }: Incident): boolean {
   return rows.openNotificationsOf(id).some((notification) => !rows.deliveriesOf(notification.id).some(hasArrived))
 }
 
 const SWEEP_PAGE = 100
 
 /**
- * Looks a page at a time at what is muted, after a silence or an incident that folds others has ended, or at all that
+ * Looks a page at a time at what is muted, after a silence or an incident that inhibits others has ended, or at all that
  * fires, after one has begun.
  */
 export class Sweep {

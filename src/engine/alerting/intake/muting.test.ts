@@ -6,7 +6,7 @@ const SILENCE = { matchers: ['host=pve1'], forMs: 2 * HOUR, by: 'anna', comment:
 const on = (host: string) => ({ labels: { host } })
 
 describe('a silence', () => {
-  test('mutes what comes, and what still fires at its end is told then', async () => {
+  test('mutes what comes, and what still fires at its end is sent then', async () => {
     const bench = await new AlertBench().start()
     expect(bench.path.silence(SILENCE)).toMatchObject({ ok: true, code: 'silenced', id: 1 })
     await bench.take(
@@ -19,22 +19,22 @@ describe('a silence', () => {
     expect(bench.channel('chat').alerts.map(({ labels }) => labels.host)).toEqual(['pve2'])
     expect(bench.incident('HostDown')).toMatchObject({ status: 'resolved', told: false })
     await bench.pass(HOUR + MINUTE)
-    expect(bench.channel('chat').told).toEqual(['firing Disk', 'firing Disk'])
+    expect(bench.channel('chat').received).toEqual(['firing Disk', 'firing Disk'])
     expect(bench.channel('chat').alerts.at(-1)?.labels.host).toBe('pve1')
     expect(bench.story('Disk')).toContain('fired: Disk fires')
     await bench.stop()
   })
 
-  test('mutes what fires already; that is told again when it ends', async () => {
+  test('mutes what fires already; that is sent again when it ends', async () => {
     const bench = await new AlertBench({ policy: { remindEveryMs: 30 * MINUTE } }).start()
     await bench.take(alertUpdate('HostDown', { ...on('pve1'), startsMs: bench.wallMs }))
     const { id = 0 } = bench.path.silence(SILENCE)
     await bench.pass(HOUR)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     expect(bench.incident('HostDown').muted).toMatchObject({ by: 'silence', id })
     expect(bench.path.endSilence(id, 'anna')).toMatchObject({ ok: true, code: 'silence-ended' })
     await bench.pass(MINUTE)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown', 'reminder HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown', 'reminder HostDown'])
     expect(bench.incident('HostDown').muted).toBeUndefined()
     expect(bench.path.endSilence(id, 'anna')).toMatchObject({ ok: false, code: 'unknown-silence' })
     await bench.stop()
@@ -45,23 +45,23 @@ describe('a silence', () => {
     await bench.take(alertUpdate('HostDown', on('pve1')))
     bench.path.silence(SILENCE)
     await bench.pass(MINUTE)
-    expect(bench.channel('chat').told).toEqual([])
+    expect(bench.channel('chat').received).toEqual([])
     await bench.pass(2 * HOUR)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 
-  test('keeps back even an emergency, and nothing of an end that was not told', async () => {
+  test('keeps back even an emergency, and nothing of an end that was not sent', async () => {
     const bench = await new AlertBench().start()
     bench.path.silence({ ...SILENCE, matchers: ['severity=emergency'] })
     await bench.take(alertUpdate('OutletNotOn', { severity: 'emergency' }))
     await bench.take(alertUpdate('OutletNotOn', { severity: 'emergency', status: 'resolved' }))
     await bench.pass(3 * HOUR)
-    expect(bench.channel('chat').told).toEqual([])
+    expect(bench.channel('chat').received).toEqual([])
     await bench.stop()
   })
 
-  test('outlives a restart, and what it muted is told though it ended meanwhile', async () => {
+  test('outlives a restart, and what it muted is sent though it ended meanwhile', async () => {
     const bench = await new AlertBench().start()
     bench.path.silence(SILENCE)
     await bench.take(alertUpdate('HostDown', on('pve1')))
@@ -69,7 +69,7 @@ describe('a silence', () => {
     await bench.pass(3 * HOUR)
     const next = await new AlertBench({ store: bench.store, clock: bench.clock }).start()
     await next.pass(MINUTE)
-    expect(next.channel('chat').told).toEqual(['firing HostDown'])
+    expect(next.channel('chat').received).toEqual(['firing HostDown'])
     await next.stop()
   })
 
@@ -114,23 +114,23 @@ describe('a dead host', () => {
   const guest = alertUpdate('GuestDown', { labels: { host: 'pve1', guest: '100' } })
   const service = alertUpdate('ServiceDown', { labels: { guest: '100' } })
 
-  test('folds its guests and their services, and counts them', async () => {
+  test('inhibits its guests and their services, and counts them', async () => {
     const bench = await new AlertBench({ policy }).start()
     await bench.take(alertUpdate('HostDown', on('pve1')), guest, service)
     await bench.pass(MINUTE)
     expect(bench.channel('chat').alerts).toMatchObject([{ labels: { alertname: 'HostDown' }, folded: 2 }])
     expect(bench.incident('ServiceDown').muted).toMatchObject({ by: 'inhibition', id: bench.incident('HostDown').id })
-    expect(bench.story('GuestDown')).toContain('muted: It is folded into another alert: HostDown fires.')
+    expect(bench.story('GuestDown')).toContain('muted: It is inhibited by another alert: HostDown fires.')
     await bench.stop()
   })
 
-  test('that is noticed after its guests, while they wait for their group, folds them too', async () => {
+  test('that is noticed after its guests, while they wait for their group, inhibits them too', async () => {
     const bench = await new AlertBench({ policy }).start()
     await bench.take(guest)
     await bench.pass(10_000)
     await bench.take(alertUpdate('HostDown', on('pve1')))
     await bench.pass(MINUTE)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 
@@ -141,24 +141,24 @@ describe('a dead host', () => {
     await bench.take(alertUpdate('Disk', { ...on('pve1'), status: 'resolved' }))
     await bench.take(alertUpdate('HostDown', { ...on('pve1'), status: 'resolved' }))
     await bench.pass(MINUTE)
-    expect(bench.channel('chat').told).toEqual(['firing HostDown', 'firing GuestDown', 'resolved HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown', 'firing GuestDown', 'resolved HostDown'])
     await bench.stop()
   })
 
-  test('folds what was told before: no reminder, but its end', async () => {
+  test('inhibits what was sent before: no reminder, but its end', async () => {
     const bench = await new AlertBench({ policy: { ...policy, remindEveryMs: HOUR } }).start()
     await bench.take({ ...guest, startsMs: bench.wallMs })
     await bench.pass(MINUTE)
     await bench.take(alertUpdate('HostDown', { ...on('pve1'), startsMs: bench.wallMs }))
     await bench.pass(100 * MINUTE)
-    expect(bench.channel('chat').told).toEqual(['firing GuestDown', 'firing HostDown', 'reminder HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing GuestDown', 'firing HostDown', 'reminder HostDown'])
     await bench.take({ ...guest, status: 'resolved' })
     await bench.pass(MINUTE)
-    expect(bench.channel('chat').told.at(-1)).toBe('resolved GuestDown')
+    expect(bench.channel('chat').received.at(-1)).toBe('resolved GuestDown')
     await bench.stop()
   })
 
-  test('folds no emergency and no other host', async () => {
+  test('inhibits no emergency and no other host', async () => {
     const bench = await new AlertBench({ policy }).start()
     await bench.take(
       alertUpdate('HostDown', on('pve1')),
@@ -166,7 +166,7 @@ describe('a dead host', () => {
       alertUpdate('Disk', on('pve2')),
     )
     await bench.pass(MINUTE)
-    expect([...bench.channel('chat').told].sort()).toEqual(['firing Disk', 'firing HostDown', 'firing OutletNotOn'])
+    expect([...bench.channel('chat').received].sort()).toEqual(['firing Disk', 'firing HostDown', 'firing OutletNotOn'])
     await bench.stop()
   })
 
@@ -178,7 +178,7 @@ describe('a dead host', () => {
     const bench = await new AlertBench({ policy: { inhibitions: circle } }).start()
     await bench.take(alertUpdate('A'), alertUpdate('B'))
     await bench.pass(HOUR)
-    expect(bench.channel('chat').told).toEqual(['firing A'])
+    expect(bench.channel('chat').received).toEqual(['firing A'])
     await bench.stop()
   })
 
@@ -189,7 +189,7 @@ describe('a dead host', () => {
     const next = await new AlertBench({ policy, store: bench.store, clock: bench.clock }).start()
     await next.take(guest)
     await next.pass(MINUTE)
-    expect(next.channel('chat').told).toEqual(['firing HostDown'])
+    expect(next.channel('chat').received).toEqual(['firing HostDown'])
     await next.stop()
   })
 })
@@ -200,12 +200,12 @@ describe('quiet hours', () => {
   const morning = 8 * HOUR + 40 * MINUTE
   const warning = { severity: 'warning' as const }
 
-  test('keep what is not critical for the morning, and tell it in one digest', async () => {
+  test('keep what is not critical for the morning, and send it in one digest', async () => {
     const bench = await new AlertBench({ policy: { quietHours: hours, groupBy: [] } }).start()
     await bench.take(alertUpdate('Disk', { ...warning, startsMs: bench.wallMs }), alertUpdate('HostDown'))
     await bench.pass(HOUR)
     await bench.take(alertUpdate('Backup', warning), alertUpdate('Disk', { ...warning, status: 'resolved' }))
-    expect(bench.channel('chat').told).toEqual(['firing HostDown'])
+    expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.pass(morning - HOUR)
     const digest = bench.channel('chat').taken.at(-1)
     expect(digest).toMatchObject({ kind: 'digest', alerts: [{ event: 'resolved' }, { event: 'firing' }] })
@@ -214,15 +214,15 @@ describe('quiet hours', () => {
     await bench.stop()
   })
 
-  test('do not hold back what gets critical, nor tell it as firing in the morning when it is over', async () => {
+  test('do not hold back what gets critical, nor send it as firing in the morning when it is over', async () => {
     const bench = await new AlertBench({ policy: { quietHours: hours } }).start()
     await bench.take(alertUpdate('Disk', warning))
     await bench.pass(HOUR)
     await bench.take(alertUpdate('Disk', { severity: 'critical' }))
     await bench.take(alertUpdate('Disk', { severity: 'critical', status: 'resolved' }))
-    expect(bench.channel('chat').told).toEqual(['escalated Disk', 'resolved Disk'])
+    expect(bench.channel('chat').received).toEqual(['escalated Disk', 'resolved Disk'])
     await bench.pass(morning)
-    expect(bench.channel('chat').told).toEqual(['escalated Disk', 'resolved Disk'])
+    expect(bench.channel('chat').received).toEqual(['escalated Disk', 'resolved Disk'])
     await bench.stop()
   })
 
@@ -231,7 +231,7 @@ describe('quiet hours', () => {
     const bench = await new AlertBench({ policy }).start()
     await bench.take(alertUpdate('Disk', { ...warning, startsMs: bench.wallMs }))
     await bench.pass(morning)
-    expect(bench.channel('chat').told).toEqual(['firing Disk'])
+    expect(bench.channel('chat').received).toEqual(['firing Disk'])
     await bench.stop()
   })
 
@@ -242,9 +242,9 @@ describe('quiet hours', () => {
     await bench.take(alertUpdate('Disk', warning))
     shift = 1_440 - 60
     await bench.pass(morning)
-    expect(bench.channel('chat').told).toEqual([])
+    expect(bench.channel('chat').received).toEqual([])
     await bench.pass(HOUR)
-    expect(bench.channel('chat').told).toEqual(['firing Disk'])
+    expect(bench.channel('chat').received).toEqual(['firing Disk'])
     await bench.stop()
   })
 })

@@ -1,20 +1,26 @@
 import type { NewIncident } from '../../../core/alerts/incidents/incident.ts'
 import type { MuteCause } from '../../../core/alerts/routing/muting.ts'
-import { foldedBy, foldsBy, type ReadSilence, readSilence, silenceOf } from '../../../core/alerts/routing/muting.ts'
+import {
+  type ReadSilence,
+  readSilence,
+  silenceOf,
+  sourceKeys,
+  targetKeys,
+} from '../../../core/alerts/routing/muting.ts'
 import type { Routing } from '../../../core/alerts/routing/routing.ts'
 import type { AlertSeverity, Incident } from '../../../core/alerts/types.ts'
 import type { AlertRows } from '../../../ports/alert-store.ts'
 
 const PAGE = 500
-/** Of folded into folded into ...; a longer chain is a circle. */
-const MAX_FOLDS = 8
+/** Of inhibited by one that is inhibited by ...; a longer chain is a circle. */
+const MAX_INHIBITION_DEPTH = 8
 /** Of many sources that agree any is as good as another. */
 const MAX_TRIED = 64
 
-type Firing = { readonly severity: AlertSeverity; readonly keys: readonly string[]; readonly foldedInto?: number }
+type Firing = { readonly severity: AlertSeverity; readonly keys: readonly string[]; readonly inhibitedBy?: number }
 
 /**
- * What mutes an alert: the silences, and the incidents that fire and fold others. Kept in memory by ids and keys only, and
+ * What mutes an alert: the silences, and the incidents that fire and inhibit others. Kept in memory by ids and keys only, and
  * read from disk again after a transaction that failed, or a new configuration.
  */
 export class Muting {
@@ -67,7 +73,7 @@ export class Muting {
     return [...before].some((id) => !this.#silenceIds.has(id))
   }
 
-  /** To be told of every incident that is written. */
+  /** To be called for every incident that is written. */
   note(incident: Incident): void {
     this.#touched = true
     this.#put(incident)
@@ -78,12 +84,12 @@ export class Muting {
     for (const key of known?.keys ?? []) this.#removeSource(key, incident.id)
     this.#firing.delete(incident.id)
     if (incident.status !== 'firing' || this.#routing === undefined) return
-    const keys = foldsBy(this.#routing, incident)
-    const foldedInto = incident.muted?.by === 'inhibition' ? incident.muted.id : undefined
+    const keys = sourceKeys(this.#routing, incident)
+    const inhibitedBy = incident.muted?.by === 'inhibition' ? incident.muted.id : undefined
     this.#firing.set(incident.id, {
       severity: incident.severity,
       keys,
-      foldedInto,
+      inhibitedBy,
     })
     for (const key of keys) {
       const ids = this.#sources.get(key)
@@ -92,8 +98,8 @@ export class Muting {
     }
   }
 
-  /** Whether an incident folds others while it fires. */
-  folds(incident: Incident): boolean {
+  /** Whether an incident inhibits others while it fires. */
+  inhibits(incident: Incident): boolean {
     return (this.#firing.get(incident.id)?.keys.length ?? 0) > 0
   }
 
@@ -111,12 +117,12 @@ export class Muting {
     return counts
   }
 
-  /** The incident that it is folded into: the one that is told, at the end of the chain. */
+  /** The incident that it is inhibited by: the one that is sent, at the end of the chain. */
   #sourceOf(incident: Incident | NewIncident): number | undefined {
     if (this.#routing === undefined) return undefined
     const own = 'id' in incident ? incident.id : undefined
     let found: number | undefined
-    for (const key of foldedBy(this.#routing, incident)) {
+    for (const key of targetKeys(this.#routing, incident)) {
       let tries = 0
       for (const source of this.#sources.get(key) ?? []) {
         tries += 1
@@ -133,8 +139,8 @@ export class Muting {
 
   #rootOf(source: number, own: number | undefined): number | undefined {
     let at = source
-    for (let steps = 0; steps < MAX_FOLDS; steps += 1) {
-      const next = this.#firing.get(at)?.foldedInto
+    for (let steps = 0; steps < MAX_INHIBITION_DEPTH; steps += 1) {
+      const next = this.#firing.get(at)?.inhibitedBy
       if (next === undefined || !this.#firing.has(next)) return at
       if (next === own) return undefined
       at = next

@@ -75,16 +75,16 @@ describe('what the alert path notices about itself', () => {
     await bench.stop()
   })
 
-  test('and that its uplink is down is told by what needs none, at once, and to the others later', async () => {
+  test('and that its uplink is down is reported by what needs none, at once, and to the others later', async () => {
     const bench = await new AlertBench({ policy: POLICY }).start()
     for (const name of ['chat', 'mail']) bench.channel(name).answer = () => refusedWith('unreachable')
     await bench.take(UPLINK)
-    expect(bench.channel('siren').told).toEqual(['firing WatchdogUplinkDown'])
+    expect(bench.channel('siren').received).toEqual(['firing WatchdogUplinkDown'])
     await bench.take({ ...UPLINK, status: 'resolved' })
     for (const name of ['chat', 'mail']) bench.channel(name).answer = () => undefined
     await bench.pass(HOUR)
-    expect(bench.channel('siren').told).toEqual(['firing WatchdogUplinkDown', 'resolved WatchdogUplinkDown'])
-    expect(bench.channel('chat').told).toEqual(['resolved WatchdogUplinkDown'])
+    expect(bench.channel('siren').received).toEqual(['firing WatchdogUplinkDown', 'resolved WatchdogUplinkDown'])
+    expect(bench.channel('chat').received).toEqual(['resolved WatchdogUplinkDown'])
     await bench.stop()
   })
 })

@@ -4,6 +4,8 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { SendOutcome } from '../../../ports/notifier.ts'
 import type { AlertObservation } from '../parts.ts'
 
+// What real deliveries show of the channels and the uplink, and how that is reported.
+
 /** How a channel has fared: kept on disk, so that a restart neither forgets a failure nor the patience it was asked for. */
 export type ChannelHealth = {
   readonly failures: number
@@ -12,13 +14,13 @@ export type ChannelHealth = {
   readonly lastError?: { readonly code: string; readonly sentence: string }
   /** Wall clock; it is left alone until then. */
   readonly pausedUntilMs?: number
-  /** It was told that the channel fails. */
+  /** It was reported that the channel fails. */
   readonly told?: boolean
 }
 
 export const UNTRIED: ChannelHealth = { failures: 0 }
 
-/** A channel that has failed for so long is told. */
+/** A channel that has failed for so long is reported. */
 export const FAILING_MS = 900_000
 
 /** Failures that are the message's, not the channel's. */
@@ -34,7 +36,7 @@ export function afterOutcome(
 ): Fared {
   if (outcome.ok) {
     const { lastError } = before
-    const health = { failures: 0, lastDeliveredMs: nowMs, ...(lastError === undefined ? {} : { lastError }) }
+    const health = { failures: 0, lastDeliveredMs: nowMs, lastError }
     if (before.told !== true) return { health }
     return { health, observation: { code: 'channel-works', channel, sentence: `The channel ${channel} works again.` } }
   }
@@ -46,23 +48,23 @@ export function afterOutcome(
     ...before,
     failures,
     lastError: { code, sentence },
-    ...(failingSinceMs === undefined ? {} : { failingSinceMs }),
+    failingSinceMs,
     ...(pauseMs > 0 ? { pausedUntilMs: nowMs + pauseMs } : {}),
     ...(isLong ? { told: true } : {}),
   }
   if (!isLong || before.told === true) return { health }
   return {
     health,
-    observation: { code: 'channel-failing', channel, sentence: `The channel ${channel} fails: ${sentence}` },
+    observation: { code: 'channel-failing', channel, sentence: `The channel ${channel} is failing: ${sentence}` },
   }
 }
 
 /** What an earlier process kept; anything else counts as untried. A pause from a clock that stood wrong is cut short. */
-export function keptHealth(value: unknown, nowMs: number, longestPauseMs: number): ChannelHealth {
+export function keptHealth(value: unknown, nowMs: number, maxPauseMs: number): ChannelHealth {
   if (typeof value !== 'object' || value === null) return UNTRIED
   const { failures, failingSinceMs, lastDeliveredMs, lastError, pausedUntilMs, told } = value as Partial<ChannelHealth>
   if (typeof failures !== 'number') return UNTRIED
-  const paused = typeof pausedUntilMs === 'number' && pausedUntilMs - nowMs <= longestPauseMs
+  const paused = typeof pausedUntilMs === 'number' && pausedUntilMs - nowMs <= maxPauseMs
   return {
     failures,
     ...(typeof failingSinceMs === 'number' ? { failingSinceMs } : {}),
@@ -75,7 +77,7 @@ export function keptHealth(value: unknown, nowMs: number, longestPauseMs: number
 
 /** Nothing has got out for so long. */
 const UPLINK_DOWN_MS = 60_000
-/** A try that is older than this tells nothing of now; longer than the longest wait between two tries. */
+/** A try that is older than this says nothing of now; longer than the longest wait between two tries. */
 const RECENT_MS = 1_200_000
 const UNREACHED: readonly string[] = ['unreachable', 'timeout']
 
@@ -87,10 +89,10 @@ type Tried = { readonly atMs: number; readonly failingSinceMs: number | undefine
  */
 export class Uplink {
   readonly #channels = new Map<string, Tried>()
-  /** After a start nobody knows what an earlier process has told. */
+  /** After a start nobody knows what an earlier process has reported. */
   #down: boolean | undefined
 
-  /** What came of a try; answers what is to be told of it. */
+  /** What came of a try; answers what is to be reported of it. */
   note(channel: ChannelPolicy, outcome: SendOutcome, nowMs: number): AlertObservation | undefined {
     if (channel.local) return undefined
     const unreached = !outcome.ok && UNREACHED.includes(outcome.code)
@@ -103,17 +105,17 @@ export class Uplink {
       return { code: 'uplink-back', sentence: `The uplink works again: ${channel.name} could be reached.` }
     }
     if (this.#down === true) return undefined
-    const silent = recent.every(
+    const unreachable = recent.every(
       ([, { failingSinceMs: sinceMs }]) => sinceMs !== undefined && nowMs - sinceMs >= UPLINK_DOWN_MS,
     )
-    if (!silent) return undefined
+    if (!unreachable) return undefined
     this.#down = true
     const names = list(recent.map(([name]) => name))
-    const sentence = `Nothing gets out: ${names} cannot be reached. What is to be told waits until that is over.`
+    const sentence = `No message can leave the site: ${names} cannot be reached. Messages are queued until the uplink is back.`
     return { code: 'uplink-down', sentence }
   }
 
-  /** A channel that is configured no more tells nothing. */
+  /** A channel that is configured no more says nothing. */
   forget(isThere: (channel: string) => boolean): void {
     for (const name of this.#channels.keys()) if (!isThere(name)) this.#channels.delete(name)
   }
@@ -128,7 +130,7 @@ const DEAD_LETTER_EVERY_MS = 3_600_000
 export class Observer {
   readonly #clock: Clock
   readonly #onObserved: (observation: AlertObservation) => void
-  readonly #told = new Map<string, number>()
+  readonly #reportedMs = new Map<string, number>()
 
   constructor(clock: Clock, onObserved: (observation: AlertObservation) => void) {
     this.#clock = clock
@@ -138,11 +140,11 @@ export class Observer {
   readonly observe = (observation: AlertObservation): void => {
     const { code, channel = '' } = observation
     const nowMs = this.#clock.now().monoMs
-    if (code === 'dead-letter-gone') this.#told.delete(channel)
+    if (code === 'dead-letter-gone') this.#reportedMs.delete(channel)
     else if (code === 'dead-letter') {
-      const before = this.#told.get(channel)
+      const before = this.#reportedMs.get(channel)
       if (before !== undefined && nowMs - before < DEAD_LETTER_EVERY_MS) return
-      this.#told.set(channel, nowMs)
+      this.#reportedMs.set(channel, nowMs)
     }
     this.#onObserved(observation)
   }

@@ -45,8 +45,12 @@ describe('a drill', () => {
       refusedWith('credentials-refused', { advice: 'never', sentence: 'it answered 401' })
     const report = await over(bench, bench.path.drill(undefined), 3 * MINUTE)
     expect(report.legs).toMatchObject([
-      { channel: 'alertmanager', ok: false, sentence: 'It was taken and did not come back by the hook within 120 s.' },
-      { channel: 'chat', ok: false, sentence: 'It was taken, but it is not there when looked for.' },
+      {
+        channel: 'alertmanager',
+        ok: false,
+        sentence: 'It was accepted but did not come back through the hook within 120 s.',
+      },
+      { channel: 'chat', ok: false, sentence: 'It was accepted but cannot be found in the channel.' },
       { channel: 'mail', ok: false, sentence: 'it answered 401' },
     ])
     expect(bench.observed.at(-1)).toMatchObject({
@@ -115,7 +119,7 @@ describe('a drill', () => {
 })
 
 describe('drills at their times', () => {
-  test('come every period, which a restart does not begin anew', async () => {
+  test('come every period, which a restart does not reset', async () => {
     const bench = await new AlertBench({ drill: DAILY }).start()
     await bench.pass(23 * HOUR)
     expect(bench.channel('chat').taken).toHaveLength(0)
@@ -167,7 +171,7 @@ describe('drills at their times', () => {
     await bench.stop()
   })
 
-  test('tell that they passed once they had failed', async () => {
+  test('report that they passed once they had failed', async () => {
     const bench = await new AlertBench({ drill: DAILY }).start()
     const codes = () => bench.observed.filter(({ code }) => code.startsWith('drill')).map(({ code }) => code)
     await bench.pass(49 * HOUR)

@@ -172,11 +172,11 @@ export class Drills {
 function failureOf({ legs }: DrillReport): string {
   const failed = legs.filter(({ ok }) => !ok)
   if (failed.length === 0) return 'The drill reached nobody: there is no channel.'
-  return `The drill did not come through: ${failed.map(({ channel, sentence }) => `${channel}: ${sentence}`).join(' ')}`
+  return `The drill failed: ${failed.map(({ channel, sentence }) => `${channel}: ${sentence}`).join(' ')}`
 }
 
 function passedBy({ legs }: DrillReport): string {
-  return `The drill came through on ${list(legs.map(({ channel }) => channel))}.`
+  return `The drill passed on ${list(legs.map(({ channel }) => channel))}.`
 }
 
 function keptOf(value: unknown): Kept {
@@ -234,7 +234,7 @@ export class Canaries {
       const { note } = sent.outcome
       if (returned === undefined) return withNote(proved(channel, sent.found, accepted), note)
       if (await returned.promise) return withNote(back(channel, this.#took(begunMs)), note)
-      const sentence = `It was taken and did not come back by the hook within ${RETURN_MS / 1000} s.`
+      const sentence = `It was accepted but did not come back through the hook within ${RETURN_MS / 1000} s.`
       return { channel, ok: false, sentence }
     } finally {
       returned?.forget()
@@ -274,10 +274,12 @@ export class Canaries {
         notBeforeMs: this.#parts.clock.now().monoMs + inMs,
         run: async (line) => resolve(await sendAndLook(message, line)),
         cancel: () =>
-          resolve('It was given up: the watchdog stops, or the channel was taken out of the configuration.'),
+          resolve(
+            'Sending was cancelled: the watchdog is stopping, or the channel was removed from the configuration.',
+          ),
       })
       if (given === undefined) resolve(`There is no channel ${channel}.`)
-      else if (!given) resolve(`Too much waits for ${channel} already.`)
+      else if (!given) resolve(`Too many messages are already waiting for ${channel}.`)
     })
   }
 
@@ -292,14 +294,14 @@ async function sendAndLook(message: Message, line: Line): Promise<Sent> {
   return { outcome, found: ref === undefined ? undefined : await line.readBack?.(ref) }
 }
 
-/** It works, but not wholly: who tries it wants to know. */
+/** It works, but only in part: who tries it wants to know. */
 function withNote(leg: LegResult, note: string | undefined): LegResult {
   return note === undefined ? leg : { ...leg, sentence: `${leg.sentence} But ${note}.` }
 }
 
 function proved(channel: string, found: ReadBack | undefined, latencyMs: number): LegResult {
   if (found?.ok === true && !found.found) {
-    return { channel, ok: false, latencyMs, sentence: 'It was taken, but it is not there when looked for.' }
+    return { channel, ok: false, latencyMs, sentence: 'It was accepted but cannot be found in the channel.' }
   }
   if (found?.ok === true) {
     return {
@@ -311,7 +313,13 @@ function proved(channel: string, found: ReadBack | undefined, latencyMs: number)
     }
   }
   const unseen = found === undefined ? '' : ` ${found.sentence}`
-  return { channel, ok: true, proof: 'accepted', latencyMs, sentence: `It was taken after ${latencyMs} ms.${unseen}` }
+  return {
+    channel,
+    ok: true,
+    proof: 'accepted',
+    latencyMs,
+    sentence: `It was accepted after ${latencyMs} ms.${unseen}`,
+  }
 }
 
 function back(channel: string, latencyMs: number): LegResult {
@@ -320,6 +328,6 @@ function back(channel: string, latencyMs: number): LegResult {
     ok: true,
     proof: 'returned',
     latencyMs,
-    sentence: `It came back by the hook after ${latencyMs} ms.`,
+    sentence: `It came back through the hook after ${latencyMs} ms.`,
   }
 }

@@ -15,7 +15,7 @@ export class FakeSender implements HeartbeatSender {
   readonly said: Said[] = []
   readonly #clock: ManualClock
   under = 0
-  most = 0
+  max = 0
   answer: (report: HeartbeatReport, signal: AbortSignal) => Promise<BeatOutcome> = async () => ({ ok: true })
 
   constructor(name: string, clock: ManualClock) {
@@ -35,7 +35,7 @@ export class FakeSender implements HeartbeatSender {
     const { well, reasons } = report
     this.said.push({ kind, well, reasons, atMs: this.#clock.now().monoMs })
     this.under += 1
-    this.most = Math.max(this.most, this.under)
+    this.max = Math.max(this.max, this.under)
     try {
       return await this.answer(report, signal)
     } finally {

@@ -9,7 +9,7 @@ import { KeptStore } from './kept-store.ts'
 
 const HEALTHY = { well: true, reasons: [] }
 
-/** A clock whose wall clock can be set, and whose machine can boot anew. */
+/** A clock whose wall clock can be set, and whose machine can boot again. */
 export class SettableClock extends ManualClock {
   aheadMs = 0
   boot = 'boot'
@@ -20,7 +20,7 @@ export class SettableClock extends ManualClock {
   }
 }
 
-/** A dead man's switch in virtual time, with what it wrote and what it told. */
+/** A dead man's switch in virtual time, with what it wrote and what it reported. */
 export class Watch {
   readonly clock = new SettableClock()
   readonly disk = new KeptStore()
@@ -54,7 +54,7 @@ export class Watch {
     return this.switch.take(name, beat, this.clock.now().wallMs)
   }
 
-  told(): string[] {
+  received(): string[] {
     return this.emitted.map(({ status, labels }) => `${status} ${labels.alertname} ${labels.heartbeat}`)
   }
 
