@@ -1,0 +1,93 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { DatabaseSync } from 'node:sqlite'
+import { gunzipSync } from 'node:zlib'
+import { expect, onTestFinished, test } from 'vitest'
+import { openStore } from './open.ts'
+import { atOf, removeDirectory, temporaryDirectory } from './samples.ts'
+import { stateFile } from './state-directory.ts'
+
+const ALL = { limit: 1_000 }
+const NODES = ['pve1', 'pve2', 'pve3', 'pve4'].map((node) => ({ cluster: 'main', node }))
+
+function query(file: string, sql: string) {
+  const database = new DatabaseSync(file)
+  try {
+    return database.prepare(sql).all()
+  } finally {
+    database.close()
+  }
+}
+
+/** Opens a copy. `stored`: the core's rows as the released version wrote them. */
+function openReleased(name: string) {
+  const directory = temporaryDirectory()
+  onTestFinished(() => removeDirectory(directory))
+  const file = stateFile(directory)
+  const fixture = new URL(`../../test/fixtures/state/schema-3/state-${name}.db.gz`, import.meta.url)
+  writeFileSync(file, gunzipSync(readFileSync(fixture)))
+  const stored = query(file, 'select collection, key, value from entity')
+  const opening = openStore({ directory, now: () => atOf(0) })
+  if (!opening.ok) throw new Error(opening.sentence)
+  onTestFinished(() => opening.store.close())
+  return { ...opening, stored }
+}
+
+test.each([
+  ['cycling', { entities: 34, events: 269, incidents: 32, timeline: 161, deliveries: 65, reboots: 4 }],
+  ['power-failure', { entities: 27, events: 232, incidents: 24, timeline: 111, deliveries: 42, reboots: 1 }],
+])('the state "%s" of schema 3 opens whole: no row is set aside', (name, counts) => {
+  const { store, found, stored } = openReleased(name)
+  expect(found).toEqual({ created: false, unreadable: [] })
+
+  const snapshot = store.load()
+  expect(stored).toHaveLength(counts.entities)
+  for (const { collection, key, value } of stored) {
+    expect(snapshot).toHaveProperty([String(collection), String(key)], JSON.parse(String(value)))
+  }
+  expect(store.events(ALL)).toHaveProperty('events.length', counts.events)
+  expect(NODES.map((node) => store.tails.seen(node))).toMatchObject(NODES)
+  expect(NODES.flatMap((node) => store.tails.judged(node, ALL.limit))).toHaveLength(counts.reboots)
+
+  // Rows of the alert path are set aside only when a transaction reads them.
+  const read = store.alerts.transact((rows) => {
+    const incidents = store.alerts.listIncidents(ALL)
+    expect(incidents).toHaveLength(counts.incidents)
+    expect(incidents.flatMap(({ id }) => rows.timeline(id, ALL.limit))).toHaveLength(counts.timeline)
+    expect(store.alerts.listDeliveries({ ...ALL, states: ['delivered', 'merged'] })).toHaveLength(counts.deliveries)
+    expect(rows.messageOf('discord', 10)?.incidents).toContain(10)
+    expect(rows.kept('channel')).toMatchObject([['discord', { failures: 0 }]])
+    expect(rows.kept('drill')).toEqual([['state', { dueMs: expect.any(Number) }]])
+  })
+  expect(read.ok).toBe(true)
+
+  store.close()
+  expect(query(store.file, 'select * from quarantine')).toEqual([])
+})
+
+test('a state of schema 3 keeps its unfinished power cycle and the alerts that fire', () => {
+  const { store } = openReleased('cycling')
+  expect(store.load()).toMatchObject({
+    intents: { 'plan-55': { kind: 'cycle', target: 'pve3', legs: [{ ref: { device: 'strip', outlet: '2' } }] } },
+    commands: { 'cmd-63': { intent: 'plan-55', op: 'disarm' } },
+    pins: { strip: { model: 'HS300(US)' } },
+    powerOutages: { 'outage-14': { phase: 'returning' } },
+  })
+  expect(store.alerts.listIncidents({ ...ALL, status: 'firing' })).toMatchObject([
+    { labels: { alertname: 'PowerReturnStuck' }, told: true },
+    { labels: { alertname: 'ProxmoxPowerCycle', host: 'pve3' }, told: true },
+    { labels: { alertname: 'PveGuestNotBackedUp' }, told: true },
+  ])
+})
+
+test('a state of schema 3 keeps its power failure, and the requests that leave the nodes off', () => {
+  const { store } = openReleased('power-failure')
+  const { upsUnits, powerOutages, claims } = store.load()
+  expect(upsUnits.ups).toMatchObject({ supply: 'battery', low: true })
+  expect(powerOutages['outage-14']).toMatchObject({
+    phase: 'on-battery',
+    hosts: Object.fromEntries(NODES.map(({ node }) => [node, { step: 'off' }])),
+  })
+  expect(Object.values(claims)).toMatchObject(NODES.map(({ node }) => ({ target: node, goal: 'hands-off' })))
+  const firing = store.alerts.listIncidents({ ...ALL, status: 'firing' })
+  expect(firing.map(({ labels }) => labels.alertname)).toEqual(['UpsLowBattery', 'UpsOnBattery', 'PveGuestNotBackedUp'])
+})
