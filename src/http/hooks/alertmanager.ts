@@ -1,7 +1,7 @@
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import type { AlertUpdate, Labels } from '../../core/alerts/types.ts'
 import { isRecord } from '../../core/json.ts'
-import { type Result } from '../../core/result.ts'
+import type { Result } from '../../core/result.ts'
 import {
   bounded,
   boundedExtra,

@@ -1,7 +1,6 @@
-import type { Message } from '../../../ports/notifier.ts'
 import { spell } from '../../phrase.ts'
 import { descriptionOf, loudest, summaryOf } from '../incidents/incident.ts'
-import type { MessageAlert } from '../message.ts'
+import type { Message, MessageAlert } from '../message.ts'
 import type { AlertEventKind, Delivery, Incident, TimelineEntry, TimelineKind } from '../types.ts'
 
 /** One incident in a message, and what happened to it. */
