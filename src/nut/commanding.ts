@@ -1,7 +1,7 @@
 import type { Clock } from '../ports/clock.ts'
 import type { UpsAnswer } from '../ports/ups.ts'
 import { NutConnection } from './connection.ts'
-import type { NutOutcome } from './outcome.ts'
+import type { NutOutcome } from './protocol.ts'
 import type { NutUnit } from './settings.ts'
 
 const TRACK_EVERY_MS = 500

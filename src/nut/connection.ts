@@ -1,10 +1,9 @@
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
+import { failure } from '../core/result.ts'
 import { loadPin } from '../tls/pinning.ts'
-import { Lines } from './lines.ts'
-import { errorOf, failed, type NutOutcome } from './outcome.ts'
+import { errorOf, Lines, lineOf, type NutOutcome, wordsOf } from './protocol.ts'
 import { type NutUnit, serverOf } from './settings.ts'
-import { lineOf, wordsOf } from './words.ts'
 
 const MAX_ROWS = 10_000
 
@@ -35,7 +34,7 @@ export class NutConnection {
   static async open(unit: NutUnit, timeoutMs: number): Promise<NutOutcome<NutConnection>> {
     const server = serverOf(unit)
     const socket = await connected(unit, timeoutMs)
-    if (typeof socket === 'string') return failed('unreachable', `upsd at ${server} ${socket}.`)
+    if (typeof socket === 'string') return failure('unreachable', `upsd at ${server} ${socket}.`)
     const connection = new NutConnection(socket, server, timeoutMs)
     const begun = await connection.#begin(unit)
     if (begun.ok) return { ok: true, value: connection }
@@ -59,7 +58,7 @@ export class NutConnection {
   }
 
   close(): void {
-    this.#end(failed('unreachable', `The connection to upsd at ${this.server} was closed.`))
+    this.#end(failure('unreachable', `The connection to upsd at ${this.server} was closed.`))
   }
 
   #enqueue(words: readonly string[], isList: boolean): Promise<NutOutcome<readonly (readonly string[])[]>> {
@@ -72,7 +71,7 @@ export class NutConnection {
     if (this.#ended !== undefined) return Promise.resolve(this.#ended)
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
-        this.#end(failed('timeout', `upsd at ${this.server} did not answer ${words[0]} in time.`))
+        this.#end(failure('timeout', `upsd at ${this.server} did not answer ${words[0]} in time.`))
       }, this.#timeoutMs)
       const end: Waiting['end'] = (outcome) => {
         clearTimeout(timer)
@@ -94,7 +93,7 @@ export class NutConnection {
     try {
       password = unit.password.reveal()
     } catch {
-      return failed('access-denied', `The password for upsd at ${this.server} cannot be had.`)
+      return failure('access-denied', `The password for upsd at ${this.server} cannot be had.`)
     }
     const user = await this.ask('USERNAME', unit.username)
     const said = user.ok ? await this.ask('PASSWORD', password) : user
@@ -103,7 +102,7 @@ export class NutConnection {
 
   async #secure({ tls, host }: NutUnit): Promise<NutOutcome<void>> {
     const loaded = loadPin(tls ?? { verify: false })
-    if (!loaded.ok) return failed('tls', `upsd at ${this.server} cannot be checked: ${loaded.sentence}.`)
+    if (!loaded.ok) return failure('tls', `upsd at ${this.server} cannot be checked: ${loaded.sentence}.`)
     const started = await this.ask('STARTTLS')
     if (!started.ok) return started
     const plain = this.#socket
@@ -117,10 +116,10 @@ export class NutConnection {
         if (!outcome.ok) this.#end(outcome)
         resolve(outcome)
       }
-      socket.once('error', (error) => end(failed('tls', `upsd at ${this.server}: ${error.message}.`)))
+      socket.once('error', (error) => end(failure('tls', `upsd at ${this.server}: ${error.message}.`)))
       socket.once('secureConnect', () => {
         const refusal = pin.refusal(socket)
-        if (refusal !== undefined) return end(failed('tls', `upsd at ${this.server} is not trusted: ${refusal}.`))
+        if (refusal !== undefined) return end(failure('tls', `upsd at ${this.server} is not trusted: ${refusal}.`))
         socket.removeAllListeners('error')
         // What came in plain behind the answer is nobody's word.
         this.#lines = new Lines()
@@ -134,8 +133,8 @@ export class NutConnection {
   #listen(socket: Socket): void {
     socket.setEncoding('utf8')
     socket.on('data', (chunk) => this.#take(String(chunk)))
-    socket.on('error', (error) => this.#end(failed('unreachable', `upsd at ${this.server}: ${error.message}.`)))
-    socket.on('close', () => this.#end(failed('unreachable', `upsd at ${this.server} closed the connection.`)))
+    socket.on('error', (error) => this.#end(failure('unreachable', `upsd at ${this.server}: ${error.message}.`)))
+    socket.on('close', () => this.#end(failure('unreachable', `upsd at ${this.server} closed the connection.`)))
   }
 
   #take(chunk: string): void {
@@ -158,7 +157,7 @@ export class NutConnection {
   }
 
   #broken(): void {
-    this.#end(failed('broken', `What answers at ${this.server} is no upsd.`))
+    this.#end(failure('broken', `What answers at ${this.server} is no upsd.`))
   }
 
   #end(why: NutOutcome<never>): void {

@@ -1,5 +1,5 @@
 import type { UpsHearing, UpsReading } from '../core/ups/battery/reading.ts'
-import type { NutFailure } from './outcome.ts'
+import type { NutFailure } from './protocol.ts'
 
 /** The variables of one UPS by their names, such as `ups.status`. */
 export type NutVariables = Readonly<Record<string, string>>

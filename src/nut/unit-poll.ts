@@ -1,7 +1,8 @@
+import { failure } from '../core/result.ts'
 import type { UpsReading } from '../core/ups/battery/reading.ts'
 import type { Clock } from '../ports/clock.ts'
 import { NutConnection } from './connection.ts'
-import { failed, type NutOutcome } from './outcome.ts'
+import type { NutOutcome } from './protocol.ts'
 import { hearingOf, type NutVariables, readingOf } from './reading.ts'
 import type { NutUnit } from './settings.ts'
 
@@ -33,7 +34,7 @@ export class UnitPoll {
   #number = 0
   #failures = 0
   #failedUntilMs = Number.NEGATIVE_INFINITY
-  #lastFailure: NutOutcome<never> = failed('unreachable', 'It was not asked yet.')
+  #lastFailure: NutOutcome<never> = failure('unreachable', 'It was not asked yet.')
 
   constructor(unit: NutUnit, parts: PollParts) {
     this.unit = unit

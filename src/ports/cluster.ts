@@ -1,3 +1,4 @@
+import type { ClusterAction } from '../core/cluster/actions.ts'
 import type { GuestLook } from '../core/cluster/missed-starts.ts'
 import type { ApiFailure, ClusterViews, Section } from '../core/cluster/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
@@ -34,23 +35,8 @@ export type HistoryQuery = {
 
 export type TaskEnd = { readonly upid: string; readonly exitStatus: string; readonly ok: boolean }
 
-/** What a plan for a power failure asks of a cluster. */
-export type PowerAction =
-  /** A clean shutdown, and a hard stop after `timeoutS`, or at once. Ends with its task. `guest`: `qemu/100`. */
-  | {
-      readonly do: 'stop-guest'
-      readonly node: string
-      readonly guest: string
-      readonly timeoutS: number
-      readonly force?: boolean
-    }
-  | { readonly do: 'shutdown-node'; readonly node: string }
-  /** By a magic packet of another node. */
-  | { readonly do: 'wake-node'; readonly node: string }
-  /** `sid`: `vm:100`. */
-  | { readonly do: 'ha-state'; readonly sid: string; readonly state: string }
-  | { readonly do: 'ceph-flag'; readonly flag: string; readonly set: boolean }
-  | { readonly do: 'replicate'; readonly node: string; readonly job: string }
+/** With the end of its task where the action is waited for: starting and stopping a guest. */
+export type ActOutcome = ApiOutcome<TaskEnd | undefined>
 
 export type CallStat = {
   readonly endpoint: string
@@ -92,9 +78,8 @@ export interface ClusterWatch {
 
   /** Asked at this moment: settings of a guest, and what ran on its node since then, in seconds of the node's clock. */
   lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<GuestLook>>
-  startGuest(guest: string, node: string, signal?: AbortSignal): Promise<ApiOutcome<TaskEnd>>
-  disarmHa(mode: 'freeze' | 'ignore', signal?: AbortSignal): Promise<ApiOutcome<void>>
-  armHa(signal?: AbortSignal): Promise<ApiOutcome<void>>
-  actOnPower(action: PowerAction, signal?: AbortSignal): Promise<ApiOutcome<TaskEnd | undefined>>
+
+  /** Carries out an action through the API. One of several calls stops at the first that fails. */
+  act(action: ClusterAction, signal?: AbortSignal): Promise<ActOutcome>
   close(): Promise<void>
 }

@@ -1,4 +1,4 @@
-import type { ActionResult, PlanAction } from '../core/ups/actions.ts'
+import type { ActionResult, PlanAction } from '../core/cluster/actions.ts'
 import type { UpsReading } from '../core/ups/battery/reading.ts'
 
 export type UpsAnswer = { readonly ok: boolean; readonly code: string; readonly sentence: string }

@@ -29,6 +29,3 @@ export type ProxmoxSettings = {
   /** For one call, from its start to the last byte. */
   readonly timeoutMs: number
 }
-
-export const DEFAULT_POLL_MS = 15_000
-export const DEFAULT_TIMEOUT_MS = 10_000

@@ -3,12 +3,12 @@ import { selfSigned } from '../../test/sockets/certificate.ts'
 import { Disclosed } from '../config/secret.ts'
 import { ManualClock } from '../engine/testing/manual-clock.ts'
 import type { ClusterWatch } from '../ports/cluster.ts'
-import { DEFAULT_POLL_MS } from './settings.ts'
 import { pveNode, statusOf } from './testing/pve-node.ts'
 import { type Answer, PveServer, type Script } from './testing/pve-server.ts'
 import { recorded, recordedText } from './testing/recorded.ts'
 import { watchCluster } from './watch.ts'
 
+const POLL_MS = 15_000
 const key = selfSigned('pve')
 const HANGS: Answer = { after: new Promise(() => {}) }
 const NODES = ['pve1', 'pve2', 'pve3']
@@ -31,7 +31,7 @@ async function site(scripts: readonly Script[], nodes: readonly (string | undefi
       endpoints: servers.map(({ url }, i) => ({ url, ...(nodes[i] === undefined ? {} : { node: nodes[i] }) })),
       auth: { kind: 'token', id: 'watchdog@pve!eyes', secret: new Disclosed(SECRET) },
       tls: { verify: false },
-      pollMs: DEFAULT_POLL_MS,
+      pollMs: POLL_MS,
       timeoutMs: 10_000,
     },
     { clock, random: () => 0.5 },
@@ -129,7 +129,7 @@ describe('one that answers nothing', () => {
       const { views } = each.watch.views()
       for (const node of ['pve1', 'pve2']) {
         for (const section of ['status', 'resources', 'ha'] as const) {
-          expect(now - (views[node]?.[section]?.at.monoMs ?? 0)).toBeLessThan(2 * DEFAULT_POLL_MS)
+          expect(now - (views[node]?.[section]?.at.monoMs ?? 0)).toBeLessThan(2 * POLL_MS)
         }
       }
     }
@@ -248,7 +248,10 @@ test('HA that tells of its fencing can be disarmed, whatever the release is call
   const each = await site([release])
   await settled(each, ['pve1'])
   await until(each, () => each.watch.views().views.pve1?.version !== undefined)
-  expect(await each.watch.disarmHa('freeze')).toEqual({ ok: true, value: undefined })
+  expect(await each.watch.act({ do: 'quiet-ha', way: 'disarm', mode: 'freeze' })).toEqual({
+    ok: true,
+    value: undefined,
+  })
 })
 
 test('another version: what it does not know is an error of those sections only', async () => {
@@ -264,7 +267,7 @@ test('another version: what it does not know is an error of those sections only'
   const view = each.watch.views().views.pve1
   expect(view?.errors.qdevice?.code).toBe('not-supported')
   expect(view?.ha?.value).toMatchObject({ quorate: true, nodeStates: {} })
-  expect(await each.watch.disarmHa('freeze')).toMatchObject({
+  expect(await each.watch.act({ do: 'quiet-ha', way: 'disarm', mode: 'freeze' })).toMatchObject({
     ok: false,
     code: 'not-supported',
     sentence: expect.stringMatching(/5\.1\.3 and later, which pve1 \(Proxmox VE 7\.4-17\) does not have/),

@@ -1,30 +1,18 @@
+import type { ClusterAction } from '../core/cluster/actions.ts'
 import type { ClusterViews, Section } from '../core/cluster/types.ts'
+import { failure } from '../core/result.ts'
 import type { Clock } from '../ports/clock.ts'
-import type {
-  ApiOutcome,
-  CallStat,
-  ClusterWatch,
-  EndpointState,
-  HistoryQuery,
-  JournalQuery,
-  PowerAction,
-} from '../ports/cluster.ts'
+import type { ApiOutcome, CallStat, ClusterWatch, EndpointState, HistoryQuery, JournalQuery } from '../ports/cluster.ts'
 import { type CallOutcome, Endpoint } from './api/endpoint.ts'
 import { Slots } from './api/slots.ts'
-import { armHa, disarmHa, startGuest } from './asking/actions.ts'
+import { act } from './asking/actions.ts'
+import type { ClusterAsk } from './asking/ask-cluster.ts'
 import { askCluster } from './asking/ask-cluster.ts'
-import type { ClusterAsk } from './asking/cluster-ask.ts'
-import { lookAtGuest } from './asking/guest-look.ts'
-import { askHistory } from './asking/history.ts'
-import { askJournal } from './asking/journal.ts'
-import { forPeople } from './asking/outcome.ts'
-import { askPermissions } from './asking/permissions.ts'
-import { actOnPower, askWakeAddress } from './asking/power.ts'
+import { askHistory, askJournal, askPermissions, askWakeAddress, lookAtGuest } from './asking/questions.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
 import { TaskLogs } from './polling/tasks-section.ts'
 import type { ProxmoxSettings } from './settings.ts'
-import { askedOnce, type Standing, standingOf } from './standing.ts'
-import { endpointsOf, viewsOf } from './views.ts'
+import { askedOnce, endpointsOf, type Standing, standingOf, viewsOf } from './views.ts'
 
 export type WatchParts = {
   readonly clock: Clock
@@ -126,20 +114,8 @@ class Watch implements ClusterWatch {
     return lookAtGuest(this.#asking, guest, node, sinceS, signal)
   }
 
-  startGuest(guest: string, node: string, signal?: AbortSignal) {
-    return startGuest(this.#asking, guest, node, signal)
-  }
-
-  disarmHa(mode: 'freeze' | 'ignore', signal?: AbortSignal) {
-    return disarmHa(this.#asking, mode, signal)
-  }
-
-  armHa(signal?: AbortSignal) {
-    return armHa(this.#asking, signal)
-  }
-
-  actOnPower(action: PowerAction, signal?: AbortSignal) {
-    return actOnPower(this.#asking, action, signal)
+  act(action: ClusterAction, signal?: AbortSignal) {
+    return act(this.#asking, action, signal)
   }
 
   #changed(): void {
@@ -168,9 +144,9 @@ class Watch implements ClusterWatch {
   ): Promise<ApiOutcome<T>> {
     const outcome = await askCluster(this.#inOrder(node), kind, call)
     if (outcome === undefined) {
-      return forPeople('unreachable', `The cluster ${this.cluster} has no endpoint that belongs to it.`)
+      return failure('unreachable', `The cluster ${this.cluster} has no endpoint that belongs to it.`)
     }
-    return outcome.ok ? outcome : forPeople(outcome.code, outcome.sentence)
+    return outcome.ok ? outcome : failure(outcome.code, outcome.sentence)
   }
 
   /** The node's own endpoint, then those that have quorum, then those that answer, then the rest. */

@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
-import { type ActionWork, OLD_CEPH_FLAGS } from '../../src/core/ups/actions.ts'
+import type { AddressedAction } from '../../src/core/cluster/actions.ts'
+import { OLD_CEPH_FLAGS } from '../../src/core/ups/ha/ceph-flags.ts'
 import { KeptStore } from '../../src/engine/alerting/heartbeats/testing/kept-store.ts'
 import { DisarmService, keptDisarms } from '../../src/engine/node-watchdog/disarm-service.ts'
 import { ActionRunner } from '../../src/engine/ups/action-runner.ts'
@@ -39,7 +40,7 @@ async function site(over: Partial<ClusterSpec> = {}) {
     shells: () => [],
     wake: async () => ({ ok: false }),
   })
-  const run = (work: ActionWork) => actions.run({ id: 'errand-1', limitMs: 60_000, ...work })
+  const run = (work: AddressedAction) => actions.run({ id: 'errand-1', limitMs: 60_000, ...work })
   return { lab, clock, watch, run }
 }
 

@@ -8,7 +8,7 @@ import { pveNode } from '../../proxmox/testing/pve-node.ts'
 import { PveServer } from '../../proxmox/testing/pve-server.ts'
 import { loadConfiguration } from '../configuration/load.ts'
 import { auditOffline } from './audit-offline.ts'
-import { hostsIn } from './hosts-in.ts'
+import { hostsIn } from './own-path.ts'
 
 const key = selfSigned('pve')
 const open: PveServer[] = []

@@ -1,3 +1,4 @@
+import { connect } from 'node:tls'
 import type { Permissions } from '../../core/audit/access/missing.ts'
 import type { ClusterStatus } from '../../core/cluster/types.ts'
 import type { CallFailure, Endpoint } from '../../proxmox/api/endpoint.ts'
@@ -6,7 +7,6 @@ import { readClusterStatus } from '../../proxmox/reading/status.ts'
 import { readVersion } from '../../proxmox/reading/version.ts'
 import type { ProxmoxEndpoint } from '../../proxmox/settings.ts'
 import type { Pinning } from '../../tls/pinning.ts'
-import { shownFingerprint } from './shown-fingerprint.ts'
 
 export type EndpointCheck = {
   /** `https://10.0.0.1:8006`. */
@@ -135,4 +135,23 @@ export function trustOf(tls: Pinning | undefined): NonNullable<EndpointCheck['tr
   if (tls === undefined) return 'system'
   if ('fingerprint' in tls) return 'fingerprint'
   return 'ca' in tls ? 'ca' : 'nothing'
+}
+
+const LIMIT_MS = 5_000
+
+/** SHA-256 of the certificate that a server shows to anybody, to be compared and pinned. Nothing is sent to it. */
+export function shownFingerprint(url: string): Promise<string | undefined> {
+  const { hostname, port } = URL.parse(url) ?? {}
+  if (hostname === undefined || hostname === '') return Promise.resolve(undefined)
+  return new Promise((resolve) => {
+    const host = hostname.replace(/^\[|\]$/g, '')
+    const socket = connect({ host, port: Number(port === '' ? 443 : port), rejectUnauthorized: false })
+    const end = (fingerprint?: string) => {
+      socket.destroy()
+      resolve(fingerprint)
+    }
+    socket.setTimeout(LIMIT_MS, () => end())
+    socket.on('error', () => end())
+    socket.on('secureConnect', () => end(socket.getPeerX509Certificate()?.fingerprint256))
+  })
 }

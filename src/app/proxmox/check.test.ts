@@ -10,7 +10,7 @@ import { type Answer, type Asked, PveServer } from '../../proxmox/testing/pve-se
 import type { Pinning } from '../../tls/pinning.ts'
 import { SystemClock } from '../system-clock.ts'
 import { checkCluster } from './check.ts'
-import { shownFingerprint } from './shown-fingerprint.ts'
+import { shownFingerprint } from './check-endpoint.ts'
 
 const key = selfSigned('pve')
 const SECRET = '11111111-2222-3333-4444-555555555555'

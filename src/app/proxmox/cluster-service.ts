@@ -1,10 +1,14 @@
 import type { Configuration } from '../../config/configuration.ts'
 import { audit } from '../../core/audit/audit.ts'
 import type { Finding } from '../../core/audit/types.ts'
+import type { CleanStop } from '../../core/cluster/clean-stops.ts'
+import type { Clues } from '../../core/cluster/conditions/rule.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
 import type { RebootWindow } from '../../core/reboots/corroborate.ts'
+import type { RebootVerdict } from '../../core/reboots/types.ts'
 import { feedsOf } from '../../core/state/initial.ts'
 import type { Event, Input, State } from '../../core/state/types.ts'
+import type { At } from '../../core/time.ts'
 import { powerPlanAtWork } from '../../core/ups/hosts/progress.ts'
 import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
 import type { RebootReporting } from '../../engine/reboots/parts.ts'
@@ -14,17 +18,16 @@ import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { StoredEvent } from '../../ports/daemon.ts'
-import type { JournalTails } from '../../ports/journal-tails.ts'
+import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
 import type { RebootsAnswer } from '../../ports/reboots.ts'
+import { watchCluster } from '../../proxmox/watch.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
 import { gatherAudit } from './gather-audit.ts'
 import { NetconsoleService } from './netconsole-service.ts'
-import { NodeClues } from './node-clues.ts'
 import { NodeWatchdogService } from './node-watchdog-service.ts'
-import { Watches } from './watches.ts'
 
 export type ClusterServiceParts = {
   readonly clock: Clock
@@ -210,4 +213,90 @@ export class ClusterService {
 
 function hostsInHands(state: State): readonly string[] {
   return state.policy.hosts.filter((host) => isInHands(state, host)).map(({ name }) => name)
+}
+
+/** One watch for each configured cluster. A reload leaves those alone whose settings stay. */
+class Watches {
+  readonly #clock: Clock
+  #watches = new Map<string, { readonly watch: ClusterWatch; readonly settings: string }>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Answers those that are of no use any more, for the caller to close. */
+  use(clusters: readonly ConfiguredCluster[]): readonly ClusterWatch[] {
+    const before = this.#watches
+    const kept = new Set<ClusterWatch>()
+    this.#watches = new Map(
+      clusters.map(({ settings }) => {
+        // Secrets are in it by reference, so a secret that was changed in its file takes effect by itself.
+        const text = JSON.stringify(settings)
+        const known = before.get(settings.cluster)
+        const watch =
+          known?.settings === text ? known.watch : watchCluster(settings, { clock: this.#clock, random: Math.random })
+        kept.add(watch)
+        return [settings.cluster, { watch, settings: text }]
+      }),
+    )
+    return [...before.values()].map(({ watch }) => watch).filter((watch) => !kept.has(watch))
+  }
+
+  of(cluster: string): ClusterWatch | undefined {
+    return this.#watches.get(cluster)?.watch
+  }
+
+  all(): readonly ClusterWatch[] {
+    return [...this.#watches.values()].map(({ watch }) => watch)
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.all().map((watch) => watch.close()))
+  }
+}
+
+type Fence = NonNullable<Clues['fences']>[string]
+type Reboot = NonNullable<Clues['reboots']>[string]
+
+/** What journals told of nodes, as it is handed on to those who judge the clusters. */
+class NodeClues {
+  readonly #clock: Clock
+  readonly #fences = new Map<string, Record<string, Fence>>()
+  readonly #reboots = new Map<string, Record<string, Reboot>>()
+  readonly #stops = new Map<string, Record<string, CleanStop>>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  fence({ cluster, node }: NodeKey, holds: boolean, sentence: string): void {
+    const { [node]: _over, ...others } = this.#fences.get(cluster) ?? {}
+    this.#fences.set(cluster, holds ? { ...others, [node]: { at: this.#clock.now(), sentence } } : others)
+  }
+
+  rebooted({ cluster, node }: NodeKey, verdict: RebootVerdict, atMs: number): void {
+    const now = this.#clock.now()
+    const agoMs = Math.max(0, now.wallMs - atMs)
+    const at: At = { wallMs: atMs, bootId: now.bootId, monoMs: now.monoMs - agoMs }
+    this.#reboots.set(cluster, { ...this.#reboots.get(cluster), [node]: { at, verdict } })
+    // It is back: whatever announced its stop has come to its end.
+    this.stopOver({ cluster, node })
+  }
+
+  stopOver({ cluster, node }: NodeKey): void {
+    const { [node]: _over, ...others } = this.#stops.get(cluster) ?? {}
+    this.#stops.set(cluster, others)
+  }
+
+  stopped({ cluster, node }: NodeKey, stop: CleanStop): void {
+    this.#stops.set(cluster, { ...this.#stops.get(cluster), [node]: stop })
+  }
+
+  of(cluster: string): Omit<Clues, 'inHands' | 'powerFailure'> {
+    return { fences: this.#fences.get(cluster) ?? {}, reboots: this.#reboots.get(cluster) ?? {} }
+  }
+
+  cleanStops(cluster: string): Readonly<Record<string, CleanStop>> {
+    return this.#stops.get(cluster) ?? {}
+  }
 }

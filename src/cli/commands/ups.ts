@@ -3,8 +3,8 @@ import type { UpsAnswer } from '../../api/ups.ts'
 import { type Cli, fail } from '../cli.ts'
 import { refuseWords } from '../default-command.ts'
 import type { Exit } from '../exit-codes.ts'
-import type { PlanOptions } from '../ups/plan-power-failure.ts'
-import type { TestOptions } from '../ups/test-battery.ts'
+import type { TestOptions } from '../ups/control.ts'
+import type { PlanOptions } from '../ups/plan.ts'
 
 type Options = { readonly json?: boolean }
 
@@ -62,7 +62,7 @@ function addPlan(ups: Command, cli: Cli): void {
     .argument('[file]', 'a situation as `state export` writes it; - for standard input')
     .addHelpText('after', PLAN_EPILOGUE)
     .action(async (file: string | undefined, options: PlanOptions) => {
-      const { planPowerFailure } = await import('../ups/plan-power-failure.ts')
+      const { planPowerFailure } = await import('../ups/plan.ts')
       cli.end(await planPowerFailure(cli, file, options))
     })
 }
@@ -72,7 +72,7 @@ function addRehearse(ups: Command, cli: Cli): void {
     .description('ask each UPS, API, shell and outlet whether its part of the plan could be done, and do nothing')
     .addHelpText('after', '\nEnds with 1 where a part could not be done.')
     .action(async (options: PlanOptions) => {
-      const { rehearsePowerFailure } = await import('../ups/rehearse-power-failure.ts')
+      const { rehearsePowerFailure } = await import('../ups/plan.ts')
       cli.end(await rehearsePowerFailure(cli, options))
     })
 }
@@ -86,7 +86,7 @@ function addTest(ups: Command, cli: Cli): void {
     .option('--stop', 'end a test')
     .option('--yes', 'do not ask')
     .action(async (name: string | undefined, options: TestOptions) => {
-      const { testBattery } = await import('../ups/test-battery.ts')
+      const { testBattery } = await import('../ups/control.ts')
       cli.end(await testBattery(cli, await named(cli, name), options))
     })
 }
@@ -100,7 +100,7 @@ function addChanging(ups: Command, cli: Cli): void {
     .option('--ups <name>', 'which one, where there are several')
     .addHelpText('after', '\nThe login needs `actions = SET` in upsd.users.')
     .action(async (variable: string, value: string, options: { readonly ups?: string }) => {
-      const { setUpsVariable } = await import('../ups/change-ups.ts')
+      const { setUpsVariable } = await import('../ups/control.ts')
       const ups = await named(cli, options.ups)
       cli.end(await setUpsVariable(cli, variable, value, ups === undefined ? {} : { ups }))
     })
@@ -111,7 +111,7 @@ function addChanging(ups: Command, cli: Cli): void {
     .option('--yes', 'do not ask')
     .addHelpText('after', '\nThe login needs `upsmon primary` or `actions = FSD` in upsd.users.')
     .action(async (name: string | undefined, options: { readonly yes?: boolean }) => {
-      const { forceUpsShutdown } = await import('../ups/change-ups.ts')
+      const { forceUpsShutdown } = await import('../ups/control.ts')
       cli.end(await forceUpsShutdown(cli, await named(cli, name), options))
     })
 }

@@ -1,12 +1,11 @@
+import type { ActionResult } from '../cluster/actions.ts'
 import { later } from '../time.ts'
-import type { ActionResult } from './actions.ts'
-import { noteHeldUp } from './guests/order.ts'
+import { guestKey, noteHeldUp } from './guests/progress.ts'
 import { noteStopped } from './guests/stop.ts'
 import { noteCephFlags } from './ha/ceph-flags.ts'
 import { noteArmed, noteFollowed, noteQuiet } from './ha/quieting.ts'
 import { wokenAt } from './hosts/switching-on.ts'
 import type { OutageEdit } from './outage-edit.ts'
-import { guestKey } from './timing/learned.ts'
 import type { Ask, ClusterProgress, GuestProgress, HostProgress } from './types.ts'
 
 const FIRST_AGAIN_MS = 5_000

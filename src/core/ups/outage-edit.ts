@@ -1,9 +1,9 @@
+import type { AddressedAction } from '../cluster/actions.ts'
 import type { EventCode } from '../codes.ts'
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Event, State } from '../state/types.ts'
 import { type At, later, reached } from '../time.ts'
-import type { ActionWork } from './actions.ts'
 import type { UpsPolicy } from './policy.ts'
 import type { PowerSite } from './site.ts'
 import type { Ask, ClusterProgress, GuestProgress, HostProgress, PowerOutage, StageProgress } from './types.ts'
@@ -87,7 +87,7 @@ export class OutageEdit {
   }
 
   /** Sends an errand, whose id is in the answered `Ask`: both are on disk before it leaves. */
-  ask(before: Ask, work: ActionWork, limitMs: number): Ask {
+  ask(before: Ask, work: AddressedAction, limitMs: number): Ask {
     const id = this.draft.newId('action')
     this.draft.effect({ kind: 'action', action: { id, limitMs, ...work } })
     const lostAt = later(this.now, limitMs + LOST_AFTER_MS)

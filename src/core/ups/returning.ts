@@ -2,7 +2,7 @@ import { clause, list, spell } from '../phrase.ts'
 import { elapsedMs } from '../time.ts'
 import { drainingUnits, isOrderedDown } from './battery/runtime.ts'
 import { onBattery, wordOfMains } from './battery/supply.ts'
-import { catchUp, startGuests } from './guests/start.ts'
+import { startGuests } from './guests/start.ts'
 import { clearCephFlags } from './ha/ceph-flags.ts'
 import { armHa } from './ha/quieting.ts'
 import { bringBack, endOwnRequests, isOutOfPatience, mayStart } from './hosts/bring-back.ts'
@@ -15,6 +15,9 @@ import type { HostProgress, OutageUnit } from './types.ts'
 const MAX_RETURN_MS = 24 * 3_600_000
 /** HA is armed, and guests are started, without a node that does not come, after this many times its patience. */
 const PATIENCES = 3
+
+const REPLICATE_LIMIT_MS = 20_000
+const CATCH_UP_MS = 30 * 60_000
 
 const NOBODY_SAYS =
   'No UPS says that mains is back, and none can be on battery any more: it may be heard only once its machine runs.'
@@ -134,6 +137,42 @@ export function comeBack(edit: OutageEdit): void {
   const isHealthy = areClustersWell.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0
   if (!isHealthy && !isPatient) tellStuck(edit, missing)
   if (isHealthy || passedMs >= MAX_RETURN_MS) endOutage(edit)
+}
+
+/** Whether every replication job has run since the failure; those that have not are run now, one after the other. */
+function catchUp(edit: OutageEdit): boolean {
+  const { outage, now } = edit
+  const since = outage.returningAt ?? now
+  if (elapsedMs(since, now) >= CATCH_UP_MS) return true
+  let isDone = true
+  for (const cluster of clustersOf(edit)) {
+    const site = edit.site(cluster)
+    const late = site?.replication.filter(({ lastSyncMs }) => lastSyncMs < outage.startedAt.wallMs) ?? []
+    if (late.length === 0) continue
+    isDone = false
+    const { replicated, replicateAsk } = edit.cluster(cluster)
+    const next = late.find(({ job }) => !replicated.includes(job))
+    if (
+      next === undefined ||
+      site?.trusted !== true ||
+      (replicateAsk.errand !== undefined && !edit.mayAsk(replicateAsk))
+    ) {
+      continue
+    }
+    const work = { do: 'replicate', cluster, node: next.node, job: next.job } as const
+    edit.setCluster(cluster, {
+      replicated: [...replicated, next.job],
+      replicateAsk: edit.ask(NOT_ASKED, work, REPLICATE_LIMIT_MS),
+    })
+  }
+  if (!isDone) edit.draft.wakeIn(Math.max(0, CATCH_UP_MS - elapsedMs(since, now)))
+  return isDone
+}
+
+/** Only where something was shut down is there anything to catch up. */
+function clustersOf(edit: OutageEdit): readonly string[] {
+  const down = edit.hosts().filter(({ shutdownAt }) => shutdownAt !== undefined)
+  return [...new Set(down.map(({ cluster }) => cluster))]
 }
 
 function tellStuck(edit: OutageEdit, missing: readonly HostProgress[]): void {

@@ -1,6 +1,7 @@
 import { list, spell } from '../phrase.ts'
 import { elapsedMs } from '../time.ts'
 import { batteryOf, hurryOf, isOrderedDown } from './battery/runtime.ts'
+import { guestKey } from './guests/progress.ts'
 import { shedGuests, stopGroups } from './guests/stop.ts'
 import { releaseOldFlags } from './ha/ceph-flags.ts'
 import { quietHa } from './ha/quieting.ts'
@@ -8,7 +9,6 @@ import { carriesUs, isIdle, isSettled } from './hosts/progress.ts'
 import { shutHostDown } from './hosts/shut-down.ts'
 import type { OutageEdit } from './outage-edit.ts'
 import { type Due, dueFor } from './timing/due.ts'
-import { guestKey } from './timing/learned.ts'
 import type { HostProgress } from './types.ts'
 
 /** One step of the plan while the battery carries the site, or while a stage that was committed is finished. */

@@ -2,7 +2,7 @@ import { list, spell } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
 import { metaOf } from '../state/initial.ts'
 import type { Input, State } from '../state/types.ts'
-import { type At, elapsedMs, later } from '../time.ts'
+import { elapsedMs, later } from '../time.ts'
 import { takeAnswer } from './answers.ts'
 import { meterUnits, takenPercentOf } from './battery/load.ts'
 import { drainingUnits } from './battery/runtime.ts'
@@ -12,9 +12,10 @@ import { endLeases, renewLeases } from './hosts/leases.ts'
 import { NOT_ASKED, OutageEdit } from './outage-edit.ts'
 import type { FedHost, UpsPolicy } from './policy.ts'
 import { missingOf } from './report.ts'
+import { takeOverOutage } from './restart.ts'
 import { comeBack, followMains } from './returning.ts'
 import { runStages } from './stages.ts'
-import type { Ask, HostProgress, OutageUnit, PowerOutage, UnitRow } from './types.ts'
+import type { HostProgress, PowerOutage, UnitRow } from './types.ts'
 
 /**
  * The plan for power failures: it shuts down in stages what the battery cannot carry and brings it back. Runs before
@@ -125,99 +126,4 @@ function begunSentence(edit: OutageEdit, units: readonly string[]): string {
         : ` ${outage.dryRun ? 'The mode is dry-run: what would be done is told.' : `If it lasts, ${stage.name} begins ${spell(Math.max(0, elapsedMs(now, later(outage.startedAt, afterMs))))} from now.`}`
   const on = policy.hosts.filter(({ units: own }) => own.some((unit) => units.includes(unit))).map(({ host }) => host)
   return `A power failure: UPS ${list(units)} ${units.length === 1 ? 'carries' : 'carry'} ${list(on)}.${next}`
-}
-
-/**
- * A new process goes on where an earlier one was: what was out is asked again, since its answer went elsewhere. After a
- * boot of our own machine an order to shut down is a latch, and the host that carries us is up whatever was planned.
- */
-function takeOverOutage(edit: OutageEdit): void {
-  const { now } = edit
-  const isReboot = edit.outage.startedAt.bootId !== now.bootId || wasElsewhere(edit)
-  edit.set(clamped(edit))
-  for (const host of edit.hosts()) edit.setHost(host.host, resumed(edit, host))
-  for (const cluster of Object.values(edit.outage.clusters)) {
-    edit.setCluster(cluster.cluster, {
-      haAsk: again(cluster.haAsk),
-      cephAsk: again(cluster.cephAsk),
-      replicateAsk: again(cluster.replicateAsk),
-      ...(cluster.haSince === undefined ? {} : { haSince: notAhead(cluster.haSince, now) }),
-      ...(cluster.haFollowedAt === undefined ? {} : { haFollowedAt: notAhead(cluster.haFollowedAt, now) }),
-    })
-  }
-  for (const [key, guest] of Object.entries(edit.outage.guests)) {
-    const asked = guest.stopAskedAt === undefined ? {} : { stopAskedAt: notAhead(guest.stopAskedAt, now) }
-    edit.setGuest(key, { ...guest, ...asked, ask: again(guest.ask) })
-  }
-  if (isReboot) forgetOrders(edit)
-  edit.draft.wakeIn(0)
-}
-
-/** Some of it was written in another boot. */
-function wasElsewhere(edit: OutageEdit): boolean {
-  return edit.hosts().some(({ since }) => since.bootId !== edit.now.bootId)
-}
-
-function forgetOrders({ state, draft, now }: OutageEdit): void {
-  for (const row of Object.values(state.upsUnits)) {
-    if (row.fsd === 'ordered' && row.heardAt.bootId !== now.bootId) {
-      draft.put('upsUnits', row.unit, { ...row, fsd: 'latched' })
-    }
-  }
-}
-
-function again(ask: Ask): Ask {
-  const { attempts, askedAt, taken, lastError } = ask
-  return {
-    attempts,
-    askedAt,
-    taken,
-    lastError,
-  }
-}
-
-/** A clock that was set back makes what has happened lie ahead: it is taken to have happened just now. */
-function notAhead(at: At, now: At): At {
-  return at.bootId !== now.bootId && at.wallMs > now.wallMs ? now : at
-}
-
-function resumed(edit: OutageEdit, host: HostProgress): Partial<HostProgress> {
-  const { now, state } = edit
-  const part: Partial<HostProgress> = {
-    since: notAhead(host.since, now),
-    ask: again(host.ask),
-    lookedAt: undefined,
-    ...(host.shutdownAt === undefined ? {} : { shutdownAt: notAhead(host.shutdownAt, now) }),
-    ...(host.offAt === undefined ? {} : { offAt: notAhead(host.offAt, now) }),
-    ...(host.wayAt === undefined ? {} : { wayAt: notAhead(host.wayAt, now) }),
-    ...(host.switchedOnAt === undefined ? {} : { switchedOnAt: notAhead(host.switchedOnAt, now) }),
-    ...(mayHaveSwitchedOn(host) ? { switchedOnAt: now } : {}),
-    ...(host.startBegunAt === undefined ? {} : { startBegunAt: notAhead(host.startBegunAt, now) }),
-  }
-  const isOurs = state.policy.hosts.find(({ name }) => name === host.host)?.runsHere === true
-  const wasOn = host.since.bootId === now.bootId
-  const isGoing = host.step === 'preparing' || host.step === 'stopping-guests' || host.step === 'shutting-down'
-  // We run, so it has booted since.
-  if (isOurs && !wasOn && isGoing) return { ...part, step: 'off', offAt: notAhead(host.since, now) }
-  return part
-}
-
-/** Its packet may have left just before; an earlier version did not write down when. */
-function mayHaveSwitchedOn({ step, ask, switchedOnAt }: HostProgress): boolean {
-  return step === 'starting' && ask.attempts > 0 && (ask.errand !== undefined || switchedOnAt === undefined)
-}
-
-function clamped(edit: OutageEdit): Partial<OutageEdit['outage']> {
-  const { now, outage } = edit
-  const units: Record<string, OutageUnit> = {}
-  for (const unit of Object.values(outage.units)) {
-    // What passed while nobody watched counts as on battery only as far as the clock can tell.
-    const since = unit.since === undefined ? {} : { since: notAhead(unit.since, now) }
-    units[unit.unit] = { ...unit, ...since, meteredAt: undefined }
-  }
-  return {
-    units,
-    ...(outage.mainsBackAt === undefined ? {} : { mainsBackAt: notAhead(outage.mainsBackAt, now) }),
-    ...(outage.returningAt === undefined ? {} : { returningAt: notAhead(outage.returningAt, now) }),
-  }
 }

@@ -1,5 +1,5 @@
+import type { CephFlag, HaRequestedState } from '../cluster/actions.ts'
 import type { At } from '../time.ts'
-import type { CephFlag, HaRequestedState } from './actions.ts'
 import type { UpsReading } from './battery/reading.ts'
 import type { FedHost, StagePolicy } from './policy.ts'
 

@@ -197,9 +197,6 @@ export class FakeWatch implements ClusterWatch {
   permissions = async () => NOT_HERE
   wakeAddress = async () => NOT_HERE
   lookAtGuest = async () => NOT_HERE
-  startGuest = async () => NOT_HERE
-  disarmHa = async () => NOT_HERE
-  armHa = async () => NOT_HERE
-  actOnPower = async () => NOT_HERE
+  act = async () => NOT_HERE
   close = async () => undefined
 }

@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { healthyViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
+import type { ActionResult, AddressedAction, ClusterAction } from '../../core/cluster/actions.ts'
 import type { ClusterViews, HaStatus } from '../../core/cluster/types.ts'
-import { type ActionResult, type ActionWork, OLD_CEPH_FLAGS } from '../../core/ups/actions.ts'
-import type { ApiOutcome, ClusterWatch, PowerAction, TaskEnd } from '../../ports/cluster.ts'
+import { OLD_CEPH_FLAGS } from '../../core/ups/ha/ceph-flags.ts'
+import type { ApiOutcome, ClusterWatch, TaskEnd } from '../../ports/cluster.ts'
 import type { NodeAct, NodeShell, ShellFailure } from '../../ports/node-shell.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
 import { ActionRunner } from './action-runner.ts'
@@ -14,10 +15,8 @@ const refused = (code: string) => ({ ok: false, code, sentence: `It says ${code}
 
 /** A cluster that answers as a test says, and shows the views that its actions make. */
 class Bench extends FakeCluster {
-  readonly acts: PowerAction[] = []
-  readonly orders: string[] = []
-  answer: (action: PowerAction) => ApiOutcome<TaskEnd | undefined> = () => DONE
-  started: ApiOutcome<TaskEnd> = ENDED
+  readonly acts: ClusterAction[] = []
+  answer: (action: ClusterAction) => ApiOutcome<TaskEnd | undefined> = () => DONE
   /** What the next look shows. */
   next: ClusterViews | undefined
 
@@ -29,24 +28,10 @@ class Bench extends FakeCluster {
     if (this.next !== undefined) this.known = this.next
   }
 
-  override actOnPower = (async (action: PowerAction) => {
+  override act = (async (action: ClusterAction) => {
     this.acts.push(action)
     return this.answer(action)
-  }) as unknown as FakeCluster['actOnPower']
-
-  override async startGuest(): Promise<ApiOutcome<TaskEnd>> {
-    return this.started
-  }
-
-  override disarmHa = (async (mode: string) => {
-    this.orders.push(`disarm ${mode}`)
-    return DONE
-  }) as unknown as FakeCluster['disarmHa']
-
-  override armHa = (async () => {
-    this.orders.push('arm')
-    return DONE
-  }) as unknown as FakeCluster['armHa']
+  }) as unknown as FakeCluster['act']
 }
 
 class Shell implements NodeShell {
@@ -79,7 +64,7 @@ function bench() {
   }
   const watches = () => [cluster as unknown as ClusterWatch]
   const desk = new ActionRunner({ clock, watches, shells: () => [shell], wake })
-  const run = (work: ActionWork, limitMs = 60_000) => desk.run({ id: 'errand-1', limitMs, ...work })
+  const run = (work: AddressedAction, limitMs = 60_000) => desk.run({ id: 'errand-1', limitMs, ...work })
   return { clock, cluster, shell, sent, run }
 }
 
@@ -104,7 +89,7 @@ function viewsWith(part: { stopped?: string; running?: string; ha?: Partial<HaSt
   return { ...healthy, views: Object.fromEntries(views) }
 }
 
-const stop: ActionWork = { do: 'stop-guest', cluster: 'home', node: 'pve1', guest: 'qemu/100', timeoutMs: 90_000 }
+const stop: AddressedAction = { do: 'stop-guest', cluster: 'home', node: 'pve1', guest: 'qemu/100', timeoutMs: 90_000 }
 const services = [{ sid: 'vm:100', request: 'started' }] as const
 
 describe('a guest', () => {
@@ -113,7 +98,7 @@ describe('a guest', () => {
     cluster.answer = () => refused('timeout')
     cluster.next = viewsWith({ stopped: 'qemu/100' })
     expect((await run(stop)).outcome).toBe('done')
-    expect(cluster.acts).toEqual([{ do: 'stop-guest', guest: 'qemu/100', node: 'pve1', timeoutS: 90 }])
+    expect(cluster.acts).toMatchObject([stop])
   })
 
   test.each([
@@ -140,8 +125,8 @@ describe('a guest', () => {
 
   test('is started when it is seen running', async () => {
     const { cluster, run } = bench()
-    const start: ActionWork = { do: 'start-guest', cluster: 'home', node: 'pve1', guest: 'qemu/100' }
-    cluster.started = refused('timeout')
+    const start: AddressedAction = { do: 'start-guest', cluster: 'home', node: 'pve1', guest: 'qemu/100' }
+    cluster.answer = () => refused('timeout')
     cluster.next = viewsWith({ running: 'qemu/100' })
     expect((await run(start)).outcome).toBe('done')
     cluster.next = viewsWith({ stopped: 'qemu/100' })
@@ -166,7 +151,7 @@ test('a task that only asked HA to stop a guest is no end: it is waited for', as
 })
 
 describe('HA', () => {
-  const quiet: ActionWork = { do: 'quiet-ha', cluster: 'home', way: 'disarm', services }
+  const quiet: AddressedAction = { do: 'quiet-ha', cluster: 'home', way: 'disarm' }
 
   test('is quiet only once it is seen disarmed, and every LRM has let go', async () => {
     const { clock, cluster, run } = bench()
@@ -175,7 +160,7 @@ describe('HA', () => {
       result = ended
     })
     await clock.pass(10_000)
-    expect([cluster.orders, result]).toEqual([['disarm ignore'], undefined])
+    expect([cluster.acts, result]).toMatchObject([[quiet], undefined])
     cluster.next = viewsWith({ ha: { armed: 'disarmed' } })
     await clock.pass(10_000)
     expect(result).toBeUndefined()
@@ -198,7 +183,7 @@ describe('HA', () => {
     const kept = { ...service, state: 'started' }
     cluster.next = viewsWith({ ha: { services: [kept] as unknown as HaStatus['services'] } })
     // The manager still starts again what is stopped.
-    const ignoring = run({ ...quiet, way: 'ignore' } as ActionWork)
+    const ignoring = run({ ...quiet, way: 'ignore', services })
     await clock.pass(4_000)
     cluster.next = viewsWith({ ha: { services: [service] as unknown as HaStatus['services'] } })
     await clock.pass(2_000)
@@ -209,9 +194,9 @@ describe('HA', () => {
     cluster.next = viewsWith({ ha: { services: [started] as unknown as HaStatus['services'] } })
     await clock.pass(2_000)
     expect((await running).outcome).toBe('done')
-    expect(cluster.acts).toEqual([
-      { do: 'ha-state', sid: 'vm:100', state: 'ignored' },
-      { do: 'ha-state', sid: 'vm:100', state: 'started' },
+    expect(cluster.acts).toMatchObject([
+      { do: 'quiet-ha', way: 'ignore', services },
+      { do: 'arm-ha', way: 'ignore', services },
     ])
   })
 
@@ -219,14 +204,14 @@ describe('HA', () => {
     const { cluster, run } = bench()
     cluster.answer = () => refused('forbidden')
     const two = [...services, { sid: 'vm:101', request: 'started' }]
-    const work: ActionWork = { do: 'quiet-ha', cluster: 'home', way: 'ignore', services: two }
+    const work: AddressedAction = { do: 'quiet-ha', cluster: 'home', way: 'ignore', services: two }
     expect((await run(work)).outcome).toBe('failed')
     expect(cluster.acts).toHaveLength(1)
   })
 })
 
 describe('a node', () => {
-  const down = (by: 'api' | 'ssh', node = 'pve2'): ActionWork => {
+  const down = (by: 'api' | 'ssh', node = 'pve2'): AddressedAction => {
     return { do: 'shutdown-node', cluster: 'home', node, host: node, by }
   }
 
@@ -234,7 +219,7 @@ describe('a node', () => {
     const { cluster, shell, run } = bench()
     expect((await run(down('api'))).outcome).toBe('done')
     expect((await run(down('ssh'))).outcome).toBe('done')
-    expect(cluster.acts).toEqual([{ do: 'shutdown-node', node: 'pve2' }])
+    expect(cluster.acts).toMatchObject([down('api')])
     expect(shell.acts).toEqual(['shut-down pve2'])
   })
 
@@ -251,7 +236,7 @@ describe('a node', () => {
 
   test('is woken by us and by its cluster; one of both is enough', async () => {
     const { cluster, sent, run } = bench()
-    const wake: ActionWork = { do: 'wake', cluster: 'home', node: 'pve2', host: 'pve2', mac: 'bc:24:11:00:00:02' }
+    const wake: AddressedAction = { do: 'wake', cluster: 'home', node: 'pve2', host: 'pve2', mac: 'bc:24:11:00:00:02' }
     cluster.answer = () => refused('unreachable')
     expect((await run(wake)).outcome).toBe('done')
     expect(sent).toEqual(['bc:24:11:00:00:02'])
@@ -263,26 +248,26 @@ describe('a node', () => {
 })
 
 describe('Ceph', () => {
-  test('has the flags set or taken off that are asked for, in their order, and stops at a refusal', async () => {
+  test('has the flags set or taken off that are asked for, in their order, and fails at a refusal', async () => {
     const { cluster, run } = bench()
     await run({ do: 'ceph-flags', cluster: 'home', set: true, flags: ['noout'] })
     await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: OLD_CEPH_FLAGS })
-    expect(cluster.acts).toEqual([
-      { do: 'ceph-flag', flag: 'noout', set: true },
-      ...OLD_CEPH_FLAGS.map((flag) => ({ do: 'ceph-flag', flag, set: false })),
+    expect(cluster.acts).toMatchObject([
+      { do: 'ceph-flags', flags: ['noout'], set: true },
+      { do: 'ceph-flags', flags: OLD_CEPH_FLAGS, set: false },
     ])
     expect(OLD_CEPH_FLAGS[0]).toBe('pause')
     cluster.answer = () => refused('forbidden')
     expect((await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: OLD_CEPH_FLAGS })).outcome).toBe('failed')
-    expect(cluster.acts).toHaveLength(8)
+    expect(cluster.acts).toHaveLength(3)
   })
 })
 
 describe('any errand', () => {
   test('of a cluster that is not configured fails with a sentence', async () => {
     const { run } = bench()
-    const actions: ActionWork[] = [
-      { ...stop, cluster: 'gone' } as ActionWork,
+    const actions: AddressedAction[] = [
+      { ...stop, cluster: 'gone' } as AddressedAction,
       { do: 'ceph-flags', cluster: 'gone', set: true, flags: ['noout'] },
       { do: 'shutdown-node', cluster: 'gone', node: 'pve1', host: 'pve1', by: 'api' },
       { do: 'replicate', cluster: 'gone', node: 'pve1', job: '100-0' },

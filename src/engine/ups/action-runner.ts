@@ -1,9 +1,9 @@
+import type { ActionOf, ActionResult, HaRequestedState, PlanAction } from '../../core/cluster/actions.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import { holdingNodes } from '../../core/node-watchdog/holding.ts'
 import type { At } from '../../core/time.ts'
-import type { ActionResult, HaRequestedState, PlanAction } from '../../core/ups/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { ApiOutcome, ClusterWatch } from '../../ports/cluster.ts'
+import type { ActOutcome, ApiOutcome, ClusterWatch, TaskEnd } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { PlanActions } from '../../ports/ups.ts'
 
@@ -20,8 +20,8 @@ const LOOK_EVERY_MS = 2_000
 const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
 
 /**
- * Carries out what the plan for power failures asks, by the API of Proxmox, by SSH and by magic packets, and reads back
- * what can be read back: an order that was taken is not yet one that was followed.
+ * Runs the actions of a plan within their time limit: hands each to the cluster's API, to SSH or to Wake-on-LAN, and
+ * verifies what can be verified, since an order that was accepted has not taken effect yet.
  */
 export class ActionRunner implements PlanActions {
   readonly #parts: ActionRunnerParts
@@ -43,150 +43,82 @@ export class ActionRunner implements PlanActions {
     }
   }
 
-  #run(action: PlanAction, signal: AbortSignal): Promise<ActionResult> {
-    switch (action.do) {
-      case 'quiet-ha':
-      case 'arm-ha':
-        return this.#ha(action, signal)
-      case 'ceph-flags':
-        return this.#ceph(action, signal)
-      case 'stop-guest':
-        return this.#stopGuest(action, signal)
-      case 'start-guest':
-        return this.#startGuest(action, signal)
-      case 'shutdown-node':
-        return this.#shutdownNode(action, signal)
-      case 'wake':
-        return this.#wake(action, signal)
-      case 'replicate':
-        return this.#by(action.cluster, (watch) =>
-          watch.actOnPower({ do: 'replicate', node: action.node, job: action.job }, signal),
-        )
-    }
-  }
-
-  async #ha(action: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, signal: AbortSignal): Promise<ActionResult> {
-    const watch = this.#watch(action.cluster)
-    if (watch === undefined) return unknownCluster(action.cluster)
-    const isQuiet = action.do === 'quiet-ha'
-    const asked =
-      action.way === 'disarm' ? await askWhole(watch, isQuiet, signal) : await askEach(watch, action, signal)
-    if (!asked.ok) return failedBy(asked)
-    for (;;) {
-      await watch.refresh(['ha'])
-      if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'HA has not followed yet.' }
-      if (hasFollowed(watch, action, this.#parts.clock.now())) return DONE
-      await this.#parts.clock.sleep(LOOK_EVERY_MS, signal)
-    }
-  }
-
-  async #ceph(action: Extract<PlanAction, { do: 'ceph-flags' }>, signal: AbortSignal): Promise<ActionResult> {
-    const { cluster, set, flags } = action
-    const watch = this.#watch(cluster)
-    if (watch === undefined) return unknownCluster(cluster)
-    for (const flag of flags) {
-      const outcome = await watch.actOnPower({ do: 'ceph-flag', flag, set }, signal)
-      if (!outcome.ok) return failedBy(outcome)
-    }
-    return DONE
-  }
-
-  async #stopGuest(errand: Extract<PlanAction, { do: 'stop-guest' }>, signal: AbortSignal): Promise<ActionResult> {
-    const { cluster, guest, node, timeoutMs, force } = errand
-    const watch = this.#watch(cluster)
-    if (watch === undefined) return unknownCluster(cluster)
-    const forced = force === true ? { force } : {}
-    const action = { do: 'stop-guest', guest, node, timeoutS: timeoutMs / 1_000, ...forced } as const
-    const outcome = await watch.actOnPower(action, signal)
-    for (;;) {
-      await watch.refresh(['resources'])
-      const running = isRunning(watch, guest)
-      if (running === false) return DONE
-      if (!outcome.ok) return failedBy(outcome)
-      const status = outcome.value?.exitStatus ?? 'no word of its end'
-      if (outcome.value?.ok !== true) return failed('not-stopped', `The task ended with: ${status}.`)
-      if (running === undefined) return DONE
-      // A task that only asks HA to stop it ends well at once.
-      if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'It still runs.' }
-      await this.#parts.clock.sleep(LOOK_EVERY_MS, signal)
-    }
-  }
-
-  async #startGuest(action: Extract<PlanAction, { do: 'start-guest' }>, signal: AbortSignal): Promise<ActionResult> {
-    const { cluster, guest, node } = action
-    const watch = this.#watch(cluster)
-    if (watch === undefined) return unknownCluster(cluster)
-    const outcome = await watch.startGuest(guest, node, signal)
-    await watch.refresh(['resources'])
-    if (isRunning(watch, guest) === true) return DONE
+  async #run(action: PlanAction, signal: AbortSignal): Promise<ActionResult> {
+    const watch = this.#parts.watches().find(({ cluster }) => cluster === action.cluster)
+    // These two work without the API.
+    if (action.do === 'shutdown-node' && action.by === 'ssh')
+      return this.#shutDownBySsh(action.cluster, action.node, signal)
+    if (action.do === 'wake') return this.#wake(watch, action, signal)
+    if (watch === undefined) return failed('not-configured', `No Proxmox cluster is configured for ${action.cluster}.`)
+    const outcome = await watch.act(action, signal)
+    if (action.do === 'stop-guest') return this.#verifyStopped(watch, action.guest, outcome, signal)
+    if (action.do === 'start-guest') return verifyStarted(watch, action.guest, outcome)
     if (!outcome.ok) return failedBy(outcome)
-    return outcome.value.ok ? DONE : failed('not-started', `The task ended with: ${outcome.value.exitStatus}.`)
+    return action.do === 'quiet-ha' || action.do === 'arm-ha' ? this.#verifyHa(watch, action, signal) : DONE
   }
 
-  async #shutdownNode(
-    action: Extract<PlanAction, { do: 'shutdown-node' }>,
-    signal: AbortSignal,
-  ): Promise<ActionResult> {
-    const { cluster, node, by } = action
-    if (by === 'api') return this.#by(cluster, (watch) => watch.actOnPower({ do: 'shutdown-node', node }, signal))
+  async #shutDownBySsh(cluster: string, node: string, signal: AbortSignal): Promise<ActionResult> {
     const shell = this.#parts.shells().find((each) => each.cluster === cluster && each.reaches(node))
-    if (shell === undefined) return failed('not-configured', `${node} cannot be reached by SSH: it is not configured.`)
+    if (shell === undefined) return failed('not-configured', `SSH is not configured for ${node}.`)
     const outcome = await shell.act(node, 'shut-down', signal)
     if (outcome.ok) return DONE
     const { code, sentence, mayHaveHappened } = outcome
     return mayHaveHappened ? { outcome: 'unclear', code, sentence } : failed(code, sentence)
   }
 
-  async #wake({ cluster, node, mac }: Extract<PlanAction, { do: 'wake' }>, signal: AbortSignal): Promise<ActionResult> {
-    const sent = mac === undefined ? undefined : await this.#parts.wake(mac)
-    const watch = this.#watch(cluster)
-    const asked = await watch?.actOnPower({ do: 'wake-node', node }, signal)
+  async #wake(watch: ClusterWatch | undefined, action: ActionOf<'wake'>, signal: AbortSignal): Promise<ActionResult> {
+    const sent = action.mac === undefined ? undefined : await this.#parts.wake(action.mac)
+    const asked = await watch?.act(action, signal)
     if (sent?.ok === true || asked?.ok === true) return DONE
-    if (asked !== undefined && !asked.ok) return failedBy(asked)
-    return failed(
-      'not-configured',
-      sent?.sentence ?? 'Neither a hardware address nor a living node is there to wake it.',
-    )
+    if (asked !== undefined) return failedBy(asked)
+    return failed('not-configured', sent?.sentence ?? 'Waking it needs its MAC address or another running node.')
   }
 
-  async #by(cluster: string, act: (watch: ClusterWatch) => Promise<ApiOutcome<unknown>>): Promise<ActionResult> {
-    const watch = this.#watch(cluster)
-    if (watch === undefined) return unknownCluster(cluster)
-    const outcome = await act(watch)
-    return outcome.ok ? DONE : failedBy(outcome)
+  async #verifyHa(
+    watch: ClusterWatch,
+    action: ActionOf<'quiet-ha' | 'arm-ha'>,
+    signal: AbortSignal,
+  ): Promise<ActionResult> {
+    for (;;) {
+      await watch.refresh(['ha'])
+      if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'HA has not applied the change yet.' }
+      if (hasFollowed(watch, action, this.#parts.clock.now())) return DONE
+      await this.#parts.clock.sleep(LOOK_EVERY_MS, signal)
+    }
   }
 
-  #watch(cluster: string): ClusterWatch | undefined {
-    return this.#parts.watches().find((watch) => watch.cluster === cluster)
+  async #verifyStopped(
+    watch: ClusterWatch,
+    guest: string,
+    outcome: ActOutcome,
+    signal: AbortSignal,
+  ): Promise<ActionResult> {
+    for (;;) {
+      await watch.refresh(['resources'])
+      const running = isRunning(watch, guest)
+      if (running === false) return DONE
+      if (!outcome.ok) return failedBy(outcome)
+      if (outcome.value?.ok !== true) return taskFailed('not-stopped', outcome.value)
+      if (running === undefined) return DONE
+      // A task that only asks HA to stop it succeeds at once.
+      if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'It is still running.' }
+      await this.#parts.clock.sleep(LOOK_EVERY_MS, signal)
+    }
   }
 }
 
-function askWhole(watch: ClusterWatch, isQuiet: boolean, signal: AbortSignal): Promise<ApiOutcome<unknown>> {
-  return isQuiet ? watch.disarmHa('ignore', signal) : watch.armHa(signal)
-}
-
-async function askEach(
-  watch: ClusterWatch,
-  action: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>,
-  signal: AbortSignal,
-): Promise<ApiOutcome<unknown>> {
-  for (const { sid, request } of action.services) {
-    const state = action.do === 'quiet-ha' ? 'ignored' : request
-    const outcome = await watch.actOnPower({ do: 'ha-state', sid, state }, signal)
-    if (!outcome.ok) return outcome
-  }
-  return { ok: true, value: undefined }
+async function verifyStarted(watch: ClusterWatch, guest: string, outcome: ActOutcome): Promise<ActionResult> {
+  await watch.refresh(['resources'])
+  if (isRunning(watch, guest) === true) return DONE
+  if (!outcome.ok) return failedBy(outcome)
+  return outcome.value?.ok === true ? DONE : taskFailed('not-started', outcome.value)
 }
 
 /**
- * Disarmed is HA once every LRM has let go, too. What is ignored is out of its hands once the manager has dropped it, a
+ * HA is disarmed once every LRM has let go, too. What is ignored is out of its hands once the manager has dropped it, a
  * round after it was asked: until then it starts again what is stopped.
  */
-function hasFollowed(
-  watch: ClusterWatch,
-  action: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>,
-  now: At,
-): boolean {
+function hasFollowed(watch: ClusterWatch, action: ActionOf<'quiet-ha' | 'arm-ha'>, now: At): boolean {
   const views = Object.values(watch.views().views)
   const ha = views.flatMap(({ ha: told }) => (told?.value.quorate === true ? [told] : []))
   const newest = ha.sort((a, b) => b.at.wallMs - a.at.wallMs)[0]?.value
@@ -223,6 +155,6 @@ function failedBy(outcome: Extract<ApiOutcome<unknown>, { ok: false }>): ActionR
   return { outcome: isLost ? 'unclear' : 'failed', code: outcome.code, sentence: outcome.sentence }
 }
 
-function unknownCluster(cluster: string): ActionResult {
-  return failed('not-configured', `No Proxmox cluster is configured for ${cluster}.`)
+function taskFailed(code: string, end: TaskEnd | undefined): ActionResult {
+  return failed(code, `The task ended with: ${end?.exitStatus ?? 'unknown status'}.`)
 }

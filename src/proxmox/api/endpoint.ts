@@ -6,15 +6,11 @@ import type { Clock } from '../../ports/clock.ts'
 import type { CallStat } from '../../ports/cluster.ts'
 import type { Pinning } from '../../tls/pinning.ts'
 import type { ProxmoxAuth, ProxmoxEndpoint } from '../settings.ts'
-import { CallStats } from './call-stats.ts'
 import { Connection, type RawAnswer } from './connection.ts'
-import { Deadline } from './deadline.ts'
-import type { Identity, NoHeaders } from './identity.ts'
+import { type Identity, type NoHeaders, TicketSession, Token } from './identity.ts'
 import { refusalOf, tidy } from './refusals.ts'
 import { type ApiRequest, spoken, written } from './request.ts'
 import { Slots } from './slots.ts'
-import { TicketSession } from './ticket.ts'
-import { Token } from './token.ts'
 
 export type CallOptions = {
   /** What it is for, as it is counted. */
@@ -248,4 +244,81 @@ function notJson(text: string): string {
   }
   const beginning = tidy(text.slice(0, 60))
   return beginning === '' ? 'answers nothing in place of JSON' : 'answers with what is not JSON, or not all of it'
+}
+
+/** A socket does not run faster with a lab's clock: a call always has a real second. */
+const REAL_MS = 1_000
+
+/** Aborts when its time is over, or when one of `others` does. */
+class Deadline {
+  readonly ms: number
+  readonly #over = new AbortController()
+  readonly #clock = new AbortController()
+  readonly #others: readonly AbortSignal[]
+  readonly #abort = () => this.#over.abort()
+  #passed = false
+  #ended = false
+
+  constructor(clock: Clock, ms: number, others: readonly (AbortSignal | undefined)[]) {
+    this.ms = ms
+    this.#others = others.filter((each) => each !== undefined)
+    for (const other of this.#others) {
+      if (other.aborted) this.#over.abort()
+      other.addEventListener('abort', this.#abort, { once: true })
+    }
+    const limitMs = Math.max(ms, Math.min(ms, REAL_MS) * clock.pace)
+    void clock.sleep(limitMs, this.#clock.signal).then(() => {
+      if (this.#ended || this.#over.signal.aborted) return
+      this.#passed = true
+      this.#over.abort()
+    })
+  }
+
+  get signal(): AbortSignal {
+    return this.#over.signal
+  }
+
+  /** It ended because its time was over. */
+  get passed(): boolean {
+    return this.#passed
+  }
+
+  end(): void {
+    this.#ended = true
+    for (const other of this.#others) other.removeEventListener('abort', this.#abort)
+    this.#clock.abort()
+  }
+}
+
+type Counted = { calls: number; bytes: number; errors: Partial<Record<ApiFailure, number>>; lastDurationMs: number }
+
+/** What the calls of one endpoint cost and came to, by what they were for. */
+class CallStats {
+  readonly #endpoint: string
+  readonly #bySection = new Map<string, Counted>()
+
+  constructor(endpoint: string) {
+    this.#endpoint = endpoint
+  }
+
+  count(section: string, durationMs: number, bytes: number, error: ApiFailure | undefined): void {
+    let counted = this.#bySection.get(section)
+    if (counted === undefined) {
+      counted = { calls: 0, bytes: 0, errors: {}, lastDurationMs: 0 }
+      this.#bySection.set(section, counted)
+    }
+    counted.calls += 1
+    counted.bytes += bytes
+    counted.lastDurationMs = durationMs
+    if (error !== undefined) counted.errors[error] = (counted.errors[error] ?? 0) + 1
+  }
+
+  list(): CallStat[] {
+    return [...this.#bySection].map(([section, counted]) => ({
+      endpoint: this.#endpoint,
+      section,
+      ...counted,
+      errors: { ...counted.errors },
+    }))
+  }
 }

@@ -2,14 +2,15 @@ import { type Revealable, SecretMissing } from '../../config/secret.ts'
 import type { ApiFailure } from '../../core/cluster/types.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import type { Clock } from '../../ports/clock.ts'
+import type { ProxmoxAuth } from '../settings.ts'
 
-export type Headers = Readonly<Record<string, string>>
+type Headers = Readonly<Record<string, string>>
 /** The sentence goes on from the name of the endpoint. */
 export type NoHeaders = CodedFailure<ApiFailure>
-export type HeadersOutcome = { readonly ok: true; readonly headers: Headers } | NoHeaders
+type HeadersOutcome = { readonly ok: true; readonly headers: Headers } | NoHeaders
 
 /** `POST /access/ticket` at the endpoint, without credentials. */
-export type Login = {
+type Login = {
   readonly post: (
     params: Readonly<Record<string, string>>,
   ) => Promise<{ readonly ok: true; readonly data: unknown } | NoHeaders>
@@ -27,7 +28,7 @@ export interface Identity {
 
 export type Revealed = Result<{ value: string }, CodedFailure<'secret-missing'>>
 
-export function revealed(secret: Revealable): Revealed {
+function revealed(secret: Revealable): Revealed {
   try {
     return { ok: true, value: secret.reveal() }
   } catch (error) {
@@ -36,9 +37,110 @@ export function revealed(secret: Revealable): Revealed {
   }
 }
 
-export function veil(text: string, secrets: readonly (string | undefined)[]): string {
+function veil(text: string, secrets: readonly (string | undefined)[]): string {
   return secrets.reduce<string>(
     (veiled, secret) => (secret === undefined || secret === '' ? veiled : veiled.replaceAll(secret, '***')),
     text,
   )
+}
+
+/** An API token: one header, for writes too. Read anew each time, so that a rotated one takes effect. */
+export class Token implements Identity {
+  readonly #auth: Extract<ProxmoxAuth, { readonly kind: 'token' }>
+  #shown: string | undefined
+
+  constructor(auth: Extract<ProxmoxAuth, { readonly kind: 'token' }>) {
+    this.#auth = auth
+  }
+
+  async headers(): Promise<HeadersOutcome> {
+    const { id } = this.#auth
+    const secret = revealed(this.#auth.secret)
+    if (!secret.ok) return secret
+    const value = secret.value.startsWith(`${id}=`) ? secret.value.slice(id.length + 1) : secret.value
+    if (!/^[\x21-\x7e]+$/.test(value)) {
+      const sentence = 'was not asked: the secret of the token is empty or holds characters that no token has'
+      return { ok: false, code: 'secret-missing', sentence }
+    }
+    this.#shown = value
+    return { ok: true, headers: { authorization: `PVEAPIToken=${id}=${value}` } }
+  }
+
+  refused(_headers: Headers): boolean {
+    return false
+  }
+
+  veiled(text: string): string {
+    return veil(text, [this.#shown])
+  }
+}
+
+/** A ticket lives two hours; a new one is fetched well before. */
+const RENEW_MS = 3_600_000
+
+type Ticket = { readonly value: string; readonly cookie: string; readonly csrf: string; readonly sinceMs: number }
+
+/**
+ * Logs in with name and password, and anew each hour: with the password, since a renewal by the old ticket would end
+ * with the first two hours in which the node could not be reached.
+ */
+export class TicketSession implements Identity {
+  readonly #auth: Extract<ProxmoxAuth, { readonly kind: 'ticket' }>
+  #ticket: Ticket | undefined
+  #password: string | undefined
+  #pending: Promise<Ticket | NoHeaders> | undefined
+
+  constructor(auth: Extract<ProxmoxAuth, { readonly kind: 'ticket' }>) {
+    this.#auth = auth
+  }
+
+  async headers(method: 'GET' | 'POST' | 'PUT', login: Login): Promise<HeadersOutcome> {
+    const held = this.#ticket
+    const fresh = held !== undefined && login.clock.now().monoMs - held.sinceMs < RENEW_MS
+    const ticket = fresh ? held : await this.#renewed(login)
+    if ('ok' in ticket) return ticket
+    const headers = { cookie: ticket.cookie, ...(method === 'GET' ? {} : { csrfpreventiontoken: ticket.csrf }) }
+    return { ok: true, headers }
+  }
+
+  refused(headers: Headers): boolean {
+    // Another call may have fetched a new one meanwhile.
+    if (this.#ticket?.cookie === headers.cookie) this.#ticket = undefined
+    return true
+  }
+
+  veiled(text: string): string {
+    return veil(text, [this.#password, this.#ticket?.value, this.#ticket?.cookie, this.#ticket?.csrf])
+  }
+
+  /** One login at a time, however many calls wait for it. */
+  #renewed(login: Login): Promise<Ticket | NoHeaders> {
+    this.#pending ??= this.#logIn(login).finally(() => {
+      this.#pending = undefined
+    })
+    return this.#pending
+  }
+
+  async #logIn({ post, clock }: Login): Promise<Ticket | NoHeaders> {
+    const password = revealed(this.#auth.password)
+    if (!password.ok) return password
+    this.#password = password.value
+    const answer = await post({ username: this.#auth.username, password: password.value })
+    if (!answer.ok) return answer
+    const data = (answer.data ?? {}) as Readonly<Record<string, unknown>>
+    if (data.NeedTFA !== undefined && data.NeedTFA !== 0) {
+      const sentence = `wants a second factor of ${this.#auth.username}: use an API token in place of the password`
+      return { ok: false, code: 'unauthorized', sentence }
+    }
+    if (typeof data.ticket !== 'string' || typeof data.CSRFPreventionToken !== 'string') {
+      return { ok: false, code: 'malformed-answer', sentence: 'gave no ticket for the login' }
+    }
+    this.#ticket = {
+      value: data.ticket,
+      cookie: `PVEAuthCookie=${encodeURIComponent(data.ticket)}`,
+      csrf: data.CSRFPreventionToken,
+      sinceMs: clock.now().monoMs,
+    }
+    return this.#ticket
+  }
 }

@@ -1,70 +1,157 @@
-import type { ApiOutcome, TaskEnd } from '../../ports/cluster.ts'
+import type { ActionOf, ClusterAction } from '../../core/cluster/actions.ts'
+import { spell } from '../../core/phrase.ts'
+import { failure } from '../../core/result.ts'
+import { elapsedMs } from '../../core/time.ts'
+import type { ActOutcome, ApiOutcome, TaskEnd } from '../../ports/cluster.ts'
 import type { ApiRequest } from '../api/request.ts'
-import type { ClusterAsk } from './cluster-ask.ts'
-import { forPeople } from './outcome.ts'
-import { waitForTask } from './task.ts'
+import { readTaskEnd } from '../reading/task-end.ts'
+import type { ClusterAsk } from './ask-cluster.ts'
 
 /** For a guest to start; pvedaemon itself gives a machine with much memory minutes. */
 const START_LIMIT_MS = 600_000
+/** Beyond the time that a guest is given to shut down. */
+const STOP_SLACK_MS = 60_000
 
-/** `guest`: `qemu/100`. Ends when the task has; a guest that runs already is a task that failed with these words. */
-export async function startGuest(
-  cluster: ClusterAsk,
-  guest: string,
-  node: string,
-  signal?: AbortSignal,
-): Promise<ApiOutcome<TaskEnd>> {
-  const [, type, vmid] = /^(qemu|lxc)\/([1-9]\d{2,8})$/.exec(guest) ?? []
-  if (type === undefined) return forPeople('not-found', `${guest} is no guest: qemu/100 or lxc/101 is expected.`)
-  const request: ApiRequest = {
-    method: 'POST',
-    path: `/nodes/{node}/${type}/{vmid}/status/start`,
-    params: { node, vmid: Number(vmid) },
+/** Carries out an action by the calls of the API that it takes, and waits for its task where it has one. */
+export async function act(cluster: ClusterAsk, action: ClusterAction, signal?: AbortSignal): Promise<ActOutcome> {
+  const send = async (requests: readonly ApiRequest[], node?: string): Promise<ActOutcome> => {
+    for (const request of requests) {
+      const outcome = await write(cluster, node, request, signal)
+      if (!outcome.ok) return outcome
+    }
+    return { ok: true, value: undefined }
   }
-  const outcome = await write(cluster, node, request, signal)
-  return outcome.ok ? waitForTask(cluster, String(outcome.value), START_LIMIT_MS, signal) : outcome
-}
-
-export function disarmHa(
-  cluster: ClusterAsk,
-  mode: 'freeze' | 'ignore',
-  signal?: AbortSignal,
-): Promise<ApiOutcome<void>> {
-  const params = { 'resource-mode': mode }
-  return ofHa(cluster, { method: 'POST', path: '/cluster/ha/status/disarm-ha', params }, signal)
-}
-
-export function armHa(cluster: ClusterAsk, signal?: AbortSignal): Promise<ApiOutcome<void>> {
-  return ofHa(cluster, { method: 'POST', path: '/cluster/ha/status/arm-ha' }, signal)
-}
-
-async function ofHa(cluster: ClusterAsk, request: ApiRequest, signal?: AbortSignal): Promise<ApiOutcome<void>> {
-  const old = tooOld(cluster)
-  if (old !== undefined) return old
-  const outcome = await write(cluster, undefined, request, signal)
-  return outcome.ok ? { ok: true, value: undefined } : outcome
+  switch (action.do) {
+    case 'quiet-ha':
+    case 'arm-ha':
+      return (action.way === 'disarm' ? tooOldToDisarm(cluster) : undefined) ?? send(haRequests(action))
+    case 'ceph-flags':
+      return send(action.flags.map((flag) => put('/cluster/ceph/flags/{flag}', { flag, value: action.set ? 1 : 0 })))
+    case 'start-guest':
+    case 'stop-guest':
+      return actOnGuest(cluster, action, signal)
+    // Best asked of the node itself, which needs no quorum for it.
+    case 'shutdown-node':
+      return send([post('/nodes/{node}/status', { node: action.node, command: 'shutdown' })], action.node)
+    // Sent by whichever node is asked: the node itself sleeps.
+    case 'wake':
+      return send([post('/nodes/{node}/wakeonlan', { node: action.node })])
+    case 'replicate':
+      return send(
+        [post('/nodes/{node}/replication/{id}/schedule_now', { node: action.node, id: action.job })],
+        action.node,
+      )
+  }
 }
 
 /**
- * One old manager among new ones would not obey: each node has to know the call. The release does not tell: it came with
- * pve-ha-manager 5.1.3, which 9.1 has by an update, and with it the entry `fencing` of the status (PVE/API2/HA/Status.pm).
- * Where HA was not read, asking is the way to learn it.
+ * One old manager among new ones would not obey: each node has to know the call. The release does not show it: it came
+ * with pve-ha-manager 5.1.3, which 9.1 has by an update, and with it the entry `fencing` of the status
+ * (PVE/API2/HA/Status.pm). Where HA was not read, asking is the way to learn it.
  */
-function tooOld(cluster: ClusterAsk): ReturnType<typeof forPeople> | undefined {
+function tooOldToDisarm(cluster: ClusterAsk): ActOutcome | undefined {
   const old = Object.values(cluster.views().views).find(({ ha }) => ha?.value.armed === 'unknown')
   if (old === undefined) return undefined
   const has = old.version === undefined ? '' : ` (Proxmox VE ${old.version.value.version})`
   const sentence = `HA can be disarmed by the API with pve-ha-manager 5.1.3 and later, which ${old.node}${has} does not have. It comes with Proxmox VE 9.2, and with the updates of 9.1.`
-  return forPeople('not-supported', sentence)
+  return failure('not-supported', sentence)
 }
 
+function haRequests(action: ActionOf<'quiet-ha' | 'arm-ha'>): readonly ApiRequest[] {
+  if (action.way === 'ignore') {
+    return action.services.map(({ sid, request }) =>
+      put('/cluster/ha/resources/{sid}', { sid, state: action.do === 'quiet-ha' ? 'ignored' : request }),
+    )
+  }
+  if (action.do === 'arm-ha') return [post('/cluster/ha/status/arm-ha')]
+  return [post('/cluster/ha/status/disarm-ha', { 'resource-mode': action.mode ?? 'ignore' })]
+}
+
+/** Ends with its task. Starting a guest that runs already is a task that fails with these words. */
+async function actOnGuest(
+  cluster: ClusterAsk,
+  action: ActionOf<'start-guest' | 'stop-guest'>,
+  signal?: AbortSignal,
+): Promise<ActOutcome> {
+  const { guest, node } = action
+  const [, type, vmid] = /^(qemu|lxc)\/([1-9]\d{2,8})$/.exec(guest) ?? []
+  if (type === undefined) return failure('not-found', `${guest} is not a guest ID such as qemu/100 or lxc/101.`)
+  const order: GuestOrder = (verb, more) => {
+    const request = post(`/nodes/{node}/${type}/{vmid}/status/${verb}`, { node, vmid: Number(vmid), ...more })
+    return write(cluster, node, request, signal)
+  }
+  const isStart = action.do === 'start-guest'
+  const task = await (isStart ? order('start') : orderStop(order, action))
+  if (!task.ok) return task
+  return waitForTask(cluster, String(task.value), isStart ? START_LIMIT_MS : action.timeoutMs + STOP_SLACK_MS, signal)
+}
+
+type GuestOrder = (verb: 'start' | 'shutdown' | 'stop', more?: ApiRequest['params']) => Promise<ApiOutcome<unknown>>
+
+async function orderStop(
+  order: GuestOrder,
+  { force, timeoutMs }: ActionOf<'stop-guest'>,
+): Promise<ApiOutcome<unknown>> {
+  if (force !== true) return order('shutdown', { timeout: Math.max(1, Math.round(timeoutMs / 1_000)), forceStop: 1 })
+  // A shutdown that still waits for the guest holds its lock: from 8.2 on it is ended first (PVE/API2/Qemu.pm).
+  const outcome = await order('stop', { 'overrule-shutdown': 1 })
+  // Older versions reject that parameter.
+  return !outcome.ok && outcome.code === 'rejected' ? order('stop') : outcome
+}
+
+/** `node` is asked first. */
 async function write(
   cluster: ClusterAsk,
   node: string | undefined,
   request: ApiRequest,
-  signal: AbortSignal | undefined,
+  signal?: AbortSignal,
 ): Promise<ApiOutcome<unknown>> {
-  const options = { section: 'action', signal }
-  const outcome = await cluster.ask('write', node, (endpoint) => endpoint.call(request, options))
+  const outcome = await cluster.ask('write', node, (endpoint) => endpoint.call(request, { section: 'action', signal }))
   return outcome.ok ? { ok: true, value: outcome.value.data } : outcome
+}
+
+function post(path: string, params?: ApiRequest['params']): ApiRequest {
+  return { method: 'POST', path, params }
+}
+
+function put(path: string, params: ApiRequest['params']): ApiRequest {
+  return { method: 'PUT', path, params }
+}
+
+const TASK_PATH = '/nodes/{node}/tasks/{upid}/status'
+const EVERY_MS = 1_000
+const MAX_EVERY_MS = 5_000
+
+/**
+ * Waits until a task has ended, asking once a second and then more seldom. A question that fails is asked again: the
+ * task goes on, whether or not its node can be reached just now. After `limitMs` it may still be running.
+ */
+async function waitForTask(
+  cluster: ClusterAsk,
+  upid: string,
+  limitMs: number,
+  signal?: AbortSignal,
+): Promise<ApiOutcome<TaskEnd>> {
+  const node = upid.split(':')[1] ?? ''
+  if (!upid.startsWith('UPID:') || node === '') {
+    return failure('malformed-answer', 'The answer of the action is no id of a task (UPID:...).')
+  }
+  const began = cluster.clock.now()
+  let last = ''
+  for (let pauseMs = EVERY_MS; ; pauseMs = Math.min(MAX_EVERY_MS, pauseMs * 1.5)) {
+    const outcome = await cluster.ask('read', node, (endpoint) =>
+      endpoint.call({ method: 'GET', path: TASK_PATH, params: { node, upid } }, { section: 'task-status', signal }),
+    )
+    if (signal?.aborted === true) return failure('aborted', `The end of the task ${upid} was not waited for.`)
+    if (outcome.ok) {
+      const end = readTaskEnd(upid, outcome.value.data)
+      if (end === undefined) return failure('malformed-answer', `The answer about the task ${upid} tells no status.`)
+      if (end !== 'running') return { ok: true, value: end }
+    } else if (outcome.code === 'forbidden' || outcome.code === 'aborted') return outcome
+    last = outcome.ok ? '' : ` Last it could not be asked: ${outcome.sentence}`
+    if (elapsedMs(began, cluster.clock.now()) >= limitMs) {
+      return failure('timeout', `The task ${upid} had not ended after ${spell(limitMs)}; it may still run.${last}`)
+    }
+    await cluster.clock.sleep(pauseMs, signal)
+  }
 }

@@ -2,6 +2,8 @@ import { setTimeout } from 'node:timers/promises'
 import { afterEach, describe, expect, test } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
 import { Disclosed } from '../../config/secret.ts'
+import type { ClusterAction } from '../../core/cluster/actions.ts'
+import { OLD_CEPH_FLAGS } from '../../core/ups/ha/ceph-flags.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import { pveNode } from '../testing/pve-node.ts'
@@ -187,7 +189,7 @@ describe('starting a guest', () => {
   }
   const running = { data: { status: 'running', upid: UPID } }
   const stopped = (exitstatus: string) => ({ data: { status: 'stopped', exitstatus, upid: UPID } })
-  const begin = (watch: ClusterWatch) => watch.startGuest('qemu/100', 'pve1')
+  const begin = (watch: ClusterWatch) => watch.act({ do: 'start-guest', guest: 'qemu/100', node: 'pve1' })
 
   test.each([
     ['OK', true],
@@ -235,7 +237,10 @@ describe('starting a guest', () => {
 
   test('of what is no guest', async () => {
     const { watch, first } = await cluster()
-    expect(await watch.startGuest('100/../101', 'pve1')).toMatchObject({ ok: false, code: 'not-found' })
+    expect(await watch.act({ do: 'start-guest', guest: '100/../101', node: 'pve1' })).toMatchObject({
+      ok: false,
+      code: 'not-found',
+    })
     expect(first.asked.filter(({ method }) => method === 'POST')).toEqual([])
   })
 
@@ -247,7 +252,7 @@ describe('starting a guest', () => {
   test('that nobody waits for any more', async () => {
     const { watch, clock } = await cluster(start([running]))
     const gone = new AbortController()
-    const pending = watch.startGuest('qemu/100', 'pve1', gone.signal)
+    const pending = watch.act({ do: 'start-guest', guest: 'qemu/100', node: 'pve1' }, gone.signal)
     await clock.pass(1_500)
     gone.abort()
     expect(await whilePassing(clock, pending)).toMatchObject({ ok: false, code: 'aborted' })
@@ -256,8 +261,8 @@ describe('starting a guest', () => {
 
 test('HA is disarmed and armed with what the schema asks for', async () => {
   const { watch, first, second } = await cluster((_, { method }) => (method === 'POST' ? { data: null } : undefined))
-  expect(await watch.disarmHa('ignore')).toEqual({ ok: true, value: undefined })
-  expect(await watch.armHa()).toEqual({ ok: true, value: undefined })
+  expect(await watch.act({ do: 'quiet-ha', way: 'disarm' })).toEqual({ ok: true, value: undefined })
+  expect(await watch.act({ do: 'arm-ha', way: 'disarm' })).toEqual({ ok: true, value: undefined })
   const posts = [first, second].flatMap(({ asked }) => asked.filter(({ method }) => method === 'POST'))
   expect(posts.map(({ path, params }) => [path, params])).toEqual([
     ['/cluster/ha/status/disarm-ha', { 'resource-mode': 'ignore' }],
@@ -272,11 +277,63 @@ test('a guest is stopped hard with what its version knows', async () => {
     if (method === 'POST') return params['overrule-shutdown'] === undefined ? { data: upid } : refusal
     return path.includes('/tasks/') ? { data: { status: 'stopped', exitstatus: 'OK', upid } } : undefined
   })
-  const action = { do: 'stop-guest', node: 'pve1', guest: 'qemu/100', timeoutS: 60, force: true } as const
-  expect(await whilePassing(clock, watch.actOnPower(action))).toMatchObject({ ok: true, value: { ok: true } })
+  const action = { do: 'stop-guest', node: 'pve1', guest: 'qemu/100', timeoutMs: 60_000, force: true } as const
+  expect(await whilePassing(clock, watch.act(action))).toMatchObject({ ok: true, value: { ok: true } })
   const posts = first.asked.filter(({ method }) => method === 'POST')
   expect(posts.map(({ path, params }) => [path, params])).toEqual([
     ['/nodes/pve1/qemu/100/status/stop', { 'overrule-shutdown': '1' }],
     ['/nodes/pve1/qemu/100/status/stop', {}],
   ])
+})
+
+describe('an action', () => {
+  const services = [
+    { sid: 'vm:100', request: 'started' },
+    { sid: 'vm:101', request: 'stopped' },
+  ]
+  const upid = 'UPID:pve1:000000E0:0004B660:6B009485:qmshutdown:100:watchdog@pve!eyes:'
+
+  /** Every write is answered alike, and noted with the node that got it. */
+  async function carriedOut(action: ClusterAction, answer: Answer) {
+    const writes: string[] = []
+    const { watch } = await cluster((node, { method, path, params }) => {
+      if (method === 'GET')
+        return path.endsWith('/status') && path.includes('/tasks/')
+          ? { data: { status: 'stopped', exitstatus: 'OK' } }
+          : undefined
+      writes.push(`${node}: ${method} ${decodeURIComponent(path)} ${new URLSearchParams(params)}`.trim())
+      return answer
+    })
+    return { ok: (await watch.act(action)).ok, writes }
+  }
+
+  test.each<[ClusterAction, string[]]>([
+    [
+      { do: 'quiet-ha', way: 'disarm', mode: 'freeze' },
+      ['pve1: POST /cluster/ha/status/disarm-ha resource-mode=freeze'],
+    ],
+    [
+      { do: 'quiet-ha', way: 'ignore', services },
+      ['pve1: PUT /cluster/ha/resources/vm:100 state=ignored', 'pve1: PUT /cluster/ha/resources/vm:101 state=ignored'],
+    ],
+    [
+      { do: 'arm-ha', way: 'ignore', services },
+      ['pve1: PUT /cluster/ha/resources/vm:100 state=started', 'pve1: PUT /cluster/ha/resources/vm:101 state=stopped'],
+    ],
+    [{ do: 'ceph-flags', set: true, flags: ['noout'] }, ['pve1: PUT /cluster/ceph/flags/noout value=1']],
+    [
+      { do: 'ceph-flags', set: false, flags: OLD_CEPH_FLAGS },
+      OLD_CEPH_FLAGS.map((flag) => `pve1: PUT /cluster/ceph/flags/${flag} value=0`),
+    ],
+    [
+      { do: 'stop-guest', node: 'pve1', guest: 'qemu/100', timeoutMs: 90_000 },
+      ['pve1: POST /nodes/pve1/qemu/100/status/shutdown timeout=90&forceStop=1'],
+    ],
+    [{ do: 'shutdown-node', node: 'pve2', host: 'two', by: 'api' }, ['pve2: POST /nodes/pve2/status command=shutdown']],
+    [{ do: 'wake', node: 'pve2', host: 'two' }, ['pve1: POST /nodes/pve2/wakeonlan']],
+    [{ do: 'replicate', node: 'pve2', job: '100-0' }, ['pve2: POST /nodes/pve2/replication/100-0/schedule_now']],
+  ])('%j makes its calls in order, and stops at the first refusal', async (action, writes) => {
+    expect(await carriedOut(action, { data: upid })).toEqual({ ok: true, writes })
+    expect(await carriedOut(action, { status: 403, data: null })).toEqual({ ok: false, writes: writes.slice(0, 1) })
+  })
 })

@@ -2,7 +2,6 @@ import { readAgain } from '../../core/cluster/since.ts'
 import type { ApiFailure, ClusterStatus, Read, ReadError, Section } from '../../core/cluster/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Endpoint } from '../api/endpoint.ts'
-import { Naps } from './naps.ts'
 import { firstAfterMs, intervalMs, isAskedOnce, LANES, type Lane, laneOf } from './rhythm.ts'
 import type { SectionOutcome, SectionReader, SectionValues } from './section.ts'
 import { sectionReaders } from './sections.ts'
@@ -255,4 +254,25 @@ export function localName(status: ClusterStatus | undefined): string | undefined
 
 function errorOf({ at, code, sentence }: ReadError): ReadError {
   return { at, code, sentence }
+}
+
+/** Sleeps that can be ended all at once. */
+class Naps {
+  readonly #clock: Clock
+  readonly #open = new Set<AbortController>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  async nap(ms: number): Promise<void> {
+    const woken = new AbortController()
+    this.#open.add(woken)
+    await this.#clock.sleep(ms, woken.signal)
+    this.#open.delete(woken)
+  }
+
+  wakeAll(): void {
+    for (const each of this.#open) each.abort()
+  }
 }

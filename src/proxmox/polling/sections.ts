@@ -1,20 +1,20 @@
+import { readBackups } from '../reading/backups.ts'
 import { readCeph } from '../reading/ceph.ts'
 import { readCertificates } from '../reading/certificates.ts'
+import { readHa } from '../reading/ha.ts'
 import { readQDevice } from '../reading/qdevice.ts'
 import { readReplication } from '../reading/replication.ts'
 import { readResources } from '../reading/resources.ts'
 import { readServices } from '../reading/services.ts'
 import { readClusterStatus } from '../reading/status.ts'
 import { readStorage } from '../reading/storage.ts'
+import { readKernels, readPending } from '../reading/updates.ts'
 import { readVersion } from '../reading/version.ts'
 import { readVotes } from '../reading/votes.ts'
-import { backupsSection } from './backups-section.ts'
 import { GuestsSection } from './guests-section.ts'
-import { haSection } from './ha-section.ts'
 import { NodeSection } from './node-section.ts'
-import { oneCall, type SectionReader } from './section.ts'
+import { notUnderstood, oneCall, readValue, type SectionReader } from './section.ts'
 import { type TaskLogs, TasksSection } from './tasks-section.ts'
-import { updatesSection } from './updates-section.ts'
 
 /** All sections, for one endpoint. `logs` is the same for all of a cluster. */
 export function sectionReaders(random: () => number, logs: TaskLogs): readonly SectionReader[] {
@@ -36,4 +36,54 @@ export function sectionReaders(random: () => number, logs: TaskLogs): readonly S
     oneCall('certificates', '/nodes/{node}/certificates/info', readCertificates),
     updatesSection,
   ]
+}
+
+const CURRENT = '/cluster/ha/status/current'
+
+/** The manager's own words are asked for, too: how it sees the nodes is nowhere else. Without them the rest is told. */
+const haSection: SectionReader<'ha'> = {
+  section: 'ha',
+  read: async ({ ask }) => {
+    const current = await ask({ method: 'GET', path: CURRENT })
+    if (!current.ok) return current
+    const manager = await ask({ method: 'GET', path: '/cluster/ha/status/manager_status' })
+    const value = readHa(current.value.data, manager.ok ? manager.value.data : undefined)
+    return readValue(current.value, CURRENT, value)
+  },
+}
+
+const UNCOVERED = '/cluster/backup-info/not-backed-up'
+
+const backupsSection: SectionReader<'backups'> = {
+  section: 'backups',
+  read: async ({ ask }) => {
+    const jobs = await ask({ method: 'GET', path: '/cluster/backup' })
+    if (!jobs.ok) return jobs
+    const uncovered = await ask({ method: 'GET', path: UNCOVERED })
+    if (!uncovered.ok) return uncovered
+    return readValue(uncovered.value, UNCOVERED, readBackups(jobs.value.data, uncovered.value.data))
+  },
+}
+
+const VERSIONS = '/nodes/{node}/apt/versions'
+const PENDING = '/nodes/{node}/apt/update'
+
+/**
+ * The list of updates needs Sys.Modify even to read, the kernels only Sys.Audit: those are told where the list is not
+ * permitted, since whether a node has to be rebooted is worth knowing by itself.
+ */
+const updatesSection: SectionReader<'updates'> = {
+  section: 'updates',
+  read: async ({ node, ask }) => {
+    const versions = await ask({ method: 'GET', path: VERSIONS, params: { node } })
+    if (!versions.ok) return versions
+    const kernels = readKernels(versions.value.data)
+    if (kernels === undefined) return notUnderstood(versions.value.at, VERSIONS)
+    const list = await ask({ method: 'GET', path: PENDING, params: { node } })
+    const pending = list.ok ? readPending(list.value.data) : undefined
+    if (list.ok && pending === undefined) return notUnderstood(list.value.at, PENDING)
+    if (pending !== undefined) return { ok: true, at: versions.value.at, value: { ...kernels, pending } }
+    const value = { ...kernels, pending: [], pendingUnknown: true }
+    return { ok: true, at: versions.value.at, value, ...(list.ok ? {} : { beside: list }) }
+  },
 }

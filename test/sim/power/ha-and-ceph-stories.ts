@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { OLD_CEPH_FLAGS } from '../../../src/core/ups/actions.ts'
+import { OLD_CEPH_FLAGS } from '../../../src/core/ups/ha/ceph-flags.ts'
 import type { ClusterProgress, HostProgress, PowerOutage } from '../../../src/core/ups/types.ts'
 import { about, comesBack, HOUR, haTwo, MINUTE, night, story, three } from './story.ts'
 

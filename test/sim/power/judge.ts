@@ -1,5 +1,5 @@
+import type { PlanAction } from '../../../src/core/cluster/actions.ts'
 import type { Snapshot, State } from '../../../src/core/state/types.ts'
-import type { PlanAction } from '../../../src/core/ups/actions.ts'
 import type { Ask, PowerOutage } from '../../../src/core/ups/types.ts'
 import type { PowerWorld } from './power-world.ts'
 

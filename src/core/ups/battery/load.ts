@@ -8,6 +8,9 @@ import { isHeard, supplyOf, unitOf, wordsOf } from './supply.ts'
 /** What a UPS carries beside the hosts, such as switches and its own losses, where nobody measures it. */
 const SUPPOSED_REST_RATIO = 0.2
 
+/** How often energy is added up: each time is a write. */
+const METER_EVERY_MS = 15_000
+
 export type UnitLoads = {
   readonly unit: string
   readonly watts?: number
@@ -74,9 +77,6 @@ function wattsOf(state: State, host: string): number | undefined {
   }
   return sum
 }
-
-/** How often energy is added up: each time is a write. */
-const METER_EVERY_MS = 15_000
 
 /** Keeps how long each UPS has been on battery, how low it went, and what it gave. */
 export function meterUnits(edit: OutageEdit): void {

@@ -9,6 +9,13 @@ import { batteriesOf, isHeard, saysOff, unitOf, wordsOf } from './supply.ts'
 /** How long a fresh process waits to hear a UPS itself before it acts on what an earlier one heard. */
 const FIRST_WORD_MS = 30_000
 
+/** Its UPSes that are on battery, where by its policy that puts the host on battery, and may be acted upon. */
+export function drainingUnits(state: State, policy: UpsPolicy, host: FedHost, now: At): readonly UnitRow[] {
+  const isAwaited =
+    host.onBatteryWhen === 'all' && host.units.some((name) => isFirstWordAwaited(state, policy, name, now))
+  return isAwaited ? [] : batteriesOf(state, policy, host, now).filter((row) => mayActOn(state, row, now))
+}
+
 /**
  * Whether what is known of a UPS on battery may be acted upon. What an earlier process of the same boot heard may be,
  * after a moment. What was heard before our own machine went down may not: mains may have been back for hours, and to
@@ -18,13 +25,6 @@ function mayActOn(state: State, row: UnitRow, now: At): boolean {
   if (state.upsNow[row.unit]?.heard !== undefined) return true
   if (row.heardAt.bootId !== now.bootId) return false
   return elapsedMs(roundOf(state).startedAt, now) >= FIRST_WORD_MS
-}
-
-/** Its UPSes that are on battery, where by its policy that puts the host on battery, and may be acted upon. */
-export function drainingUnits(state: State, policy: UpsPolicy, host: FedHost, now: At): readonly UnitRow[] {
-  const isAwaited =
-    host.onBatteryWhen === 'all' && host.units.some((name) => isFirstWordAwaited(state, policy, name, now))
-  return isAwaited ? [] : batteriesOf(state, policy, host, now).filter((row) => mayActOn(state, row, now))
 }
 
 /** A fresh process knows the others of a host by what an earlier one heard: one of them may carry it by now. */

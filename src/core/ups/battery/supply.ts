@@ -17,6 +17,19 @@ const SILENT_MARGIN_MS = 10 * 60_000
 /** Where no other UPS says that mains is there, recovery waits so much longer than the battery can last. */
 const UNPROVEN_MS = 30 * 60_000
 
+export function unitOf(policy: UpsPolicy, name: string): UnitPolicy | undefined {
+  return policy.units.find((unit) => unit.name === name)
+}
+
+export function fedHost(policy: UpsPolicy | undefined, host: string): FedHost | undefined {
+  return policy?.hosts.find((each) => each.host === host)
+}
+
+export function liveOutage(state: State): PowerOutage | undefined {
+  for (const outage of Object.values(state.powerOutages)) if (outage.phase !== 'over') return outage
+  return undefined
+}
+
 /** Whether a look that is not older than the UPS's patience told its status. */
 export function isHeard(state: State, unit: UnitPolicy, now: At): boolean {
   const heard = state.upsNow[unit.name]?.heard
@@ -77,10 +90,6 @@ function emptyAfterMs({ runtimeMs }: Partial<UnitRow> = {}): number {
   return Math.max(MIN_SILENT_BATTERY_MS, 2 * runtimeMs + SILENT_MARGIN_MS)
 }
 
-export function unitOf(policy: UpsPolicy, name: string): UnitPolicy | undefined {
-  return policy.units.find((unit) => unit.name === name)
-}
-
 /**
  * Whether a UPS passes mains on, so that a host that lives on either of several needs no other one. One that is off, or
  * was not heard for longer than its patience, carries nobody, whatever it said last.
@@ -109,15 +118,6 @@ export function batteriesOf(state: State, policy: UpsPolicy, host: FedHost, now:
 
 export function onBattery(state: State, policy: UpsPolicy, host: FedHost, now: At): boolean {
   return batteriesOf(state, policy, host, now).length > 0
-}
-
-export function fedHost(policy: UpsPolicy | undefined, host: string): FedHost | undefined {
-  return policy?.hosts.find((each) => each.host === host)
-}
-
-export function liveOutage(state: State): PowerOutage | undefined {
-  for (const outage of Object.values(state.powerOutages)) if (outage.phase !== 'over') return outage
-  return undefined
 }
 
 /** Whether any UPS is on battery: then the plan for power failures decides, not recovery. */

@@ -135,45 +135,6 @@ function leftOf({ chargePercent, runtimeMs }: UnitRow): string {
 
 type Trouble = UnitNow['told'][number]
 
-/** Tells once what is wrong with a UPS, and once that it is over. */
-export function watchUnits(draft: Draft, policy: UpsPolicy): void {
-  for (const unit of policy.units) {
-    const now = draft.state.upsNow[unit.name]
-    if (now === undefined) continue
-    const told = [...silence(draft, unit, now), ...troubles(draft, now)]
-    if (told.length !== now.told.length || told.some((one) => !now.told.includes(one))) {
-      draft.put('upsNow', unit.name, { ...now, told })
-    }
-  }
-}
-
-function silence(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
-  const { silentSince, told, reading } = now
-  // One that is off has a word of its own.
-  if (silentSince === undefined || saysOff(now)) {
-    if (told.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is heard again.`)
-    return []
-  }
-  const leftMs = unit.deadMs - elapsedMs(silentSince, draft.now)
-  if (leftMs > 0 && !told.includes('silent')) {
-    draft.wakeIn(leftMs)
-    return []
-  }
-  if (!told.includes('silent')) {
-    const row = draft.state.upsUnits[unit.name]
-    const counts = row?.supply === 'battery' ? ' It was on battery when it was last heard, and counts as that.' : ''
-    const why = reading.sentence ?? `It is ${reading.hearing}.`
-    draft.report('ups-silent', `UPS ${unit.name} has not been heard for ${spell(unit.deadMs)}. ${why}${counts}`)
-  }
-  const rests = restsAfterSilence(draft.state, unit, draft.now)
-  if (rests === undefined) return ['silent']
-  if (!told.includes('not-awaited')) {
-    const why = `its battery must be empty by now, and ${rests}`
-    draft.report('ups-not-awaited', `Recovery no longer waits for the word of UPS ${unit.name}: ${why}.`)
-  }
-  return ['silent', 'not-awaited']
-}
-
 export type UnitTrouble = Exclude<Trouble, 'silent' | 'not-awaited'>
 
 type Sign = {
@@ -220,6 +181,45 @@ export const UNIT_TROUBLES: Readonly<Record<UnitTrouble, Sign>> = {
 /** Words of a driver within a sentence of ours: they may end as one themselves. */
 function said(words: string): string {
   return words.replace(/[.!\s]+$/, '')
+}
+
+/** Tells once what is wrong with a UPS, and once that it is over. */
+export function watchUnits(draft: Draft, policy: UpsPolicy): void {
+  for (const unit of policy.units) {
+    const now = draft.state.upsNow[unit.name]
+    if (now === undefined) continue
+    const told = [...silence(draft, unit, now), ...troubles(draft, now)]
+    if (told.length !== now.told.length || told.some((one) => !now.told.includes(one))) {
+      draft.put('upsNow', unit.name, { ...now, told })
+    }
+  }
+}
+
+function silence(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
+  const { silentSince, told, reading } = now
+  // One that is off has a word of its own.
+  if (silentSince === undefined || saysOff(now)) {
+    if (told.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is heard again.`)
+    return []
+  }
+  const leftMs = unit.deadMs - elapsedMs(silentSince, draft.now)
+  if (leftMs > 0 && !told.includes('silent')) {
+    draft.wakeIn(leftMs)
+    return []
+  }
+  if (!told.includes('silent')) {
+    const row = draft.state.upsUnits[unit.name]
+    const counts = row?.supply === 'battery' ? ' It was on battery when it was last heard, and counts as that.' : ''
+    const why = reading.sentence ?? `It is ${reading.hearing}.`
+    draft.report('ups-silent', `UPS ${unit.name} has not been heard for ${spell(unit.deadMs)}. ${why}${counts}`)
+  }
+  const rests = restsAfterSilence(draft.state, unit, draft.now)
+  if (rests === undefined) return ['silent']
+  if (!told.includes('not-awaited')) {
+    const why = `its battery must be empty by now, and ${rests}`
+    draft.report('ups-not-awaited', `Recovery no longer waits for the word of UPS ${unit.name}: ${why}.`)
+  }
+  return ['silent', 'not-awaited']
 }
 
 function troubles(draft: Draft, now: UnitNow): Trouble[] {

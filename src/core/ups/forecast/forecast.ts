@@ -3,16 +3,18 @@ import { metaOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
 import { liveOutage } from '../battery/supply.ts'
+import { runningOn } from '../guests/progress.ts'
+import { votesWithout } from '../ha/quorum.ts'
 import { isIdle, isSettled } from '../hosts/progress.ts'
 import type { UpsPolicy } from '../policy.ts'
-import { needOf, runningOn } from '../timing/budget.ts'
+import type { PowerSite } from '../site.ts'
+import { needOf } from '../timing/budget.ts'
 import { learnedBoot, learnedGuest, learnedMs } from '../timing/learned.ts'
 import type { PowerOutage } from '../types.ts'
 import { SUPPOSED_CHARGING_MS } from './battery-model.ts'
-import { clustersOf } from './clusters.ts'
 import { ForecastRun } from './forecast-run.ts'
 import { SUPPOSED_BOOT_MS } from './site-model.ts'
-import type { Forecast, ForecastHost, ForecastMoment, ForecastUnit, Suppositions } from './types.ts'
+import type { Forecast, ForecastCluster, ForecastHost, ForecastMoment, ForecastUnit, Suppositions } from './types.ts'
 
 const HORIZON_MS = 24 * 3_600_000
 /** Where nothing says how long mains is away it is back so long after the last thing that the plan does. */
@@ -181,4 +183,35 @@ function suppositions(state: State, policy: UpsPolicy, run: ForecastRun, suppose
     ...(run.own === undefined ? [] : [`${run.own}, which carries the watchdog, starts by itself once mains is back`]),
     'magic packets and outlets start what they are meant to start, and a host that lost its power starts with it',
   ]
+}
+
+/** What each stage leaves of the votes of each cluster, and how HA could be made to let go. */
+function clustersOf(state: State, policy: UpsPolicy): readonly ForecastCluster[] {
+  return Object.values(state.powerSites).map((site) => {
+    const { ha } = site
+    return {
+      cluster: site.cluster,
+      ha: ha.quiet ? 'nothing-managed' : ha.way,
+      ...(ha.quiet || ha.why === undefined ? {} : { why: ha.why }),
+      stages: stagesOf(site, policy),
+    }
+  })
+}
+
+function stagesOf(site: PowerSite, policy: UpsPolicy): ForecastCluster['stages'] {
+  const gone: string[] = []
+  return policy.stages.flatMap(({ name, hosts }) => {
+    const own = site.nodes.filter(({ host }) => host !== undefined && hosts.includes(host))
+    gone.push(...own.map(({ node }) => node))
+    const votes = votesWithout(site, gone)
+    if (own.length === 0 || votes === undefined) return []
+    return [
+      {
+        stage: name,
+        hosts: own.flatMap(({ host }) => (host === undefined ? [] : [host])),
+        leftVotes: votes.left,
+        neededVotes: votes.needed,
+      },
+    ]
+  })
 }

@@ -19,6 +19,22 @@ export type PlanRisk = {
 
 export type PlanRiskCode = 'ha-stays-armed' | 'no-access' | 'no-way-down' | 'no-way-up' | 'carries-us' | 'too-short'
 
+/** What a cluster has to do with waking: its nodes, as far as they are known. */
+export type WakingSite = {
+  readonly nodes: readonly {
+    readonly node: string
+    readonly host?: string
+    readonly online?: boolean
+    /** Whether Proxmox has its hardware address; undefined where that is not known. */
+    readonly wakeable?: boolean
+  }[]
+}
+
+/** How a host that the plan has shut down is started again, or why nothing can be counted on to do it. */
+export type Comeback =
+  | { readonly by: 'outlet' | 'packet' | 'node' | 'itself' }
+  | { readonly by: 'nothing'; readonly sentence: string; readonly remedy: string }
+
 /** Of all clusters, hosts and UPSes, as they are now. */
 export function planRisks(state: State, policy: UpsPolicy): readonly PlanRisk[] {
   const sites = Object.values(state.powerSites)
@@ -89,22 +105,6 @@ export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanR
   const sentence = `UPS ${unit} reckons with ${spell(runtimeMs)}, and bringing down what hangs on it takes ${spell(needMs)}, with ${spell(policy.marginMs)} in hand: the plan begins at once when mains fails, and may not get to its end.`
   return { code: 'too-short', subject: unit, sentence, grave: true }
 }
-
-/** What a cluster has to do with waking: its nodes, as far as they are known. */
-export type WakingSite = {
-  readonly nodes: readonly {
-    readonly node: string
-    readonly host?: string
-    readonly online?: boolean
-    /** Whether Proxmox has its hardware address; undefined where that is not known. */
-    readonly wakeable?: boolean
-  }[]
-}
-
-/** How a host that the plan has shut down is started again, or why nothing can be counted on to do it. */
-export type Comeback =
-  | { readonly by: 'outlet' | 'packet' | 'node' | 'itself' }
-  | { readonly by: 'nothing'; readonly sentence: string; readonly remedy: string }
 
 const REMEDY = 'Give it `mac` in `ups.hosts`, or an outlet (`power`).'
 

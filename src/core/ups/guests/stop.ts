@@ -3,10 +3,9 @@ import { elapsedMs, later } from '../../time.ts'
 import { batteryOf, hurryOf } from '../battery/runtime.ts'
 import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
 import type { SiteGuest } from '../site.ts'
-import { runningOn } from '../timing/budget.ts'
-import { guestKey, learn, learnedGuest, learnedMs, learnedNode } from '../timing/learned.ts'
+import { learn, learnedGuest, learnedMs, learnedNode } from '../timing/learned.ts'
 import type { GuestProgress, HostProgress } from '../types.ts'
-import { guestOrders, lockSentence, noteHeldUp } from './order.ts'
+import { guestKey, guestOrders, lockSentence, noteHeldUp, runningOn } from './progress.ts'
 
 /** After its own time to go down a guest is stopped hard; so long it is waited for that. */
 const HARD_STOP_MS = 30_000
@@ -27,16 +26,6 @@ export function rememberGuests(edit: OutageEdit, name: string): void {
   }
 }
 
-/** Of a node without quorum nobody knows what runs: what was remembered goes with it, by its own shutdown. */
-function leaveUnknown(edit: OutageEdit, host: HostProgress): void {
-  const site = edit.site(host.cluster)
-  for (const guest of edit.guestsOn(host.host)) {
-    if (guest.step !== 'running' || guest.shed) continue
-    const seen = site?.guests.find((each) => each.guest === guest.guest)
-    if (seen?.running === undefined) edit.setGuest(guestKey(guest), { ...guest, step: 'left' })
-  }
-}
-
 /** Writes down what runs on a host that is to go: what is shut down now is what has to run again in the end. */
 export function collectGuests(edit: OutageEdit, host: HostProgress): void {
   leaveUnknown(edit, host)
@@ -48,6 +37,31 @@ export function collectGuests(edit: OutageEdit, host: HostProgress): void {
     // HA would start again what we stop; it stops its own when its node goes.
     const step = guest.ha && isRefused ? 'left' : 'to-stop'
     edit.setGuest(key, { ...freshGuest(edit, cluster, guest, host.host), step })
+  }
+}
+
+/** Of a node without quorum nobody knows what runs: what was remembered goes with it, by its own shutdown. */
+function leaveUnknown(edit: OutageEdit, host: HostProgress): void {
+  const site = edit.site(host.cluster)
+  for (const guest of edit.guestsOn(host.host)) {
+    if (guest.step !== 'running' || guest.shed) continue
+    const seen = site?.guests.find((each) => each.guest === guest.guest)
+    if (seen?.running === undefined) edit.setGuest(guestKey(guest), { ...guest, step: 'left' })
+  }
+}
+
+/** Guests with one of the tags, wherever they run on a host that is on battery: to spare the battery. */
+export function shedGuests(edit: OutageEdit, tags: readonly string[]): void {
+  const { state, policy, outage, now } = edit
+  for (const host of edit.hosts()) {
+    if (host.step !== 'running' || batteryOf(state, policy, outage, host.fed, now) === undefined) continue
+    for (const { cluster, guest } of runningOn(state, host.host)) {
+      const key = guestKey({ cluster, guest: guest.guest })
+      // One that HA manages is started again at once, unless HA has let go.
+      const step = edit.outage.guests[key]?.step ?? 'running'
+      if (guest.ha || step !== 'running' || !guest.tags.some((tag) => tags.includes(tag))) continue
+      edit.setGuest(key, { ...freshGuest(edit, cluster, guest, host.host), shed: true })
+    }
   }
 }
 
@@ -205,19 +219,4 @@ function leave(edit: OutageEdit, guest: GuestProgress): void {
   const error = (seen === undefined ? undefined : lockSentence(seen)) ?? guest.ask.lastError
   const why = error === undefined ? '' : `: ${clause(error)}`
   edit.report('power-guest-left', `${who} did not stop within ${spell(elapsedMs(guest.stopAskedAt, edit.now))}${why}.`)
-}
-
-/** Guests with one of the tags, wherever they run on a host that is on battery: to spare the battery. */
-export function shedGuests(edit: OutageEdit, tags: readonly string[]): void {
-  const { state, policy, outage, now } = edit
-  for (const host of edit.hosts()) {
-    if (host.step !== 'running' || batteryOf(state, policy, outage, host.fed, now) === undefined) continue
-    for (const { cluster, guest } of runningOn(state, host.host)) {
-      const key = guestKey({ cluster, guest: guest.guest })
-      // One that HA manages is started again at once, unless HA has let go.
-      const step = edit.outage.guests[key]?.step ?? 'running'
-      if (guest.ha || step !== 'running' || !guest.tags.some((tag) => tags.includes(tag))) continue
-      edit.setGuest(key, { ...freshGuest(edit, cluster, guest, host.host), shed: true })
-    }
-  }
 }

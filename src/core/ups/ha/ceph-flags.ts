@@ -1,4 +1,4 @@
-import { type CephFlag, OLD_CEPH_FLAGS } from '../actions.ts'
+import type { CephFlag } from '../../cluster/actions.ts'
 import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
 import type { ClusterProgress } from '../types.ts'
 
@@ -11,6 +11,9 @@ const TRIES = 3
  * and writes of the cluster, also of guests that still run. One that somebody else has set is his.
  */
 const FLAG: CephFlag = 'noout'
+
+/** What earlier versions set before a node went, in the order in which they are taken off: `pause` stops all I/O. */
+export const OLD_CEPH_FLAGS = ['pause', 'nodown', 'nobackfill', 'norebalance', 'norecover', 'noout'] as const
 
 /** Ceph is told to sit still before the first of its nodes goes. It never keeps a node from going down. */
 export function setCephFlag(edit: OutageEdit, name: string): 'wait' | 'go' {

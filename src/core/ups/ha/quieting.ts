@@ -82,27 +82,6 @@ function holdersOf(edit: OutageEdit, cluster: string): string {
   return `${list(holding)} ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}`
 }
 
-/** Its services are out of HA's hands, which is all that an HA before pve-ha-manager 5.1.3 can be asked for. */
-export function noteFollowed(edit: OutageEdit, name: string): void {
-  edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAsk: { ...NOT_ASKED, askedAt: edit.now } })
-  edit.report(
-    'power-ha-letting-go',
-    `HA of ${name} manages nothing for now, but ${holdersOf(edit, name)} for up to ${spell(LRM_IDLE_MS)} more. Until then nodes go only where the rest keeps quorum, or all together.`,
-  )
-}
-
-export function noteQuiet(edit: OutageEdit, name: string): 'quiet' {
-  edit.setCluster(name, { ha: 'quiet', haSince: edit.now, haAsk: NOT_ASKED })
-  edit.report('power-ha-quiet', `HA of ${name} has let go of the watchdogs: no node fences itself now.`)
-  return 'quiet'
-}
-
-export function noteArmed(edit: OutageEdit, name: string): true {
-  edit.setCluster(name, { ha: 'rearmed', haAsk: NOT_ASKED, haFollowedAt: undefined })
-  edit.report('power-ha-armed', `HA of ${name} is armed again.`)
-  return true
-}
-
 function askQuiet(edit: OutageEdit, cluster: ClusterProgress, site: PowerSite): HaStand {
   const { ha } = site
   const name = cluster.cluster
@@ -144,6 +123,21 @@ function refuse(edit: OutageEdit, name: string, why: string): 'refused' {
   return 'refused'
 }
 
+/** Its services are out of HA's hands, which is all that an HA before pve-ha-manager 5.1.3 can be asked for. */
+export function noteFollowed(edit: OutageEdit, name: string): void {
+  edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAsk: { ...NOT_ASKED, askedAt: edit.now } })
+  edit.report(
+    'power-ha-letting-go',
+    `HA of ${name} manages nothing for now, but ${holdersOf(edit, name)} for up to ${spell(LRM_IDLE_MS)} more. Until then nodes go only where the rest keeps quorum, or all together.`,
+  )
+}
+
+export function noteQuiet(edit: OutageEdit, name: string): 'quiet' {
+  edit.setCluster(name, { ha: 'quiet', haSince: edit.now, haAsk: NOT_ASKED })
+  edit.report('power-ha-quiet', `HA of ${name} has let go of the watchdogs: no node fences itself now.`)
+  return 'quiet'
+}
+
 /** HA was told to let go by us, and not to be as it was before, or that is not seen yet. */
 export function isOursToArm({ ha, haWay }: ClusterProgress): boolean {
   return haWay !== undefined && ha !== 'rearmed' && ha !== 'free'
@@ -169,4 +163,10 @@ export function armHa(edit: OutageEdit, name: string): boolean {
 function isAsBefore({ haWay, haServices }: ClusterProgress, { ha }: PowerSite): boolean {
   if (haWay === 'disarm') return ha.disarmed !== true
   return haServices.every(({ sid }) => ha.services.some((each) => each.sid === sid))
+}
+
+export function noteArmed(edit: OutageEdit, name: string): true {
+  edit.setCluster(name, { ha: 'rearmed', haAsk: NOT_ASKED, haFollowedAt: undefined })
+  edit.report('power-ha-armed', `HA of ${name} is armed again.`)
+  return true
 }

@@ -10,14 +10,16 @@ import type { FedHost } from '../policy.ts'
 import { learn, learnedBoot, learnedMs } from '../timing/learned.ts'
 import type { HostProgress } from '../types.ts'
 import { isSettled } from './progress.ts'
-import { look } from './shut-down.ts'
-import { drawsNothing, isVerifiedOff, livedSince } from './signs-of-life.ts'
+import { drawsNothing, isVerifiedOff, livedSince, look } from './signs-of-life.ts'
 import { cycleOf, keptPower, powerSentAt, untilCarriedMs, untilTurnMs } from './switching-on.ts'
 
 const WAKE_LIMIT_MS = 20_000
 /** A magic packet that was not heard is sent again. */
 const WAKE_AGAIN_MS = 60_000
 const WAKE_TRIES = 5
+
+/** What still only stands by after a packet or two has not heard them. */
+const UNHEARD_MS = 2 * 60_000
 const LOOK_AGAIN_MS = 5_000
 const NOTED_EVERY_MS = 15_000
 const CYCLE_AGAIN_MS = 30_000
@@ -112,9 +114,6 @@ function start(edit: OutageEdit, host: HostProgress): void {
   if (way === 'wake') wake(edit, current)
   else if (way === 'outlet') cycle(edit, current, wayAt)
 }
-
-/** What still only stands by after a packet or two has not heard them. */
-const UNHEARD_MS = 2 * 60_000
 
 function limitOf(edit: OutageEdit, current: HostProgress, way: FedHost['startBy'][number]): number {
   const { host } = current

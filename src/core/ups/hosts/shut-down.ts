@@ -1,7 +1,7 @@
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { clause, list, spell } from '../../phrase.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
-import { type At, elapsedMs, later } from '../../time.ts'
+import { type At, elapsedMs } from '../../time.ts'
 import { batteryOf, hurryOf, isToGo } from '../battery/runtime.ts'
 import { collectGuests, rememberGuests, stopGuests } from '../guests/stop.ts'
 import { setCephFlag } from '../ha/ceph-flags.ts'
@@ -12,11 +12,10 @@ import { isOutOfBudget } from '../timing/due.ts'
 import { learn, learnedMs, learnedNode } from '../timing/learned.ts'
 import type { HostProgress } from '../types.ts'
 import { carriesUs, isIdle, isSettled } from './progress.ts'
-import { isVerifiedOff, lastLifeAt, livedSince } from './signs-of-life.ts'
+import { isVerifiedOff, lastLifeAt, livedSince, look } from './signs-of-life.ts'
 
 const SHUTDOWN_LIMIT_MS = 30_000
 const SITE_WAIT_MS = 45_000
-const LOOK_EVERY_MS = 5_000
 /** After so many tries by one way the next is tried. */
 const TRIES_BY_WAY = 2
 /** Life so long after a host was verified off is no late packet. */
@@ -78,6 +77,47 @@ function isSiteAwaited(edit: OutageEdit, host: HostProgress): boolean {
   const leftMs = isOutOfTime(edit, host) ? 0 : SITE_WAIT_MS - waitedMs
   if (leftMs > 0) edit.draft.wakeIn(leftMs)
   return leftMs > 0
+}
+
+/**
+ * Without these nodes the rest would lose quorum and fence itself, since HA is armed, or its LRMs have not let go yet:
+ * they wait until all that is left of the cluster is due, and go together with it.
+ */
+function isDeferred(edit: OutageEdit, host: HostProgress, ha: Extract<HaStand, 'holding' | 'refused'>): boolean {
+  const rest = edit.hosts().filter(({ cluster, step }) => cluster === host.cluster && step !== 'off')
+  const going = rest.filter((one) => !isIdle(one))
+  if (!costsQuorum(edit, host.cluster, going)) return false
+  const allGo = rest.every((one) => one.step !== 'running' || one.stage < 0)
+  if (allGo && (ha === 'refused' || !staysAnybody(edit, host.cluster) || cannotWait(edit, host))) return false
+  const stage = edit.outage.stages[host.stage]
+  if (stage !== undefined && stage.deferred === undefined) {
+    const without = `without ${list(going.map((one) => one.host))} the rest would lose quorum and fence itself`
+    const sentence =
+      ha === 'refused'
+        ? `The stage ${stage.name} waits for the last one: HA of ${host.cluster} stays armed, and ${without}.`
+        : `The stage ${stage.name} waits until every LRM of ${host.cluster} has let go, ${spell(lrmsLeftMs(edit, host.cluster))} at most, or for the last one: ${without}.`
+    edit.setStage(host.stage, { deferred: sentence })
+    edit.report('power-stage-deferred', sentence)
+  }
+  return true
+}
+
+/** Nodes on other power, or in no stage, are not to fence themselves because of those that go. */
+function staysAnybody(edit: OutageEdit, cluster: string): boolean {
+  const going = new Set(edit.hosts().flatMap(({ stage, host }) => (stage >= 0 ? [host] : [])))
+  return (
+    edit.site(cluster)?.nodes.some(({ host, online }) => online && (host === undefined || !going.has(host))) === true
+  )
+}
+
+/** Waiting on would cost what it takes to bring the rest down in order. */
+function cannotWait({ state, policy, outage, now }: OutageEdit, host: HostProgress): boolean {
+  return isOutOfBudget({ state, policy, outage, host, now }, host.stage)
+}
+
+function lrmsLeftMs(edit: OutageEdit, name: string): number {
+  const { haFollowedAt } = edit.cluster(name)
+  return Math.max(0, LRM_IDLE_MS - (haFollowedAt === undefined ? 0 : elapsedMs(haFollowedAt, edit.now)))
 }
 
 function emptyHost(edit: OutageEdit, host: HostProgress): void {
@@ -206,17 +246,6 @@ function isSameBoot({ shutdownAt }: HostProgress, now: At): boolean {
   return shutdownAt === undefined || shutdownAt.bootId === now.bootId
 }
 
-/** Asks the host again outside the rounds: whether it is off should not take three of them. */
-export function look(edit: OutageEdit, name: string): void {
-  const host = edit.outage.hosts[name]
-  if (host === undefined) return
-  const next = host.lookedAt === undefined ? edit.now : later(host.lookedAt, LOOK_EVERY_MS)
-  if (!edit.isReached(next) && host.lookedAt?.bootId === edit.now.bootId) return
-  edit.draft.effect({ kind: 'probe', hosts: [name] })
-  edit.setHost(name, { lookedAt: edit.now })
-  edit.draft.wakeIn(LOOK_EVERY_MS)
-}
-
 /** Somebody, or its firmware, has started it while the battery still drains: it goes down once more. */
 function watchAlive(edit: OutageEdit, host: HostProgress): void {
   const { offAt } = host
@@ -236,45 +265,4 @@ function watchLate(edit: OutageEdit, host: HostProgress): void {
   if (!isCarried(edit, host)) return
   if (livedSince(edit.state, host.host, host.since)) orderShutdown(edit, host)
   look(edit, host.host)
-}
-
-/**
- * Without these nodes the rest would lose quorum and fence itself, since HA is armed, or its LRMs have not let go yet:
- * they wait until all that is left of the cluster is due, and go together with it.
- */
-function isDeferred(edit: OutageEdit, host: HostProgress, ha: Extract<HaStand, 'holding' | 'refused'>): boolean {
-  const rest = edit.hosts().filter(({ cluster, step }) => cluster === host.cluster && step !== 'off')
-  const going = rest.filter((one) => !isIdle(one))
-  if (!costsQuorum(edit, host.cluster, going)) return false
-  const allGo = rest.every((one) => one.step !== 'running' || one.stage < 0)
-  if (allGo && (ha === 'refused' || !staysAnybody(edit, host.cluster) || cannotWait(edit, host))) return false
-  const stage = edit.outage.stages[host.stage]
-  if (stage !== undefined && stage.deferred === undefined) {
-    const without = `without ${list(going.map((one) => one.host))} the rest would lose quorum and fence itself`
-    const sentence =
-      ha === 'refused'
-        ? `The stage ${stage.name} waits for the last one: HA of ${host.cluster} stays armed, and ${without}.`
-        : `The stage ${stage.name} waits until every LRM of ${host.cluster} has let go, ${spell(lrmsLeftMs(edit, host.cluster))} at most, or for the last one: ${without}.`
-    edit.setStage(host.stage, { deferred: sentence })
-    edit.report('power-stage-deferred', sentence)
-  }
-  return true
-}
-
-/** Nodes on other power, or in no stage, are not to fence themselves because of those that go. */
-function staysAnybody(edit: OutageEdit, cluster: string): boolean {
-  const going = new Set(edit.hosts().flatMap(({ stage, host }) => (stage >= 0 ? [host] : [])))
-  return (
-    edit.site(cluster)?.nodes.some(({ host, online }) => online && (host === undefined || !going.has(host))) === true
-  )
-}
-
-/** Waiting on would cost what it takes to bring the rest down in order. */
-function cannotWait({ state, policy, outage, now }: OutageEdit, host: HostProgress): boolean {
-  return isOutOfBudget({ state, policy, outage, host, now }, host.stage)
-}
-
-function lrmsLeftMs(edit: OutageEdit, name: string): number {
-  const { haFollowedAt } = edit.cluster(name)
-  return Math.max(0, LRM_IDLE_MS - (haFollowedAt === undefined ? 0 : elapsedMs(haFollowedAt, edit.now)))
 }

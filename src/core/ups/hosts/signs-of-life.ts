@@ -2,8 +2,9 @@ import type { HostPolicy } from '../../policy.ts'
 import { type DeviceRef, outletKey, type Reading } from '../../power/types.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
 import type { PeersView, State } from '../../state/types.ts'
-import { type At, elapsedMs } from '../../time.ts'
+import { type At, elapsedMs, later } from '../../time.ts'
 import { liveOutage } from '../battery/supply.ts'
+import type { OutageEdit } from '../outage-edit.ts'
 
 /** Silence shorter than this after the last life proves nothing: a stack that goes down drops packets. */
 const OFF_PROOF_MS = 15_000
@@ -11,6 +12,8 @@ const OFF_PROOF_MS = 15_000
 const FRESH_MS = 45_000
 /** A meter that was last read while the host lived is waited for, but not for ever. */
 const METER_WAIT_MS = 90_000
+
+const LOOK_EVERY_MS = 5_000
 
 /** When the host last answered anything, a probe or the question for its uptime, as far as this process knows. */
 export function lastLifeAt(state: State, host: string): At | undefined {
@@ -118,4 +121,15 @@ function refsOf(policy: HostPolicy): readonly DeviceRef[] {
     known.add(key)
     return true
   })
+}
+
+/** Asks the host again outside the rounds: whether it is off should not take three of them. */
+export function look(edit: OutageEdit, name: string): void {
+  const host = edit.outage.hosts[name]
+  if (host === undefined) return
+  const next = host.lookedAt === undefined ? edit.now : later(host.lookedAt, LOOK_EVERY_MS)
+  if (!edit.isReached(next) && host.lookedAt?.bootId === edit.now.bootId) return
+  edit.draft.effect({ kind: 'probe', hosts: [name] })
+  edit.setHost(name, { lookedAt: edit.now })
+  edit.draft.wakeIn(LOOK_EVERY_MS)
 }

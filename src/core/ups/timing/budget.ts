@@ -1,14 +1,49 @@
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { derived } from '../../state/derived.ts'
 import type { State } from '../../state/types.ts'
-import { guestOrders } from '../guests/order.ts'
+import { guestOrders, runningOn } from '../guests/progress.ts'
 import { votesWithout } from '../ha/quorum.ts'
 import type { FedHost, StagePolicy, UpsPolicy } from '../policy.ts'
-import type { PowerSite, SiteGuest, SiteNode } from '../site.ts'
+import type { PowerSite, SiteNode } from '../site.ts'
 import { learnedGuest, learnedMs, learnedNode } from './learned.ts'
 
 /** What HA takes to let go, and Ceph to take its flag. */
 export const HA_NEED_MS = 30_000
+
+export type Budget = {
+  /**
+   * What it takes to bring down all that the plan shuts down on this UPS, stage after stage; with the ten minutes that an
+   * HA which cannot be disarmed holds its watchdogs, where the battery has them. Where not the stages go together.
+   */
+  readonly needMs: number
+  /** What the UPS reckons that its battery has, at its present load. */
+  readonly runtimeMs?: number
+  /** What would be left then, beyond what the plan keeps in hand; negative: the battery is too small. */
+  readonly marginMs?: number
+}
+
+/** The battery of a UPS against what has to be done on it; undefined where the plan shuts nothing down there. */
+export function budgetOf(state: State, policy: UpsPolicy, unit: string): Budget | undefined {
+  const fed = policy.hosts.filter(({ units }) => units.includes(unit))
+  let needMs = 0
+  for (const { hosts } of policy.stages) {
+    needMs += stageNeedMs(fed.filter(({ host }) => hosts.includes(host)).map((one) => needOf(state, policy, one)))
+  }
+  if (needMs === 0) return undefined
+  needMs += HA_NEED_MS
+  const runtimeMs = state.upsNow[unit]?.heard?.runtimeMs
+  const waitMs = Math.max(0, ...sitesOn(state, fed).flatMap((site) => waitsOf(site, policy)))
+  if (runtimeMs === undefined || runtimeMs >= needMs + waitMs + policy.marginMs) needMs += waitMs
+  return runtimeMs === undefined ? { needMs } : { needMs, runtimeMs, marginMs: runtimeMs - needMs - policy.marginMs }
+}
+
+function sitesOn({ powerSites }: State, fed: readonly FedHost[]): readonly PowerSite[] {
+  return Object.values(powerSites).filter(({ nodes }) => nodes.some(({ host }) => fed.some((one) => one.host === host)))
+}
+
+function waitsOf(site: PowerSite, { stages }: UpsPolicy): readonly number[] {
+  return stages.map((_stage, index) => lrmWaitMs(site, stages, index))
+}
 
 /**
  * How long the watchdogs are held on after that where HA can only ignore its services, as far as a stage waits for it:
@@ -78,62 +113,4 @@ function reckoned(state: State, policy: UpsPolicy, fed: FedHost): HostNeed {
 /** Hosts of one stage go side by side, stages one after the other. */
 export function stageNeedMs(needs: readonly HostNeed[]): number {
   return Math.max(0, ...needs.map(({ guestsMs, nodeMs }) => guestsMs + nodeMs))
-}
-
-type RunningGuest = { readonly cluster: string; readonly guest: SiteGuest }
-
-export function runningOn(state: State, host: string): readonly RunningGuest[] {
-  return runningIn(state.powerSites).get(host) ?? []
-}
-
-/** By the host that carries them. */
-const runningIn = derived((sites: State['powerSites']): ReadonlyMap<string, readonly RunningGuest[]> => {
-  const found = new Map<string, RunningGuest[]>()
-  for (const { cluster, nodes, guests } of Object.values(sites)) {
-    const onNode = Map.groupBy(
-      guests.filter(({ running }) => running === true),
-      ({ node }) => node,
-    )
-    for (const { host, node } of nodes) {
-      if (host === undefined) continue
-      const here = (onNode.get(node) ?? []).map((guest) => ({ cluster, guest }))
-      found.set(host, [...(found.get(host) ?? []), ...here])
-    }
-  }
-  return found
-})
-
-export type Budget = {
-  /**
-   * What it takes to bring down all that the plan shuts down on this UPS, stage after stage; with the ten minutes that an
-   * HA which cannot be disarmed holds its watchdogs, where the battery has them. Where not the stages go together.
-   */
-  readonly needMs: number
-  /** What the UPS reckons that its battery has, at its present load. */
-  readonly runtimeMs?: number
-  /** What would be left then, beyond what the plan keeps in hand; negative: the battery is too small. */
-  readonly marginMs?: number
-}
-
-/** The battery of a UPS against what has to be done on it; undefined where the plan shuts nothing down there. */
-export function budgetOf(state: State, policy: UpsPolicy, unit: string): Budget | undefined {
-  const fed = policy.hosts.filter(({ units }) => units.includes(unit))
-  let needMs = 0
-  for (const { hosts } of policy.stages) {
-    needMs += stageNeedMs(fed.filter(({ host }) => hosts.includes(host)).map((one) => needOf(state, policy, one)))
-  }
-  if (needMs === 0) return undefined
-  needMs += HA_NEED_MS
-  const runtimeMs = state.upsNow[unit]?.heard?.runtimeMs
-  const waitMs = Math.max(0, ...sitesOn(state, fed).flatMap((site) => waitsOf(site, policy)))
-  if (runtimeMs === undefined || runtimeMs >= needMs + waitMs + policy.marginMs) needMs += waitMs
-  return runtimeMs === undefined ? { needMs } : { needMs, runtimeMs, marginMs: runtimeMs - needMs - policy.marginMs }
-}
-
-function sitesOn({ powerSites }: State, fed: readonly FedHost[]): readonly PowerSite[] {
-  return Object.values(powerSites).filter(({ nodes }) => nodes.some(({ host }) => fed.some((one) => one.host === host)))
-}
-
-function waitsOf(site: PowerSite, { stages }: UpsPolicy): readonly number[] {
-  return stages.map((_stage, index) => lrmWaitMs(site, stages, index))
 }

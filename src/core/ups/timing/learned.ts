@@ -1,6 +1,5 @@
 import type { Draft } from '../../state/draft.ts'
 import type { State } from '../../state/types.ts'
-import type { GuestProgress } from '../types.ts'
 
 const KEPT = 5
 
@@ -14,10 +13,6 @@ export function learn(draft: Draft, key: string, tookMs: number): void {
 export function learnedMs(state: State, key: string): number | undefined {
   const took = state.learnedTimes[key]?.tookMs
   return took === undefined || took.length === 0 ? undefined : Math.max(...took)
-}
-
-export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'guest'>): string {
-  return `${cluster}/${guest}`
 }
 
 export const learnedGuest = (cluster: string, guest: string): string => `guest:${cluster}/${guest}`

@@ -1,6 +1,36 @@
 import { clause } from '../../phrase.ts'
+import { derived } from '../../state/derived.ts'
+import type { State } from '../../state/types.ts'
 import type { OutageEdit } from '../outage-edit.ts'
 import type { SiteGuest } from '../site.ts'
+import type { GuestProgress } from '../types.ts'
+
+export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'guest'>): string {
+  return `${cluster}/${guest}`
+}
+
+type RunningGuest = { readonly cluster: string; readonly guest: SiteGuest }
+
+export function runningOn(state: State, host: string): readonly RunningGuest[] {
+  return runningIn(state.powerSites).get(host) ?? []
+}
+
+/** By the host that carries them. */
+const runningIn = derived((sites: State['powerSites']): ReadonlyMap<string, readonly RunningGuest[]> => {
+  const found = new Map<string, RunningGuest[]>()
+  for (const { cluster, nodes, guests } of Object.values(sites)) {
+    const onNode = Map.groupBy(
+      guests.filter(({ running }) => running === true),
+      ({ node }) => node,
+    )
+    for (const { host, node } of nodes) {
+      if (host === undefined) continue
+      const here = (onNode.get(node) ?? []).map((guest) => ({ cluster, guest }))
+      found.set(host, [...(found.get(host) ?? []), ...here])
+    }
+  }
+  return found
+})
 
 /**
  * Guests in the groups in which they are shut down, first group first: as Proxmox does, those without an order go

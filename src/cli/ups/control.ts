@@ -1,0 +1,102 @@
+import { type Cli, fail } from '../cli.ts'
+import type { Client, CliFailure } from '../client.ts'
+import { confirm } from '../confirm.ts'
+import type { Exit } from '../exit-codes.ts'
+import { NO_UPS } from '../render/ups.ts'
+
+export type TestOptions = { readonly deep?: boolean; readonly stop?: boolean; readonly yes?: boolean }
+
+/** The driver may take its time to say that it has taken the command. */
+const TIMEOUT_MS = 40_000
+const DEEP =
+  'A deep test runs on the battery until it is low, and some UPSes say no more than that they are on battery: the plan for power failures then begins. Better shed what you can first.'
+
+/** `ups test`: lets a UPS test its battery, by the commands that it knows. */
+export async function testBattery(cli: Cli, ups: string | undefined, options: TestOptions): Promise<Exit> {
+  const { clientOf } = await import('../client.ts')
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const which = await unitOf(found.client, ups)
+  if (!which.ok) return fail(cli, which)
+  const listed = await found.client.call('upsCommands', { query: { ups: which.name }, timeoutMs: TIMEOUT_MS })
+  if (!listed.ok) return fail(cli, listed)
+  if (!listed.value.ok) return fail(cli, { exit: 'no', sentence: listed.value.sentence })
+  const command = commandOf(listed.value.commands, options)
+  if (command === undefined) {
+    const tests = listed.value.commands.filter((name) => name.startsWith('test.'))
+    const knows = tests.length === 0 ? 'it knows no test at all' : `it knows ${tests.join(', ')}`
+    return fail(cli, { exit: 'no', sentence: `UPS ${which.name} knows no such test: ${knows}.` })
+  }
+  const isDeep = options.deep === true && options.stop !== true
+  const agreed = isDeep ? await confirm(cli, DEEP, options.yes === true) : { ok: true as const }
+  if (!agreed.ok) return fail(cli, agreed)
+  const done = await found.client.call('upsCommand', { body: { ups: which.name, command }, timeoutMs: TIMEOUT_MS })
+  if (!done.ok) return fail(cli, done)
+  if (!done.value.ok) return fail(cli, { exit: 'no', sentence: done.value.sentence })
+  cli.terminal.out(`${done.value.sentence} Its result shows in \`ups status\`, and as UpsReplaceBattery if it is bad.`)
+  return 'ok'
+}
+
+/** Not every UPS tells a quick test from another one. */
+function commandOf(known: readonly string[], { deep, stop }: TestOptions): string | undefined {
+  const wanted =
+    stop === true
+      ? ['test.battery.stop']
+      : deep === true
+        ? ['test.battery.start.deep']
+        : ['test.battery.start.quick', 'test.battery.start']
+  return wanted.find((name) => known.includes(name))
+}
+
+/** `ups set`: a variable of a UPS. */
+export async function setUpsVariable(
+  cli: Cli,
+  variable: string,
+  value: string,
+  options: { readonly ups?: string },
+): Promise<Exit> {
+  const { clientOf } = await import('../client.ts')
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const which = await unitOf(found.client, options.ups)
+  if (!which.ok) return fail(cli, which)
+  const body = { ups: which.name, variable, value }
+  const reply = await found.client.call('upsSet', { body, timeoutMs: TIMEOUT_MS })
+  if (!reply.ok) return fail(cli, reply)
+  if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: reply.value.sentence })
+  cli.terminal.out(reply.value.sentence)
+  return 'ok'
+}
+
+/** `ups fsd`: everybody who watches the UPS goes down now. */
+export async function forceUpsShutdown(
+  cli: Cli,
+  ups: string | undefined,
+  options: { readonly yes?: boolean },
+): Promise<Exit> {
+  const { clientOf } = await import('../client.ts')
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const which = await unitOf(found.client, ups)
+  if (!which.ok) return fail(cli, which)
+  const what = `Everything on UPS ${which.name} is shut down now, mains or not: by the plan, and by every upsmon that watches it. Its primary may then cut the power. FSD stays until upsd is restarted.`
+  const agreed = await confirm(cli, what, options.yes === true)
+  if (!agreed.ok) return fail(cli, agreed)
+  const reply = await found.client.call('upsForce', { body: { ups: which.name }, timeoutMs: TIMEOUT_MS })
+  if (!reply.ok) return fail(cli, reply)
+  if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: reply.value.sentence })
+  cli.terminal.out(reply.value.sentence)
+  return 'ok'
+}
+
+/** The UPS that is meant: the one that there is, or the one that was named. */
+async function unitOf(client: Client, ups: string | undefined): Promise<{ ok: true; name: string } | CliFailure> {
+  const reply = await client.call('ups')
+  if (!reply.ok) return reply
+  const names = reply.value.units.map(({ name }) => name)
+  if (names.length === 0) return { ok: false, exit: 'no', sentence: NO_UPS }
+  const name = ups ?? (names.length === 1 ? names[0] : undefined)
+  if (name !== undefined && names.includes(name)) return { ok: true, name }
+  const sentence = ups === undefined ? 'Which UPS?' : `No UPS is called ${ups}.`
+  return { ok: false, exit: 'usage', sentence: `${sentence} There are ${names.join(', ')}.` }
+}

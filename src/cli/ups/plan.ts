@@ -1,0 +1,148 @@
+import { existsSync } from 'node:fs'
+import type { Situation } from '../../core/plan/situation.ts'
+import type { PlanRisk } from '../../core/ups/forecast/risks.ts'
+import type { Forecast, Suppositions } from '../../core/ups/forecast/types.ts'
+import { durationOf } from '../arguments.ts'
+import { type Cli, fail } from '../cli.ts'
+import type { Client, CliFailure } from '../client.ts'
+import type { Exit } from '../exit-codes.ts'
+import { NO_UPS } from '../render/ups.ts'
+import { canvasOf } from '../text/canvas.ts'
+
+export type PlanOptions = SupposeOptions & { readonly json?: boolean }
+
+/** `ups plan`: what would be done when, by the code that decides, on the situation as it is now or in a file. */
+export async function planPowerFailure(cli: Cli, given: string | undefined, supposed: PlanOptions): Promise<Exit> {
+  const { file, options } = given === undefined ? withoutFile(supposed) : { file: given, options: supposed }
+  const found = file === undefined ? await fromWatchdog(cli) : await situationInFile(file)
+  if (!found.ok) return fail(cli, found)
+  const plan = await foretold(found.situation, options)
+  if (!plan.ok) return fail(cli, plan)
+  const { forecast, risks } = plan
+  if (options.json === true) cli.terminal.out(JSON.stringify({ ...forecast, risks }, null, 2))
+  else {
+    const { renderUpsPlan } = await import('../render/ups-plan.ts')
+    cli.terminal.out(renderUpsPlan(forecast, risks, canvasOf(cli.terminal)))
+  }
+  return plan.exit
+}
+
+/** `--ups rack now.json`: an option of several names takes the file behind them for another one. */
+function withoutFile(options: PlanOptions): { readonly file?: string; readonly options: PlanOptions } {
+  const names = options.ups ?? []
+  const last = names.at(-1)
+  if (names.length < 2 || last === undefined || (last !== '-' && !existsSync(last))) return { options }
+  return { file: last, options: { ...options, ups: names.slice(0, -1) } }
+}
+
+async function fromWatchdog(cli: Cli) {
+  const { clientOf } = await import('../client.ts')
+  const found = await clientOf(cli)
+  return found.ok ? situationNow(found.client) : found
+}
+
+/** Each node may be looked at from inside, and each API asked. */
+const REHEARSAL_TIMEOUT_MS = 120_000
+
+/** `ups rehearse`: every part of the plan is asked for real whether it could be done; then what would happen when. */
+export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Promise<Exit> {
+  const { clientOf } = await import('../client.ts')
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const rehearsed = await found.client.call('rehearseUps', { timeoutMs: REHEARSAL_TIMEOUT_MS })
+  if (!rehearsed.ok) return fail(cli, rehearsed)
+  const now = await situationNow(found.client)
+  if (!now.ok) return fail(cli, now)
+  const plan = await foretold(now.situation, options)
+  if (!plan.ok) return fail(cli, plan)
+  const { parts } = rehearsed.value
+  const { forecast, risks } = plan
+  if (options.json === true) cli.terminal.out(JSON.stringify({ parts, plan: { ...forecast, risks } }, null, 2))
+  else {
+    const canvas = canvasOf(cli.terminal)
+    const { renderRehearsal } = await import('../render/ups-rehearsal.ts')
+    const { renderUpsPlan } = await import('../render/ups-plan.ts')
+    // What is in the way stands among the parts already.
+    cli.terminal.out(`${renderRehearsal(parts, canvas)}\n\n${renderUpsPlan(forecast, [], canvas)}`)
+  }
+  return parts.some(({ result }) => result === 'failed') ? 'no' : plan.exit
+}
+
+export type Foretold = {
+  readonly ok: true
+  readonly forecast: Forecast
+  readonly risks: readonly PlanRisk[]
+  /** `no`: something grave is in the way of the plan, or a host loses its power while it runs. */
+  readonly exit: 'ok' | 'no'
+}
+
+/** What the plan would do in this situation, reckoned here and not by the watchdog, which has better things to do. */
+async function foretold({ state, at }: Situation, options: SupposeOptions): Promise<Foretold | CliFailure> {
+  const { ups } = state.policy
+  if (ups === undefined) return { ok: false, exit: 'no', sentence: NO_UPS }
+  const given = await suppositionsOf(
+    options,
+    ups.units.map(({ name }) => name),
+  )
+  if (!given.ok) return given
+  const { forecastOutage } = await import('../../core/ups/forecast/forecast.ts')
+  const { planRisks } = await import('../../core/ups/forecast/risks.ts')
+  const forecast = forecastOutage(state, at, given.supposed)
+  if (forecast === undefined) return { ok: false, exit: 'no', sentence: NO_UPS }
+  const risks = planRisks(state, ups)
+  const losesPower = forecast.hosts.some(({ lostPowerAfterMs }) => lostPowerAfterMs !== undefined)
+  return { ok: true, forecast, risks, exit: losesPower || risks.some(({ grave }) => grave) ? 'no' : 'ok' }
+}
+
+type SupposeOptions = {
+  readonly ups?: readonly string[]
+  readonly mainsBackAfter?: string
+  readonly runtime?: string
+}
+
+/** The situation that the running watchdog is in. */
+async function situationNow(client: Client): Promise<{ ok: true; situation: Situation } | CliFailure> {
+  const reply = await client.call('export')
+  return reply.ok ? situationIn(reply.value, 'What the watchdog exports') : reply
+}
+
+/** The situation in a file, as `state export` writes it. */
+async function situationInFile(file: string): Promise<{ ok: true; situation: Situation } | CliFailure> {
+  const { readFileSync } = await import('node:fs')
+  const { decodeText } = await import('../../config/saved-text.ts')
+  try {
+    return await situationIn(JSON.parse(decodeText(readFileSync(file === '-' ? 0 : file))), file)
+  } catch (error) {
+    const why = (error as NodeJS.ErrnoException).code ?? (error instanceof Error ? error.message : String(error))
+    return { ok: false, exit: 'no', sentence: `${file} cannot be read: ${why}.` }
+  }
+}
+
+async function situationIn(value: unknown, what: string): Promise<{ ok: true; situation: Situation } | CliFailure> {
+  const { parseSituation } = await import('../../api/situation.ts')
+  const parsed = parseSituation(value)
+  if (parsed.ok) return parsed
+  const sentence = `${what} is no situation of this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
+  return { ok: false, exit: 'no', sentence }
+}
+
+/** The options as the forecast takes them, or what is wrong with one. */
+async function suppositionsOf(
+  { ups, mainsBackAfter, runtime }: SupposeOptions,
+  known: readonly string[],
+): Promise<{ ok: true; supposed: Suppositions } | CliFailure> {
+  const strange = ups?.find((name) => !known.includes(name))
+  if (strange !== undefined) {
+    return { ok: false, exit: 'usage', sentence: `No UPS is called ${strange}; there are ${known.join(', ')}.` }
+  }
+  const back = mainsBackAfter === undefined ? undefined : await durationOf('--mains-back-after', mainsBackAfter)
+  if (back?.ok === false) return back
+  const lasts = runtime === undefined ? undefined : await durationOf('--runtime', runtime)
+  if (lasts?.ok === false) return lasts
+  const supposed = {
+    ...(ups === undefined ? {} : { units: ups }),
+    ...(back === undefined ? {} : { mainsBackAfterMs: back.ms }),
+    ...(lasts === undefined ? {} : { runtimeMs: lasts.ms }),
+  }
+  return { ok: true, supposed }
+}

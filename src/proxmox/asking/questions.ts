@@ -1,0 +1,168 @@
+import type { GuestLook } from '../../core/cluster/missed-starts.ts'
+import { failure } from '../../core/result.ts'
+import { elapsedMs } from '../../core/time.ts'
+import type { ApiOutcome, HistoryPoint, HistoryQuery, JournalPart, JournalQuery } from '../../ports/cluster.ts'
+import type { ApiRequest } from '../api/request.ts'
+import { readGuestConfig } from '../reading/guest-config.ts'
+import { readHistory } from '../reading/history.ts'
+import { readJournal } from '../reading/journal.ts'
+import { row, text } from '../reading/loose.ts'
+import { readPermissions } from '../reading/permissions.ts'
+import { readTasks } from '../reading/tasks.ts'
+import type { ClusterAsk } from './ask-cluster.ts'
+
+const DEFAULT_JOURNAL_BYTES = 4 * 1024 * 1024
+const MAX_JOURNAL_BYTES = 32 * 1024 * 1024
+/** Of the usual deadline. */
+const JOURNAL_PATIENCE = 3
+const JOURNAL_PATH = '/nodes/{node}/journal'
+
+/**
+ * A node's journal. Of one that is longer than `maxBytes` the end is kept: the last lines before a reset are the ones
+ * that tell. `lastEntries` and a range exclude each other in the API: with a range, the last lines of it are taken here.
+ */
+export async function askJournal(
+  cluster: ClusterAsk,
+  node: string,
+  query: JournalQuery,
+  signal?: AbortSignal,
+): Promise<ApiOutcome<JournalPart>> {
+  const { sinceS, untilS, startCursor, lastEntries } = query
+  const ranged = sinceS !== undefined || untilS !== undefined || startCursor !== undefined
+  const params = {
+    node,
+    // A cursor says where to begin, too, and the API takes one of the two.
+    ...(startCursor === undefined ? { since: whole(sinceS) } : { startcursor: startCursor }),
+    until: whole(untilS),
+    // 0 would be taken for no limit.
+    ...(ranged ? {} : { lastentries: Math.max(1, whole(lastEntries ?? 1000) ?? 1) }),
+  }
+  const maxBytes = Math.min(query.maxBytes ?? DEFAULT_JOURNAL_BYTES, MAX_JOURNAL_BYTES)
+  const options = { section: 'journal', maxBytes, patience: JOURNAL_PATIENCE, signal }
+  const outcome = await cluster.ask('read', node, (endpoint) =>
+    endpoint.callText({ method: 'GET', path: JOURNAL_PATH, params }, options, 'keep-end'),
+  )
+  if (!outcome.ok) return outcome
+  const part = readJournal(outcome.value.text, outcome.value.droppedBytes)
+  if (part === undefined)
+    return failure('malformed-answer', `The answer to GET ${JOURNAL_PATH} of ${node} is no journal.`)
+  const tooMany = ranged && lastEntries !== undefined && part.lines.length > lastEntries
+  const cut = tooMany ? { ...part, lines: part.lines.slice(-Math.max(1, lastEntries)), truncated: true } : part
+  return { ok: true, value: cut }
+}
+
+function whole(value: number | undefined): number | undefined {
+  return value === undefined ? undefined : Math.max(0, Math.floor(value))
+}
+
+/** Proxmox's own round-robin data. Every node keeps that of all nodes and guests, so a dead one's can be had, too. */
+export async function askHistory(
+  cluster: ClusterAsk,
+  query: HistoryQuery,
+  signal?: AbortSignal,
+): Promise<ApiOutcome<readonly HistoryPoint[]>> {
+  const place = placeOf(cluster, query.target)
+  if (place === undefined) {
+    const forms = 'node/NAME, qemu/ID, lxc/ID or storage/NODE/NAME'
+    return failure('not-found', `There is no ${query.target} in any node's view (a target is ${forms}).`)
+  }
+  const params = { ...place.params, timeframe: query.timeframe, cf: query.cf }
+  const outcome = await cluster.ask('read', place.node, (endpoint) =>
+    endpoint.call({ method: 'GET', path: place.path, params }, { section: 'history', signal }),
+  )
+  if (!outcome.ok) return outcome
+  const points = readHistory(outcome.value.data)
+  if (points !== undefined) return { ok: true, value: points }
+  return failure('malformed-answer', `The answer to GET ${place.path} is no round-robin data.`)
+}
+
+type Place = { readonly node: string; readonly path: string; readonly params: NonNullable<ApiRequest['params']> }
+
+function placeOf(cluster: ClusterAsk, target: string): Place | undefined {
+  const [kind = '', first = '', ...rest] = target.split('/')
+  if (first === '') return undefined
+  if (kind === 'node') return { node: first, path: '/nodes/{node}/rrddata', params: { node: first } }
+  if (kind === 'storage' && rest.length > 0) {
+    const params = { node: first, storage: rest.join('/') }
+    return { node: first, path: '/nodes/{node}/storage/{storage}/rrddata', params }
+  }
+  if (kind !== 'qemu' && kind !== 'lxc') return undefined
+  const node = nodeOfGuest(cluster, target)
+  if (node === undefined) return undefined
+  return { node, path: `/nodes/{node}/${kind}/{vmid}/rrddata`, params: { node, vmid: Number(first) } }
+}
+
+/** By the newest view that has quorum and knows the guest; else by the newest one. */
+function nodeOfGuest(cluster: ClusterAsk, guest: string): string | undefined {
+  const now = cluster.clock.now()
+  const known = Object.values(cluster.views().views).flatMap(({ resources, status }) => {
+    const row = resources?.value.guests.find(({ id }) => id === guest)
+    if (row === undefined || resources === undefined) return []
+    const quorate = status?.value.quorate === true
+    return [{ node: row.node, quorate, ageMs: elapsedMs(resources.at, now) }]
+  })
+  known.sort((a, b) => Number(b.quorate) - Number(a.quorate) || a.ageMs - b.ageMs)
+  return known[0]?.node
+}
+
+/** A list that is as long as this may be cut off. */
+const MAX_TASKS = 2_000
+
+/** `guest`: `qemu/100`. A list of tasks that cannot be had, or not as a whole, is missing in the answer. */
+export async function lookAtGuest(
+  cluster: ClusterAsk,
+  guest: string,
+  node: string,
+  sinceS: number,
+  signal?: AbortSignal,
+): Promise<ApiOutcome<GuestLook>> {
+  const [type, vmid] = guest.split('/')
+  const options = { section: 'action', signal }
+  const ask = (path: string, params: NonNullable<ApiRequest['params']>) =>
+    cluster.ask('read', node, (endpoint) => endpoint.call({ method: 'GET', path, params }, options))
+  const settings = await ask(`/nodes/{node}/${type}/{vmid}/config`, { node, vmid: Number(vmid) })
+  if (!settings.ok) return settings
+  const config = readGuestConfig(settings.value.data)
+  if (config === undefined) return failure('malformed-answer', `The settings of ${guest} are not of the known form.`)
+  const list = await ask('/nodes/{node}/tasks', { node, since: sinceS, source: 'all', limit: MAX_TASKS })
+  const tasks = list.ok ? readTasks(list.value.data) : undefined
+  return { ok: true, value: { config, ...(tasks === undefined || tasks.length >= MAX_TASKS ? {} : { tasks }) } }
+}
+
+/** What our token, or user, may do, by path. */
+export async function askPermissions(
+  cluster: ClusterAsk,
+  signal?: AbortSignal,
+): Promise<ApiOutcome<Readonly<Record<string, readonly string[]>>>> {
+  const options = { section: 'permissions', signal }
+  const outcome = await cluster.ask('read', undefined, (endpoint) =>
+    endpoint.call({ method: 'GET', path: '/access/permissions' }, options),
+  )
+  if (!outcome.ok) return outcome
+  const permissions = readPermissions(outcome.value.data)
+  if (permissions !== undefined) return { ok: true, value: permissions }
+  return failure('malformed-answer', 'The answer to GET /access/permissions is not of the form that is known.')
+}
+
+const MAC = /(?:^|,)(?:mac=)?([0-9a-f]{2}(?::[0-9a-f]{2}){5})(?:,|$)/i
+
+/**
+ * `wakeonlan` of `GET /nodes/{node}/config`: `bc:24:11:00:00:01`, or `mac=...,bind-interface=...`; missing where none was
+ * set (PVE/NodeConfig.pm of pve-manager 9.2). Asked of the node itself, and needs Sys.Audit on /.
+ */
+export async function askWakeAddress(
+  cluster: ClusterAsk,
+  node: string,
+  signal?: AbortSignal,
+): Promise<ApiOutcome<string | undefined>> {
+  const options = { section: 'config', signal }
+  const outcome = await cluster.ask('read', node, (endpoint) =>
+    endpoint.call({ method: 'GET', path: '/nodes/{node}/config', params: { node } }, options),
+  )
+  if (!outcome.ok) return outcome
+  const config = row(outcome.value.data)
+  if (config === undefined) {
+    return failure('malformed-answer', `The answer to GET /nodes/${node}/config is not of the form that is known.`)
+  }
+  return { ok: true, value: MAC.exec(text(config.wakeonlan))?.[1] }
+}
