@@ -39,7 +39,7 @@ function shown(seconds: number, isBack = false): void {
 test('without a UPS it says where to begin', async () => {
   expect(await command('ups', 'status')).toMatchObject({
     code: 0,
-    out: 'No UPS is configured. docs/power-management-setup.md says how.\n',
+    out: 'No UPS is configured. See docs/power-management-setup.md.\n',
   })
 })
 
@@ -48,10 +48,10 @@ test('on battery it shows each UPS, each stage, each host, and what happened las
   const { out, code } = await command('ups', 'status')
   expect(code).toBe(0)
   expect(out).toMatch(/^Power failure since .*: on battery\n\nUPS {3}ON {7}FOR .*\nrack {2}battery/)
-  expect(out).toContain('secondaries: under way, on battery for 5 min')
-  expect(out).toContain('last: not begun')
+  expect(out).toContain('secondaries: in progress, on battery for 5 min')
+  expect(out).toContain('last: not started')
   expect(out).toMatch(/pve2 {2}stopping-guests/)
-  expect(out).toContain('The stage secondaries begins')
+  expect(out).toContain('Stage secondaries begins')
 })
 
 test('it is JSON for programs', async () => {
@@ -79,25 +79,25 @@ test('a word of upsmon makes it look', async () => {
   expect(looks).toBe(1)
 })
 
-test('the plan is told with its times, its votes, and what it is reckoned from', async () => {
+test('the plan is shown with its times, its votes, and what it is reckoned from', async () => {
   shown(0, true)
   const { out, code } = await command('ups', 'plan')
   expect(code).toBe(0)
   expect(out).toMatch(/^If mains failed now\n/)
   expect(out).toMatch(/^rack .*pve1 120 W, pve2 120 W/m)
   expect(out).toMatch(/^pve2 {2}secondaries {2}1 in 3 min {2}2 min {2}11 min/m)
-  expect(out).toContain('after secondaries (pve2): no quorum: 1 vote is left, 2 are needed')
-  expect(out).toMatch(/^ {3}5:00 {2}The stage secondaries begins/m)
-  expect(out).toContain('Supposed: mains is back 5 min after everything that goes is down')
+  expect(out).toContain('Quorum is lost after stage secondaries (pve2): 1 of 2 required votes left.')
+  expect(out).toMatch(/^ {3}5:00 {2}Stage secondaries begins/m)
+  expect(out).toContain('Assumptions\n  - mains is back 5 min after the last shutdown')
 })
 
-test('the plan supposes what it is told to suppose, and says what is in its way', async () => {
+test('the plan assumes what its options say, and says what is in its way', async () => {
   shown(0, true)
   const { out } = await command('ups', 'plan', '--mains-back-after', '3m', '--json')
   expect(JSON.parse(out)).toMatchObject({ ends: 'over', mainsBackAfterMs: 180_000, risks: [] })
   expect(await command('ups', 'plan', '--ups', 'attic')).toMatchObject({
     code: 64,
-    err: 'No UPS is called attic; there are rack.\n',
+    err: 'No UPS is called attic. Configured: rack.\n',
   })
   expect((await command('ups', 'plan', '--runtime', 'soon')).err).toContain('a duration such as 90s')
   const state = served.daemon.current
@@ -106,8 +106,26 @@ test('the plan supposes what it is told to suppose, and says what is in its way'
   served.daemon.current = { ...state, upsNow: { rack: { unit: 'rack', reading: low, heard: low, told: [] } } }
   const short = await command('ups', 'plan')
   expect(short.code).toBe(1)
-  expect(short.out).toContain('  ! UPS rack reckons with 1 min')
+  expect(short.out).toContain('  ! UPS rack has 1 min')
   expect(short.out).toContain('1 min, power lost')
+})
+
+test('on mains a UPS is one line, without a status that only repeats it', async () => {
+  shown(0, true)
+  const { out } = await command('ups', 'status')
+  expect(out).toMatch(/^UPS .*\nrack {2}mains .*\n$/)
+  expect(out).not.toContain('STATUS')
+})
+
+test('routine steps of the plan are in its JSON only', async () => {
+  shown(0, true)
+  const { out } = await command('ups', 'plan')
+  const json = (await command('ups', 'plan', '--json')).out
+  for (const routine of ['on pve2 is shut down', 'finished after', 'Starting pve2']) {
+    expect(json).toContain(routine)
+    expect(out).not.toContain(routine)
+  }
+  expect(out.match(/Quorum is lost/g)).toHaveLength(1)
 })
 
 test('a plan can be made of a file', async () => {
@@ -117,7 +135,7 @@ test('a plan can be made of a file', async () => {
   expect((await command('ups', 'plan', file)).out).toContain('If mains failed now')
   // An option of several names takes all that follows.
   expect((await command('ups', 'plan', '--ups', 'rack', file)).out).toContain('If mains failed now')
-  expect((await command('ups', 'plan', '--ups', 'attic', file)).err).toBe('No UPS is called attic; there are rack.\n')
+  expect((await command('ups', 'plan', '--ups', 'attic', file)).err).toBe('No UPS is called attic. Configured: rack.\n')
   writeFileSync(file, '{}')
   expect(await command('ups', 'plan', file)).toMatchObject({ code: 1 })
   rmSync(file)
@@ -127,14 +145,14 @@ test('a plan can be made of a file', async () => {
 test('a rehearsal says of each part whether it could be done', async () => {
   shown(0, true)
   const parts = [
-    { about: 'rack', result: 'ok', sentence: 'It is heard: OL.' },
+    { about: 'rack', result: 'ok', sentence: 'It is responding: OL.' },
     { about: 'pve2', result: 'failed', sentence: 'SSH: permission denied.' },
   ]
   Object.assign(served.daemon, { upsControl: () => ({ rehearse: async () => parts }) })
   const { out, code } = await command('ups', 'rehearse')
   expect(code).toBe(1)
-  expect(out).toMatch(/^rack\n {2}ok {4}It is heard: OL\.\npve2\n {2}no {4}SSH: permission denied\.\n/)
-  expect(out).toContain('1 part of the plan could not be done.')
+  expect(out).toMatch(/^rack\n {2}ok {4}It is responding: OL\.\npve2\n {2}no {4}SSH: permission denied\.\n/)
+  expect(out).toContain('1 check failed.')
   expect(out).toContain('If mains failed now')
   const json = JSON.parse((await command('ups', 'rehearse', '--json')).out)
   expect(json).toMatchObject({ parts, plan: { ends: 'over' } })
@@ -144,23 +162,23 @@ test('a battery is tested by a command that its UPS knows', async () => {
   shown(0, true)
   const asked: string[] = []
   let known = ['beeper.toggle', 'test.battery.start.quick', 'test.battery.start.deep']
-  const desk = {
+  const control = {
     commands: async () => ({ ok: true, code: 'listed', sentence: '', commands: known }),
     command: async (ups: string, name: string) => {
       asked.push(`${ups} ${name}`)
       return { ok: name.endsWith('quick'), code: 'x', sentence: `rack has heard ${name}.` }
     },
   }
-  Object.assign(served.daemon, { upsControl: () => desk })
+  Object.assign(served.daemon, { upsControl: () => control })
   expect((await command('ups', 'test')).out).toMatch(/^rack has heard test\.battery\.start\.quick\. /)
   expect(await command('ups', 'test', 'attic')).toMatchObject({
     code: 64,
-    err: 'No UPS is called attic. There are rack.\n',
+    err: 'No UPS is called attic. Configured: rack.\n',
   })
   expect((await command('ups', 'test', '--deep')).err).toContain('say --yes if that is meant')
   expect(await command('ups', 'test', '--deep', '--yes')).toMatchObject({ code: 1 })
   expect((await command('ups', 'test', '--stop')).err).toContain(
-    'knows no such test: it knows test.battery.start.quick, test.battery.start.deep',
+    'does not support this test: it supports test.battery.start.quick, test.battery.start.deep',
   )
   known = ['test.battery.start']
   await command('ups', 'test', 'rack')

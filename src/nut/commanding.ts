@@ -51,8 +51,12 @@ export async function forceShutdown(unit: NutUnit, timeoutMs: number): Promise<U
     const granted = isOld ? await connection.ask('MASTER', unit.upsName) : primary
     return granted.ok ? connection.ask('FSD', unit.upsName) : granted
   })
-  if (!outcome.ok) return { ok: false, code: outcome.code, sentence: outcome.sentence }
-  return { ok: true, code: 'done', sentence: `Everybody who watches ${unit.name} is told to shut down now.` }
+  if (!outcome.ok) return outcome
+  return {
+    ok: true,
+    code: 'done',
+    sentence: `Forced shutdown is set on ${unit.name}: everything that monitors it shuts down now.`,
+  }
 }
 
 async function tracked(
@@ -69,20 +73,20 @@ async function tracked(
     const id = isTracked.ok && sent.value[1] === 'TRACKING' ? sent.value[2] : undefined
     return id === undefined ? { ok: true, value: 'SENT' } : follow(connection, id, clock)
   })
-  if (!outcome.ok) return { ok: false, code: outcome.code, sentence: outcome.sentence }
-  if (outcome.value === 'SUCCESS') return { ok: true, code: 'done', sentence: `${unit.name} has taken ${what}.` }
+  if (!outcome.ok) return outcome
+  if (outcome.value === 'SUCCESS') return { ok: true, code: 'done', sentence: `${unit.name} accepted ${what}.` }
   if (outcome.value === 'SENT' || outcome.value === 'PENDING') {
     return { ok: true, code: 'sent', sentence: `${what} was sent to ${unit.name}, which has not answered yet.` }
   }
-  return { ok: false, code: 'refused', sentence: `${unit.name} did not take ${what}: ${outcome.value}.` }
+  return { ok: false, code: 'refused', sentence: `${unit.name} rejected ${what}: ${outcome.value}.` }
 }
 
 async function follow(connection: NutConnection, id: string, clock: Clock): Promise<NutOutcome<string>> {
   const until = clock.now().monoMs + TRACK_LIMIT_MS
   for (;;) {
-    const told = await connection.ask('GET', 'TRACKING', id)
-    if (!told.ok) return told
-    const state = told.value.join(' ')
+    const reported = await connection.ask('GET', 'TRACKING', id)
+    if (!reported.ok) return reported
+    const state = reported.value.join(' ')
     if (state !== 'PENDING' || clock.now().monoMs >= until) return { ok: true, value: state }
     await clock.sleep(TRACK_EVERY_MS)
   }

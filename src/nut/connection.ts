@@ -30,7 +30,10 @@ export class NutConnection {
     this.#listen(socket)
   }
 
-  /** Connected, encrypted where that is wanted, and with user and password said: upsd tells only later if they are wrong. */
+  /**
+   * Connected, encrypted where that is wanted, and with user and password said: upsd reports only later if they are
+   * wrong.
+   */
   static async open(unit: NutUnit, timeoutMs: number): Promise<NutOutcome<NutConnection>> {
     const server = serverOf(unit)
     const socket = await connected(unit, timeoutMs)
@@ -93,7 +96,7 @@ export class NutConnection {
     try {
       password = unit.password.reveal()
     } catch {
-      return failure('access-denied', `The password for upsd at ${this.server} cannot be had.`)
+      return failure('access-denied', `The password for upsd at ${this.server} cannot be read.`)
     }
     const user = await this.ask('USERNAME', unit.username)
     const said = user.ok ? await this.ask('PASSWORD', password) : user
@@ -157,7 +160,7 @@ export class NutConnection {
   }
 
   #broken(): void {
-    this.#end(failure('broken', `What answers at ${this.server} is no upsd.`))
+    this.#end(failure('broken', `The server at ${this.server} is not upsd.`))
   }
 
   #end(why: NutOutcome<never>): void {
@@ -175,7 +178,7 @@ function connected({ host, port }: NutUnit, timeoutMs: number): Promise<Socket |
     const socket = connect({ host, port, noDelay: true })
     const timer = setTimeout(() => {
       socket.destroy()
-      resolve('did not take the connection in time')
+      resolve('did not accept the connection in time')
     }, timeoutMs)
     socket.once('error', (error: NodeJS.ErrnoException) => {
       clearTimeout(timer)

@@ -6,7 +6,7 @@ import type { NutUnit } from './settings.ts'
 const SAY_EVERY_MS = 20_000
 const AGAIN_MS = 10_000
 
-/** `refused`: upsd takes no LOGIN of ours, and why. */
+/** `refused`: upsd rejects the LOGIN, and why. */
 export type LoginState = { readonly held: boolean; readonly refused?: string }
 
 /**

@@ -84,20 +84,20 @@ export type NutFailure =
 export type NutOutcome<T> = Result<{ value: T }, CodedFailure<NutFailure>>
 
 const BY_WORD: Readonly<Record<string, readonly [NutFailure, string]>> = {
-  'ACCESS-DENIED': ['access-denied', 'refuses the user or the password, or does not allow it to this user'],
-  'USERNAME-REQUIRED': ['access-denied', 'wants a user'],
-  'PASSWORD-REQUIRED': ['access-denied', 'wants a password'],
-  'INVALID-USERNAME': ['access-denied', 'does not take this user'],
-  'INVALID-PASSWORD': ['access-denied', 'does not take this password'],
+  'ACCESS-DENIED': ['access-denied', 'refuses the user or the password, or the user lacks permission'],
+  'USERNAME-REQUIRED': ['access-denied', 'requires a user'],
+  'PASSWORD-REQUIRED': ['access-denied', 'requires a password'],
+  'INVALID-USERNAME': ['access-denied', 'rejects this user'],
+  'INVALID-PASSWORD': ['access-denied', 'rejects this password'],
   'UNKNOWN-UPS': ['unknown-ups', 'has no UPS of this name'],
-  'DATA-STALE': ['data-stale', 'has heard nothing new from the UPS: its driver stands still'],
+  'DATA-STALE': ['data-stale', 'has stale data: its driver gets no updates from the UPS'],
   'DRIVER-NOT-CONNECTED': ['driver-not-connected', 'has no driver for the UPS'],
-  'FEATURE-NOT-CONFIGURED': ['not-supported', 'has no certificate, so that nothing can be encrypted'],
+  'FEATURE-NOT-CONFIGURED': ['not-supported', 'has no certificate, so TLS is not available'],
   'FEATURE-NOT-SUPPORTED': ['not-supported', 'was built without encryption'],
-  'CMD-NOT-SUPPORTED': ['not-supported', 'knows no such command of the UPS'],
-  'VAR-NOT-SUPPORTED': ['not-supported', 'knows no such variable of the UPS'],
+  'CMD-NOT-SUPPORTED': ['not-supported', 'does not support this UPS command'],
+  'VAR-NOT-SUPPORTED': ['not-supported', 'does not support this UPS variable'],
   'UNKNOWN-COMMAND': ['not-supported', 'does not know the command'],
-  READONLY: ['refused', 'does not let this be changed'],
+  READONLY: ['refused', 'reports that the variable is read-only'],
 }
 
 /** Of `ERR ACCESS-DENIED` and the like. */

@@ -17,7 +17,7 @@ describe('the status of a UPS', () => {
     expect(read(status)).toMatchObject({ hearing: 'heard', status: words })
   })
 
-  test.each(['', '  ', 'WAIT', 'FSD WAIT'])('"%s" is one that the driver has not told yet', (status) => {
+  test.each(['', '  ', 'WAIT', 'FSD WAIT'])('"%s" is one that the driver has not reported yet', (status) => {
     expect(read(status)).toMatchObject({ hearing: 'waiting', status: [] })
   })
 })
@@ -88,12 +88,12 @@ describe('the last self-test', () => {
     'Not supported',
     'Impossible to test',
     '',
-  ])('of which "%s" is told did not', (result) => {
+  ])('of which "%s" is reported did not', (result) => {
     expect(read('OL', { 'ups.test.result': result }).testFailed).toBeUndefined()
   })
 })
 
-test('an alarm is told in one line that ends', () => {
+test('an alarm is reported in one line that ends', () => {
   const alarm = read('ALARM OL', { 'ups.alarm': `Replace\nbattery! ${'x'.repeat(400)}` }).alarm
   expect(alarm).toMatch(/^Replace battery! x+…$/)
   expect(alarm).toHaveLength(200)

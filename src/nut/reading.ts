@@ -38,28 +38,28 @@ export function readingOf(
     .map((token) => SAME[token] ?? token)
   // upsd says WAIT until it has heard the driver; a driver that cannot read its UPS leaves the status empty.
   if (tokens.length === 0 || (/\bWAIT\b/i.test(status) && !tokens.includes('OL') && !tokens.includes('OB'))) {
-    return { ...base, hearing: 'waiting', status: [], sentence: 'Its driver has told no status yet.' }
+    return { ...base, hearing: 'waiting', status: [], sentence: 'Its driver has not reported a status yet.' }
   }
   const nominalWatts = amount(variables['ups.realpower.nominal'], WATTS)
   const loadPercent = amount(variables['ups.load'], PERCENT)
-  const told = amount(variables['ups.realpower'], WATTS)
+  const reported = amount(variables['ups.realpower'], WATTS)
   const reckoned =
     nominalWatts === undefined || loadPercent === undefined ? undefined : (nominalWatts * loadPercent) / 100
   return {
     ...base,
     hearing: 'heard',
     status: tokens,
-    ...optional('chargePercent', amount(variables['battery.charge'], PERCENT)),
-    ...optional('lowChargePercent', amount(variables['battery.charge.low'], PERCENT)),
-    ...optional('runtimeMs', runtime(variables['battery.runtime'])),
-    ...optional('lowRuntimeMs', runtime(variables['battery.runtime.low'])),
-    ...optional('loadPercent', loadPercent),
-    ...optional('watts', told ?? reckoned),
-    ...optional('nominalWatts', nominalWatts),
-    ...optional('inputVolts', amount(variables['input.voltage'], VOLTS)),
-    ...optional('model', variables['device.model'] ?? variables['ups.model']),
-    ...optional('alarm', text(variables['ups.alarm'])),
-    ...optional('testFailed', failedTest(variables['ups.test.result'])),
+    chargePercent: amount(variables['battery.charge'], PERCENT),
+    lowChargePercent: amount(variables['battery.charge.low'], PERCENT),
+    runtimeMs: runtime(variables['battery.runtime']),
+    lowRuntimeMs: runtime(variables['battery.runtime.low']),
+    loadPercent,
+    watts: reported ?? reckoned,
+    nominalWatts,
+    inputVolts: amount(variables['input.voltage'], VOLTS),
+    model: variables['device.model'] ?? variables['ups.model'],
+    alarm: text(variables['ups.alarm']),
+    testFailed: failedTest(variables['ups.test.result']),
   }
 }
 
@@ -104,9 +104,12 @@ function runtime(said: string | undefined): number | undefined {
   return ms === undefined || ms >= ENDLESS_MS ? undefined : Math.round(ms)
 }
 
-/** An APC's own two letters, which apcsmart and apcupsd-ups pass on: the battery holds too little, too much load, a warning. */
+/**
+ * An APC's own two letters, which apcsmart and apcupsd-ups pass on: insufficient battery capacity, too much load, a
+ * warning.
+ */
 const APC_FAILURES: Readonly<Record<string, string>> = {
-  BT: 'the battery holds too little (BT)',
+  BT: 'insufficient battery capacity (BT)',
   NG: 'failed, perhaps by overload (NG)',
   WN: 'a warning (WN)',
 }
@@ -126,8 +129,4 @@ function text(said: string | undefined): string | undefined {
   const line = (said ?? '').replaceAll(/[\s\p{C}]+/gu, ' ').trim()
   if (line === '') return undefined
   return line.length <= MAX_TEXT ? line : `${line.slice(0, MAX_TEXT - 1)}…`
-}
-
-function optional<K extends string, V>(key: K, value: V | undefined): { readonly [P in K]?: V } {
-  return (value === undefined ? {} : { [key]: value }) as { readonly [P in K]?: V }
 }

@@ -9,7 +9,7 @@ export type NutUnit = {
   /** Its name at upsd. */
   readonly upsName: string
   readonly username?: string
-  /** Throws where it cannot be had. */
+  /** Throws where it cannot be read. */
   readonly password?: { reveal(): string }
   /** Set: nothing is said before STARTTLS has succeeded, by this way of checking the certificate. */
   readonly tls?: Pinning

@@ -48,7 +48,7 @@ export class UnitPoll {
   /** One look. A server that has just failed is left alone for a while, and the UPS is unreachable meanwhile. */
   async look(): Promise<UpsReading> {
     const connection = await this.#connected()
-    if (!connection.ok) return this.#silent(connection)
+    if (!connection.ok) return this.#failedReading(connection)
     const reading = await this.#ask(connection.value)
     if (connection.value.closed) this.#lost()
     return reading
@@ -86,20 +86,20 @@ export class UnitPoll {
   async #ask(connection: NutConnection): Promise<UpsReading> {
     const { upsName } = this.unit
     const status = await connection.ask('GET', 'VAR', upsName, 'ups.status')
-    if (!status.ok) return this.#silent(status)
-    const told = status.value[3] ?? ''
+    if (!status.ok) return this.#failedReading(status)
+    const reported = status.value[3] ?? ''
     const nowMs = this.#parts.clock.now().monoMs
-    if (this.#status !== told || nowMs - this.#readMs >= ALL_EVERY_MS) {
+    if (this.#status !== reported || nowMs - this.#readMs >= ALL_EVERY_MS) {
       const all = await connection.list('VAR', upsName)
-      if (!all.ok) return this.#silent(all)
+      if (!all.ok) return this.#failedReading(all)
       this.#variables = Object.fromEntries(all.value.map(([, , name = '', value = '']) => [name, value]))
-      this.#status = told
+      this.#status = reported
       this.#readMs = nowMs
     }
-    return readingOf(this.#base(), told, this.#variables)
+    return readingOf(this.#base(), reported, this.#variables)
   }
 
-  #silent(outcome: NutOutcome<never>): UpsReading {
+  #failedReading(outcome: NutOutcome<never>): UpsReading {
     if (outcome.ok) return { ...this.#base(), hearing: 'broken', status: [] }
     return { ...this.#base(), hearing: hearingOf(outcome.code), status: [], sentence: outcome.sentence }
   }

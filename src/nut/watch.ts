@@ -71,11 +71,11 @@ class NutWatch implements UpsWatch {
     const unit = this.#unit(ups)
     if (unit === undefined) return { ...unknown(ups), commands: [] }
     const listed = await listCommands(unit, this.#settings.timeoutMs)
-    if (!listed.ok) return { ok: false, code: listed.code, sentence: listed.sentence, commands: [] }
+    if (!listed.ok) return { ...listed, commands: [] }
     return {
       ok: true,
       code: 'listed',
-      sentence: `${ups} takes ${listed.value.length} commands.`,
+      sentence: `${ups} supports ${listed.value.length} ${listed.value.length === 1 ? 'command' : 'commands'}.`,
       commands: listed.value,
     }
   }

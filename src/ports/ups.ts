@@ -36,23 +36,14 @@ export type RehearsedPart = {
 }
 
 /** What people may ask about UPSes. Nothing here throws. */
-export interface UpsControl {
-  /** Somebody has heard that something has changed: each is looked at now. */
+export interface UpsControl extends Pick<UpsWatch, 'variables' | 'commands' | 'command' | 'set' | 'forceShutdown'> {
+  /** Reads each UPS now, since something may have changed. */
   look(): void
-  /** As last read, by our name of the UPS: what NUT calls them. */
-  variables(ups: string): Readonly<Record<string, string>>
-  /** Asks for real whether each part of the plan could be done, and does nothing. */
+  /** Checks on the real systems whether each part of the plan could be done, and changes nothing. */
   rehearse(): Promise<readonly RehearsedPart[]>
-  /** Commands that the UPS takes at once. */
-  commands(ups: string): Promise<UpsAnswer & { readonly commands: readonly string[] }>
-  command(ups: string, command: string): Promise<UpsAnswer>
-  /** Sets what can be set, such as `battery.charge.low`. */
-  set(ups: string, variable: string, value: string): Promise<UpsAnswer>
-  /** Says FSD as the primary: everybody who watches the UPS shuts down, and so do we. */
-  forceShutdown(ups: string): Promise<UpsAnswer>
 }
 
-/** Carries out what the plan for a power failure asks of the world. Never throws; ends by the errand's limit. */
+/** Carries out what the plan for a power failure asks of the world. Never throws; ends by the action's limit. */
 export interface PlanActions {
   run(action: PlanAction): Promise<ActionResult>
 }

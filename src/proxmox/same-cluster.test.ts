@@ -29,15 +29,15 @@ test('one cluster: nobody is strange', () => {
 
 test('the one of another cluster is, wherever it stands in the list', () => {
   const other: EndpointStatus = { endpoint: 'https://other', status: cluster('prod', '10.1.0', ['a', 'b'], 'a') }
-  for (const told of [
+  for (const reported of [
     [other, lab('pve1'), lab('pve2')],
     [lab('pve1'), lab('pve2'), other],
   ]) {
-    expect([...strangers(told)]).toEqual([
+    expect([...strangers(reported)]).toEqual([
       [
         'https://other',
-        "https://other is of the cluster 'prod', but https://pve1 and https://pve2 are of 'lab': its data is left out. " +
-          'Endpoints of one cluster belong together.',
+        "https://other is in cluster 'prod', but https://pve1 and https://pve2 are in 'lab': its data is left out. " +
+          'All endpoints of an entry must be in the same cluster.',
       ],
     ])
   }
@@ -67,8 +67,8 @@ test('a member that joined since is no stranger, and neither is one whose addres
 })
 
 test('an endpoint that is another node than the configuration says', () => {
-  const told = [{ ...lab('pve2'), configuredNode: 'pve1' }, lab('pve3')]
-  expect([...strangers(told)]).toEqual([
+  const reported = [{ ...lab('pve2'), configuredNode: 'pve1' }, lab('pve3')]
+  expect([...strangers(reported)]).toEqual([
     ['https://pve2', 'https://pve2 is pve2 and not pve1, as the configuration says: its data is left out.'],
   ])
 })

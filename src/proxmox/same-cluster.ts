@@ -12,9 +12,9 @@ export type EndpointStatus = {
  * the one that most of them name, and of equals the one that is configured first. Two clusters may have one name, and
  * even nodes of one name: their members have other addresses.
  */
-export function strangers(told: readonly EndpointStatus[]): ReadonlyMap<string, string> {
+export function strangers(reported: readonly EndpointStatus[]): ReadonlyMap<string, string> {
   const groups: EndpointStatus[][] = []
-  for (const each of told) {
+  for (const each of reported) {
     const group = groups.find(([first]) => first !== undefined && isSame(first.status, each.status))
     if (group === undefined) groups.push([each])
     else group.push(each)
@@ -27,7 +27,7 @@ export function strangers(told: readonly EndpointStatus[]): ReadonlyMap<string, 
     if (configuredNode === undefined || local === configuredNode) continue
     odd.set(
       endpoint,
-      `${endpoint} is ${local ?? 'a node that does not tell its name'} and not ${configuredNode}, as the configuration ` +
+      `${endpoint} is ${local ?? 'an unnamed node'} and not ${configuredNode}, as the configuration ` +
         'says: its data is left out.',
     )
   }
@@ -46,9 +46,9 @@ function isSame(a: ClusterStatus, b: ClusterStatus): boolean {
 function strangeness(endpoint: string, status: ClusterStatus, main: readonly EndpointStatus[]): string {
   const named = main[0]?.status.name
   const others = list(main.map((each) => each.endpoint))
-  const own = status.name === undefined ? 'a node that is in no cluster' : `of the cluster '${status.name}'`
+  const own = status.name === undefined ? 'a node that is in no cluster' : `in cluster '${status.name}'`
   const verb = main.length === 1 ? 'is' : 'are'
-  const their = named === undefined ? `${verb} in no cluster` : `${verb} of '${named}'`
+  const their = named === undefined ? `${verb} in no cluster` : `${verb} in '${named}'`
   const alike = named !== undefined && named === status.name ? ', which has the same name and other members' : ''
-  return `${endpoint} is ${own}, but ${others} ${their}${alike}: its data is left out. Endpoints of one cluster belong together.`
+  return `${endpoint} is ${own}, but ${others} ${their}${alike}: its data is left out. All endpoints of an entry must be in the same cluster.`
 }

@@ -16,7 +16,7 @@ export type ProxmoxAuth =
   /** `username`: `user@realm`. A user with a second factor cannot log in like this. */
   | { readonly kind: 'ticket'; readonly username: string; readonly password: Revealable }
 
-/** One Proxmox cluster. Only nodes with an endpoint are asked; other members are told of by `endpoints()`. */
+/** One Proxmox cluster. Only nodes with an endpoint are asked; other members are listed by `endpoints()`. */
 export type ProxmoxSettings = {
   /** Our name for it, as hosts carry it. */
   readonly cluster: string

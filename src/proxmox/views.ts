@@ -12,13 +12,13 @@ export type Standing = {
 }
 
 export function standingOf(pollers: readonly EndpointPoller[]): Standing {
-  const told = pollers.flatMap((poller) => {
+  const reported = pollers.flatMap((poller) => {
     const status = poller.reads.status?.value
     if (status === undefined) return []
     const { configuredNode } = poller
     return [{ endpoint: poller.endpoint.name, status, configuredNode }]
   })
-  const sentences = strangers(told)
+  const sentences = strangers(reported)
   const odd = new Map<EndpointPoller, ReadError>()
   const speakers = new Map<string, EndpointPoller>()
   for (const poller of pollers) {
@@ -78,7 +78,7 @@ function viewOf(node: string, poller: EndpointPoller): NodeView {
     node,
     endpoint: poller.endpoint.name,
     ...reads,
-    ...(own === undefined ? {} : { own }),
+    own,
     errors: poller.errors,
   }
 }
@@ -90,14 +90,14 @@ export function endpointsOf(pollers: readonly EndpointPoller[], standing: Standi
     return {
       endpoint: poller.endpoint.name,
       ok: poller.up && error === undefined,
-      ...(poller.node === undefined ? {} : { node: poller.node }),
+      node: poller.node,
       ...(error === undefined ? {} : { lastError: { code: error.code, sentence: error.sentence } }),
     }
   })
   return [...states, ...withoutEndpoint(pollers, standing)]
 }
 
-/** Told only once each endpoint has said which node it is: until then one of them may be the missing one's. */
+/** Reported only once each endpoint has said which node it is: until then one of them may be the missing one's. */
 function withoutEndpoint(pollers: readonly EndpointPoller[], standing: Standing): EndpointState[] {
   if (pollers.some(({ node }) => node === undefined)) return []
   const members = new Map<string, string | undefined>()
@@ -115,7 +115,7 @@ function withoutEndpoint(pollers: readonly EndpointPoller[], standing: Standing)
         code: 'not-found',
         sentence:
           `${node}${ip === undefined ? '' : ` (${ip})`} is a member of the cluster and has no endpoint in the ` +
-          'configuration: its own point of view is not seen.',
+          'configuration: its view of the cluster is not read.',
       },
     }))
 }

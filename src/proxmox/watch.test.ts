@@ -54,16 +54,16 @@ async function pass(each: Site, ms: number): Promise<void> {
 
 const healthy = () => site(NODES.map((node) => pveNode(node)))
 
-/** All nodes have told all that is told at once. */
+/** All nodes have answered all that is asked at once. */
 const settled = (each: Site, nodes = NODES) =>
   until(each, () => nodes.every((node) => each.watch.views().views[node]?.replication !== undefined))
 
 describe('three nodes', () => {
   test('each has its own view, and dear questions are asked of one', async () => {
     const each = await healthy()
-    let told = 0
+    let notified = 0
     each.watch.subscribe(() => {
-      told += 1
+      notified += 1
     })
     await settled(each)
     await until(each, () => Object.values(each.watch.views().views).some(({ votes }) => votes !== undefined))
@@ -79,7 +79,7 @@ describe('three nodes', () => {
     expect(Object.values(views.views).filter(({ votes }) => votes !== undefined)).toHaveLength(1)
     expect(each.servers.flatMap(({ violations }) => violations)).toEqual([])
     expect(each.watch.endpoints().map(({ node, ok }) => [node, ok])).toEqual(NODES.map((node) => [node, true]))
-    expect(told).toBeGreaterThan(0)
+    expect(notified).toBeGreaterThan(0)
   })
 
   test('views are immutable: a later look is another object', async () => {
@@ -100,18 +100,18 @@ describe('three nodes', () => {
     expect(each.servers[0]?.connections).toBeLessThanOrEqual(4)
   })
 
-  test('after it was closed nobody is asked or told', async () => {
+  test('after it was closed nobody is asked or notified', async () => {
     const each = await healthy()
     await settled(each)
-    let told = 0
+    let notified = 0
     each.watch.subscribe(() => {
-      told += 1
+      notified += 1
     })
     await each.watch.close()
     const asked = each.servers.map((server) => server.asked.length)
     await pass(each, 60_000)
     expect(each.servers.map((server) => server.asked.length)).toEqual(asked)
-    expect(told).toBe(0)
+    expect(notified).toBe(0)
     expect(await each.watch.journal('pve1', {})).toMatchObject({ ok: false, code: 'aborted' })
   })
 })
@@ -157,7 +157,7 @@ describe('one that answers nothing', () => {
     expect(isolated?.askedFor('/cluster/config/nodes')).toHaveLength(0)
   })
 
-  test('from the beginning is told of as not reached', async () => {
+  test('from the beginning is reported as not reached', async () => {
     const each = await site([pveNode('pve1'), () => ({ status: 401, reason: 'invalid token value!' })])
     await settled(each, ['pve1'])
     const { unreached, views } = each.watch.views()
@@ -198,7 +198,7 @@ describe('whose endpoint it is', () => {
     expect(paths).toEqual(new Set(['/cluster/status']))
   })
 
-  test('a second address of one node: asked for more only while the first is silent', async () => {
+  test('a second address of one node: asked for more only while the first is not responding', async () => {
     const each = await site([pveNode('pve1'), pveNode('pve1')])
     await settled(each, ['pve1'])
     const [first, second] = each.servers
@@ -211,7 +211,7 @@ describe('whose endpoint it is', () => {
     expect(each.watch.views().views.pve1?.errors.status).toBeUndefined()
   })
 
-  test('members that have none are told of, once every endpoint has said who it is', async () => {
+  test('members that have none are listed, once every endpoint has said who it is', async () => {
     const each = await site([pveNode('pve1'), pveNode('pve2')])
     await settled(each, ['pve1', 'pve2'])
     expect(each.watch.endpoints()[2]).toEqual({
@@ -240,7 +240,7 @@ describe('whose endpoint it is', () => {
 const withoutFencing = () =>
   (recorded('healthy/cluster_ha_status_current') as { type: string }[]).filter(({ type }) => type !== 'fencing')
 
-test('HA that tells of its fencing can be disarmed, whatever the release is called', async () => {
+test('HA that reports its fencing can be disarmed, whatever the release is called', async () => {
   const release: Script = (asked) => {
     if (asked.path === '/version') return { data: { version: '9.1.9', release: '9.1', repoid: '513c62be' } }
     return asked.method === 'POST' ? { data: null } : pveNode('pve1')(asked)
@@ -275,7 +275,7 @@ test('another version: what it does not know is an error of those sections only'
   expect(each.servers[0]?.asked.filter(({ method }) => method === 'POST')).toEqual([])
 })
 
-test('a node without quorum: its replication is an error, the rest is told', async () => {
+test('a node without quorum: its replication is an error, the rest is reported', async () => {
   const isolated: Script = ({ path }) => {
     if (path === '/cluster/status') return { data: statusOf('pve3', { quorate: 0 }, ['pve1', 'pve2']) }
     if (!path.endsWith('/replication')) return undefined

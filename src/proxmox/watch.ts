@@ -144,7 +144,7 @@ class Watch implements ClusterWatch {
   ): Promise<ApiOutcome<T>> {
     const outcome = await askCluster(this.#inOrder(node), kind, call)
     if (outcome === undefined) {
-      return failure('unreachable', `The cluster ${this.cluster} has no endpoint that belongs to it.`)
+      return failure('unreachable', `No configured endpoint belongs to cluster ${this.cluster}.`)
     }
     return outcome.ok ? outcome : failure(outcome.code, outcome.sentence)
   }

@@ -10,7 +10,7 @@ test('a packet is six bytes of ones and the address sixteen times', () => {
   for (let at = 6; at < 102; at += 6) expect(packet.subarray(at, at + 6).toString('hex')).toBe('bc2411000aff')
 })
 
-test.each(['', 'bc:24:11', 'bc:24:11:00:0a:fg', 'bc:24:11:00:0a:ff:00'])('“%s” is no address', async (mac) => {
+test.each(['', 'bc:24:11', 'bc:24:11:00:0a:fg', 'bc:24:11:00:0a:ff:00'])('“%s” is not an address', async (mac) => {
   expect(magicPacket(mac)).toBeUndefined()
   expect(await wakeByPacket(mac)).toMatchObject({ ok: false })
 })

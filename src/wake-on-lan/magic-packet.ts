@@ -4,8 +4,6 @@ import type { Result } from '../core/result.ts'
 const PORT = 9
 const COPIES = 16
 
-export type SendOutcome = Result
-
 /** Six bytes of ones and the address sixteen times, as AMD's Magic Packet Technology white paper has it. */
 export function magicPacket(mac: string): Buffer | undefined {
   const bytes = mac.split(/[:-]/).map((part) => (/^[0-9a-f]{2}$/i.test(part) ? Number.parseInt(part, 16) : Number.NaN))
@@ -14,20 +12,26 @@ export function magicPacket(mac: string): Buffer | undefined {
 }
 
 /** Sent to everybody on the network: a machine that sleeps has no address. Nobody answers. */
-export function wakeByPacket(mac: string, to = '255.255.255.255', port = PORT): Promise<SendOutcome> {
+export function wakeByPacket(mac: string, to = '255.255.255.255', port = PORT): Promise<Result> {
   const packet = magicPacket(mac)
-  if (packet === undefined) return Promise.resolve({ ok: false, sentence: `${mac} is no hardware address.` })
+  if (packet === undefined) return Promise.resolve({ ok: false, sentence: `${mac} is not a MAC address.` })
   return new Promise((resolve) => {
     const socket = createSocket('udp4')
-    const end = (outcome: SendOutcome) => {
+    const end = (outcome: Result) => {
       socket.close()
       resolve(outcome)
     }
-    socket.once('error', (error) => end({ ok: false, sentence: `No packet could be sent: ${error.message}.` }))
+    socket.once('error', (error) =>
+      end({ ok: false, sentence: `The Wake-on-LAN packet could not be sent: ${error.message}.` }),
+    )
     socket.bind(() => {
       socket.setBroadcast(true)
       socket.send(packet, port, to, (error) => {
-        end(error === null ? { ok: true } : { ok: false, sentence: `No packet could be sent: ${error.message}.` })
+        end(
+          error === null
+            ? { ok: true }
+            : { ok: false, sentence: `The Wake-on-LAN packet could not be sent: ${error.message}.` },
+        )
       })
     })
   })

@@ -40,30 +40,33 @@ async function site(over: Partial<ClusterSpec> = {}) {
     shells: () => [],
     wake: async () => ({ ok: false }),
   })
-  const run = (work: AddressedAction) => actions.run({ id: 'errand-1', limitMs: 60_000, ...work })
+  const run = (work: AddressedAction) => actions.run({ id: 'action-1', limitMs: 60_000, ...work })
   return { lab, clock, watch, run }
 }
 
 test.each([
   ['9.2', {}],
   ['9.1 with its updates', { version: '9.1', disarmsHa: true }],
-] as const)('the watchdog of a node is disarmed with Proxmox %s, and that work may begin is told', async (_, over) => {
-  const { clock, watch } = await site(over)
-  const told: string[] = []
-  const desk = new DisarmService({
-    clock,
-    store: keptDisarms(new KeptStore()),
-    watches: () => [watch],
-    shells: () => [],
-    told: (_row, sentence, kind) => told.push(`${kind}: ${sentence}`),
-    late: () => {},
-  })
-  desk.start()
-  cleanup.push(() => desk.stop())
-  const request = { node: 'pve1', by: 'test', forMs: 3_600_000, mode: 'freeze', acceptsQuorumLoss: false } as const
-  expect(await desk.disarm(request)).toMatchObject({ ok: true })
-  await expect.poll(() => told.at(-1)).toMatch(/^disarmed: /)
-})
+] as const)(
+  'the watchdog of a node is disarmed with Proxmox %s, and that work may begin is reported',
+  async (_, over) => {
+    const { clock, watch } = await site(over)
+    const events: string[] = []
+    const disarms = new DisarmService({
+      clock,
+      store: keptDisarms(new KeptStore()),
+      watches: () => [watch],
+      shells: () => [],
+      told: (_row, sentence, kind) => events.push(`${kind}: ${sentence}`),
+      late: () => {},
+    })
+    disarms.start()
+    cleanup.push(() => disarms.stop())
+    const request = { node: 'pve1', by: 'test', forMs: 3_600_000, mode: 'freeze', acceptsQuorumLoss: false } as const
+    expect(await disarms.disarm(request)).toMatchObject({ ok: true })
+    await expect.poll(() => events.at(-1)).toMatch(/^disarmed: /)
+  },
+)
 
 test('an HA that only ignores its services has let go of them, and not of its watchdogs', async () => {
   const { lab, watch, run } = await site({ version: '8.4' })

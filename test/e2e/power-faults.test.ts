@@ -27,7 +27,7 @@ const refusedBecause = (daemon: DaemonProcess, guard: string) =>
   daemon.tells('refused', ({ guards }) => guards?.includes(guard) === true)
 
 describe.concurrent('a strip that cannot be used', () => {
-  test('wrong credentials: told at once as such, nothing is switched; put right, it is used', async (context) => {
+  test('wrong credentials: reported at once as such, nothing is switched; put right, it is used', async (context) => {
     const site = await openSite(context)
     // Enough for the pauses between handshakes, since a strip that throttles them looks the same.
     site.configure((configuration) => ({
@@ -50,7 +50,7 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(site.lab.state().cuts).toMatchObject([{ host: 'pve1' }])
   })
 
-  test('another device at its address: told, and nothing is switched until an operator accepts it', async (context) => {
+  test('another device at its address: reported, and nothing is switched until an operator accepts it', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     await site.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: OTHER })
@@ -66,7 +66,7 @@ describe.concurrent('a strip that cannot be used', () => {
     await rests(site, daemon)
   })
 
-  test('outlets counted from 1: told at the first look, and no healthy host is cut', async (context) => {
+  test('outlets counted from 1: reported at the first look, and no healthy host is cut', async (context) => {
     const site = await openSite(context, { spec: { ...smallLab(), strips: smallLab().strips.map(callOutletsByHosts) } })
     site.configure((configuration) => ({
       ...configuration,
@@ -96,7 +96,7 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(site.lab.state().cuts).toHaveLength(1)
   })
 
-  test('answers that make no sense: told, nothing begun; when it comes to its senses, it is used', async (context) => {
+  test('answers that make no sense: reported, nothing begun; when it comes to its senses, it is used', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     site.lab.strip('strip').plan({ kind: 'garbage-answer', garbage: 'not-json', count: 100_000, of: 'any' })
@@ -111,7 +111,7 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(site.lab.state().cuts).toHaveLength(1)
   })
 
-  test('it acknowledges every OFF and does nothing: no success is claimed', async (context) => {
+  test('it acknowledges every OFF and does nothing: no success is reported', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     site.lab.strip('strip').set({ ackWithoutApplying: true })
@@ -166,7 +166,7 @@ async function inPacedTime(context: Parameters<typeof openSite>[0], timers: bool
 }
 
 describe.concurrent('a strip that vanishes between OFF and ON', () => {
-  test('is told as loudly as can be, tried for ever, and turned on when it is back', async (context) => {
+  test('is reported as loudly as can be, tried for ever, and turned on when it is back', async (context) => {
     const { site, daemon } = await inPacedTime(context, false)
     const failed = await daemon.tells('on-failed')
     expect(failed).toMatchObject({

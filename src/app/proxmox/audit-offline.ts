@@ -21,7 +21,7 @@ export async function auditOffline(configuration: Configuration): Promise<readon
   )
   try {
     for (let waited = 0; waited < LIMIT_MS && !watches.every(isSeen); waited += STEP_MS) await clock.sleep(STEP_MS)
-    // Their settings are read of guests that are known: for the one that carries us.
+    // Their settings are read of guests that are known: for the one that runs the watchdog.
     await Promise.all(watches.map((watch) => watch.refresh(['guests'])))
     return audit(await gatherAudit({ configuration, clock, watches, shells, disarmed: [] }))
   } finally {
@@ -29,7 +29,7 @@ export async function auditOffline(configuration: Configuration): Promise<readon
   }
 }
 
-/** Each endpoint has told what is asked of it once, or that it does not answer. */
+/** Each endpoint has answered each question once, or has failed. */
 function isSeen(watch: ClusterWatch): boolean {
   const { views } = watch.views()
   return watch.endpoints().every(({ node, ok, lastError }) => {

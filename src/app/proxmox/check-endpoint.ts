@@ -12,7 +12,7 @@ export type EndpointCheck = {
   /** `https://10.0.0.1:8006`. */
   readonly endpoint: string
   readonly ok: boolean
-  /** Missing where it answered nothing that tells. */
+  /** Missing where no answer names it. */
   readonly node?: string
   /** False: a member of the cluster that has no endpoint. */
   readonly asked: boolean
@@ -41,7 +41,7 @@ export type EndpointSeen = {
 const CLOCK_LIMIT_S = 10
 const CALL = { section: 'check' } as const
 
-/** Three reads, one after the other: the first that fails tells what is wrong, and the rest would say the same. */
+/** Three reads, one after the other: the first that fails shows what is wrong, and the rest would say the same. */
 export async function checkEndpoint(
   api: Endpoint,
   configured: ProxmoxEndpoint,
@@ -53,7 +53,7 @@ export async function checkEndpoint(
     endpoint: api.name,
     asked: true,
     trust: trustOf(tls),
-    ...(fingerprint === undefined ? {} : { fingerprint }),
+    fingerprint,
   }
   const failed = (
     failure: Pick<CallFailure, 'code' | 'sentence'>,
@@ -77,15 +77,16 @@ export async function checkEndpoint(
   const known = {
     version: version.version,
     tokenAccepted: true,
-    ...(clockOffsetS === undefined ? {} : { clockOffsetS }),
+    clockOffsetS,
   }
   const second = await api.call({ method: 'GET', path: '/cluster/status' }, CALL)
   const status = second.ok ? readClusterStatus(second.value.data) : undefined
   const third = await api.call({ method: 'GET', path: '/access/permissions' }, CALL)
   const permissions = third.ok ? readPermissions(third.value.data) : undefined
-  const told = { ...(status === undefined ? {} : { status }), ...(permissions === undefined ? {} : { permissions }) }
-  if (status === undefined) return { ...failed(second.ok ? strange('/cluster/status') : second, known), ...told }
-  if (permissions === undefined) return { ...failed(third.ok ? strange('/access/permissions') : third, known), ...told }
+  const reported = { status, permissions }
+  if (status === undefined) return { ...failed(second.ok ? strange('/cluster/status') : second, known), ...reported }
+  if (permissions === undefined)
+    return { ...failed(third.ok ? strange('/access/permissions') : third, known), ...reported }
   return {
     check: {
       ...base,
@@ -94,7 +95,7 @@ export async function checkEndpoint(
       ok: true,
       trouble: remarks(base.trust, fingerprint, clockOffsetS, status),
     },
-    ...told,
+    ...reported,
   }
 }
 
@@ -102,7 +103,7 @@ function ofStatus(status: ClusterStatus): Partial<EndpointCheck> {
   const node = status.members.find(({ local }) => local)?.name
   return {
     quorate: status.quorate,
-    ...(node === undefined ? {} : { node }),
+    node,
     clusterName: status.name,
   }
 }
@@ -116,18 +117,18 @@ function remarks(
   return [
     ...(trust === 'nothing'
       ? [
-          `Its certificate is not checked, so that the token goes to whoever answers. Pin it: tls: { fingerprint: '${fingerprint ?? 'SHA-256'}' }`,
+          `Its certificate is not checked, so the token goes to whoever answers. Pin it: tls: { fingerprint: '${fingerprint ?? 'SHA-256'}' }`,
         ]
       : []),
     ...(clockOffsetS !== undefined && Math.abs(clockOffsetS) > CLOCK_LIMIT_S
-      ? [`Its clock is ${Math.abs(clockOffsetS)} s ${clockOffsetS > 0 ? 'ahead of' : 'behind'} ours.`]
+      ? [`Its clock is ${Math.abs(clockOffsetS)} s ${clockOffsetS > 0 ? 'ahead of' : 'behind'} the watchdog's.`]
       : []),
     ...(quorate ? [] : ['It has no quorum.']),
   ]
 }
 
 function strange(path: string) {
-  return { code: 'malformed-answer' as const, sentence: `The answer to GET ${path} is not of the form that is known.` }
+  return { code: 'malformed-answer' as const, sentence: `The answer to GET ${path} has an unexpected format.` }
 }
 
 /** Against what the certificate of an endpoint is checked. */

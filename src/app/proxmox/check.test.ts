@@ -56,7 +56,7 @@ const text = async (...args: Parameters<typeof configured>) =>
   `${steady(renderProxmoxCheck(await checkCluster(configured(...args), clock), { paint: painter(false), columns: 0 }))}\n`
 
 describe('proxmox check', () => {
-  test('all is well', async () => {
+  test('everything is healthy', async () => {
     const nodes = await Promise.all(['pve1', 'pve2', 'pve3'].map((node) => server(node, permissions(AUDITS))))
     const fingerprint = (await shownFingerprint(nodes[0]!.url))!
     const endpoints = nodes.map(({ url }) => ({ url }))
@@ -118,12 +118,12 @@ describe('proxmox check', () => {
       'ok',
       'ok',
     ])
-    expect(found.endpoints[2]?.trouble.join()).toContain('Endpoints of one cluster belong together')
-    expect(found.endpoints[6]?.trouble.join()).toMatch(/Its clock is (?:89|90) s behind ours/)
+    expect(found.endpoints[2]?.trouble.join()).toContain('All endpoints of an entry must be in the same cluster')
+    expect(found.endpoints[6]?.trouble.join()).toMatch(/Its clock is (?:89|90) s behind the watchdog's/)
     expect(JSON.stringify(found)).not.toContain(SECRET)
   })
 
-  test('nobody answers: nothing is said of privileges, and it is not well', async () => {
+  test('nobody answers: nothing is said of privileges, and it is not ok', async () => {
     const found = await checkCluster(configured([{ url: 'https://127.0.0.1:1' }]), clock)
     expect(found).toMatchObject({ ok: false, features: [], mend: [] })
     expect((await checkCluster(configured([]), clock)).ok).toBe(false)

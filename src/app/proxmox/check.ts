@@ -10,7 +10,7 @@ import type { ConfiguredCluster } from './configured.ts'
 
 export type FeatureCheck = {
   readonly feature: ProxmoxFeature
-  /** Configured: what it lacks counts as a mistake. */
+  /** Configured: what it lacks counts as an error. */
   readonly wanted: boolean
   readonly missing: readonly MissingPrivilege[]
 }
@@ -19,7 +19,7 @@ export type ClusterCheck = {
   readonly cluster: string
   readonly ok: boolean
   readonly endpoints: readonly EndpointCheck[]
-  /** Empty where no endpoint told what the token may do. */
+  /** Empty where no endpoint reported what the token may do. */
   readonly features: readonly FeatureCheck[]
   /** Commands to run as root on a node of the cluster. */
   readonly mend: readonly string[]
@@ -37,10 +37,10 @@ export async function checkCluster(configured: ConfiguredCluster, clock: Clock):
       return { ...seen, configuredNode: endpoint.node }
     }),
   )
-  const told = asked.flatMap(({ check, status, configuredNode }) =>
+  const reported = asked.flatMap(({ check, status, configuredNode }) =>
     status === undefined ? [] : [{ endpoint: check.endpoint, status, configuredNode }],
   )
-  const odd = strangers(told)
+  const odd = strangers(reported)
   const endpoints = asked.map(({ check }): EndpointCheck => {
     const strange = odd.get(check.endpoint)
     return strange === undefined ? check : { ...check, ok: false, trouble: [...check.trouble, strange] }
@@ -52,9 +52,9 @@ export async function checkCluster(configured: ConfiguredCluster, clock: Clock):
   return {
     cluster: settings.cluster,
     ok: endpoints.every(({ ok }) => ok) && endpoints.length > 0 && checked.length > 0 && !lacking,
-    endpoints: [...endpoints, ...unasked(told.map(({ status }) => status))],
+    endpoints: [...endpoints, ...unasked(reported.map(({ status }) => status))],
     features: checked,
-    mend: lacking ? mend(configured, checked, endpoints) : [],
+    mend: lacking ? fixCommands(configured, checked, endpoints) : [],
   }
 }
 
@@ -77,11 +77,11 @@ function unasked(statuses: readonly ClusterStatus[]): EndpointCheck[] {
       node: name,
       ok: true,
       asked: false,
-      trouble: [`${name} is a member without an endpoint in the configuration: its own view is never asked for.`],
+      trouble: [`${name} is a member without an endpoint in the configuration: its view of the cluster is not read.`],
     }))
 }
 
-function mend(
+function fixCommands(
   { settings, features }: ConfiguredCluster,
   checked: readonly FeatureCheck[],
   endpoints: readonly EndpointCheck[],
@@ -99,16 +99,15 @@ function mend(
     `proxmox-watchdog proxmox role ${who} --features ${wanted.join(',')} --pve ${major}`,
     ...ofMixedVersions(endpoints, major),
     ...[...new Set(further)].map(
-      (path) =>
-        `# ${path} has an entry of its own, which takes the place of what it would inherit: remove or extend that.`,
+      (path) => `# ${path} has its own ACL entry, which overrides inherited privileges: remove or extend it.`,
     ),
   ]
 }
 
 /** In the middle of an upgrade some nodes know privileges that others do not. */
 function ofMixedVersions(endpoints: readonly EndpointCheck[], major: number): string[] {
-  const told = endpoints.filter(({ version }) => version !== undefined)
-  const old = told.filter(({ version }) => majorOf([version]) === major)
-  if (old.length === told.length) return []
+  const reported = endpoints.filter(({ version }) => version !== undefined)
+  const old = reported.filter(({ version }) => majorOf([version]) === major)
+  if (old.length === reported.length) return []
   return [`# Run it on ${old[0]?.node ?? 'the node with the oldest version'}, and check again once all are upgraded.`]
 }

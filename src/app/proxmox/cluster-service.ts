@@ -38,17 +38,17 @@ export type ClusterServiceParts = {
   readonly alerting: () => AlertingStatus
   readonly feed: (input: Input) => void
   readonly state: () => State
-  /** What was told from then on, oldest first. */
+  /** Events from then on, oldest first. */
   readonly eventsSince: (wallMs: number) => readonly StoredEvent[]
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
 
-/** The Proxmox clusters of the configuration: asked, judged, their reboots explained; made anew where it changes. */
+/** The Proxmox clusters of the configuration: asked, judged, their reboots explained; rebuilt where it changes. */
 export class ClusterService {
   readonly #parts: ClusterServiceParts
   readonly #watches: Watches
-  /** Made with the first watches: a desk without clusters would end what an earlier process began about them. */
-  #desk: ClusterMonitor | undefined
+  /** Made with the first watches: a monitor without clusters would end what an earlier process began about them. */
+  #disarms: ClusterMonitor | undefined
   readonly #clues: NodeClues
   readonly #netconsole: NetconsoleService
   readonly #nodeWatchdogs: NodeWatchdogService
@@ -69,12 +69,12 @@ export class ClusterService {
 
   async start(): Promise<void> {
     this.#watches.use(this.#clusters)
-    this.#desk = this.#newDesk()
-    this.#desk.start()
+    this.#disarms = this.#newMonitor()
+    this.#disarms.start()
     this.#reboots = this.#rebootWatch()
     this.#reboots.start()
     this.#nodeWatchdogs.use(this.#clusters)
-    this.#nodeWatchdogs.desk.start()
+    this.#nodeWatchdogs.disarms.start()
     await this.#netconsole.use(this.#configuration)
   }
 
@@ -84,7 +84,7 @@ export class ClusterService {
     const gone = this.#watches.use(this.#clusters)
     this.#nodeWatchdogs.use(this.#clusters)
     await this.#reboots?.stop()
-    await this.#desk?.reconfigure(this.#monitoredClusters())
+    await this.#disarms?.reconfigure(this.#monitoredClusters())
     await Promise.all(gone.map((watch) => watch.close()))
     this.#reboots = this.#rebootWatch()
     this.#reboots.start()
@@ -92,8 +92,8 @@ export class ClusterService {
   }
 
   async stop(): Promise<void> {
-    const { desk } = this.#nodeWatchdogs
-    await Promise.all([this.#reboots?.stop(), this.#desk?.close(), this.#netconsole.close(), desk.stop()])
+    const { disarms } = this.#nodeWatchdogs
+    await Promise.all([this.#reboots?.stop(), this.#disarms?.close(), this.#netconsole.close(), disarms.stop()])
     await this.#watches.close()
   }
 
@@ -112,25 +112,25 @@ export class ClusterService {
   }
 
   nodeWatchdogs(): NodeWatchdogs | undefined {
-    return this.#clusters.length === 0 ? undefined : this.#nodeWatchdogs.desk
+    return this.#clusters.length === 0 ? undefined : this.#nodeWatchdogs.disarms
   }
 
   /** Looks now. */
   async audit(): Promise<readonly Finding[]> {
-    const { shells, desk } = this.#nodeWatchdogs
+    const { shells, disarms } = this.#nodeWatchdogs
     return audit(
       await gatherAudit({
         configuration: this.#configuration,
         clock: this.#parts.clock,
         watches: this.#watches.all(),
         shells,
-        disarmed: desk.rows(),
+        disarmed: disarms.rows(),
         alerting: this.#parts.alerting(),
       }),
     )
   }
 
-  #newDesk(): ClusterMonitor {
+  #newMonitor(): ClusterMonitor {
     const { clock, feed, state } = this.#parts
     return new ClusterMonitor(
       {
@@ -169,12 +169,12 @@ export class ClusterService {
         const hostOf = (node: string) => this.hostOf(settings.cluster, node)
         return [{ watch, journals: features.includes('journals'), hostOf }]
       }),
-      telling: this.#telling(),
+      telling: this.#reporting(),
       history: (window) => this.#history(window),
     })
   }
 
-  #telling(): RebootReporting {
+  #reporting(): RebootReporting {
     return {
       rebooted: ({ cluster, node, host, verdict, severity, atMs }) => {
         this.#clues.rebooted({ cluster, node }, verdict, atMs)
@@ -184,7 +184,7 @@ export class ClusterService {
           code: 'node-rebooted',
           sentence,
           severity,
-          ...(host === undefined ? {} : { host }),
+          host,
         })
       },
       remembered: ({ cluster, node, verdict, atMs }) => this.#clues.rebooted({ cluster, node }, verdict, atMs),
@@ -258,7 +258,7 @@ class Watches {
 type Fence = NonNullable<Clues['fences']>[string]
 type Reboot = NonNullable<Clues['reboots']>[string]
 
-/** What journals told of nodes, as it is handed on to those who judge the clusters. */
+/** What journals showed about nodes, as it is handed on to those who judge the clusters. */
 class NodeClues {
   readonly #clock: Clock
   readonly #fences = new Map<string, Record<string, Fence>>()

@@ -53,7 +53,7 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
   await watch.refresh(['status', 'votes', 'qdevice', 'ha', 'node'])
   const now = parts.clock.now()
   const model = judgeCluster(watch.views(), now, settings.pollMs)
-  const looks = { watch, model, nowS: now.wallMs / 1000, ...(shell === undefined ? {} : { shell }) }
+  const looks = { watch, model, nowS: now.wallMs / 1000, shell }
   const [permissions, nodes] = await Promise.all([
     watch.permissions(),
     Promise.all(model.nodes.map(({ name }) => nodeFacts(name, looks))),
@@ -63,15 +63,15 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
     model.nodes,
     parts.configuration.hosts.filter((host) => host.cluster === cluster),
   )
-  const upsPhases = phasesOf(
+  const upsPhases = stagesOf(
     parts.configuration,
     siteOf(model, (node) => hosts.get(node), had),
   )
   return { ...base, model, nodes, ...given({ permissions: had, upsPhases }) }
 }
 
-/** What each phase of the plan for power failures has stopped by its end, in this cluster. */
-function phasesOf({ ups }: Configuration, { nodes, ha }: PowerSite): readonly UpsStage[] | undefined {
+/** What each stage of the plan for power failures has stopped by its end, in this cluster. */
+function stagesOf({ ups }: Configuration, { nodes, ha }: PowerSite): readonly UpsStage[] | undefined {
   const stops: string[] = []
   return ups?.policy.stages.map(({ name, hosts }) => {
     stops.push(...nodes.flatMap(({ node, host }) => (host !== undefined && hosts.includes(host) ? [node] : [])))

@@ -24,15 +24,15 @@ const CODES = {
   trouble: 'node-watchdog-trouble',
 } as const satisfies Record<string, EventCode>
 
-/** Disarms and arms the watchdogs of the configured clusters' nodes, and tells what came of it. */
+/** Disarms and arms the watchdogs of the configured clusters' nodes, and reports what came of it. */
 export class NodeWatchdogService {
-  readonly desk: DisarmService
+  readonly disarms: DisarmService
   readonly #parts: NodeWatchdogServiceParts
   #shells: readonly NodeShell[] = []
 
   constructor(parts: NodeWatchdogServiceParts) {
     this.#parts = parts
-    this.desk = new DisarmService({
+    this.disarms = new DisarmService({
       clock: parts.clock,
       store: keptDisarms(parts.store),
       watches: parts.watches,

@@ -18,7 +18,7 @@ const IMAGE_VARIABLE = 'PROXMOX_WATCHDOG_IMAGE'
 
 type Named = Pick<Relied, 'what' | 'name'> & { readonly hosts: readonly string[] }
 
-/** What our own alarm hangs on, by the configuration and this machine; names are looked up. */
+/** What the watchdog's own alerts depend on, by the configuration and this machine; names are looked up. */
 export async function ownPath(
   configuration: Configuration,
   nowMs: number,

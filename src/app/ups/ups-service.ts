@@ -24,7 +24,7 @@ export type UpsServiceParts = {
   readonly hostOf: (cluster: string, node: string) => string | undefined
 }
 
-/** How often the core is told how the clusters stand; in a power failure they are asked for it, too. */
+/** How often the core learns how the clusters stand; in a power failure they are asked for it, too. */
 const SITE_EVERY_MS = 5_000
 const NUT_TIMEOUT_MS = 5_000
 /** Privileges are granted and taken away by people: what the plan lacks is to be known long before mains fails. */
@@ -34,7 +34,7 @@ const PERMISSIONS_EVERY_MS = 10 * 60_000
 type Wakeable = Readonly<Record<string, boolean>>
 const LONG_AGO: At = { wallMs: 0, bootId: '', monoMs: 0 }
 
-/** The UPSes of the configuration: read, their clusters shown to the plan for power failures, its errands carried out. */
+/** The UPSes of the configuration: read, their clusters shown to the plan for power failures, its actions carried out. */
 export class UpsService {
   readonly actions: PlanActions
   readonly #parts: UpsServiceParts
@@ -51,7 +51,7 @@ export class UpsService {
     this.actions = new ActionRunner({ clock, watches, shells, wake: (mac) => wakeByPacket(mac) })
   }
 
-  /** Begins to watch, or begins anew where something about the UPSes has changed. */
+  /** Begins to watch, or begins again where something about the UPSes has changed. */
   async use(ups: UpsConfiguration | undefined): Promise<void> {
     // Secrets are in it by reference, so a secret that was changed in its file takes effect by itself.
     const settings = ups === undefined ? '' : JSON.stringify({ units: ups.units, pollMs: ups.pollMs })
@@ -124,7 +124,7 @@ export class UpsService {
     }
   }
 
-  /** Everything of it anew, whatever is known. */
+  /** Reads everything of it again, whatever is known. */
   async #refresh(watch: ClusterWatch): Promise<void> {
     const { signal } = this.#closing
     this.#permissions.delete(watch.cluster)

@@ -11,18 +11,18 @@ type Options = { readonly json?: boolean }
 const NOTIFY_TIMEOUT_MS = 5_000
 
 const NOTIFY_EPILOGUE = `
-For upsmon.conf: NOTIFYCMD "/usr/bin/proxmox-watchdog ups notify". What upsmon says is not believed: each UPS is looked at
-now instead of a moment later. Without a running watchdog it ends with 5.`
+For upsmon.conf: NOTIFYCMD "/usr/bin/proxmox-watchdog ups notify". The message is ignored: each UPS is read
+now instead of at the next poll. Exits with 5 if the watchdog is not running.`
 
 export function upsCommand(cli: Cli): Command {
   const ups = new Command('ups').description('UPSes, and what is done in a power failure')
   refuseWords(ups, ups.command('status', { isDefault: true }))
-    .description('each UPS, and the power failure that is not over')
+    .description('each UPS, and any power failure in progress')
     .option('--json', 'as JSON')
     .action(async (options: Options) => cli.end(await show(cli, options, 'renderUps')))
   ups
     .command('history')
-    .description('the reports of power failures that are over')
+    .description('reports of past power failures')
     .option('--json', 'as JSON')
     .action(async (options: Options) => cli.end(await show(cli, options, 'renderUpsHistory')))
   addPlan(ups, cli)
@@ -31,7 +31,7 @@ export function upsCommand(cli: Cli): Command {
   addChanging(ups, cli)
   ups
     .command('notify')
-    .description('look at each UPS now; a NOTIFYCMD for upsmon')
+    .description('read each UPS now; a NOTIFYCMD for upsmon')
     .argument('[message...]', 'what upsmon says')
     .addHelpText('after', NOTIFY_EPILOGUE)
     .action(async () => cli.end(await notify(cli)))
@@ -39,8 +39,8 @@ export function upsCommand(cli: Cli): Command {
 }
 
 const PLAN_EPILOGUE = `
-The code that decides in a real power failure plays it through, with the measured times; nothing is asked and nothing is
-done. Ends with 1 where something is in the way, or a host would lose its power while it runs.
+Simulates a power failure with the code that handles a real one and the measured times; nothing is contacted or
+changed. Exits with 1 if the plan has a serious risk, or a host would lose power while running.
 
 Examples:
   proxmox-watchdog ups plan
@@ -50,15 +50,15 @@ Examples:
 
 function supposing(command: Command): Command {
   return command
-    .option('--ups <name...>', 'only these fail; without it all')
-    .option('--mains-back-after <duration>', 'mains is back after this; without it once everything is down')
-    .option('--runtime <duration>', 'what the batteries have left')
+    .option('--ups <name...>', 'only these UPSes lose mains (default: all)')
+    .option('--mains-back-after <duration>', 'when mains returns (default: once everything is down)')
+    .option('--runtime <duration>', 'battery runtime to assume for a UPS that reports none')
     .option('--json', 'as JSON')
 }
 
 function addPlan(ups: Command, cli: Cli): void {
   supposing(ups.command('plan'))
-    .description('what would be done when if mains failed now, or how the power failure goes on')
+    .description('what would happen if mains failed now, or how the current power failure continues')
     .argument('[file]', 'a situation as `state export` writes it; - for standard input')
     .addHelpText('after', PLAN_EPILOGUE)
     .action(async (file: string | undefined, options: PlanOptions) => {
@@ -69,8 +69,8 @@ function addPlan(ups: Command, cli: Cli): void {
 
 function addRehearse(ups: Command, cli: Cli): void {
   supposing(ups.command('rehearse'))
-    .description('ask each UPS, API, shell and outlet whether its part of the plan could be done, and do nothing')
-    .addHelpText('after', '\nEnds with 1 where a part could not be done.')
+    .description('check that each UPS, API, shell and outlet is ready for the plan, without changing anything')
+    .addHelpText('after', '\nExits with 1 if a check fails.')
     .action(async (options: PlanOptions) => {
       const { rehearsePowerFailure } = await import('../ups/plan.ts')
       cli.end(await rehearsePowerFailure(cli, options))
@@ -80,8 +80,8 @@ function addRehearse(ups: Command, cli: Cli): void {
 function addTest(ups: Command, cli: Cli): void {
   ups
     .command('test')
-    .description('let a UPS test its battery')
-    .argument('[ups]', 'which one, where there are several')
+    .description('run the battery test of a UPS')
+    .argument('[ups]', 'which UPS, if there are several')
     .option('--deep', 'until the battery is low')
     .option('--stop', 'end a test')
     .option('--yes', 'do not ask')
@@ -94,20 +94,20 @@ function addTest(ups: Command, cli: Cli): void {
 function addChanging(ups: Command, cli: Cli): void {
   ups
     .command('set')
-    .description('set what a UPS lets be set, such as battery.charge.low')
+    .description('set a writable UPS variable, such as battery.charge.low')
     .argument('<variable>')
     .argument('<value>')
-    .option('--ups <name>', 'which one, where there are several')
+    .option('--ups <name>', 'which UPS, if there are several')
     .addHelpText('after', '\nThe login needs `actions = SET` in upsd.users.')
     .action(async (variable: string, value: string, options: { readonly ups?: string }) => {
       const { setUpsVariable } = await import('../ups/control.ts')
       const ups = await named(cli, options.ups)
-      cli.end(await setUpsVariable(cli, variable, value, ups === undefined ? {} : { ups }))
+      cli.end(await setUpsVariable(cli, variable, value, { ups }))
     })
   ups
     .command('fsd')
-    .description('say at upsd that everything on a UPS has to shut down now')
-    .argument('[ups]', 'which one, where there are several')
+    .description('set forced shutdown (FSD) in upsd: everything on the UPS shuts down now')
+    .argument('[ups]', 'which UPS, if there are several')
     .option('--yes', 'do not ask')
     .addHelpText('after', '\nThe login needs `upsmon primary` or `actions = FSD` in upsd.users.')
     .action(async (name: string | undefined, options: { readonly yes?: boolean }) => {

@@ -1,6 +1,12 @@
 import { list, spell } from '../../core/phrase.ts'
 import type { PlanRisk } from '../../core/ups/forecast/risks.ts'
-import type { Forecast, ForecastCluster, ForecastHost, ForecastUnit } from '../../core/ups/forecast/types.ts'
+import type {
+  Forecast,
+  ForecastCluster,
+  ForecastHost,
+  ForecastMoment,
+  ForecastUnit,
+} from '../../core/ups/forecast/types.ts'
 import { tame } from '../text/paint.ts'
 import { table, wrap } from '../text/table.ts'
 import type { Canvas } from './status.ts'
@@ -8,12 +14,12 @@ import type { Canvas } from './status.ts'
 /** What would be done when, what it is reckoned from, and what is in the way. */
 export function renderUpsPlan(forecast: Forecast, risks: readonly PlanRisk[], canvas: Canvas): string {
   const { paint, columns } = canvas
-  const what = forecast.isLive ? 'How the power failure goes on' : 'If mains failed now'
-  const dry = forecast.mode === 'dry-run' ? ' (the mode is dry-run: all of this would only be told)' : ''
+  const what = forecast.isLive ? 'How the power failure continues' : 'If mains failed now'
+  const dry = forecast.mode === 'dry-run' ? ' (dry-run: this would only be reported)' : ''
   const grave = risks.filter((risk) => risk.grave)
   return [
     paint('bold', `${what}${dry}`),
-    ...(risks.length === 0 ? [] : ['', paint(grave.length > 0 ? 'red' : 'bold', 'In the way')]),
+    ...(risks.length === 0 ? [] : ['', paint(grave.length > 0 ? 'red' : 'bold', 'Risks')]),
     ...risks.map(({ sentence, grave: isGrave }) => wrap(`  ${isGrave ? '!' : '-'} ${tame(sentence)}`, columns, '    ')),
     '',
     ...unitLines(forecast.units, canvas),
@@ -21,10 +27,11 @@ export function renderUpsPlan(forecast: Forecast, risks: readonly PlanRisk[], ca
     ...hostLines(forecast, canvas),
     '',
     ...forecast.clusters.flatMap((cluster) => clusterLines(cluster, canvas)),
-    paint('bold', 'When'),
+    paint('bold', 'Timeline'),
     ...timeLines(forecast, canvas),
     '',
-    wrap(tame(`Supposed: ${forecast.supposed.join('; ')}.`), columns, '  '),
+    paint('bold', 'Assumptions'),
+    ...forecast.supposed.map((sentence) => wrap(`  - ${tame(sentence)}`, columns, '    ')),
   ].join('\n')
 }
 
@@ -67,8 +74,8 @@ function hostLines({ hosts, mainsBackAfterMs: mainsMs }: Forecast, canvas: Canva
   ]
   const rows = hosts.map((host) => [
     host.host,
-    host.stage ?? 'stays',
-    host.guests === 0 ? 'none' : `${host.guests} in ${spell(host.guestsMs)}`,
+    host.stage ?? 'stays up',
+    host.guests === 0 ? '' : `${host.guests} in ${spell(host.guestsMs)}`,
     spell(host.nodeMs),
     offOf(host),
     host.backAfterMs === undefined || mainsMs === undefined ? '' : spell(Math.max(0, host.backAfterMs - mainsMs)),
@@ -83,32 +90,44 @@ function offOf({ offAfterMs, lostPowerAfterMs }: ForecastHost) {
   return offAfterMs === undefined ? '' : spell(offAfterMs)
 }
 
-const HA: Record<ForecastCluster['ha'], string> = {
-  'nothing-managed': 'HA manages nothing, so that no node fences itself',
-  disarm: 'HA is disarmed before the first node goes, and armed again in the end',
+const HA: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>, string> = {
+  disarm: 'HA is disarmed before the first node shuts down, and armed again afterwards',
   ignore:
-    'what HA manages is set to ignored before the first node goes, and back in the end; its nodes hold their watchdogs for ten minutes more',
+    'HA resources are set to ignored before the first node shuts down, and restored afterwards; the nodes hold their watchdogs for ten more minutes',
   none: 'HA stays armed',
 }
 
+/** The stage that leaves running nodes without quorum, and what is done about HA. Nothing where there is neither. */
 function clusterLines({ cluster, ha, why, stages }: ForecastCluster, { paint, columns }: Canvas): string[] {
-  const lines = stages.map(({ stage, hosts, leftVotes, neededVotes }) => {
-    const has = leftVotes >= neededVotes
-    const votes = `${leftVotes} ${leftVotes === 1 ? 'vote is' : 'votes are'} left, ${neededVotes} are needed`
-    return wrap(`  after ${stage} (${list(hosts)}): ${has ? 'quorum' : 'no quorum'}: ${votes}`, columns, '    ')
-  })
-  const how = `  ${HA[ha]}${why === undefined ? '' : `: ${tame(why)}`}.`
-  return [paint('bold', `Cluster ${cluster}`), ...lines, wrap(how, columns, '  '), '']
+  const lost = stages.find(({ leftVotes, neededVotes }) => leftVotes > 0 && leftVotes < neededVotes)
+  const lines: string[] = []
+  if (lost !== undefined) {
+    const votes = `${lost.leftVotes} of ${lost.neededVotes} required votes left`
+    lines.push(`Quorum is lost after stage ${lost.stage} (${list(lost.hosts)}): ${votes}.`)
+  }
+  if (ha !== 'nothing-managed') lines.push(`${HA[ha]}${why === undefined ? '' : `: ${tame(why)}`}.`)
+  if (lines.length === 0) return []
+  return [paint('bold', `Cluster ${cluster}`), ...lines.map((line) => wrap(`  ${line}`, columns, '    ')), '']
 }
+
+/** The tables or a neighbouring line say as much; `--json` has them all. */
+const ROUTINE: ReadonlySet<ForecastMoment['code']> = new Set([
+  'power-outage-begun',
+  'power-guest-stopped',
+  'power-stage-finished',
+  'power-mains-back',
+  'power-node-starting',
+])
 
 function timeLines({ timeline, ends }: Forecast, { paint, columns }: Canvas): string[] {
   const width = Math.max(7, ...timeline.map(({ afterMs }) => clock(afterMs).length))
   const indent = ' '.repeat(width + 2)
-  const lines = timeline.map(({ afterMs, code, sentence }) => {
+  const shown = timeline.filter(({ code }) => !ROUTINE.has(code))
+  const lines = shown.map(({ afterMs, code, sentence }) => {
     const text = code === 'supposed' ? paint('dim', tame(sentence)) : tame(sentence)
     return wrap(`${clock(afterMs).padStart(width)}  ${text}`, columns, indent)
   })
-  return ends === 'over' ? lines : [...lines, `${indent}After a day it was not over.`]
+  return ends === 'over' ? lines : [...lines, `${indent}Still not over after a day.`]
 }
 
 /** `5:00`, `1:02:30`: since mains failed. */

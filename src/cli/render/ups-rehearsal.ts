@@ -24,7 +24,7 @@ export function renderRehearsal(parts: readonly RehearsedPart[], { paint, column
   ])
   const sum =
     failed === 0
-      ? paint('green', 'Every part of the plan could be done. Nothing was.')
-      : paint('red', `${failed} ${failed === 1 ? 'part' : 'parts'} of the plan could not be done.`)
+      ? paint('green', 'All checks passed. Nothing was changed.')
+      : paint('red', `${failed} ${failed === 1 ? 'check' : 'checks'} failed.`)
   return [...lines, '', sum].join('\n')
 }

@@ -6,14 +6,14 @@ import { tame } from '../text/paint.ts'
 import { clockTime, localTime } from '../text/span.ts'
 import { table } from '../text/table.ts'
 
-export const NO_UPS = 'No UPS is configured. docs/power-management-setup.md says how.'
+export const NO_UPS = 'No UPS is configured. See docs/power-management-setup.md.'
 const SHOWN_STORY = 8
 
 /** Each UPS on a line, and the power failure that is not over with every host. */
 export function renderUps({ configured, units, outage }: UpsAnswer, canvas: Canvas): string {
   if (!configured) return NO_UPS
   const lines = unitLines(units, canvas)
-  if (outage === undefined) return [...lines, '', 'No power failure.'].join('\n')
+  if (outage === undefined) return lines.join('\n')
   const [head = '', ...rest] = outageLines(outage, canvas)
   return [head, '', ...lines, '', ...rest].join('\n')
 }
@@ -33,13 +33,20 @@ function unitLines(units: readonly UpsUnit[], canvas: Canvas): string[] {
     unit.chargePercent === undefined ? '' : `${Math.round(unit.chargePercent)} %`,
     unit.runtimeMs === undefined ? '' : spell(unit.runtimeMs),
     loadOf(unit),
-    unit.heard ? unit.status.join(' ') : 'not heard',
+    statusOf(unit),
   ])
-  const silent = units.filter(({ heard }) => !heard)
+  const unresponsive = units.filter(({ heard }) => !heard)
   return [
     ...table(titles, rows, canvas),
-    ...silent.map(({ name, why }) => wrap(`${name}: ${tame(why ?? '')}`, canvas.columns, '  ')),
+    ...unresponsive.map(({ name, why }) => wrap(`${name}: ${tame(why ?? 'No reply.')}`, canvas.columns, '  ')),
   ]
+}
+
+/** `OL` alone says no more than `mains` beside it. */
+function statusOf({ heard, status }: UpsUnit): string {
+  if (!heard) return 'no data'
+  const flags = status.join(' ')
+  return flags === 'OL' ? '' : flags
 }
 
 function loadOf({ loadPercent, watts }: UpsUnit): string {
@@ -52,10 +59,10 @@ function loadOf({ loadPercent, watts }: UpsUnit): string {
 
 function outageLines(outage: UpsOutage, canvas: Canvas): string[] {
   const { paint, columns } = canvas
-  const state = outage.phase === 'returning' ? 'mains is back, hosts return' : 'on battery'
+  const state = outage.phase === 'returning' ? 'mains is back, hosts are starting' : 'on battery'
   const head = `Power failure since ${localTime(outage.started)}: ${state}${outage.dryRun ? ' (dry-run: nothing is done)' : ''}`
   const stages = outage.stages.map(({ name, begun, finished, why, waits }) => {
-    const how = finished !== undefined ? 'finished' : begun === undefined ? 'not begun' : 'under way'
+    const how = finished !== undefined ? 'finished' : begun === undefined ? 'not started' : 'in progress'
     return wrap(
       `  ${name}: ${how}${why === undefined ? '' : `, ${tame(why)}`}${waits === undefined ? '' : ` (${tame(waits)})`}`,
       columns,

@@ -1,3 +1,4 @@
+import type { Result } from '../../core/result.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure } from '../client.ts'
 import { confirm } from '../confirm.ts'
@@ -9,7 +10,7 @@ export type TestOptions = { readonly deep?: boolean; readonly stop?: boolean; re
 /** The driver may take its time to say that it has taken the command. */
 const TIMEOUT_MS = 40_000
 const DEEP =
-  'A deep test runs on the battery until it is low, and some UPSes say no more than that they are on battery: the plan for power failures then begins. Better shed what you can first.'
+  'A deep test drains the battery until it is low. Some UPSes report that like a power failure, which starts the shutdown plan. Reduce the load first if you can.'
 
 /** `ups test`: lets a UPS test its battery, by the commands that it knows. */
 export async function testBattery(cli: Cli, ups: string | undefined, options: TestOptions): Promise<Exit> {
@@ -24,8 +25,8 @@ export async function testBattery(cli: Cli, ups: string | undefined, options: Te
   const command = commandOf(listed.value.commands, options)
   if (command === undefined) {
     const tests = listed.value.commands.filter((name) => name.startsWith('test.'))
-    const knows = tests.length === 0 ? 'it knows no test at all' : `it knows ${tests.join(', ')}`
-    return fail(cli, { exit: 'no', sentence: `UPS ${which.name} knows no such test: ${knows}.` })
+    const knows = tests.length === 0 ? 'it supports no tests' : `it supports ${tests.join(', ')}`
+    return fail(cli, { exit: 'no', sentence: `UPS ${which.name} does not support this test: ${knows}.` })
   }
   const isDeep = options.deep === true && options.stop !== true
   const agreed = isDeep ? await confirm(cli, DEEP, options.yes === true) : { ok: true as const }
@@ -79,7 +80,7 @@ export async function forceUpsShutdown(
   if (!found.ok) return fail(cli, found)
   const which = await unitOf(found.client, ups)
   if (!which.ok) return fail(cli, which)
-  const what = `Everything on UPS ${which.name} is shut down now, mains or not: by the plan, and by every upsmon that watches it. Its primary may then cut the power. FSD stays until upsd is restarted.`
+  const what = `Everything on UPS ${which.name} will be shut down now, even on mains: by the watchdog, and by every upsmon that monitors it. Its primary may then cut the power. FSD stays until upsd is restarted.`
   const agreed = await confirm(cli, what, options.yes === true)
   if (!agreed.ok) return fail(cli, agreed)
   const reply = await found.client.call('upsForce', { body: { ups: which.name }, timeoutMs: TIMEOUT_MS })
@@ -90,7 +91,7 @@ export async function forceUpsShutdown(
 }
 
 /** The UPS that is meant: the one that there is, or the one that was named. */
-async function unitOf(client: Client, ups: string | undefined): Promise<{ ok: true; name: string } | CliFailure> {
+async function unitOf(client: Client, ups: string | undefined): Promise<Result<{ name: string }, CliFailure>> {
   const reply = await client.call('ups')
   if (!reply.ok) return reply
   const names = reply.value.units.map(({ name }) => name)
@@ -98,5 +99,5 @@ async function unitOf(client: Client, ups: string | undefined): Promise<{ ok: tr
   const name = ups ?? (names.length === 1 ? names[0] : undefined)
   if (name !== undefined && names.includes(name)) return { ok: true, name }
   const sentence = ups === undefined ? 'Which UPS?' : `No UPS is called ${ups}.`
-  return { ok: false, exit: 'usage', sentence: `${sentence} There are ${names.join(', ')}.` }
+  return { ok: false, exit: 'usage', sentence: `${sentence} Configured: ${names.join(', ')}.` }
 }

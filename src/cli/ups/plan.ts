@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { Situation } from '../../core/plan/situation.ts'
+import type { Result } from '../../core/result.ts'
 import type { PlanRisk } from '../../core/ups/forecast/risks.ts'
 import type { Forecast, Suppositions } from '../../core/ups/forecast/types.ts'
 import { durationOf } from '../arguments.ts'
@@ -16,7 +17,7 @@ export async function planPowerFailure(cli: Cli, given: string | undefined, supp
   const { file, options } = given === undefined ? withoutFile(supposed) : { file: given, options: supposed }
   const found = file === undefined ? await fromWatchdog(cli) : await situationInFile(file)
   if (!found.ok) return fail(cli, found)
-  const plan = await foretold(found.situation, options)
+  const plan = await forecastOf(found.situation, options)
   if (!plan.ok) return fail(cli, plan)
   const { forecast, risks } = plan
   if (options.json === true) cli.terminal.out(JSON.stringify({ ...forecast, risks }, null, 2))
@@ -53,7 +54,7 @@ export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Prom
   if (!rehearsed.ok) return fail(cli, rehearsed)
   const now = await situationNow(found.client)
   if (!now.ok) return fail(cli, now)
-  const plan = await foretold(now.situation, options)
+  const plan = await forecastOf(now.situation, options)
   if (!plan.ok) return fail(cli, plan)
   const { parts } = rehearsed.value
   const { forecast, risks } = plan
@@ -68,7 +69,7 @@ export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Prom
   return parts.some(({ result }) => result === 'failed') ? 'no' : plan.exit
 }
 
-export type Foretold = {
+export type PlanForecast = {
   readonly ok: true
   readonly forecast: Forecast
   readonly risks: readonly PlanRisk[]
@@ -77,7 +78,7 @@ export type Foretold = {
 }
 
 /** What the plan would do in this situation, reckoned here and not by the watchdog, which has better things to do. */
-async function foretold({ state, at }: Situation, options: SupposeOptions): Promise<Foretold | CliFailure> {
+async function forecastOf({ state, at }: Situation, options: SupposeOptions): Promise<PlanForecast | CliFailure> {
   const { ups } = state.policy
   if (ups === undefined) return { ok: false, exit: 'no', sentence: NO_UPS }
   const given = await suppositionsOf(
@@ -101,13 +102,13 @@ type SupposeOptions = {
 }
 
 /** The situation that the running watchdog is in. */
-async function situationNow(client: Client): Promise<{ ok: true; situation: Situation } | CliFailure> {
+async function situationNow(client: Client): Promise<Result<{ situation: Situation }, CliFailure>> {
   const reply = await client.call('export')
   return reply.ok ? situationIn(reply.value, 'What the watchdog exports') : reply
 }
 
 /** The situation in a file, as `state export` writes it. */
-async function situationInFile(file: string): Promise<{ ok: true; situation: Situation } | CliFailure> {
+async function situationInFile(file: string): Promise<Result<{ situation: Situation }, CliFailure>> {
   const { readFileSync } = await import('node:fs')
   const { decodeText } = await import('../../config/saved-text.ts')
   try {
@@ -118,11 +119,11 @@ async function situationInFile(file: string): Promise<{ ok: true; situation: Sit
   }
 }
 
-async function situationIn(value: unknown, what: string): Promise<{ ok: true; situation: Situation } | CliFailure> {
+async function situationIn(value: unknown, what: string): Promise<Result<{ situation: Situation }, CliFailure>> {
   const { parseSituation } = await import('../../api/situation.ts')
   const parsed = parseSituation(value)
   if (parsed.ok) return parsed
-  const sentence = `${what} is no situation of this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
+  const sentence = `${what} is not a situation file of this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
   return { ok: false, exit: 'no', sentence }
 }
 
@@ -130,19 +131,15 @@ async function situationIn(value: unknown, what: string): Promise<{ ok: true; si
 async function suppositionsOf(
   { ups, mainsBackAfter, runtime }: SupposeOptions,
   known: readonly string[],
-): Promise<{ ok: true; supposed: Suppositions } | CliFailure> {
+): Promise<Result<{ supposed: Suppositions }, CliFailure>> {
   const strange = ups?.find((name) => !known.includes(name))
   if (strange !== undefined) {
-    return { ok: false, exit: 'usage', sentence: `No UPS is called ${strange}; there are ${known.join(', ')}.` }
+    return { ok: false, exit: 'usage', sentence: `No UPS is called ${strange}. Configured: ${known.join(', ')}.` }
   }
   const back = mainsBackAfter === undefined ? undefined : await durationOf('--mains-back-after', mainsBackAfter)
   if (back?.ok === false) return back
   const lasts = runtime === undefined ? undefined : await durationOf('--runtime', runtime)
   if (lasts?.ok === false) return lasts
-  const supposed = {
-    ...(ups === undefined ? {} : { units: ups }),
-    ...(back === undefined ? {} : { mainsBackAfterMs: back.ms }),
-    ...(lasts === undefined ? {} : { runtimeMs: lasts.ms }),
-  }
+  const supposed = { units: ups, mainsBackAfterMs: back?.ms, runtimeMs: lasts?.ms }
   return { ok: true, supposed }
 }

@@ -13,7 +13,7 @@ const LAST_AGAIN_MS = 60_000
 /** After an order to shut down was taken it is repeated only if the host lives on for as long as this. */
 const TAKEN_AGAIN_MS = 60_000
 
-/** What came of an errand, for whoever asked it. An answer that nobody waits for any more changes nothing. */
+/** What came of an action, for whoever asked it. An answer that nobody waits for any more changes nothing. */
 export function takeAnswer(edit: OutageEdit, action: string, result: ActionResult): void {
   for (const host of edit.hosts()) {
     if (host.ask.errand === action) return answerHost(edit, host, result)
@@ -33,16 +33,12 @@ export function takeAnswer(edit: OutageEdit, action: string, result: ActionResul
 /** `unclear` may have worked: it is asked again, which is harmless, only later than what certainly failed. */
 function settled(edit: OutageEdit, ask: Ask, { outcome, sentence }: ActionResult): Ask {
   if (outcome === 'done') {
-    return { attempts: ask.attempts, taken: true, nextAt: later(edit.now, TAKEN_AGAIN_MS), ...askedOf(ask) }
+    return { attempts: ask.attempts, taken: true, nextAt: later(edit.now, TAKEN_AGAIN_MS), askedAt: ask.askedAt }
   }
   const waitMs = Math.min(LAST_AGAIN_MS, FIRST_AGAIN_MS * 2 ** Math.min(ask.attempts - 1, 6))
   const nextAt = later(edit.now, outcome === 'unclear' ? Math.max(waitMs, 2 * FIRST_AGAIN_MS) : waitMs)
   edit.draft.wakeBy(nextAt)
-  return { attempts: ask.attempts, nextAt, lastError: sentence, ...askedOf(ask) }
-}
-
-function askedOf({ askedAt }: Ask): { askedAt?: Ask['askedAt'] & {} } {
-  return askedAt === undefined ? {} : { askedAt }
+  return { attempts: ask.attempts, nextAt, lastError: sentence, askedAt: ask.askedAt }
 }
 
 function answerHost(edit: OutageEdit, host: HostProgress, result: ActionResult): void {

@@ -9,7 +9,7 @@ import type { PowerSite } from './site.ts'
 import type { Ask, ClusterProgress, GuestProgress, HostProgress, PowerOutage, StageProgress } from './types.ts'
 
 const MAX_STORY = 200
-/** An errand ends by its limit; this long after it nobody will answer any more. */
+/** An action ends by its limit; this long after it nobody will answer any more. */
 const LOST_AFTER_MS = 30_000
 
 /** The row of a power failure while one decision is being made; it is put once, in the end. */
@@ -79,14 +79,14 @@ export class OutageEdit {
     return guestsByHost(this.outage.guests).get(host) ?? []
   }
 
-  /** Told, and kept with the failure for its report. */
+  /** Reported, and kept with the failure for its report. */
   report(code: EventCode, sentence: string, about: Omit<Partial<Event>, 'code' | 'sentence' | 'at'> = {}): void {
     this.draft.report(code, sentence, about)
     const story = [...this.outage.story, { at: this.now, sentence }]
     this.set({ story: story.slice(-MAX_STORY) })
   }
 
-  /** Sends an errand, whose id is in the answered `Ask`: both are on disk before it leaves. */
+  /** Sends an action, whose id is in the answered `Ask`: both are on disk before it leaves. */
   ask(before: Ask, work: AddressedAction, limitMs: number): Ask {
     const id = this.draft.newId('action')
     this.draft.effect({ kind: 'action', action: { id, limitMs, ...work } })

@@ -10,7 +10,7 @@ import type { PowerOutage } from './types.ts'
 const KEPT = 50
 const WATT_MS_PER_WH = 3_600_000
 
-/** The failure is over: told as one report, and kept. */
+/** The failure is over: reported as one report, and kept. */
 export function endOutage(edit: OutageEdit): void {
   edit.set({ phase: 'over', endedAt: edit.now })
   const sentence = reportOf(edit.outage)
@@ -34,8 +34,8 @@ export function isWhole(outage: PowerOutage): boolean {
 export function missingOf({ hosts, guests, clusters }: PowerOutage): readonly string[] {
   return [
     ...Object.values(clusters).flatMap((cluster) => [
-      ...(isOursToArm(cluster) ? [`HA of ${cluster.cluster}, which is still told to let go`] : []),
-      ...flagsOf(cluster).map((flag) => `Ceph of ${cluster.cluster}, which still has ${flag} set`),
+      ...(isOursToArm(cluster) ? [`HA in cluster ${cluster.cluster} (still disarmed)`] : []),
+      ...flagsOf(cluster).map((flag) => `Ceph in cluster ${cluster.cluster} (${flag} is still set)`),
     ]),
     ...Object.values(hosts)
       .filter(({ step }) => step !== 'on' && step !== 'running')
@@ -46,7 +46,7 @@ export function missingOf({ hosts, guests, clusters }: PowerOutage): readonly st
   ]
 }
 
-/** Energy taken from the batteries, in watt-hours; undefined where no UPS told its power. */
+/** Energy taken from the batteries, in watt-hours; undefined where no UPS reported its power. */
 export function energyWh({ units }: PowerOutage): number | undefined {
   const sum = Object.values(units).reduce((all, { wattMs }) => all + wattMs, 0)
   return sum === 0 ? undefined : sum / WATT_MS_PER_WH
@@ -63,7 +63,9 @@ export function reportOf(outage: PowerOutage): string {
   const went = down.map(({ host, shutdownAt, onAt }) => {
     const after = shutdownAt === undefined ? '' : ` after ${spell(elapsedMs(startedAt, shutdownAt))}`
     const back =
-      onAt === undefined || mainsBackAt === undefined ? '' : `, back ${spell(elapsedMs(mainsBackAt, onAt))} after mains`
+      onAt === undefined || mainsBackAt === undefined
+        ? ''
+        : ` and was back ${spell(elapsedMs(mainsBackAt, onAt))} after mains`
     return `${host} went down${after}${back}`
   })
   const missing = missingOf(outage)
@@ -71,8 +73,8 @@ export function reportOf(outage: PowerOutage): string {
   return [
     `The power failure is over${endedAt === undefined ? '' : ` after ${spell(elapsedMs(startedAt, endedAt))}`}.`,
     ...(onBattery.length === 0 ? [] : [`UPS ${list(onBattery)}.`]),
-    ...(wh === undefined ? [] : [`The batteries gave ${wh < 10 ? wh.toFixed(1) : Math.round(wh)} Wh.`]),
-    went.length === 0 ? 'No node was shut down.' : `${list(went)}.`,
+    ...(wh === undefined ? [] : [`Battery energy used: ${wh < 10 ? wh.toFixed(1) : Math.round(wh)} Wh.`]),
+    went.length === 0 ? 'No node was shut down.' : `${went.join('; ')}.`,
     missing.length === 0 ? 'Everything that ran before runs again.' : `Not back: ${list(missing)}.`,
   ].join(' ')
 }

@@ -1,10 +1,10 @@
 import type { At } from '../time.ts'
-import { OutageEdit } from './outage-edit.ts'
+import type { OutageEdit } from './outage-edit.ts'
 import type { Ask, HostProgress, OutageUnit } from './types.ts'
 
 /**
  * A new process goes on where an earlier one was: what was out is asked again, since its answer went elsewhere. After a
- * boot of our own machine an order to shut down is a latch, and the host that carries us is up whatever was planned.
+ * boot of our own machine an order to shut down is a latch, and the host that runs the watchdog is up whatever was planned.
  */
 export function takeOverOutage(edit: OutageEdit): void {
   const { now } = edit
@@ -37,7 +37,7 @@ function clamped(edit: OutageEdit): Partial<OutageEdit['outage']> {
   const { now, outage } = edit
   const units: Record<string, OutageUnit> = {}
   for (const unit of Object.values(outage.units)) {
-    // What passed while nobody watched counts as on battery only as far as the clock can tell.
+    // What passed while nobody watched counts as on battery only as far as the clock shows.
     const since = unit.since === undefined ? {} : { since: notAhead(unit.since, now) }
     units[unit.unit] = { ...unit, ...since, meteredAt: undefined }
   }

@@ -11,7 +11,7 @@ import { NOT_ASKED, type OutageEdit } from './outage-edit.ts'
 import { endOutage } from './report.ts'
 import type { HostProgress, OutageUnit } from './types.ts'
 
-/** After this what is not back is left to recovery and to people, who have been told long before. */
+/** After this what is not back is left to recovery and to people, who have been notified long before. */
 const MAX_RETURN_MS = 24 * 3_600_000
 /** HA is armed, and guests are started, without a node that does not come, after this many times its patience. */
 const PATIENCES = 3
@@ -20,7 +20,7 @@ const REPLICATE_LIMIT_MS = 20_000
 const CATCH_UP_MS = 30 * 60_000
 
 const NOBODY_SAYS =
-  'No UPS says that mains is back, and none can be on battery any more: it may be heard only once its machine runs.'
+  'No UPS reports that mains is back, but no battery can have lasted this long. The machine that runs upsd may be off.'
 
 /** Mains is there, or has failed again: the way from the plan to the return and back. */
 export function followMains(edit: OutageEdit): void {
@@ -54,8 +54,9 @@ function mayReturn(edit: OutageEdit): void {
     if (word === 'awaited') return
     edit.set({ mainsBackAt: now, urgent: undefined })
     const patience = spell(policy.stableMs)
-    if (word === 'said') edit.report('power-mains-back', `Mains is back. If it lasts for ${patience}, it counts.`)
-    else edit.report('power-mains-unsaid', `${NOBODY_SAYS} What was shut down is started after ${patience}.`)
+    if (word === 'said')
+      edit.report('power-mains-back', `Mains is back. Waiting ${patience} to be sure that it is stable.`)
+    else edit.report('power-mains-unsaid', `${NOBODY_SAYS} Whatever was shut down will be started in ${patience}.`)
     edit.draft.wakeIn(policy.stableMs)
     return
   }
@@ -74,22 +75,25 @@ function beginReturn(edit: OutageEdit): void {
   const what =
     down.length === 0
       ? 'no node had been shut down'
-      : `${list(down.map(({ host }) => host))} ${down.length === 1 ? 'comes' : 'come'} back, the last to go first`
+      : `starting ${list(down.map(({ host }) => host))}${down.length === 1 ? '' : ', in reverse order of shutdown'}`
   const isSaid = wordOfMains(edit.state, edit.policy, edit.outage, edit.now) === 'said'
-  const why = isSaid ? `Mains has been back for ${spell(edit.policy.stableMs)}` : 'It is tried without a word of mains'
+  const why = isSaid ? `Mains has been back for ${spell(edit.policy.stableMs)}` : 'Mains is assumed to be back'
   edit.report('power-returning', `${why}: ${what}.`)
 }
 
 /** The same failure goes on: there is never a second plan beside it. */
 function relapse(edit: OutageEdit): void {
-  edit.report('power-relapsed', 'Mains failed again before everything was back: the plan begins anew where it stands.')
+  edit.report(
+    'power-relapsed',
+    'Mains failed again before everything was back: the stages start over for whatever is running.',
+  )
   edit.set({
     phase: 'on-battery',
     mainsBackAt: undefined,
     returningAt: undefined,
     relapses: edit.outage.relapses + 1,
     stages: edit.outage.stages.map(({ name, plan }) => ({ name, plan })),
-    units: begunAnew(edit),
+    units: restartedUnits(edit),
   })
   for (const host of edit.hosts()) edit.setHost(host.host, relapsed(edit, host))
   for (const [key, guest] of Object.entries(edit.outage.guests)) {
@@ -100,7 +104,7 @@ function relapse(edit: OutageEdit): void {
 }
 
 /** The stages count from here: the battery has been charged meanwhile, and what it has left is asked besides. */
-function begunAnew({ outage, state, now }: OutageEdit): Record<string, OutageUnit> {
+function restartedUnits({ outage, state, now }: OutageEdit): Record<string, OutageUnit> {
   const units: Record<string, OutageUnit> = {}
   for (const unit of Object.values(outage.units)) {
     const since = unit.since === undefined ? {} : { since: state.upsUnits[unit.unit]?.since ?? now }
@@ -129,13 +133,13 @@ export function comeBack(edit: OutageEdit): void {
   const missing = edit.hosts().filter(({ step }) => step !== 'on' && step !== 'running')
   // Who had every chance to start keeps HA and guests of the others waiting no longer.
   if (isPatient && missing.some((host) => !isOutOfPatience(edit, host))) return
-  if (missing.length > 0) tellStuck(edit, missing)
+  if (missing.length > 0) reportStuck(edit, missing)
   const clusters = Object.keys(edit.outage.clusters)
-  const areClustersWell = clusters.map((name) => [armHa(edit, name), clearCephFlags(edit, name)].every(Boolean))
+  const areClustersRestored = clusters.map((name) => [armHa(edit, name), clearCephFlags(edit, name)].every(Boolean))
   const areGuestsBack = startGuests(edit)
   const isCaughtUp = catchUp(edit)
-  const isHealthy = areClustersWell.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0
-  if (!isHealthy && !isPatient) tellStuck(edit, missing)
+  const isHealthy = areClustersRestored.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0
+  if (!isHealthy && !isPatient) reportStuck(edit, missing)
   if (isHealthy || passedMs >= MAX_RETURN_MS) endOutage(edit)
 }
 
@@ -175,27 +179,29 @@ function clustersOf(edit: OutageEdit): readonly string[] {
   return [...new Set(down.map(({ cluster }) => cluster))]
 }
 
-function tellStuck(edit: OutageEdit, missing: readonly HostProgress[]): void {
+function reportStuck(edit: OutageEdit, missing: readonly HostProgress[]): void {
   if (edit.outage.toldNotBack === true) return
   edit.set({ toldNotBack: true })
   const stuck = [
-    ...missing.map((host) => `${host.host} ${isSettled(host) ? waitsFor(edit, host) : 'is not alive'}`),
+    ...missing.map((host) => `${host.host} ${isSettled(host) ? waitsFor(edit, host) : 'is not responding'}`),
     ...Object.values(edit.outage.clusters).flatMap(({ cluster, ha, ceph, haAsk, cephAsk }) => [
-      ...(ha === 'quiet' || ha === 'arming' ? [`HA of ${cluster} is not armed${because(haAsk.lastError)}`] : []),
-      ...(ceph === 'clear' ? [] : [`the flags of Ceph in ${cluster} are still set${because(cephAsk.lastError)}`]),
+      ...(ha === 'quiet' || ha === 'arming'
+        ? [`HA in cluster ${cluster} is not armed${because(haAsk.lastError)}`]
+        : []),
+      ...(ceph === 'clear' ? [] : [`the Ceph flags in cluster ${cluster} are still set${because(cephAsk.lastError)}`]),
     ]),
     ...Object.values(edit.outage.guests)
       .filter(({ step }) => step !== 'running')
-      .map(({ name, guest, ask }) => `${name} (${guest}) does not run${because(ask.lastError)}`),
+      .map(({ name, guest, ask }) => `${name} (${guest}) is not running${because(ask.lastError)}`),
   ]
   edit.report(
     'power-return-stuck',
-    `The cluster is not back whole: ${stuck.length === 0 ? 'replication has not caught up' : list(stuck.slice(0, 8))}. It is tried on.`,
+    `The cluster is not fully back: ${stuck.length === 0 ? 'replication has not caught up' : list(stuck.slice(0, 8))}. The watchdog keeps trying.`,
   )
 }
 
 function waitsFor(edit: OutageEdit, { fed }: HostProgress): string {
-  if (mayStart(edit, fed)) return 'waits for those before it'
+  if (mayStart(edit, fed)) return 'waits for the hosts before it'
   return `waits until UPS ${list(fed.units)} is on mains and has ${edit.policy.returnChargePercent} % charge`
 }
 

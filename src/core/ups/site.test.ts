@@ -32,9 +32,9 @@ it('HA is quiet once no LRM holds a watchdog, whatever it manages', () => {
 })
 
 it('an LRM that wrote nothing for long on a node that lives holds nothing, and one on a node that is away neither', () => {
-  const silent = { ...holds('pve1'), dead: true, watchdog: 'unknown' as const }
-  expect(haOf({ lrms: [{ ...silent, timestampS: NOW_S - 60 }] }).holding).toEqual(['pve1'])
-  expect(haOf({ lrms: [{ ...silent, timestampS: NOW_S - 900 }] }).holding).toEqual([])
+  const unresponsive = { ...holds('pve1'), dead: true, watchdog: 'unknown' as const }
+  expect(haOf({ lrms: [{ ...unresponsive, timestampS: NOW_S - 60 }] }).holding).toEqual(['pve1'])
+  expect(haOf({ lrms: [{ ...unresponsive, timestampS: NOW_S - 900 }] }).holding).toEqual([])
   expect(haOf({ lrms: [holds('pve9')] }).holding).toEqual([])
 })
 

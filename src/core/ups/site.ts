@@ -7,11 +7,11 @@ import type { Ceph } from '../cluster/types.ts'
 import { holdingNodes } from '../node-watchdog/holding.ts'
 import type { At } from '../time.ts'
 
-/** What a Proxmox cluster tells of itself that a plan for a power failure needs. Hosts by our names. */
+/** What a Proxmox cluster reports of itself that a plan for a power failure needs. Hosts by our names. */
 export type PowerSite = {
   readonly cluster: string
   readonly at: At
-  /** A fresh view with quorum told it; otherwise it is what was last known. */
+  /** A fresh view with quorum reported it; otherwise it is what was last known. */
   readonly trusted: boolean
   readonly nodes: readonly SiteNode[]
   readonly guests: readonly SiteGuest[]
@@ -33,7 +33,7 @@ export type PowerSite = {
 
 export type SiteNode = {
   readonly node: string
-  /** Missing where no host of ours is this node. */
+  /** Missing where no configured host is this node. */
   readonly host?: string
   readonly online: boolean
   readonly votes: number
@@ -93,7 +93,7 @@ export function siteOf(
       const host = hostOf(node.name)
       return {
         node: node.name,
-        ...(host === undefined ? {} : { host }),
+        host,
         online: node.online === true,
         votes: model.votes?.find((each) => each.node === node.name)?.votes ?? 1,
       }
@@ -134,7 +134,7 @@ function lacksOf(permissions: Permissions, hasCeph: boolean, { nodes }: ClusterM
   const missing = features.flatMap((feature) => missingFor(feature, permissions, major))
   return missing.flatMap(({ path, privilege }) => {
     const what = LACKING[privilege as keyof typeof LACKING]
-    return what === undefined ? [] : [{ for: what, sentence: `our token lacks ${privilege} on ${path}` }]
+    return what === undefined ? [] : [{ for: what, sentence: `the API token lacks ${privilege} on ${path}` }]
   })
 }
 
@@ -144,31 +144,33 @@ function siteGuest(guest: GuestModel): SiteGuest {
     guest: id,
     name: name === '' ? id : name,
     node,
-    ...(running === undefined ? {} : { running }),
+    running,
     tags,
     onboot: onboot === true,
-    ...(order === undefined ? {} : { order }),
+    order,
     ...(upS === undefined ? {} : { upMs: upS * 1_000 }),
     ...(downS === undefined ? {} : { downMs: downS * 1_000 }),
     ha: isManagedByHa(guest),
     locked: lock !== undefined,
-    ...(lock === undefined ? {} : { lock }),
+    lock,
   }
 }
 
-/** Ceph tells them as a warning of its health only: `OSDMAP_FLAGS: noout,pauserd,pausewr flag(s) set`. */
+/** Ceph reports them as a warning of its health only: `OSDMAP_FLAGS: noout,pauserd,pausewr flag(s) set`. */
 function cephFlagsOf({ checks }: Ceph): readonly string[] {
-  const told = checks.map((check) => /^OSDMAP_FLAGS: (\S+) flag/.exec(check)?.[1]).find((flags) => flags !== undefined)
-  return told?.split(',') ?? []
+  const reported = checks
+    .map((check) => /^OSDMAP_FLAGS: (\S+) flag/.exec(check)?.[1])
+    .find((flags) => flags !== undefined)
+  return reported?.split(',') ?? []
 }
 
 /**
  * HA that was disarmed holds no watchdog; nor does one that manages nothing, or only what is `ignored`, once its LRMs have
- * gone idle. One that tells whether it is armed can be disarmed as a whole; before, each service is set to `ignored`.
+ * gone idle. One that reports whether it is armed can be disarmed as a whole; before, each service is set to `ignored`.
  */
 function siteHa(model: ClusterModel, lacks: PowerSite['lacks']): SiteHa {
   const ha = model.ha?.value
-  if (ha === undefined) return { quiet: false, way: 'none', why: 'what HA manages could not be read', services: [] }
+  if (ha === undefined) return { quiet: false, way: 'none', why: 'the HA status could not be read', services: [] }
   const services = ha.services
     .filter(({ state, requestState }) => state !== 'ignored' && requestState !== 'ignored')
     .map(({ sid, requestState }) => ({ sid, request: requestState ?? 'started' }))

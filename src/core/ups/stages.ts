@@ -5,7 +5,7 @@ import { guestKey } from './guests/progress.ts'
 import { shedGuests, stopGroups } from './guests/stop.ts'
 import { releaseOldFlags } from './ha/ceph-flags.ts'
 import { quietHa } from './ha/quieting.ts'
-import { carriesUs, isIdle, isSettled } from './hosts/progress.ts'
+import { isIdle, isSettled, runsWatchdog } from './hosts/progress.ts'
 import { shutHostDown } from './hosts/shut-down.ts'
 import type { OutageEdit } from './outage-edit.ts'
 import { type Due, dueFor } from './timing/due.ts'
@@ -26,7 +26,7 @@ export function runStages(edit: OutageEdit): void {
   forgetOrders(edit)
 }
 
-/** A low battery, or a forced shutdown that was seen to come: told once, while it lasts. */
+/** A low battery, or a forced shutdown that was seen to come: reported once, while it lasts. */
 function noteUrgency(edit: OutageEdit): void {
   const { state, policy, outage, now } = edit
   for (const host of edit.hosts()) {
@@ -35,7 +35,7 @@ function noteUrgency(edit: OutageEdit): void {
     if (hurry === undefined) continue
     if (outage.urgent?.code === hurry.because) return
     edit.set({ urgent: { at: now, code: hurry.because, sentence: hurry.sentence } })
-    const what = outage.dryRun ? 'In mode act everything that is left would be' : 'Everything that is left is'
+    const what = outage.dryRun ? 'In mode act, all remaining hosts would be' : 'All remaining hosts are being'
     return edit.report('power-outage-urgent', `${what} shut down now, in order: ${hurry.sentence}.`)
   }
 }
@@ -73,9 +73,9 @@ function isTurnOf(edit: OutageEdit, index: number): boolean {
   )
 }
 
-/** It waits for later stages itself: for the last one, or because it carries us. */
+/** It waits for later stages itself: for the last one, or because it runs the watchdog. */
 function waits({ state, outage }: OutageEdit, host: HostProgress): boolean {
-  return host.step === 'preparing' && (carriesUs(state, host) || outage.stages[host.stage]?.deferred !== undefined)
+  return host.step === 'preparing' && (runsWatchdog(state, host) || outage.stages[host.stage]?.deferred !== undefined)
 }
 
 function beginStage(edit: OutageEdit, index: number, due: Due, own: readonly { host: HostProgress }[]): void {
@@ -85,21 +85,18 @@ function beginStage(edit: OutageEdit, index: number, due: Due, own: readonly { h
   const names = own.map(({ host }) => host.host)
   const shed = stage.plan.shedTags
   const what = [
-    ...(shed.length === 0 ? [] : [`guests tagged ${list(shed)} are shut down`]),
-    ...(names.length === 0 ? [] : [`${list(names)} ${names.length === 1 ? 'goes' : 'go'} down, guests first`]),
+    ...(shed.length === 0 ? [] : [`guests tagged ${list(shed)} shut down`]),
+    ...(names.length === 0 ? [] : [`${list(names)} ${names.length === 1 ? 'shuts' : 'shut'} down, guests first`]),
   ].join('; ')
   if (due.because === 'budget' && stage.plan.afterMs !== undefined) {
     edit.report(
       'power-stage-moved',
-      `The stage ${stage.name} begins before its ${spell(stage.plan.afterMs)}: ${due.sentence}.`,
+      `Stage ${stage.name} begins earlier than the configured ${spell(stage.plan.afterMs)}: ${due.sentence}.`,
     )
   }
   if (edit.outage.dryRun) {
-    edit.report(
-      'power-stage-would-begin',
-      `In mode act the stage ${stage.name} would begin (${due.sentence}): ${what}.`,
-    )
-  } else edit.report('power-stage-begun', `The stage ${stage.name} begins (${due.sentence}): ${what}.`)
+    edit.report('power-stage-would-begin', `In mode act, stage ${stage.name} would begin (${due.sentence}): ${what}.`)
+  } else edit.report('power-stage-begun', `Stage ${stage.name} begins (${due.sentence}): ${what}.`)
 }
 
 function prepare(edit: OutageEdit, index: number, host: HostProgress): void {
@@ -143,7 +140,7 @@ function finishStages(edit: OutageEdit): void {
     const off = own.filter(({ step }) => step === 'off').map(({ host }) => host)
     const took = spell(elapsedMs(stage.begunAt, edit.now))
     const result = off.length === 0 ? '' : `: ${list(off)} ${off.length === 1 ? 'is' : 'are'} off`
-    edit.report('power-stage-finished', `The stage ${stage.name} is finished after ${took}${result}.`)
+    edit.report('power-stage-finished', `Stage ${stage.name} finished after ${took}${result}.`)
   })
 }
 

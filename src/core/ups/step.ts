@@ -19,7 +19,7 @@ import type { HostProgress, PowerOutage, UnitRow } from './types.ts'
 
 /**
  * The plan for power failures: it shuts down in stages what the battery cannot carry and brings it back. Runs before
- * claims are judged, so that its leases are renewed before anybody takes their place.
+ * power requests are judged, so that its leases are renewed before anybody takes their place.
  */
 export function stepPower(draft: Draft, input: Input): void {
   const { ups } = draft.state.policy
@@ -38,17 +38,17 @@ export function stepPower(draft: Draft, input: Input): void {
   edit.save()
 }
 
-/** Without a UPS in the configuration there is no plan that could go on. What is off is told by its own alerts. */
+/** Without a UPS in the configuration there is no plan that could go on. What is off is reported by its own alerts. */
 function abandon(draft: Draft): void {
   const live = liveOutage(draft.state)
   if (live === undefined) return
   draft.put('powerOutages', live.id, { ...live, phase: 'over', endedAt: draft.now })
   endLeases(draft)
   const missing = missingOf(live)
-  const left = missing.length === 0 ? '' : ` Look after ${list(missing)}.`
+  const left = missing.length === 0 ? '' : ` Check ${list(missing)}.`
   draft.report(
     'power-outage-over',
-    `No UPS is configured any more: the plan for the power failure ends where it stands. What it shut down is started by hand.${left}`,
+    `No UPS is configured any more: the power failure plan has stopped. Start whatever it shut down by hand.${left}`,
     { severity: 'critical' },
   )
 }
@@ -107,7 +107,7 @@ export function freshHost(state: State, policy: UpsPolicy, fed: FedHost, since: 
     node: node ?? fed.host,
     fed,
     stage: policy.stages.findIndex(({ hosts }) => hosts.includes(fed.host)),
-    ...(takesPercent === undefined ? {} : { takesPercent }),
+    takesPercent,
     step: 'running',
     since,
     ask: NOT_ASKED,
@@ -123,7 +123,7 @@ function begunSentence(edit: OutageEdit, units: readonly string[]): string {
       ? ' No stage is configured: nothing is shut down.'
       : afterMs === undefined
         ? ''
-        : ` ${outage.dryRun ? 'The mode is dry-run: what would be done is told.' : `If it lasts, ${stage.name} begins ${spell(Math.max(0, elapsedMs(now, later(outage.startedAt, afterMs))))} from now.`}`
+        : ` ${outage.dryRun ? 'The mode is dry-run: steps are reported, but not carried out.' : `If it lasts, stage ${stage.name} begins in ${spell(Math.max(0, elapsedMs(now, later(outage.startedAt, afterMs))))}.`}`
   const on = policy.hosts.filter(({ units: own }) => own.some((unit) => units.includes(unit))).map(({ host }) => host)
-  return `A power failure: UPS ${list(units)} ${units.length === 1 ? 'carries' : 'carry'} ${list(on)}.${next}`
+  return `Power failure: UPS ${list(units)} ${units.length === 1 ? 'is' : 'are'} powering ${list(on)}.${next}`
 }

@@ -15,13 +15,13 @@ export type UnitRow = {
   readonly heardAt: At
   readonly low: boolean
   /**
-   * `latched`: FSD was there when we first looked; told, not obeyed. `ordered`: it came while we watched; obeyed until
+   * `latched`: FSD was there when we first looked; reported, not obeyed. `ordered`: it came while we watched; obeyed until
    * the plan that it made has run.
    */
   readonly fsd: 'none' | 'latched' | 'ordered'
   readonly chargePercent?: number
   readonly runtimeMs?: number
-  /** Numbers that it has told as more than nothing: a 0 of the others is a sensor that it does not have. */
+  /** Numbers that it has reported as more than nothing: a 0 of the others is a sensor that it does not have. */
   readonly tells?: readonly ('charge' | 'volts')[]
 }
 
@@ -30,13 +30,13 @@ export type UnitNow = {
   readonly unit: string
   /** The newest look, heard or not. */
   readonly reading: UpsReading
-  /** The newest that told what it runs on. */
+  /** The newest that reported what it runs on. */
   readonly heard?: UpsReading
-  /** Since when it has not told that. */
+  /** Since when it has not reported that. */
   readonly silentSince?: At
   /** Where its charge stood when it began to say `OL DISCHRG`, which may be either. */
   readonly discharging?: { readonly at: At; readonly chargePercent: number }
-  /** What is told as long as it lasts, so that each is told once. */
+  /** What is reported as long as it lasts, so that each is reported once. */
   readonly told: readonly (
     | 'silent'
     | 'not-awaited'
@@ -52,10 +52,10 @@ export type UnitNow = {
 /** Something that is asked of the world until it is done. */
 export type Ask = {
   readonly attempts: number
-  /** The errand that is out, if any: answers to others count for nothing. */
+  /** Id of the action that is out, if any: results of others are ignored. The name of the field is stored. */
   readonly errand?: string
   readonly askedAt?: At
-  /** An errand without an answer by then was lost. */
+  /** An action without an answer by then was lost. */
   readonly lostAt?: At
   /** It was taken: asking again is only for what did not follow. */
   readonly taken?: boolean
@@ -69,11 +69,11 @@ export type PowerOutage = {
   readonly id: string
   readonly startedAt: At
   /**
-   * `on-battery`: the plan runs. `returning`: mains is back for good, and so is what was shut down, one after the other.
+   * `on-battery`: the plan runs. `returning`: mains is back and stable, and so is what was shut down, one after the other.
    * `over`: kept for the history.
    */
   readonly phase: 'on-battery' | 'returning' | 'over'
-  /** Only told, because of the mode. */
+  /** Only reported, because of the mode. */
   readonly dryRun: boolean
   /** Everything that is left goes now, and why. */
   readonly urgent?: { readonly at: At; readonly code: 'low-battery' | 'forced-shutdown'; readonly sentence: string }
@@ -95,17 +95,17 @@ export type PowerOutage = {
 
 export type OutageUnit = {
   readonly unit: string
-  /** Time on battery up to `since`, or all of it where that is missing. Begins anew when mains fails again. */
+  /** Time on battery up to `since`, or all of it where that is missing. Begins again when mains fails again. */
   readonly onBatteryMs: number
   /** What it was before that. */
   readonly earlierMs?: number
   readonly since?: At
-  /** Energy taken from the battery, as far as the UPS tells its power. */
+  /** Energy taken from the battery, as far as the UPS reports its power. */
   readonly wattMs: number
   readonly meteredAt?: At
   readonly lowestChargePercent?: number
   readonly lowestRuntimeMs?: number
-  /** It was not heard all the time, or said that it gives no power: what hangs on it may have lost its own. */
+  /** It was not heard all the time, or said that it gives no power: what it feeds may have lost its own. */
   readonly unseen?: true
 }
 
@@ -142,7 +142,7 @@ export type HostProgress = {
   readonly fed: FedHost
   /** Of its stage; -1 where it is in none and stays as long as the battery does. */
   readonly stage: number
-  /** What it took of what its UPS can carry before the failure, in percent; missing where no UPS told its load. */
+  /** What it took of what its UPS can carry before the failure, in percent; missing where no UPS reported its load. */
   readonly takesPercent?: number
   readonly step: HostStep
   readonly since: At
@@ -199,7 +199,7 @@ export type GuestProgress = {
   readonly onboot: boolean
   readonly step: 'to-stop' | 'stopping' | 'stopped' | 'left' | 'to-start' | 'starting' | 'running' | 'given-up'
   readonly ask: Ask
-  /** It cannot be shut down, or started, for now: told, and the others go on without it while it is asked again. */
+  /** It cannot be shut down, or started, for now: reported, and the others go on without it while it is asked again. */
   readonly heldUp?: 'stop' | 'start'
   readonly stopAskedAt?: At
   readonly stoppedAt?: At

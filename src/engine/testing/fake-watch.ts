@@ -16,7 +16,7 @@ export class FakeNode {
   #count = 0
   /** How far its clock is off. */
   errorMs = 0
-  /** Whether the view tells the boot id, and the journal its borders. */
+  /** Whether the view reports the boot id, and the journal its borders. */
   tellsBootId = true
   drawsBorders = true
   kernel = '6.14.8-2-pve'

@@ -63,8 +63,8 @@ function bench() {
     return { ok: true }
   }
   const watches = () => [cluster as unknown as ClusterWatch]
-  const desk = new ActionRunner({ clock, watches, shells: () => [shell], wake })
-  const run = (work: AddressedAction, limitMs = 60_000) => desk.run({ id: 'errand-1', limitMs, ...work })
+  const runner = new ActionRunner({ clock, watches, shells: () => [shell], wake })
+  const run = (work: AddressedAction, limitMs = 60_000) => runner.run({ id: 'action-1', limitMs, ...work })
   return { clock, cluster, shell, sent, run }
 }
 
@@ -263,7 +263,7 @@ describe('Ceph', () => {
   })
 })
 
-describe('any errand', () => {
+describe('any action', () => {
   test('of a cluster that is not configured fails with a sentence', async () => {
     const { run } = bench()
     const actions: AddressedAction[] = [
@@ -282,10 +282,10 @@ describe('any errand', () => {
     cluster.answer = () => new Promise(() => {}) as never
     const running = run(stop, 30_000)
     await clock.pass(30_000)
-    expect(await running).toEqual({ outcome: 'unclear', code: 'timeout', sentence: 'It did not end in time.' })
+    expect(await running).toEqual({ outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' })
   })
 
-  test('that meets a mistake of ours fails, and says which', async () => {
+  test('that meets an internal error fails, and says which', async () => {
     const { cluster, run } = bench()
     cluster.answer = () => {
       throw new Error('no such shape')

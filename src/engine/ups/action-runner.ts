@@ -32,7 +32,7 @@ export class ActionRunner implements PlanActions {
 
   async run(action: PlanAction): Promise<ActionResult> {
     const limit = new AbortController()
-    const unclear: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'It did not end in time.' }
+    const unclear: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
     const timeout = this.#parts.clock.sleep(action.limitMs, limit.signal).then(() => unclear)
     try {
       return await Promise.race([this.#run(action, limit.signal), timeout])
@@ -120,7 +120,7 @@ async function verifyStarted(watch: ClusterWatch, guest: string, outcome: ActOut
  */
 function hasFollowed(watch: ClusterWatch, action: ActionOf<'quiet-ha' | 'arm-ha'>, now: At): boolean {
   const views = Object.values(watch.views().views)
-  const ha = views.flatMap(({ ha: told }) => (told?.value.quorate === true ? [told] : []))
+  const ha = views.flatMap(({ ha: read }) => (read?.value.quorate === true ? [read] : []))
   const newest = ha.sort((a, b) => b.at.wallMs - a.at.wallMs)[0]?.value
   if (newest === undefined) return false
   const isQuiet = action.do === 'quiet-ha'

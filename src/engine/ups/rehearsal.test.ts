@@ -31,20 +31,20 @@ const wake = { startBy: ['firmware', 'wake'] } as const
 
 test('a rehearsal promises no waking where no node will be living, or none has an address to do it by', async () => {
   expect(await waysBack({ pve1: wake }, true)).toEqual([
-    expect.stringMatching(/^pve1 failed: pve1 would not be woken: .* no other node of its cluster is living/),
+    expect.stringMatching(/^pve1 failed: pve1 would not be woken: no other node of its cluster would be running/),
   ])
   expect(await waysBack({ pve2: wake }, false)).toEqual([
-    expect.stringMatching(/^pve2 failed: pve2 would not be woken: Proxmox has no hardware address of it/),
+    expect.stringMatching(/^pve2 failed: pve2 would not be woken: Proxmox does not know its MAC address/),
   ])
 })
 
 test('a rehearsal says who wakes a host, and what is not known of that', async () => {
   expect(await waysBack({ pve1: { ...wake, mac: MAC }, pve2: wake }, true)).toEqual([
-    `pve1 ok: It is woken by a magic packet of ours to ${MAC}; whether it hears that only a shutdown shows.`,
-    'pve2 ok: It is woken by a living node of its cluster; whether it hears that only a shutdown shows.',
+    `pve1 ok: It is woken by a magic packet from the watchdog to ${MAC}; only a real shutdown can prove that this works.`,
+    'pve2 ok: It is woken by a running node of its cluster; only a real shutdown can prove that this works.',
   ])
   expect(await waysBack({ pve2: wake })).toEqual([
-    'pve2 hint: Whether Proxmox has a hardware address to wake it by is not known: `mac` would do without.',
+    'pve2 hint: Proxmox may not know the MAC address to wake it by: set `mac` to be sure.',
   ])
 })
 
@@ -55,6 +55,6 @@ test('a UPS that would carry nothing through a power failure fails its part', as
   expect(await rehearsed(site)).toContainEqual({
     about: 'rack',
     result: 'failed',
-    sentence: 'It is on bypass: a power failure would cut what hangs on it at once.',
+    sentence: 'It is on bypass: a power failure would cut its load at once.',
   })
 })

@@ -18,7 +18,7 @@ export type RehearsalParts = {
   readonly ups: () => UpsWatch | undefined
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
-  /** Reads the cluster and its privileges anew, and shows both to the core. */
+  /** Reads the cluster and its privileges again, and shows both to the core. */
   readonly refresh: (watch: ClusterWatch) => Promise<void>
 }
 
@@ -42,16 +42,16 @@ function unitParts({ state, clock, ups }: RehearsalParts, policy: UpsPolicy, nam
   const known = state().upsNow[name]
   const parts: RehearsedPart[] = []
   if (unit === undefined || !isHeard(state(), unit, clock.now())) {
-    parts.push(failed(name, known?.reading.sentence ?? 'It has not been heard yet.'))
+    parts.push(failed(name, known?.reading.sentence ?? 'It has not responded yet.'))
   } else {
     const { status = [], chargePercent, runtimeMs } = known?.heard ?? {}
     const left = [
       ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
-      ...(runtimeMs === undefined ? [] : [`${spell(runtimeMs)} left by its own reckoning`]),
+      ...(runtimeMs === undefined ? [] : [`${spell(runtimeMs)} of runtime left`]),
     ]
-    parts.push(ok(name, `It is heard: ${[status.join(' '), ...left].join(', ')}.`))
+    parts.push(ok(name, `It is responding: ${[status.join(' '), ...left].join(', ')}.`))
     if (runtimeMs === undefined) {
-      parts.push(hint(name, 'It tells no runtime: phases begin by time and charge, and no budget is kept.'))
+      parts.push(hint(name, 'It reports no runtime: stages begin by time and charge only.'))
     }
   }
   const words = wordsOf(known)
@@ -63,8 +63,9 @@ function unitParts({ state, clock, ups }: RehearsalParts, policy: UpsPolicy, nam
   const held = logins.filter(([, login]) => login.held).map(([host]) => host)
   if (refused !== undefined) parts.push(failed(name, refused))
   else if (logins.length === 0) {
-    parts.push(hint(name, 'No login is configured: its primary waits for nobody before it cuts the power.'))
-  } else if (held.length < logins.length) parts.push(failed(name, 'Its upsd holds no LOGIN of ours now.'))
+    parts.push(hint(name, 'No login is configured: its primary will not wait for any host before it cuts the power.'))
+  } else if (held.length < logins.length)
+    parts.push(failed(name, 'The watchdog is not logged in to its upsd for every host.'))
   else parts.push(ok(name, `Its primary waits for ${list(held)} before it cuts the power.`))
   return parts
 }
@@ -74,12 +75,15 @@ function clusterParts(state: State, policy: UpsPolicy, watch: ClusterWatch): Reh
   const site = state.powerSites[cluster]
   const fed = policy.hosts.filter(({ host }) => site?.nodes.some((node) => node.host === host))
   if (site === undefined || !site.trusted) {
-    return [failed(cluster, 'No fresh view with quorum tells what runs there.')]
+    return [failed(cluster, 'No node with quorum has recently reported what is running.')]
   }
   const guests = fed.flatMap(({ host }) => runningOn(state, host))
   const locked = guests.filter(({ guest }) => guest.locked).map(({ guest }) => `${guest.name} (${guest.guest})`)
   return [
-    ok(cluster, `Its view has quorum; ${guests.length} guests run on what a UPS feeds.`),
+    ok(
+      cluster,
+      `It has quorum; ${guests.length} ${guests.length === 1 ? 'guest runs' : 'guests run'} on hosts with a UPS.`,
+    ),
     ...(locked.length === 0 ? [] : [hint(cluster, `${list(locked)} cannot be shut down while locked.`)]),
     ...accessParts(site),
     ...haParts(site),
@@ -87,17 +91,17 @@ function clusterParts(state: State, policy: UpsPolicy, watch: ClusterWatch): Reh
 }
 
 function accessParts({ cluster, lacks }: PowerSite): RehearsedPart[] {
-  if (lacks === undefined) return [failed(cluster, 'What our token may do could not be read.')]
-  if (lacks.length === 0) return [ok(cluster, 'Our token may shut down guests and nodes.')]
+  if (lacks === undefined) return [failed(cluster, 'The privileges of the API token could not be read.')]
+  if (lacks.length === 0) return [ok(cluster, 'The API token may shut down guests and nodes.')]
   return lacks.map(({ for: what, sentence }) => (what === 'ceph' ? hint : failed)(cluster, `For ${what}: ${sentence}.`))
 }
 
 function haParts({ cluster, ha }: PowerSite): RehearsedPart[] {
   if (ha.quiet) return [ok(cluster, 'HA manages nothing: no node fences itself.')]
-  const managed = ha.services.length === 0 ? 'without a service' : list(ha.services.map(({ sid }) => sid))
-  if (ha.way === 'none') return [hint(cluster, `HA of ${managed} stays armed: ${ha.why ?? 'there is no way'}.`)]
+  const managed = ha.services.length === 0 ? 'no resources' : list(ha.services.map(({ sid }) => sid))
+  if (ha.way === 'none') return [hint(cluster, `HA (${managed}) stays armed: ${ha.why ?? 'it cannot be disarmed'}.`)]
   const how = ha.way === 'disarm' ? 'is disarmed' : 'is set to ignored, which holds the watchdogs for ten minutes more,'
-  return [ok(cluster, `HA (${managed}) ${how} before the first node goes, and armed again in the end.`)]
+  return [ok(cluster, `HA (${managed}) ${how} before the first node shuts down, and armed again afterwards.`)]
 }
 
 async function hostParts(
@@ -109,13 +113,14 @@ async function hostParts(
   const state = parts.state()
   const { host } = fed
   const { guests, guestsMs, nodeMs, learned } = needOf(state, policy, fed)
-  const measured = learned ? 'as was measured' : 'as is configured: it was not measured yet'
+  const forGuests = guests === 0 ? '' : `${spell(guestsMs)} for ${guests} ${guests === 1 ? 'guest' : 'guests'} and `
+  const measured = learned ? 'measured' : 'configured, not measured yet'
   const own = risks.filter(({ subject }) => subject === host)
   const comeback = comebacksOf(policy, state.policy.hosts, Object.values(state.powerSites)).get(host)
   return [
     ...(await Promise.all(fed.shutdownBy.map((way) => wayDown(parts, host, way)))),
     ...fed.startBy.flatMap((way) => wayUp(state, fed, way, comeback)),
-    ok(host, `${guests} guests take ${spell(guestsMs)} and the node ${spell(nodeMs)}, ${measured}.`),
+    ok(host, `Shutdown takes ${forGuests}${spell(nodeMs)} for the node (${measured}).`),
     ...own.map(({ grave, sentence }) => (grave ? failed : hint)(host, sentence)),
   ]
 }
@@ -123,7 +128,7 @@ async function hostParts(
 async function wayDown(parts: RehearsalParts, host: string, way: 'api' | 'ssh'): Promise<RehearsedPart> {
   const site = Object.values(parts.state().powerSites).find(({ nodes }) => nodes.some((node) => node.host === host))
   const node = site?.nodes.find((each) => each.host === host)
-  if (site === undefined || node === undefined) return failed(host, 'It is a node of no Proxmox cluster that is known.')
+  if (site === undefined || node === undefined) return failed(host, 'It is not a node of any known Proxmox cluster.')
   if (way === 'ssh') {
     const shell = parts.shells().find((each) => each.cluster === site.cluster && each.reaches(node.node))
     if (shell === undefined) return failed(host, 'SSH to it is not configured.')
@@ -132,9 +137,9 @@ async function wayDown(parts: RehearsalParts, host: string, way: 'api' | 'ssh'):
   }
   const watch = parts.watches().find(({ cluster }) => cluster === site.cluster)
   const own = watch?.endpoints().find((endpoint) => endpoint.node === node.node)
-  if (!node.online) return failed(host, 'It is no member of its cluster now.')
-  if (own === undefined) return hint(host, 'It has no endpoint of its own: its peers pass the order on.')
-  return own.ok ? ok(host, 'Its API answers.') : failed(host, own.lastError?.sentence ?? 'Its API does not answer.')
+  if (!node.online) return failed(host, `It is offline in cluster ${site.cluster}.`)
+  if (own === undefined) return hint(host, 'It has no endpoint of its own: another node forwards the shutdown command.')
+  return own.ok ? ok(host, 'Its API answers.') : failed(host, own.lastError?.sentence ?? 'Its API is not responding.')
 }
 
 /** What cannot start it stands among the risks. */
@@ -146,19 +151,22 @@ function wayUp(
 ): RehearsedPart[] {
   if (way === 'firmware') return []
   if (way === 'wake') {
-    const unproven = 'whether it hears that only a shutdown shows'
-    if (mac !== undefined) return [ok(host, `It is woken by a magic packet of ours to ${mac}; ${unproven}.`)]
+    const unproven = 'only a real shutdown can prove that this works'
+    if (mac !== undefined) return [ok(host, `It is woken by a magic packet from the watchdog to ${mac}; ${unproven}.`)]
     if (comeback?.by !== 'node') return []
     const nodes = Object.values(state.powerSites).flatMap((site) => site.nodes)
     const isKnown = nodes.find((node) => node.host === host)?.wakeable === true
-    if (isKnown) return [ok(host, `It is woken by a living node of its cluster; ${unproven}.`)]
-    return [hint(host, 'Whether Proxmox has a hardware address to wake it by is not known: `mac` would do without.')]
+    if (isKnown) return [ok(host, `It is woken by a running node of its cluster; ${unproven}.`)]
+    return [hint(host, 'Proxmox may not know the MAC address to wake it by: set `mac` to be sure.')]
   }
   const refs = state.policy.hosts.find(({ name }) => name === host)?.levels[0] ?? []
   return refs.map(({ device, outlet }) => {
     const known = state.devicesNow[device]
-    if (known?.reachable !== true) return failed(host, `Its power device ${device} does not answer.`)
-    return ok(host, `Outlet ${outlet} of ${device} is ${known.readings[outlet]?.state ?? 'there'}, to start it by.`)
+    if (known?.reachable !== true) return failed(host, `Its power device ${device} is not responding.`)
+    return ok(
+      host,
+      `Outlet ${outlet} of ${device} is ${known.readings[outlet]?.state ?? 'reachable'} and can be used to start it.`,
+    )
   })
 }
 

@@ -13,7 +13,7 @@ export type Exchange = {
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string
   readonly limit: BodyLimit
-  /** Ends the exchange at once; what is told of it is up to whoever aborts. */
+  /** Ends the exchange at once; what is reported of it is up to whoever aborts. */
   readonly signal: AbortSignal
 }
 
@@ -49,7 +49,7 @@ const SELF_MADE = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISS
 export class Connection {
   readonly #base: URL
   readonly #tls: Pinning | undefined
-  // No cached sessions: each connection shows its certificate anew.
+  // No cached sessions: each connection shows its certificate again.
   #agent = newAgent()
   #pin: Pin | undefined
 
@@ -62,37 +62,37 @@ export class Connection {
     this.#agent.destroy()
   }
 
-  async exchange(wish: Exchange): Promise<RawAnswer | ExchangeFailure> {
+  async exchange(exchange: Exchange): Promise<RawAnswer | ExchangeFailure> {
     if (this.#tls !== undefined && this.#pin === undefined) {
       const loaded = loadPin(this.#tls)
       if (!loaded.ok) return failure('tls', `cannot be checked: ${loaded.sentence}`, false)
       this.#pin = loaded.pin
     }
-    const kept = wish.method === 'GET'
-    const first = await this.#once(wish, kept)
+    const kept = exchange.method === 'GET'
+    const first = await this.#once(exchange, kept)
     // A kept connection that the server had closed meanwhile: once more, on a new one.
-    const end = first === 'stale' ? await this.#once(wish, false) : first
+    const end = first === 'stale' ? await this.#once(exchange, false) : first
     if (end === 'stale') return failure('unreachable', 'closed the connection without an answer', true)
     // A CA file may have been replaced.
     if (!end.ok && end.code === 'tls') this.#pin = undefined
     return end
   }
 
-  #once(wish: Exchange, kept: boolean): Promise<RawAnswer | ExchangeFailure | 'stale'> {
+  #once(exchange: Exchange, kept: boolean): Promise<RawAnswer | ExchangeFailure | 'stale'> {
     return new Promise((resolve) => {
       let sent = false
       let outgoing: ClientRequest | undefined
       const finish = (end: RawAnswer | ExchangeFailure | 'stale', broken: boolean) => {
-        wish.signal.removeEventListener('abort', abort)
+        exchange.signal.removeEventListener('abort', abort)
         resolve(end)
         // A connection whose answer was read to its end goes back to the agent by itself.
         if (broken) outgoing?.destroy()
       }
-      const abort = () => finish(failure('aborted', 'was not waited for', sent), true)
-      if (wish.signal.aborted) return abort()
-      wish.signal.addEventListener('abort', abort, { once: true })
+      const abort = () => finish(failure('aborted', 'had not replied when the call was cancelled', sent), true)
+      if (exchange.signal.aborted) return abort()
+      exchange.signal.addEventListener('abort', abort, { once: true })
       try {
-        outgoing = request(new URL(wish.target, this.#base), this.#options(wish, kept))
+        outgoing = request(new URL(exchange.target, this.#base), this.#options(exchange, kept))
       } catch (error) {
         return finish(
           failure('rejected', `cannot be asked: HTTP cannot carry the request (${codeOf(error)})`, false),
@@ -104,30 +104,30 @@ export class Connection {
         const stale = kept && running.reusedSocket && /^(?:ECONNRESET|EPIPE)$/.test(codeOf(error))
         finish(stale ? 'stale' : failureOf(error, sent), true)
       })
-      running.on('response', (incoming) => void answered(incoming, wish.limit).then((end) => finish(end, !end.ok)))
+      running.on('response', (incoming) => void answered(incoming, exchange.limit).then((end) => finish(end, !end.ok)))
       const send = () => {
         sent = true
-        running.end(wish.body)
+        running.end(exchange.body)
       }
       if (this.#pin === undefined) return send()
       this.#whenTrusted(running, this.#pin, send, (end) => finish(end, true))
     })
   }
 
-  #options(wish: Exchange, kept: boolean): RequestOptions {
+  #options(exchange: Exchange, kept: boolean): RequestOptions {
     return {
-      method: wish.method,
+      method: exchange.method,
       agent: kept ? this.#agent : false,
       headers: {
         accept: 'application/json',
         'accept-encoding': 'gzip',
-        ...(wish.body === undefined
+        ...(exchange.body === undefined
           ? {}
           : {
               'content-type': 'application/x-www-form-urlencoded',
-              'content-length': String(Buffer.byteLength(wish.body)),
+              'content-length': String(Buffer.byteLength(exchange.body)),
             }),
-        ...wish.headers,
+        ...exchange.headers,
       },
       ...(this.#pin === undefined ? {} : { rejectUnauthorized: false, secureContext: this.#pin.context }),
     }
@@ -175,7 +175,7 @@ function newAgent(): Agent {
 function failureOf(error: NodeJS.ErrnoException, sent: boolean): ExchangeFailure {
   const code = codeOf(error)
   if (SELF_MADE.test(code)) {
-    const advice = 'Proxmox makes its certificates itself, so pin its CA or its fingerprint with tls'
+    const advice = 'Proxmox signs its own certificates, so pin its CA or its fingerprint with tls'
     return failure('tls', `is not trusted: no known authority signed its certificate (${code}); ${advice}`, false)
   }
   if (/^(?:ERR_TLS|CERT_|ERR_SSL|EPROTO)/.test(code)) {
@@ -228,7 +228,7 @@ function readBody(incoming: IncomingMessage, limit: BodyLimit): Promise<Body> {
       resolve(body)
     }
     const cut = () =>
-      finish({ ok: false, code: 'malformed-answer', sentence: `was cut off in its answer after ${wireBytes} bytes` })
+      finish({ ok: false, code: 'malformed-answer', sentence: `broke off its reply after ${wireBytes} bytes` })
     incoming.on('data', (chunk: Buffer) => {
       wireBytes += chunk.length
     })
@@ -245,9 +245,9 @@ function readBody(incoming: IncomingMessage, limit: BodyLimit): Promise<Body> {
           droppedBytes += first.length
         }
       }
-      const most = limit.beyond === 'fail' ? limit.maxBytes : limit.maxBytes * READS_TIMES
-      if (bytes + droppedBytes > most) {
-        finish({ ok: false, code: 'too-large', sentence: `answers with more than ${most} bytes` })
+      const max = limit.beyond === 'fail' ? limit.maxBytes : limit.maxBytes * READS_TIMES
+      if (bytes + droppedBytes > max) {
+        finish({ ok: false, code: 'too-large', sentence: `answers with more than ${max} bytes` })
       }
     })
     stream.on('end', () => {

@@ -223,7 +223,7 @@ describe('what goes wrong', () => {
     expect(outcome).toMatchObject({ ok: false, code: 'no-quorum', mayHaveArrived: false })
   })
 
-  test('errors of parameters are told by name', async () => {
+  test('errors of parameters are reported by name', async () => {
     const body = JSON.stringify({ data: null, errors: { timeframe: 'value xy is none of the choices' } })
     const { sentence } = await failing(() => ({ status: 400, reason: 'Parameter verification failed.', body }))
     expect(sentence).toContain('timeframe: value xy is none of the choices')
@@ -238,11 +238,11 @@ describe('what goes wrong', () => {
   })
 
   test.each([
-    ['', /nothing/],
-    ['{"data":[1,2', /not all of it/],
-    ['[]', /no answer of the Proxmox API/],
-    ['{"errors":1}', /no answer of the Proxmox API/],
-    ['7', /no answer of the Proxmox API/],
+    ['', /an empty body/],
+    ['{"data":[1,2', /incomplete JSON/],
+    ['[]', /not from the Proxmox API/],
+    ['{"errors":1}', /not from the Proxmox API/],
+    ['7', /not from the Proxmox API/],
   ])('%j in place of an answer', async (body, sentence) => {
     expect(await failing(() => ({ body }))).toMatchObject({
       code: 'malformed-answer',
@@ -254,7 +254,7 @@ describe('what goes wrong', () => {
     const data = Array.from({ length: 500 }, (_, i) => `line ${i} ${Math.sin(i)}`)
     expect(await failing(() => ({ data, gzip, cutAt: 900 }))).toMatchObject({
       code: 'malformed-answer',
-      sentence: expect.stringMatching(/cut off in its answer after 900 bytes/),
+      sentence: expect.stringMatching(/broke off its reply after 900 bytes/),
     })
   })
 
@@ -285,7 +285,7 @@ describe('what goes wrong', () => {
     expect(await pending).toMatchObject({
       ok: false,
       code: 'timeout',
-      sentence: expect.stringMatching(/no whole answer in 10 s/),
+      sentence: expect.stringMatching(/no complete reply in 10 s/),
       mayHaveArrived: true,
     })
   })

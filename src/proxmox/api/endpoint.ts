@@ -1,6 +1,7 @@
 import type { ApiFailure } from '../../core/cluster/types.ts'
+import { isRecord, parseJson } from '../../core/json.ts'
 import { spell } from '../../core/phrase.ts'
-import type { Failure } from '../../core/result.ts'
+import type { Failure, Result } from '../../core/result.ts'
 import type { At } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { CallStat } from '../../ports/cluster.ts'
@@ -37,7 +38,7 @@ export type CallFailure = Failure<{
   /** A write may have taken effect. */
   mayHaveArrived: boolean
 }>
-export type CallOutcome<T> = { readonly ok: true; readonly value: T } | CallFailure
+export type CallOutcome<T> = Result<{ value: T }, CallFailure>
 
 export type EndpointParts = {
   readonly clock: Clock
@@ -54,7 +55,7 @@ const CALLS_AT_ONCE = 4
 
 /** One node's API, asked at its own address. Nothing here throws for what a network or a server can do. */
 export class Endpoint {
-  /** `https://10.0.0.1:8006`, as it is told to people: never with a user or a path. */
+  /** `https://10.0.0.1:8006`, as it is shown to people: never with a user or a path. */
   readonly name: string
   readonly #parts: EndpointParts
   readonly #connection: Connection | undefined
@@ -93,14 +94,10 @@ export class Endpoint {
     const answer = await this.callText(request, options, 'fail')
     if (!answer.ok) return answer
     const { text, droppedBytes: _, ...times } = answer.value
-    let body: unknown
-    try {
-      body = JSON.parse(text)
-    } catch {
-      return this.#failed(request, 'malformed-answer', notJson(text), true)
-    }
-    if (typeof body !== 'object' || body === null || !('data' in body)) {
-      return this.#failed(request, 'malformed-answer', 'answers JSON that is no answer of the Proxmox API', true)
+    const body = parseJson(text)
+    if (body === undefined) return this.#failed(request, 'malformed-answer', notJson(text), true)
+    if (!isRecord(body) || !('data' in body)) {
+      return this.#failed(request, 'malformed-answer', 'returned JSON that is not from the Proxmox API', true)
     }
     return { ok: true, value: { ...times, data: body.data } }
   }
@@ -165,7 +162,7 @@ export class Endpoint {
   async #logIn(
     params: Readonly<Record<string, string>>,
     deadline: Deadline,
-  ): Promise<{ readonly ok: true; readonly data: unknown } | NoHeaders> {
+  ): Promise<Result<{ data: unknown }, NoHeaders>> {
     const request = { method: 'POST', path: '/access/ticket', params } as const
     const answer = await this.#exchange(request, {}, { maxBytes: 65_536, beyond: 'fail' }, deadline)
     const refusal = answer.ok && answer.status !== 200 ? refusalOf(answer, 'POST', this.#veiled) : undefined
@@ -201,8 +198,9 @@ export class Endpoint {
   }
 
   #ended(request: ApiRequest, deadline: Deadline, mayHaveArrived: boolean): CallFailure {
-    if (!deadline.passed) return this.#failed(request, 'aborted', 'was not waited for', mayHaveArrived)
-    const sentence = `gave no whole answer in ${spell(deadline.ms)}`
+    if (!deadline.passed)
+      return this.#failed(request, 'aborted', 'had not replied when the call was cancelled', mayHaveArrived)
+    const sentence = `sent no complete reply in ${spell(deadline.ms)}`
     return this.#failed(request, 'timeout', sentence, mayHaveArrived)
   }
 
@@ -240,10 +238,10 @@ function mayHaveArrived(status: number, code: ApiFailure): boolean {
 
 function notJson(text: string): string {
   if (/^\s*<(?:!doctype|html|\?xml)/i.test(text)) {
-    return 'answers HTML in place of JSON: is this the address of the Proxmox API (port 8006)?'
+    return 'returned HTML instead of JSON: is this the address of the Proxmox API (port 8006)?'
   }
   const beginning = tidy(text.slice(0, 60))
-  return beginning === '' ? 'answers nothing in place of JSON' : 'answers with what is not JSON, or not all of it'
+  return beginning === '' ? 'returned an empty body instead of JSON' : 'returned invalid or incomplete JSON'
 }
 
 /** A socket does not run faster with a lab's clock: a call always has a real second. */

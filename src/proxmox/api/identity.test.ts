@@ -55,7 +55,7 @@ describe('the token', () => {
     expect(code).toBe('secret-missing')
   })
 
-  test('is not told, even where the server repeats it', async () => {
+  test('is not disclosed, even where the server repeats it', async () => {
     const { sentence } = await failing(() => ({ status: 401, reason: `invalid token value ${SECRET}!`, data: null }), {
       auth: TOKEN,
     })
@@ -103,7 +103,7 @@ describe('the ticket', () => {
     expect(server.violations).toEqual([])
   })
 
-  test('that has run out is fetched anew, once, and the call goes on', async () => {
+  test('that has run out is fetched again, once, and the call goes on', async () => {
     const script = realm()
     const server = await serving(script)
     const endpoint = endpointAt(server.url, { auth: TICKET })
@@ -135,7 +135,7 @@ describe('the ticket', () => {
     expect(server.askedFor('/access/ticket')).toHaveLength(2)
   })
 
-  test('that is refused: the password is not told', async () => {
+  test('that is refused: the password is not disclosed', async () => {
     const script: Script = () => ({ status: 401, reason: 'authentication failure for correct horse=;' })
     const { code, sentence } = await failing(script, { auth: TICKET })
     expect(code).toBe('unauthorized')

@@ -7,13 +7,11 @@ import type { ProxmoxAuth } from '../settings.ts'
 type Headers = Readonly<Record<string, string>>
 /** The sentence goes on from the name of the endpoint. */
 export type NoHeaders = CodedFailure<ApiFailure>
-type HeadersOutcome = { readonly ok: true; readonly headers: Headers } | NoHeaders
+type HeadersOutcome = Result<{ headers: Headers }, NoHeaders>
 
 /** `POST /access/ticket` at the endpoint, without credentials. */
 type Login = {
-  readonly post: (
-    params: Readonly<Record<string, string>>,
-  ) => Promise<{ readonly ok: true; readonly data: unknown } | NoHeaders>
+  readonly post: (params: Readonly<Record<string, string>>) => Promise<Result<{ data: unknown }, NoHeaders>>
   readonly clock: Clock
 }
 
@@ -22,7 +20,7 @@ export interface Identity {
   headers(method: 'GET' | 'POST' | 'PUT', login: Login): Promise<HeadersOutcome>
   /** After a 401 that came for these headers: whether a second try may go better. */
   refused(headers: Headers): boolean
-  /** `text` from outside, without what must not be told: a server may repeat what it was sent. */
+  /** `text` from outside, without what must stay secret: a server may repeat what it was sent. */
   veiled(text: string): string
 }
 
@@ -44,7 +42,7 @@ function veil(text: string, secrets: readonly (string | undefined)[]): string {
   )
 }
 
-/** An API token: one header, for writes too. Read anew each time, so that a rotated one takes effect. */
+/** An API token: one header, for writes too. Read again each time, so that a rotated one takes effect. */
 export class Token implements Identity {
   readonly #auth: Extract<ProxmoxAuth, { readonly kind: 'token' }>
   #shown: string | undefined
@@ -59,7 +57,7 @@ export class Token implements Identity {
     if (!secret.ok) return secret
     const value = secret.value.startsWith(`${id}=`) ? secret.value.slice(id.length + 1) : secret.value
     if (!/^[\x21-\x7e]+$/.test(value)) {
-      const sentence = 'was not asked: the secret of the token is empty or holds characters that no token has'
+      const sentence = 'was not asked: the secret of the token is empty or contains invalid characters'
       return { ok: false, code: 'secret-missing', sentence }
     }
     this.#shown = value
@@ -81,7 +79,7 @@ const RENEW_MS = 3_600_000
 type Ticket = { readonly value: string; readonly cookie: string; readonly csrf: string; readonly sinceMs: number }
 
 /**
- * Logs in with name and password, and anew each hour: with the password, since a renewal by the old ticket would end
+ * Logs in with name and password, and again each hour: with the password, since a renewal by the old ticket would end
  * with the first two hours in which the node could not be reached.
  */
 export class TicketSession implements Identity {
@@ -129,7 +127,7 @@ export class TicketSession implements Identity {
     if (!answer.ok) return answer
     const data = (answer.data ?? {}) as Readonly<Record<string, unknown>>
     if (data.NeedTFA !== undefined && data.NeedTFA !== 0) {
-      const sentence = `wants a second factor of ${this.#auth.username}: use an API token in place of the password`
+      const sentence = `requires a second factor for ${this.#auth.username}: use an API token instead of the password`
       return { ok: false, code: 'unauthorized', sentence }
     }
     if (typeof data.ticket !== 'string' || typeof data.CSRFPreventionToken !== 'string') {

@@ -1,4 +1,5 @@
 import type { ApiFailure } from '../../core/cluster/types.ts'
+import { parseJsonObject } from '../../core/json.ts'
 import type { RawAnswer } from './connection.ts'
 
 /** Goes on from the name of the endpoint. */
@@ -8,7 +9,7 @@ const MAX_WORDS = 300
 
 /**
  * What an answer other than 200 means. pveproxy puts the error's text into the reason phrase and, in most versions, into
- * `message`; errors of parameters are in `errors`. `veiled` takes out what must not be told.
+ * `message`; errors of parameters are in `errors`. `veiled` takes out what must stay secret.
  */
 export function refusalOf(
   answer: RawAnswer,
@@ -18,11 +19,11 @@ export function refusalOf(
   const { status } = answer
   // Before anything is cut from it: half a secret would not be known for one.
   const words = tidy(veiled(wordsOf(answer)))
-  if (status === 401) return refusal('unauthorized', 'does not accept our credentials', words)
+  if (status === 401) return refusal('unauthorized', 'does not accept the credentials', words)
   if (status === 403) return forbidden(words)
   if (status === 404 || status === 501) return refusal('not-supported', 'does not know this call', words)
   // AnyEvent::HTTP's own codes: pveproxy could not reach the node, or pvedaemon, that it passed the call on to.
-  if (status >= 595 && status <= 599) return refusal('peer-unreachable', 'could not pass the call on', words)
+  if (status >= 595 && status <= 599) return refusal('peer-unreachable', 'could not forward the call', words)
   if (status >= 300 && status < 400) {
     return refusal('malformed-answer', `answers ${status}, a redirect: this is not the address of a Proxmox API`, '')
   }
@@ -45,14 +46,14 @@ function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PU
   }
   // pmxcfs is read-only without quorum, and that is all that a write learns.
   if (method !== 'GET' && /permission denied/i.test(words)) {
-    return refusal('no-quorum', 'could not write, as without quorum', words)
+    return refusal('no-quorum', 'could not write, probably for lack of quorum', words)
   }
   if (/binary not installed|not (?:fully )?initiali[sz]ed|rados_connect failed - No such file/i.test(words)) {
-    return refusal('not-supported', 'does not have that', words)
+    return refusal('not-supported', 'does not have this feature', words)
   }
-  if (/migrated to rules/i.test(words)) return refusal('not-supported', 'no longer has that', words)
+  if (/migrated to rules/i.test(words)) return refusal('not-supported', 'no longer has this feature', words)
   if (/hostname lookup .* failed|no such (?:cluster )?node|Configuration file .* does not exist/i.test(words)) {
-    return refusal('not-found', 'does not know it', words)
+    return refusal('not-found', 'cannot find the node or guest', words)
   }
   return refusal('server-error', `answers ${status}`, words)
 }
@@ -62,7 +63,7 @@ function refusal(code: ApiFailure, sentence: string, words: string): Refusal {
 }
 
 function wordsOf({ reason, text }: RawAnswer): string {
-  const body = asRecord(text)
+  const body = parseJsonObject(text)
   const message = typeof body?.message === 'string' ? body.message : reason
   const errors = body?.errors
   const details =
@@ -76,13 +77,4 @@ function wordsOf({ reason, text }: RawAnswer): string {
 export function tidy(text: string): string {
   const line = text.replace(/[\p{Cc}\s]+/gu, ' ').replace(/^[\s;]+|[\s;]+$/g, '')
   return line.length > MAX_WORDS ? `${line.slice(0, MAX_WORDS)}...` : line
-}
-
-function asRecord(text: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const value: unknown = JSON.parse(text)
-    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined
-  } catch {
-    return undefined
-  }
 }

@@ -1,17 +1,17 @@
 /** At most so many at a time; the others wait in the order in which they came. */
 export class Slots {
-  readonly #most: number
+  readonly #max: number
   #taken = 0
   readonly #waiting = new Set<() => void>()
 
-  constructor(most: number) {
-    this.#most = most
+  constructor(max: number) {
+    this.#max = max
   }
 
   /** Whether one was got: not where `signal` aborted before. */
   async take(signal: AbortSignal): Promise<boolean> {
     if (signal.aborted) return false
-    if (this.#taken < this.#most) {
+    if (this.#taken < this.#max) {
       this.#taken += 1
       return true
     }

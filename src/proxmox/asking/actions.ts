@@ -134,7 +134,7 @@ async function waitForTask(
 ): Promise<ApiOutcome<TaskEnd>> {
   const node = upid.split(':')[1] ?? ''
   if (!upid.startsWith('UPID:') || node === '') {
-    return failure('malformed-answer', 'The answer of the action is no id of a task (UPID:...).')
+    return failure('malformed-answer', 'The reply to the action is not a task ID (UPID:...).')
   }
   const began = cluster.clock.now()
   let last = ''
@@ -142,13 +142,13 @@ async function waitForTask(
     const outcome = await cluster.ask('read', node, (endpoint) =>
       endpoint.call({ method: 'GET', path: TASK_PATH, params: { node, upid } }, { section: 'task-status', signal }),
     )
-    if (signal?.aborted === true) return failure('aborted', `The end of the task ${upid} was not waited for.`)
+    if (signal?.aborted === true) return failure('aborted', `The wait for task ${upid} was cancelled.`)
     if (outcome.ok) {
       const end = readTaskEnd(upid, outcome.value.data)
-      if (end === undefined) return failure('malformed-answer', `The answer about the task ${upid} tells no status.`)
+      if (end === undefined) return failure('malformed-answer', `The answer about the task ${upid} has no status.`)
       if (end !== 'running') return { ok: true, value: end }
     } else if (outcome.code === 'forbidden' || outcome.code === 'aborted') return outcome
-    last = outcome.ok ? '' : ` Last it could not be asked: ${outcome.sentence}`
+    last = outcome.ok ? '' : ` The last status check failed: ${outcome.sentence}`
     if (elapsedMs(began, cluster.clock.now()) >= limitMs) {
       return failure('timeout', `The task ${upid} had not ended after ${spell(limitMs)}; it may still run.${last}`)
     }

@@ -34,8 +34,7 @@ const MAX_TRIES = 3
 
 /**
  * Asks one endpoint after the other until one answers; each call has its own deadline. A write goes on only where it
- * surely did not arrive. Where none
- * answers the failure of the first is told, which is the one that should know.
+ * surely did not arrive. Where none answers the failure of the first is reported, which is the one that should know.
  */
 export async function askCluster<T>(
   endpoints: readonly Endpoint[],

@@ -235,7 +235,7 @@ describe('starting a guest', () => {
     expect(await whilePassing(clock, begin(watch))).toMatchObject({ ok: true, value: { ok: true } })
   })
 
-  test('of what is no guest', async () => {
+  test('of what is not a guest', async () => {
     const { watch, first } = await cluster()
     expect(await watch.act({ do: 'start-guest', guest: '100/../101', node: 'pve1' })).toMatchObject({
       ok: false,
@@ -244,7 +244,7 @@ describe('starting a guest', () => {
     expect(first.asked.filter(({ method }) => method === 'POST')).toEqual([])
   })
 
-  test('whose answer is no task', async () => {
+  test('whose answer is not a task', async () => {
     const { watch } = await cluster(start([], { data: null }))
     expect(await begin(watch)).toMatchObject({ ok: false, code: 'malformed-answer' })
   })

@@ -19,7 +19,7 @@ const JOURNAL_PATH = '/nodes/{node}/journal'
 
 /**
  * A node's journal. Of one that is longer than `maxBytes` the end is kept: the last lines before a reset are the ones
- * that tell. `lastEntries` and a range exclude each other in the API: with a range, the last lines of it are taken here.
+ * that matter. `lastEntries` and a range exclude each other in the API: with a range, the last lines of it are taken here.
  */
 export async function askJournal(
   cluster: ClusterAsk,
@@ -45,7 +45,7 @@ export async function askJournal(
   if (!outcome.ok) return outcome
   const part = readJournal(outcome.value.text, outcome.value.droppedBytes)
   if (part === undefined)
-    return failure('malformed-answer', `The answer to GET ${JOURNAL_PATH} of ${node} is no journal.`)
+    return failure('malformed-answer', `The answer to GET ${JOURNAL_PATH} of ${node} is not a journal.`)
   const tooMany = ranged && lastEntries !== undefined && part.lines.length > lastEntries
   const cut = tooMany ? { ...part, lines: part.lines.slice(-Math.max(1, lastEntries)), truncated: true } : part
   return { ok: true, value: cut }
@@ -55,7 +55,7 @@ function whole(value: number | undefined): number | undefined {
   return value === undefined ? undefined : Math.max(0, Math.floor(value))
 }
 
-/** Proxmox's own round-robin data. Every node keeps that of all nodes and guests, so a dead one's can be had, too. */
+/** Proxmox's own round-robin data. Every node keeps that of all nodes and guests, so a dead one's can be read, too. */
 export async function askHistory(
   cluster: ClusterAsk,
   query: HistoryQuery,
@@ -73,7 +73,7 @@ export async function askHistory(
   if (!outcome.ok) return outcome
   const points = readHistory(outcome.value.data)
   if (points !== undefined) return { ok: true, value: points }
-  return failure('malformed-answer', `The answer to GET ${place.path} is no round-robin data.`)
+  return failure('malformed-answer', `The answer to GET ${place.path} is not round-robin data.`)
 }
 
 type Place = { readonly node: string; readonly path: string; readonly params: NonNullable<ApiRequest['params']> }
@@ -108,7 +108,7 @@ function nodeOfGuest(cluster: ClusterAsk, guest: string): string | undefined {
 /** A list that is as long as this may be cut off. */
 const MAX_TASKS = 2_000
 
-/** `guest`: `qemu/100`. A list of tasks that cannot be had, or not as a whole, is missing in the answer. */
+/** `guest`: `qemu/100`. A list of tasks that cannot be read, or not as a whole, is missing in the answer. */
 export async function lookAtGuest(
   cluster: ClusterAsk,
   guest: string,
@@ -123,7 +123,7 @@ export async function lookAtGuest(
   const settings = await ask(`/nodes/{node}/${type}/{vmid}/config`, { node, vmid: Number(vmid) })
   if (!settings.ok) return settings
   const config = readGuestConfig(settings.value.data)
-  if (config === undefined) return failure('malformed-answer', `The settings of ${guest} are not of the known form.`)
+  if (config === undefined) return failure('malformed-answer', `The settings of ${guest} have an unexpected format.`)
   const list = await ask('/nodes/{node}/tasks', { node, since: sinceS, source: 'all', limit: MAX_TASKS })
   const tasks = list.ok ? readTasks(list.value.data) : undefined
   return { ok: true, value: { config, ...(tasks === undefined || tasks.length >= MAX_TASKS ? {} : { tasks }) } }
@@ -141,7 +141,7 @@ export async function askPermissions(
   if (!outcome.ok) return outcome
   const permissions = readPermissions(outcome.value.data)
   if (permissions !== undefined) return { ok: true, value: permissions }
-  return failure('malformed-answer', 'The answer to GET /access/permissions is not of the form that is known.')
+  return failure('malformed-answer', 'The answer to GET /access/permissions has an unexpected format.')
 }
 
 const MAC = /(?:^|,)(?:mac=)?([0-9a-f]{2}(?::[0-9a-f]{2}){5})(?:,|$)/i
@@ -162,7 +162,7 @@ export async function askWakeAddress(
   if (!outcome.ok) return outcome
   const config = row(outcome.value.data)
   if (config === undefined) {
-    return failure('malformed-answer', `The answer to GET /nodes/${node}/config is not of the form that is known.`)
+    return failure('malformed-answer', `The answer to GET /nodes/${node}/config has an unexpected format.`)
   }
   return { ok: true, value: MAC.exec(text(config.wakeonlan))?.[1] }
 }

@@ -13,13 +13,13 @@ const HANGS: Answer = { after: new Promise(() => {}) }
 function polling(script: Script, options: { readonly once?: boolean; readonly node?: string } = {}) {
   const clock = new ManualClock()
   const endpoint = fakeEndpoint('https://10.99.0.1:8006', clock, script)
-  const wish = { all: true, once: options.once ?? true }
+  const wanted = { all: true, once: options.once ?? true }
   let changes = 0
   const poller = new EndpointPoller(endpoint, {
     clock,
     random: () => 0.5,
     pollMs: POLL_MS,
-    wanted: () => wish,
+    wanted: () => wanted,
     changed: () => {
       changes += 1
     },
@@ -27,14 +27,14 @@ function polling(script: Script, options: { readonly once?: boolean; readonly no
   })
   poller.start()
   const calls = (path: string) => endpoint.asked.filter((each) => each.path === path).length
-  return { clock, endpoint, poller, calls, wish, changes: () => changes }
+  return { clock, endpoint, poller, calls, wanted, changes: () => changes }
 }
 
 const ageMs = (poller: EndpointPoller, clock: ManualClock, section: Section) =>
   clock.now().monoMs - (poller.reads[section]?.at.monoMs ?? Number.NEGATIVE_INFINITY)
 
 describe('a node that answers', () => {
-  test('tells all sections in a minute; what it lacks or does not permit is an error of that section only', async () => {
+  test('reports all sections in a minute; what it lacks or does not permit is an error of that section only', async () => {
     const { clock, poller } = polling(pveNode('pve1'))
     await clock.pass(61_000)
     expect(Object.keys(poller.reads).sort()).toEqual(SECTIONS.filter((section) => section !== 'ceph').sort())
@@ -90,10 +90,10 @@ describe('a node that answers', () => {
   })
 
   test('is asked for what is the same everywhere only if it is the one', async () => {
-    const { clock, poller, calls, wish } = polling(pveNode('pve1'), { once: false })
+    const { clock, poller, calls, wanted } = polling(pveNode('pve1'), { once: false })
     await clock.pass(120_000)
     expect(calls('/cluster/config/nodes') + calls('/cluster/backup') + calls('/cluster/ceph/status')).toBe(0)
-    wish.once = true
+    wanted.once = true
     await clock.pass(POLL_MS)
     expect(calls('/cluster/config/nodes')).toBe(1)
     expect(poller.reads.votes?.value).toHaveLength(3)
@@ -157,7 +157,7 @@ describe('without the right to see how the cluster stands', () => {
   const forbidden: Script = ({ path }) =>
     path === '/cluster/status' ? { status: 403, reason: 'Permission check failed (/, Sys.Audit)' } : undefined
 
-  test('a node whose name is configured tells the rest', async () => {
+  test('a node whose name is configured reports the rest', async () => {
     const { clock, poller } = polling(pveNode('pve1', forbidden), { node: 'pve1' })
     await clock.pass(61_000)
     expect(poller.errors.status?.code).toBe('forbidden')
@@ -166,7 +166,7 @@ describe('without the right to see how the cluster stands', () => {
     await poller.close()
   })
 
-  test('another tells nothing, and why', async () => {
+  test('another reports nothing, and why', async () => {
     const { clock, poller } = polling(pveNode('pve1', forbidden))
     await clock.pass(61_000)
     expect(poller.errors.resources).toMatchObject({ code: 'forbidden', sentence: expect.stringMatching(/Sys\.Audit/) })
@@ -213,8 +213,8 @@ test('closing ends every sleep and every call', async () => {
   )
   await clock.pass(1_000)
   await poller.close()
-  const [asked, told] = [endpoint.asked.length, changes()]
+  const [asked, notified] = [endpoint.asked.length, changes()]
   await clock.pass(3_600_000)
-  expect([endpoint.asked.length, changes()]).toEqual([asked, told])
+  expect([endpoint.asked.length, changes()]).toEqual([asked, notified])
   expect(endpoint.closed).toBe(true)
 })

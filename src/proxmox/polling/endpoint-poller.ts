@@ -124,7 +124,7 @@ export class EndpointPoller {
         await this.#naps.nap(waitMs)
         continue
       }
-      // Drawn anew each time, and never above 1: the endpoints drift apart, and no age grows beyond the rhythm.
+      // Drawn again each time, and never above 1: the endpoints drift apart, and no age grows beyond the rhythm.
       const part = 1 - TOGETHER * this.#parts.random()
       let changed = false
       for (const task of this.#due(tasks)) {
@@ -180,7 +180,7 @@ export class EndpointPoller {
       node: this.node ?? '',
       ask: (request) => this.endpoint.call(request, { section }),
       now: () => this.#parts.clock.now(),
-      ...(this.#reads.resources === undefined ? {} : { resources: this.#reads.resources.value }),
+      resources: this.#reads.resources?.value,
     })
     const failure = outcome.ok ? undefined : outcome.code
     // One that was asked later has answered before, or nobody waits any more.

@@ -65,7 +65,7 @@ test('those of other nodes are not asked, and one that moved away is forgotten',
   expect(Object.keys(value ?? {})).toEqual(['qemu/100', 'qemu/102'])
 })
 
-test('before the resources were read nothing is asked, and nothing told', async () => {
+test('before the resources were read nothing is asked, and nothing reported', async () => {
   const reader = new GuestsSection(() => 0)
   const clock = new ManualClock()
   const ask = () => Promise.reject(new Error('nothing is asked'))
@@ -91,7 +91,7 @@ describe('addresses', () => {
     expect(asked).toHaveLength(5)
   })
 
-  test('an agent that may not be asked is left alone for an hour, and is no error', async () => {
+  test('an agent that may not be asked is left alone for an hour, and is not an error', async () => {
     const forbidden: Script = (asked) => (/agent/.test(asked.path) ? { status: 403, reason: 'no' } : script(asked))
     const { clock, read } = section(forbidden)
     const first = await read(guests(3))
@@ -114,7 +114,7 @@ describe('what fails', () => {
     expect(Object.keys(value ?? {})).toEqual(['qemu/100', 'qemu/102'])
   })
 
-  test('for all is told at once, and not asked for each', async () => {
+  test('for all is reported at once, and not asked for each', async () => {
     const { read } = section(() => ({ status: 403, reason: 'Permission check failed (/vms/100, VM.Audit)' }))
     const { outcome, asked } = await read(guests(30))
     expect(outcome).toMatchObject({ ok: false, code: 'forbidden' })

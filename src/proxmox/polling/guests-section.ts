@@ -7,8 +7,8 @@ import { type Asking, notUnderstood, type SectionOutcome, type SectionReader } f
 const HOUR_MS = 3_600_000
 /** Of all guests a twentieth is asked at a time, and never fewer than so many: after five minutes all are known. */
 const PART = 20
-const AT_LEAST = 10
-/** These tell something of one guest; others are told of the whole section. */
+const MIN_GUESTS = 10
+/** These concern one guest; others concern the whole section. */
 const OF_ONE_GUEST = new Set(['not-found', 'server-error', 'rejected', 'malformed-answer', 'not-supported'])
 
 type Known = {
@@ -56,7 +56,7 @@ export class GuestsSection implements SectionReader<'guests'> {
     })
     // One that changed goes before those whose hour is over.
     waiting.sort((a, b) => (a.urgency === b.urgency ? 0 : b.urgency - a.urgency))
-    return waiting.slice(0, Math.max(AT_LEAST, Math.ceil(guests.length / PART))).map(({ guest }) => guest)
+    return waiting.slice(0, Math.max(MIN_GUESTS, Math.ceil(guests.length / PART))).map(({ guest }) => guest)
   }
 
   async #look(guest: GuestRow, asking: Asking): Promise<CallFailure | undefined> {
@@ -66,9 +66,9 @@ export class GuestsSection implements SectionReader<'guests'> {
     if (!answer.ok && !OF_ONE_GUEST.has(answer.code)) return answer
     const config = answer.ok ? readGuestConfig(answer.value.data) : undefined
     if (answer.ok && config === undefined) return notUnderstood(answer.value.at, path)
-    const told = config === undefined ? [] : await this.#toldAddresses(guest, config, asking)
+    const reported = config === undefined ? [] : await this.#reportedAddresses(guest, config, asking)
     this.#known.set(guest.id, {
-      config: config && { ...config, addresses: [...new Set([...config.addresses, ...told])] },
+      config: config && { ...config, addresses: [...new Set([...config.addresses, ...reported])] },
       key: keyOf(guest),
       at: asking.now(),
       // So that those that were read together are not all due together.
@@ -77,8 +77,8 @@ export class GuestsSection implements SectionReader<'guests'> {
     return undefined
   }
 
-  /** Addresses that no setting holds. That they cannot be had is no error: agents are often not there. */
-  async #toldAddresses(guest: GuestRow, config: GuestConfig, asking: Asking): Promise<readonly string[]> {
+  /** Addresses that no setting holds. That they cannot be read is not an error: agents are often not there. */
+  async #reportedAddresses(guest: GuestRow, config: GuestConfig, asking: Asking): Promise<readonly string[]> {
     if (guest.status !== 'running') return []
     const params = { node: asking.node, vmid: guest.vmid }
     if (guest.type === 'lxc') {

@@ -10,14 +10,14 @@ const JOURNAL = '/nodes/pve1/journal'
 
 function node() {
   const clock = new ManualClock()
-  const told: { uptimeS: number; journal?: Answer } = { uptimeS: 100 }
+  const reported: { uptimeS: number; journal?: Answer } = { uptimeS: 100 }
   const endpoint = fakeEndpoint(
     'x',
     clock,
     pveNode('pve1', ({ path }) => {
-      if (path === JOURNAL) return told.journal
+      if (path === JOURNAL) return reported.journal
       if (path !== '/nodes/pve1/status') return undefined
-      return { data: { ...(recorded('healthy/nodes_pve1_status') as object), uptime: told.uptimeS } }
+      return { data: { ...(recorded('healthy/nodes_pve1_status') as object), uptime: reported.uptimeS } }
     }),
   )
   const section = new NodeSection()
@@ -31,10 +31,10 @@ function node() {
   }
   const pass = async (seconds: number) => {
     await clock.pass(seconds * 1000)
-    told.uptimeS += seconds
+    reported.uptimeS += seconds
   }
   const journals = () => endpoint.asked.filter(({ path }) => path === JOURNAL)
-  return { clock, told, read, pass, journals }
+  return { clock, reported, read, pass, journals }
 }
 
 const cursor = (boot: string) => ({ data: [`s=ab;i=1;b=${boot};m=1;t=1;x=1`, `s=ab;i=2;b=${boot};m=1;t=1;x=1`] })
@@ -49,16 +49,16 @@ test('the boot id is asked for once a boot, by one line: 0 lines would be all of
 })
 
 test('and again after a reboot, also one that nobody saw', async () => {
-  const { clock, told, read, pass, journals } = node()
-  told.journal = cursor('aa')
+  const { clock, reported, read, pass, journals } = node()
+  reported.journal = cursor('aa')
   expect((await read())?.bootId).toBe('aa')
-  told.journal = cursor('bb')
-  told.uptimeS = 5
+  reported.journal = cursor('bb')
+  reported.uptimeS = 5
   expect((await read())?.bootId).toBe('bb')
-  told.journal = cursor('cc')
+  reported.journal = cursor('cc')
   // Away for an hour, and up for longer than it was before.
   await clock.pass(3_600_000)
-  told.uptimeS = 3_000
+  reported.uptimeS = 3_000
   expect((await read())?.bootId).toBe('cc')
   await pass(30)
   await read()
@@ -66,16 +66,16 @@ test('and again after a reboot, also one that nobody saw', async () => {
 })
 
 test('without Sys.Syslog there is none, and it is asked for again now and then', async () => {
-  const { told, read, pass, journals } = node()
-  told.journal = { status: 403, reason: 'Permission check failed (/nodes/pve1, Sys.Syslog)' }
+  const { reported, read, pass, journals } = node()
+  reported.journal = { status: 403, reason: 'Permission check failed (/nodes/pve1, Sys.Syslog)' }
   for (let i = 0; i < 40; i += 1) {
     const status = await read()
-    expect(status?.uptimeS).toBe(told.uptimeS)
+    expect(status?.uptimeS).toBe(reported.uptimeS)
     expect(status).not.toHaveProperty('bootId')
     await pass(30)
   }
   expect(journals()).toHaveLength(2)
-  delete told.journal
+  delete reported.journal
   await pass(600)
   expect((await read())?.bootId).toBe('571ed45b8fdd4c1e8ffb25745dce631b')
 })

@@ -60,7 +60,7 @@ export function intervalMs(section: Section, pollMs: number, failure?: ApiFailur
   const { every } = RHYTHMS[section]
   const usualMs = 'polls' in every ? every.polls * pollMs : Math.max(every.minutes * 60_000, pollMs)
   if (failure === undefined) return usualMs
-  // The view itself is asked for as ever: what else would tell that it is permitted now?
+  // The view itself is asked for as ever: what else would show that it is permitted now?
   if (SELDOM.has(failure)) return section === 'status' ? usualMs : Math.max(usualMs, SELDOM_MS)
   return Math.min(usualMs, AGAIN_POLLS * pollMs)
 }

@@ -46,7 +46,7 @@ export type Asking = {
   readonly node: string
   readonly ask: (request: ApiRequest) => Promise<CallOutcome<ApiAnswer>>
   readonly now: () => At
-  /** What the same node told before. */
+  /** What the same node reported before. */
   readonly resources?: Resources
 }
 
@@ -62,7 +62,7 @@ export interface SectionReader<S extends Section = Section> {
   read(asking: Asking): Promise<SectionOutcome<SectionValues[S]>>
 }
 
-/** What one call tells, read by `read`. */
+/** What one call returns, read by `read`. */
 export function oneCall<S extends Section>(
   section: S,
   path: string,
@@ -82,6 +82,6 @@ export function readValue<T>(answer: ApiAnswer, path: string, value: T | undefin
 }
 
 export function notUnderstood(at: At, path: string): CallFailure {
-  const sentence = `The answer to GET ${path} is not of the form that is known from Proxmox VE 7.4 to 9.2.`
+  const sentence = `The answer to GET ${path} does not have the format of Proxmox VE 7.4 to 9.2.`
   return { ok: false, code: 'malformed-answer', sentence, at, mayHaveArrived: true }
 }

@@ -40,7 +40,7 @@ export function sectionReaders(random: () => number, logs: TaskLogs): readonly S
 
 const CURRENT = '/cluster/ha/status/current'
 
-/** The manager's own words are asked for, too: how it sees the nodes is nowhere else. Without them the rest is told. */
+/** The manager's own words are asked for, too: how it sees the nodes is nowhere else. Without them the rest is reported. */
 const haSection: SectionReader<'ha'> = {
   section: 'ha',
   read: async ({ ask }) => {
@@ -69,7 +69,7 @@ const VERSIONS = '/nodes/{node}/apt/versions'
 const PENDING = '/nodes/{node}/apt/update'
 
 /**
- * The list of updates needs Sys.Modify even to read, the kernels only Sys.Audit: those are told where the list is not
+ * The list of updates needs Sys.Modify even to read, the kernels only Sys.Audit: those are reported where the list is not
  * permitted, since whether a node has to be rebooted is worth knowing by itself.
  */
 const updatesSection: SectionReader<'updates'> = {

@@ -41,7 +41,7 @@ function cluster(log: (upid: string, start: number) => readonly string[] | Answe
   return { clock, state, look, asked, dump, endpoint }
 }
 
-test('a log is read once, whichever endpoint tells of its task, and only where the list does not tell enough', async () => {
+test('a log is read once, whichever endpoint lists its task, and only where the list does not say enough', async () => {
   const { state, look, asked, dump, endpoint } = cluster()
   state.rows = [
     dump(1),

@@ -1,6 +1,6 @@
 import type { Task, TaskLog } from '../../core/cluster/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
-import { isTelling, readLogLines, readTaskLog } from '../reading/task-log.ts'
+import { isRelevant, readLogLines, readTaskLog } from '../reading/task-log.ts'
 import { readTasks } from '../reading/tasks.ts'
 import { type Asking, notUnderstood, type SectionOutcome, type SectionReader } from './section.ts'
 
@@ -22,14 +22,14 @@ const MAX_KEPT = 500
 type Known = {
   task: Task
   log?: TaskLog
-  /** Of a log that is being read: what it told so far, and how many lines that were. */
+  /** Of a log that is being read: what it reported so far, and how many lines that were. */
   lines: string[]
   read: number
   tries: number
 }
 
 /**
- * The logs of a cluster's tasks that are needed, each read once, whichever endpoint told of it. The list itself is short
+ * The logs of a cluster's tasks that are needed, each read once, whichever endpoint listed it. The list itself is short
  * (25 tasks a node, those that run first): what was in it once is remembered here.
  */
 export class TaskLogs {
@@ -37,7 +37,7 @@ export class TaskLogs {
   readonly #paused = new Map<string, At>()
   #busy = false
 
-  /** The list with what the logs tell, and with those of before that are no longer in it. */
+  /** The list with what the logs say, and with those of before that are no longer in it. */
   async complete(listed: readonly Task[], asking: Asking): Promise<readonly Task[]> {
     const upids = new Set(listed.map(({ upid }) => upid))
     for (const task of listed) if (isKept(task)) this.#take(task)
@@ -50,8 +50,8 @@ export class TaskLogs {
     this.#forget(asking.now(), upids)
     const past = [...this.#known.values()].filter(({ task }) => !upids.has(task.upid) && task.endS !== undefined)
     return [
-      ...listed.map((task) => this.#told(task)),
-      ...past.map(({ task }) => ({ ...this.#told(task), past: true }) as const),
+      ...listed.map((task) => this.#withLog(task)),
+      ...past.map(({ task }) => ({ ...this.#withLog(task), past: true }) as const),
     ]
   }
 
@@ -61,7 +61,7 @@ export class TaskLogs {
     else if (known.task.endS === undefined) known.task = task
   }
 
-  #told(task: Task): Task {
+  #withLog(task: Task): Task {
     const known = this.#known.get(task.upid)
     return known === undefined || !isLogNeeded(known.task) ? task : { ...task, log: known.log ?? 'unread' }
   }
@@ -92,11 +92,11 @@ export class TaskLogs {
     if (lines === undefined) {
       known.tries += 1
       if (!answer.ok && AWAY.has(answer.code)) this.#paused.set(node, asking.now())
-      if (known.tries >= TRIES || (!answer.ok && FOR_GOOD.has(answer.code))) this.#end(known, false, asking)
+      if (known.tries >= TRIES || (!answer.ok && PERMANENT.has(answer.code))) this.#end(known, false, asking)
       return false
     }
     known.read += lines.length
-    known.lines.push(...lines.filter(isTelling))
+    known.lines.push(...lines.filter(isRelevant))
     const isWhole = lines.length < LINES
     if (!isWhole && known.read < MAX_LINES) return true
     this.#end(known, isWhole, asking)
@@ -132,13 +132,13 @@ function isKept({ type }: Task): boolean {
   return type === 'vzdump' || type === 'startall'
 }
 
-/** A backup of one guest is told by its task, but why it failed is not. */
+/** A backup of one guest is reported by its task, but why it failed is not. */
 function isLogNeeded({ type, id, status }: Task): boolean {
   return type === 'startall' || (type === 'vzdump' && (id === '' || !/^(?:OK$|WARNINGS)/.test(status ?? '')))
 }
 
 const AWAY: ReadonlySet<string> = new Set(['unreachable', 'timeout', 'peer-unreachable', 'aborted'])
-const FOR_GOOD: ReadonlySet<string> = new Set(['not-supported', 'not-found', 'forbidden'])
+const PERMANENT: ReadonlySet<string> = new Set(['not-supported', 'not-found', 'forbidden'])
 
 /** `GET /cluster/tasks`, with the logs of those tasks that are about several guests. */
 export class TasksSection implements SectionReader<'tasks'> {

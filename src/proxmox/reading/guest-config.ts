@@ -4,21 +4,21 @@ import { flag, maybeAmount, maybeNumber, maybeText, optional, type Row, row, row
 
 /** `GET /nodes/{node}/qemu/{vmid}/config`, and of `lxc`. */
 export function readGuestConfig(data: unknown): GuestConfig | undefined {
-  const told = row(data)
-  if (told === undefined) return undefined
-  const startup = settings(text(told.startup), 'order')
-  const watchdog = maybeText(told.watchdog)
+  const given = row(data)
+  if (given === undefined) return undefined
+  const startup = settings(text(given.startup), 'order')
+  const watchdog = maybeText(given.watchdog)
   return {
-    onboot: flag(told.onboot),
-    agent: flag(settings(text(told.agent), 'enabled').enabled),
-    addresses: addressesOfConfig(told),
-    storages: storagesOfConfig(told),
+    onboot: flag(given.onboot),
+    agent: flag(settings(text(given.agent), 'enabled').enabled),
+    addresses: addressesOfConfig(given),
+    storages: storagesOfConfig(given),
     ...optional('order', maybeNumber(startup.order)),
     ...optional('upS', maybeAmount(startup.up)),
     ...optional('downS', maybeAmount(startup.down)),
-    ...optional('lock', maybeText(told.lock)),
+    ...optional('lock', maybeText(given.lock)),
     // `creation-qemu=11.0.2,ctime=1797553297`
-    ...optional('createdS', maybeNumber(settings(text(told.meta), 'meta').ctime)),
+    ...optional('createdS', maybeNumber(settings(text(given.meta), 'meta').ctime)),
     // The model may stand without its name.
     ...optional('watchdog', watchdog === undefined || /(?:^|,)model=/.test(watchdog) ? watchdog : `model=${watchdog}`),
   }

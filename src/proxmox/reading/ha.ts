@@ -5,7 +5,7 @@ const ARMED = ['armed', 'standby', 'disarming', 'disarmed'] as const
 
 /**
  * `GET /cluster/ha/status/current`, with `GET /cluster/ha/status/manager_status` where it could be read: only that one
- * tells how the manager sees the nodes. Of an LRM the first has only words for people.
+ * reports how the manager sees the nodes. Of an LRM the first has only words for people.
  */
 export function readHa(current: unknown, manager: unknown): HaStatus | undefined {
   const items = rows(current)
@@ -34,14 +34,14 @@ export function readHa(current: unknown, manager: unknown): HaStatus | undefined
 
 /**
  * `pve3 (old timestamp - dead?, watchdog standby, Fri Nov 20 18:47:26 2026)`; before pve-ha-manager 5.1.3 without the
- * watchdog. `told`: what this LRM wrote of itself.
+ * watchdog. `given`: what this LRM wrote of itself.
  */
-function lrm(item: Row, told: Row | undefined, isBusy: boolean): Lrm {
+function lrm(item: Row, given: Row | undefined, isBusy: boolean): Lrm {
   const words = text(item.status)
   const [first = ''] = (/\((.*)\)/.exec(words)?.[1] ?? '').split(', ')
   const dead = /old timestamp|dead\?/.test(first)
   const isVague = dead || /unable to read|time drift/.test(words)
-  const agent = maybeText(told?.state)
+  const agent = maybeText(given?.state)
   return {
     node: text(item.node),
     timestampS: number(item.timestamp),
@@ -49,7 +49,7 @@ function lrm(item: Row, told: Row | undefined, isBusy: boolean): Lrm {
     dead,
     watchdog: holds(agent ?? first, words, dead, isBusy),
     words,
-    ...optional('mode', maybeText(told?.mode)),
+    ...optional('mode', maybeText(given?.mode)),
   }
 }
 
@@ -72,9 +72,9 @@ function holds(agent: string, words: string, dead: boolean, isBusy: boolean): Lr
     case 'maintenance':
       return isBusy ? 'active' : 'standby'
   }
-  const told = /watchdog (active|standby|released)/.exec(words)?.[1]
-  if (told === undefined || dead) return 'unknown'
-  return told === 'active' ? 'active' : 'standby'
+  const given = /watchdog (active|standby|released)/.exec(words)?.[1]
+  if (given === undefined || dead) return 'unknown'
+  return given === 'active' ? 'active' : 'standby'
 }
 
 /** States in which a service is not HA's to run (count_active_services in PVE/HA/Tools.pm). */
@@ -93,7 +93,7 @@ function nodeStates(manager: unknown): Readonly<Record<string, string>> {
 }
 
 /**
- * `node_request` alone is a person's wish (`ha-manager crm-command node-maintenance enable`; pve-ha-manager 3.6 to 5.2,
+ * `node_request` alone is a person's request (`ha-manager crm-command node-maintenance enable`; pve-ha-manager 3.6 to 5.2,
  * PVE/HA/Manager.pm). With `shutdown_policy=migrate` an LRM puts itself into maintenance on every reboot, and the manager
  * says `maintenance` of its node until it is back (PVE/HA/LRM.pm, PVE/HA/NodeStatus.pm).
  */

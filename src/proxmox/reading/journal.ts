@@ -1,3 +1,4 @@
+import { parseJsonObject } from '../../core/json.ts'
 import type { JournalPart } from '../../ports/cluster.ts'
 import { optional, row } from './loose.ts'
 
@@ -24,12 +25,7 @@ export function readJournal(answer: string, droppedBytes: number): JournalPart |
 }
 
 function wholeList(answer: string): readonly string[] | undefined {
-  let data: unknown
-  try {
-    data = row(JSON.parse(answer))?.data
-  } catch {
-    return undefined
-  }
+  const data = parseJsonObject(answer)?.data
   return strings(Array.isArray(data) ? data : row(data)?.data)
 }
 

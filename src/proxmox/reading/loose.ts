@@ -1,3 +1,4 @@
+import { isRecord } from '../../core/json.ts'
 /**
  * Reads what the API gives, loosely: numbers may be strings, booleans are 0, 1, "1" or true, fields come and go with the
  * versions. By hand and not by a schema: a thousand rows are read every few seconds, each field has its own idea of what
@@ -7,13 +8,13 @@ export type Row = Readonly<Record<string, unknown>>
 
 /** Of an object; undefined of anything else. */
 export function row(value: unknown): Row | undefined {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Row) : undefined
+  return isRecord(value) ? value : undefined
 }
 
 /** The objects of a list; undefined where it is none. */
 export function rows(value: unknown): readonly Row[] | undefined {
   if (!Array.isArray(value)) return undefined
-  return value.filter((each): each is Row => row(each) !== undefined)
+  return value.filter(isRecord)
 }
 
 /** `undefined` where it is missing, empty or no number. */

@@ -1,20 +1,20 @@
 import type { NodeStatus } from '../../core/cluster/types.ts'
 import { maybeText, number, row, text } from './loose.ts'
 
-/** `GET /nodes/{node}/status`: load averages are strings; the short name of the kernel is told from 8.0. */
+/** `GET /nodes/{node}/status`: load averages are strings; the short name of the kernel is reported from 8.0. */
 export function readNode(data: unknown): NodeStatus | undefined {
-  const told = row(data)
-  if (told === undefined || told.uptime === undefined) return undefined
-  const memory = row(told.memory)
-  const root = row(told.rootfs)
-  const loads = Array.isArray(told.loadavg) ? told.loadavg : []
+  const given = row(data)
+  if (given === undefined || given.uptime === undefined) return undefined
+  const memory = row(given.memory)
+  const root = row(given.rootfs)
+  const loads = Array.isArray(given.loadavg) ? given.loadavg : []
   return {
-    uptimeS: number(told.uptime),
-    kernel: maybeText(row(told['current-kernel'])?.release) ?? kernelOf(text(told.kversion)),
-    pveVersion: text(told.pveversion),
+    uptimeS: number(given.uptime),
+    kernel: maybeText(row(given['current-kernel'])?.release) ?? kernelOf(text(given.kversion)),
+    pveVersion: text(given.pveversion),
     loads: loads.map(number),
-    cpuRatio: number(told.cpu),
-    cpus: number(row(told.cpuinfo)?.cpus),
+    cpuRatio: number(given.cpu),
+    cpus: number(row(given.cpuinfo)?.cpus),
     memoryBytes: number(memory?.used),
     memoryMaxBytes: number(memory?.total),
     rootUsedBytes: number(root?.used),

@@ -1,10 +1,13 @@
 import { flag, row } from './loose.ts'
 
-/** `GET /access/permissions`: path to privileges; a value of 0 or 1 tells whether it is inherited further, not whether it is had. */
+/**
+ * `GET /access/permissions`: path to privileges; a value of 0 or 1 says whether it is inherited further, not whether it
+ * is had.
+ */
 export function readPermissions(data: unknown): Readonly<Record<string, readonly string[]>> | undefined {
-  const told = row(data)
-  if (told === undefined) return undefined
-  const paths = Object.entries(told).map(
+  const given = row(data)
+  if (given === undefined) return undefined
+  const paths = Object.entries(given).map(
     ([path, privileges]) =>
       [
         path,

@@ -3,19 +3,19 @@ import { maybeText, optional, row } from './loose.ts'
 
 /** `GET /cluster/config/qdevice`: what `corosync-qdevice-tool -s` prints, by its headings. `{}` where there is none. */
 export function readQDevice(data: unknown): QDevice | undefined {
-  const told = row(data)
+  const given = row(data)
   // Perl's empty list and empty hash look alike to whoever forgets a bracket.
-  if (told === undefined) return Array.isArray(data) && data.length === 0 ? NONE : undefined
-  if (Object.keys(told).length === 0) return NONE
-  const state = maybeText(told.State)
-  const poll = maybeText(told['Last poll call'])
+  if (given === undefined) return Array.isArray(data) && data.length === 0 ? NONE : undefined
+  if (Object.keys(given).length === 0) return NONE
+  const state = maybeText(given.State)
+  const poll = maybeText(given['Last poll call'])
   return {
     state: stateOf(state),
-    words: [state ?? 'no state told', ...(poll === undefined ? [] : [`last poll ${poll}`])].join(', '),
-    ...optional('algorithm', maybeText(told.Algorithm)),
-    ...optional('model', maybeText(told.Model)),
-    ...optional('host', maybeText(told['QNetd host'])),
-    ...optional('tieBreaker', maybeText(told['Tie-breaker'])),
+    words: [state ?? 'no state reported', ...(poll === undefined ? [] : [`last poll ${poll}`])].join(', '),
+    ...optional('algorithm', maybeText(given.Algorithm)),
+    ...optional('model', maybeText(given.Model)),
+    ...optional('host', maybeText(given['QNetd host'])),
+    ...optional('tieBreaker', maybeText(given['Tie-breaker'])),
   }
 }
 

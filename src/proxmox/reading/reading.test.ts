@@ -110,7 +110,7 @@ describe('the QDevice', () => {
   test('that does not reach its server has failed, though the cluster says that it is quorate', () => {
     expect(readQDevice({ State: 'Connect failed', Algorithm: 'Fifty-Fifty split' })?.state).toBe('failed')
   })
-  test('of which nothing is told is none', () => {
+  test('of which nothing is reported is none', () => {
     expect(readQDevice({})).toEqual({ state: 'none', words: 'none' })
   })
   test('of another state is not known', () => {
@@ -349,7 +349,7 @@ describe('a journal', () => {
     )
   })
 
-  test('of which most was left out is told as truncated', () => {
+  test('of which most was left out is reported as truncated', () => {
     const answer = JSON.stringify({ data: [start, 'one', 'two', end] })
     expect(readJournal(answer.slice(10), 10)).toEqual({
       lines: ['one', 'two'],

@@ -54,8 +54,8 @@ describe('the log of a backup job', () => {
       { guests: { 999: { ok: false, why: "unable to find VM '999'" } } },
     ],
     ['that is no longer there', ['unable to open file - No such file or directory'], { guests: {} }],
-  ])('%s', (_, lines, told) => {
-    expect(readTaskLog(lines, true)).toMatchObject({ whole: true, ...told })
+  ])('%s', (_, lines, expected) => {
+    expect(readTaskLog(lines, true)).toMatchObject({ whole: true, ...expected })
   })
 
   it('that was not read to its end does not say that the last guest failed', () => {
@@ -66,7 +66,7 @@ describe('the log of a backup job', () => {
   })
 })
 
-it('the start of a node’s guests tells which it started, and which not', () => {
+it('the start of a node’s guests reports which it started, and which not', () => {
   const lines = ['Starting VM 101', 'Starting CT 102', 'Starting VM 101 failed: no such volume', 'TASK OK']
   expect(readTaskLog(lines, true)).toEqual({
     whole: true,

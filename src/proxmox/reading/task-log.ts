@@ -6,21 +6,22 @@ export function readLogLines(data: unknown): readonly string[] | undefined {
   return rows(data)?.map(({ t }) => text(t))
 }
 
-/** Lines that tell something of guests or of the end: a backup also writes one for each percent. */
-const TELLING =
+/** Lines about guests or about the end: a backup also writes one for each percent. */
+const RELEVANT =
   /^(?:INFO: (?:(?:Starting|Finished) Backup of VM \d|starting new backup job|skip external VMs)|ERROR: |TASK |Starting (?:VM|CT) \d)/
 
-export function isTelling(line: string): boolean {
-  return TELLING.test(line)
+export function isRelevant(line: string): boolean {
+  return RELEVANT.test(line)
 }
 
 type Outcomes = Record<string, TaskLog['guests'][string]>
 
 /**
- * What a log tells of guests. A backup job (pve-manager, PVE/VZDump.pm, the same from 7.4 to 9.2) begins with its command,
- * then has `INFO: Starting Backup of VM 100 (qemu)` and `INFO: Finished Backup of VM 100 (00:00:20)` or `ERROR: Backup of
- * VM 100 failed - ...` for each guest, the last one without a start where it cannot even begin. The start of a node's
- * guests (PVE/API2/Nodes.pm, startall) has `Starting VM 100`, `Starting CT 101`, and `Starting VM 100 failed: ...` later.
+ * What a log reports of guests. A backup job (pve-manager, PVE/VZDump.pm, the same from 7.4 to 9.2) begins with its
+ * command, then has `INFO: Starting Backup of VM 100 (qemu)` and `INFO: Finished Backup of VM 100 (00:00:20)` or
+ * `ERROR: Backup of VM 100 failed - ...` for each guest, the last one without a start where it cannot even begin. The
+ * start of a node's guests (PVE/API2/Nodes.pm, startall) has `Starting VM 100`, `Starting CT 101`, and `Starting VM 100
+ * failed: ...` later.
  */
 export function readTaskLog(lines: readonly string[], whole: boolean): TaskLog {
   const guests: Outcomes = {}

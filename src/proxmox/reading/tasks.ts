@@ -1,7 +1,7 @@
 import type { Task } from '../../core/cluster/types.ts'
 import { maybeNumber, maybeText, number, optional, rows, text } from './loose.ts'
 
-/** `GET /cluster/tasks`: what each node told of its newest tasks, those that run included. */
+/** `GET /cluster/tasks`: what each node reported of its newest tasks, those that run included. */
 export function readTasks(data: unknown): readonly Task[] | undefined {
   return rows(data)?.flatMap((row) => {
     const upid = maybeText(row.upid)

@@ -11,7 +11,10 @@ export function readPending(data: unknown): Updates['pending'] | undefined {
   })
 }
 
-/** `GET /nodes/{node}/apt/versions`: the kernel that runs is told beside `proxmox-ve`, or whatever else is its package. */
+/**
+ * `GET /nodes/{node}/apt/versions`: the kernel that runs is reported beside `proxmox-ve`, or whatever else is its
+ * package.
+ */
 export function readKernels(data: unknown): Pick<Updates, 'runningKernel' | 'newestKernel'> | undefined {
   const packages = rows(data)
   if (packages === undefined) return undefined

@@ -28,7 +28,7 @@ export function fakeEndpoint(name: string, clock: Clock, script: Script, timeout
       const answer = fake.script(asked) ?? { status: 501, reason: 'Unknown method' }
       if (answer.after !== undefined) {
         await clock.sleep(timeoutMs, closing.signal)
-        return no(clock, closing.signal.aborted ? 'aborted' : 'timeout', 'gave no whole answer')
+        return no(clock, closing.signal.aborted ? 'aborted' : 'timeout', 'sent no complete reply')
       }
       if (answer.hangUp === true) return no(clock, 'unreachable', 'cannot be reached (ECONNREFUSED)')
       const text = answer.body ?? JSON.stringify({ data: answer.data })

@@ -5,7 +5,7 @@ type Row = Record<string, unknown>
 
 /**
  * Answers as the node of this name of the recorded cluster (lab: pve1, pve2, pve3) would; what was recorded at pve1 is
- * told by the others in their name.
+ * reported by the others in their name.
  */
 export function pveNode(node: string, changes: (asked: Asked) => Answer | undefined = () => undefined) {
   return (asked: Asked): Answer | undefined => changes(asked) ?? plain(node, asked)

@@ -33,7 +33,7 @@ export type Answer = {
 /** `undefined`: as pveproxy answers what it does not know. */
 export type Script = (asked: Asked) => Answer | undefined
 
-/** A server that answers as told, and notes where a request is not as the schema of the API wants it. */
+/** A server that answers by script, and notes where a request is not as the schema of the API wants it. */
 export class PveServer {
   readonly asked: Asked[] = []
   readonly violations: string[] = []
@@ -92,7 +92,7 @@ export class PveServer {
     for await (const chunk of request) chunks.push(chunk)
     const form = Buffer.concat(chunks).toString()
     const [target = '', query = ''] = (request.url ?? '').split('?')
-    const raw = request.method === 'POST' ? form : query
+    const raw = request.method !== 'GET' ? form : query
     if (/[; ]|=[^&]*=/.test(raw)) this.violations.push(`${raw} is not percent-encoded`)
     const asked: Asked = {
       method: request.method ?? '',

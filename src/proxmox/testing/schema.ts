@@ -58,8 +58,8 @@ function template(path: string): { readonly path: string; readonly values: Recor
 function complaints(property: Property, value: string): string[] {
   const wrong: string[] = []
   const { type, minimum, maximum, maxLength, pattern, format } = property
-  if (type === 'integer' && !/^-?\d+$/.test(value)) wrong.push('is no integer')
-  if (type === 'boolean' && !/^[01]$/.test(value)) wrong.push('is no boolean')
+  if (type === 'integer' && !/^-?\d+$/.test(value)) wrong.push('is not an integer')
+  if (type === 'boolean' && !/^[01]$/.test(value)) wrong.push('is not a boolean')
   if (minimum !== undefined && Number(value) < minimum) wrong.push(`is below ${minimum}`)
   if (maximum !== undefined && Number(value) > maximum) wrong.push(`is above ${maximum}`)
   if (maxLength !== undefined && value.length > maxLength) wrong.push(`is longer than ${maxLength}`)
@@ -69,6 +69,6 @@ function complaints(property: Property, value: string): string[] {
     wrong.push('does not match the pattern')
   }
   const form = format === undefined ? undefined : FORMATS[format]
-  if (form?.test(value) === false) wrong.push(`is no ${format}`)
+  if (form?.test(value) === false) wrong.push(`is not a ${format}`)
   return wrong
 }

@@ -85,10 +85,10 @@ export function begin({ hosts, guests, faults, ...spec }: Site, core?: Core): Po
     const on = named[each.host % named.length]?.name ?? 'pve1'
     return { ...each, id: `qemu/${100 + index}`, host: on, ...(order === undefined ? {} : { order }) }
   })
-  // Enough for a shutdown in order, guests that ignore it and lost errands included.
+  // Enough for a shutdown in order, guests that ignore it and lost actions included.
   const world = { ...spec, hosts: named, guests: running, batteryS: 4_800 }
-  // Scattered, so that no errand falls every time.
-  const fault = (_errand: unknown, number: number) =>
+  // Scattered, so that no action falls every time.
+  const fault = (_action: unknown, number: number) =>
     scatter(number) % 3 === 0 ? (faults[number % faults.length] ?? 'none') : 'none'
   const night = new PowerNight({ world, fault, ...(core === undefined ? {} : { core }) })
   night.run(300)

@@ -3,7 +3,7 @@ import type { Snapshot, State } from '../../../src/core/state/types.ts'
 import type { Ask, PowerOutage } from '../../../src/core/ups/types.ts'
 import type { PowerWorld } from './power-world.ts'
 
-/** What is wrong with an errand at the moment it leaves; `durable` is what a restart would find. */
+/** What is wrong with an action at the moment it leaves; `durable` is what a restart would find. */
 export function judgeAction(
   action: PlanAction,
   state: State,
@@ -23,7 +23,7 @@ export function judgeAction(
     case 'wake':
     case 'start-guest':
     case 'arm-ha':
-      return isReturning ? undefined : `${action.do} before mains was back for good`
+      return isReturning ? undefined : `${action.do} before mains was stable`
     default:
       return undefined
   }
@@ -36,7 +36,7 @@ function judgeShutdown(
   world: PowerWorld,
 ): string | undefined {
   const part = outage.hosts[action.host]
-  if (part === undefined) return `${action.host} is no part of the plan`
+  if (part === undefined) return `${action.host} is not part of the plan`
   if (outage.stages[part.stage]?.committedAt === undefined) return `${action.host} went before its stage was committed`
   if (outage.phase === 'returning') return `${action.host} was shut down during the return`
   const isHurry = outage.urgent !== undefined

@@ -12,13 +12,15 @@ const locked = (lock: string, more: object = {}) => ({
 
 about('a guest that is locked', () => {
   for (const lock of ['backup', 'snapshot', 'migrate', 'rollback', 'clone']) {
-    story(`for ${lock} holds up nobody, and why is told`, () => {
+    story(`for ${lock} holds up nobody, and the reason is reported`, () => {
       const site = night({ world: locked(lock) })
       site.world.mains(false)
       expect(site.until(() => site.has('power-stage-begun'), 12 * MINUTE)).toBe(true)
       site.run(2 * MINUTE)
       expect(['qemu/100', 'qemu/101'].map((id) => site.world.guests[id]?.running)).toEqual([false, false])
-      expect(site.told.find(({ code }) => code === 'power-guest-held-up')?.sentence).toContain(`it is locked (${lock})`)
+      expect(site.events.find(({ code }) => code === 'power-guest-held-up')?.sentence).toContain(
+        `it is locked (${lock})`,
+      )
       site.run(6 * MINUTE)
       expect(site.has('power-node-off', 'pve2')).toBe(true)
       const guest = site.world.guests['qemu/102']
@@ -35,7 +37,7 @@ about('a guest that is locked', () => {
     const guest = site.world.guests['qemu/102']
     if (guest !== undefined) guest.lock = undefined
     site.run(3 * MINUTE)
-    expect(site.told.filter(({ code }) => code === 'power-guest-stopped')).toHaveLength(3)
+    expect(site.events.filter(({ code }) => code === 'power-guest-stopped')).toHaveLength(3)
     expect(site.has('power-guest-left')).toBe(false)
     comesBack(site)
   })
@@ -52,7 +54,7 @@ about('a guest that is locked', () => {
     comesBack(site)
   })
 
-  story('by a backup that ended with its node keeps no other guest down, and why is told', () => {
+  story('by a backup that ended with its node keeps no other guest down, and the reason is reported', () => {
     const guests = [
       { id: 'qemu/101', host: 'pve2', order: 2, onboot: false },
       { id: 'qemu/102', host: 'pve2', order: 1, lock: 'backup' },
@@ -64,7 +66,7 @@ about('a guest that is locked', () => {
     expect(site.until(() => site.world.guests['qemu/101']?.running === true, 40 * MINUTE)).toBe(true)
     expect(site.has('power-guest-not-back')).toBe(false)
     expect(site.until(() => site.outage() === undefined, 180 * MINUTE)).toBe(true)
-    expect(site.told.find(({ code }) => code === 'power-guest-not-back')?.sentence).toContain('qm unlock 102')
+    expect(site.events.find(({ code }) => code === 'power-guest-not-back')?.sentence).toContain('qm unlock 102')
   })
 })
 
@@ -92,7 +94,7 @@ about('a guest that refuses ACPI', () => {
     site.world.mains(false)
     site.run(16 * MINUTE)
     expect(site.has('power-node-off', 'pve2')).toBe(true)
-    const stopped = site.told.flatMap(({ code, sentence }) => (code === 'power-guest-stopped' ? [sentence] : []))
+    const stopped = site.events.flatMap(({ code, sentence }) => (code === 'power-guest-stopped' ? [sentence] : []))
     expect(stopped.map((sentence) => sentence.split(' ')[0])).toEqual(['vm101', 'vm100'])
     const guest = site.world.guests['qemu/102']
     if (guest !== undefined) guest.lock = undefined

@@ -20,7 +20,7 @@ export function trouble(night: PowerNight): readonly string[] {
     ...[...world.cephFlags].map((flag) => `Ceph still has ${flag}`),
     ...(night.outage() === undefined ? [] : ['the failure is not over']),
     ...Object.values(night.state.claims).flatMap(({ purpose, target }) =>
-      purpose === 'ups' ? [`a claim on ${target} is left`] : [],
+      purpose === 'ups' ? [`a request for ${target} is left`] : [],
     ),
   ]
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Core } from '../core.ts'
 import { mutate } from '../mutate.ts'
 import { POWER_MUTANTS } from './mutants.ts'
-import { STORIES, type Story, tellUnder } from './stories.ts'
+import { runUnder, STORIES, type Story } from './stories.ts'
 
 /** The story that tells the mutant from the real core, the likely ones first. */
 function killerOf(core: Core, first = ''): string | undefined {
@@ -13,7 +13,7 @@ function killerOf(core: Core, first = ''): string | undefined {
 
 function notices(core: Core, story: Story): boolean {
   try {
-    tellUnder(core, story)
+    runUnder(core, story)
     return false
   } catch {
     return true

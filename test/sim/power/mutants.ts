@@ -1,45 +1,61 @@
 import { edit, type Mutant } from '../mutant.ts'
 
-/** Mistakes in the plan for power failures, each of which a story must notice. `first`: the beginning of its name. */
+/** Bugs in the plan for power failures, each of which a story must notice. `first`: the beginning of its name. */
 export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a latched FSD is obeyed',
-    edits: edit('ups/units.ts', "return seenToCome || onBatteryAllAlong ? 'ordered' : 'latched'", "return 'ordered'"),
+    edits: edit(
+      'ups/battery/units.ts',
+      "return seenToCome || onBatteryAllAlong ? 'ordered' : 'latched'",
+      "return 'ordered'",
+    ),
     first: 'a forced shutdown that was there before',
   },
   {
     name: 'a live FSD is not obeyed',
-    edits: edit('ups/hurry.ts', "state.upsUnits[unit]?.fsd === 'ordered'\n  const", 'false\n  const'),
+    edits: edit('ups/battery/runtime.ts', "state.upsUnits[unit]?.fsd === 'ordered'\n  const", 'false\n  const'),
     first: 'a forced shutdown that comes',
   },
   {
     name: 'an order outlives the boot of our own machine',
-    edits: edit('ups/battery.ts', 'if (row.heardAt.bootId !== now.bootId) return false', 'if (false) return false'),
+    edits: edit(
+      'ups/battery/runtime.ts',
+      'if (row.heardAt.bootId !== now.bootId) return false',
+      'if (false) return false',
+    ),
     first: 'a UPS that is not heard yet',
   },
   {
-    name: 'a silent UPS counts as mains',
-    edits: edit('ups/supply.ts', "return silentMs <= emptyAfterMs(row) ? 'battery' : 'unknown'", "return 'mains'"),
-    first: 'a UPS that falls silent on battery',
+    name: 'a UPS that is not responding counts as mains',
+    edits: edit(
+      'ups/battery/supply.ts',
+      "return noReplyMs <= emptyAfterMs(row) ? 'battery' : 'unknown'",
+      "return 'mains'",
+    ),
+    first: 'a UPS that stops responding on battery',
   },
   {
-    name: 'a silent battery lasts for ever',
-    edits: edit('ups/supply.ts', "return silentMs <= emptyAfterMs(row) ? 'battery' : 'unknown'", "return 'battery'"),
-    first: 'a UPS that falls silent on battery',
+    name: 'the battery of a UPS that is not responding lasts for ever',
+    edits: edit(
+      'ups/battery/supply.ts',
+      "return noReplyMs <= emptyAfterMs(row) ? 'battery' : 'unknown'",
+      "return 'battery'",
+    ),
+    first: 'a UPS that stops responding on battery',
   },
   {
     name: 'a blip is a power failure',
     edits: edit(
-      'ups/begin.ts',
+      'ups/step.ts',
       'if (leftMs <= 0 || row.low) isTime = true',
       'if (leftMs <= policy.debounceMs || row.low) isTime = true',
     ),
     first: 'a short power failure of a few seconds',
   },
   {
-    name: 'moments of mains begin the time anew',
+    name: 'moments of mains reset the time',
     edits: edit(
-      'ups/metering.ts',
+      'ups/battery/load.ts',
       'return { ...rest, onBatteryMs: before.onBatteryMs + elapsedMs(since, now) }',
       'return { ...rest, onBatteryMs: 0 * elapsedMs(since, now) }',
     ),
@@ -48,7 +64,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'the budget is not looked at',
     edits: edit(
-      'ups/due.ts',
+      'ups/timing/due.ts',
       'dueByItself(stage.plan, battery) ?? dueByBudget(question, index, battery)',
       'dueByItself(stage.plan, battery)',
     ),
@@ -57,7 +73,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a node goes on down though mains is back before it was ordered',
     edits: edit(
-      'ups/shutting-down.ts',
+      'ups/hosts/shut-down.ts',
       'return edit.outage.stages[host.stage]?.committedAt !== undefined || isCarried(edit, host)',
       'return true || isCarried(edit, host)',
     ),
@@ -66,7 +82,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a stage that was committed is not finished',
     edits: edit(
-      'ups/shutting-down.ts',
+      'ups/hosts/shut-down.ts',
       'return edit.outage.stages[host.stage]?.committedAt !== undefined || isCarried(edit, host)',
       'return isCarried(edit, host)',
     ),
@@ -74,13 +90,13 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'nodes go while HA is armed',
-    edits: edit('ups/shutting-down.ts', "if (ha === 'wait') return", "if (ha === 'quiet' && false) return"),
+    edits: edit('ups/hosts/shut-down.ts', "if (ha === 'wait') return", "if (ha === 'quiet' && false) return"),
     first: 'HA of two nodes',
   },
   {
     name: 'HA that stays armed defers nothing',
     edits: edit(
-      'ups/shutting-down.ts',
+      'ups/hosts/shut-down.ts',
       "if ((ha === 'refused' || ha === 'holding') && isDeferred(edit, host, ha)) return",
       "if ((ha === 'refused' || ha === 'holding') && false) return",
     ),
@@ -88,17 +104,17 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'HA is never armed again',
-    edits: edit('ups/quieting.ts', 'if (!isOursToArm(cluster) ||', 'if (isOursToArm(cluster) ||'),
+    edits: edit('ups/ha/quieting.ts', 'if (!isOursToArm(cluster) ||', 'if (isOursToArm(cluster) ||'),
     first: 'HA of two nodes',
   },
   {
     name: 'the flags of Ceph stay set',
-    edits: edit('ups/ceph-flags.ts', "if (ceph === 'clear') return true", "if (ceph !== 'setting') return true"),
+    edits: edit('ups/ha/ceph-flags.ts', "if (ceph === 'clear') return true", "if (ceph !== 'setting') return true"),
     first: 'HA and Ceph',
   },
   {
     name: 'Ceph is paused while guests run',
-    edits: edit('ups/ceph-flags.ts', "const FLAG: CephFlag = 'noout'", "const FLAG: CephFlag = 'pause'"),
+    edits: edit('ups/ha/ceph-flags.ts', "const FLAG: CephFlag = 'noout'", "const FLAG: CephFlag = 'pause'"),
     first: 'Ceph goes on',
   },
   {
@@ -108,7 +124,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the flag of a person is taken off',
-    edits: edit('ups/ceph-flags.ts', 'site.cephFlags?.includes(FLAG) === true', 'site.cephFlags === undefined'),
+    edits: edit('ups/ha/ceph-flags.ts', 'site.cephFlags?.includes(FLAG) === true', 'site.cephFlags === undefined'),
     first: 'Ceph keeps the flag',
   },
   {
@@ -127,18 +143,18 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a locked guest holds up those after it',
-    edits: edit('ups/stop-guests.ts', " && now(guest)?.heldUp !== 'stop'", ''),
+    edits: edit('ups/guests/stop.ts', " && now(guest)?.heldUp !== 'stop'", ''),
     first: 'a guest that is locked',
   },
   {
     name: 'a locked guest keeps those after it down',
-    edits: edit('ups/start-guests.ts', " && edit.outage.guests[key]?.heldUp !== 'start'", ''),
+    edits: edit('ups/guests/start.ts', " && edit.outage.guests[key]?.heldUp !== 'start'", ''),
     first: 'a guest that is locked by a backup',
   },
   {
     name: 'an order that was taken counts as off',
     edits: edit(
-      'ups/shutting-down.ts',
+      'ups/hosts/shut-down.ts',
       'if (isVerifiedOff(edit.state, host.host, edit.now)) return noteOff(edit, host)\n  const from',
       'if (host.ask.taken) return noteOff(edit, host)\n  const from',
     ),
@@ -147,7 +163,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'silence alone is off, whatever the cluster says',
     edits: edit(
-      'ups/host-life.ts',
+      'ups/hosts/signs-of-life.ts',
       '  if (isMember(state, host, now) || isRebooting(state, host, now)) return false\n',
       '',
     ),
@@ -156,7 +172,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'nobody orders by SSH',
     edits: edit(
-      'ups/shutting-down.ts',
+      'ups/hosts/shut-down.ts',
       "ways[Math.floor(ask.attempts / TRIES_BY_WAY) % ways.length] ?? 'api'",
       "'api'",
     ),
@@ -164,18 +180,18 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'our own host goes with its stage',
-    edits: edit('ups/host-step.ts', '?.runsHere === true', '?.runsHere === undefined'),
+    edits: edit('ups/hosts/progress.ts', '?.runsHere === true', '?.runsHere === undefined'),
     first: 'what goes wrong our own host',
   },
   {
     name: 'in a hurry nodes go in no order',
-    edits: edit('ups/shutting-down.ts', 'return (isFirst && (', 'return ((isFirst || true) && ('),
+    edits: edit('ups/hosts/shut-down.ts', 'return (isFirst && (', 'return ((isFirst || true) && ('),
     first: 'a forced shutdown that comes',
   },
   {
     name: 'shed guests stay down',
     edits: edit(
-      'ups/start-guests.ts',
+      'ups/guests/start.ts',
       "return part?.step === 'running' ? edit.outage.returningAt : undefined",
       'return undefined',
     ),
@@ -202,7 +218,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'hosts are started on an empty battery',
     edits: edit(
-      'ups/bring-back.ts',
+      'ups/hosts/bring-back.ts',
       'charge >= policy.returnChargePercent',
       'charge >= 0 * policy.returnChargePercent',
     ),
@@ -212,14 +228,14 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'recovery does not know of the plan',
     edits: [
       ...edit('recovery/guards/orders.ts', 'if (state.policy.ups === undefined) return undefined', 'return undefined'),
-      ...edit('ups/leases.ts', "['recovery', 'update', 'maintenance']", '[]'),
+      ...edit('ups/hosts/leases.ts', "['recovery', 'update', 'maintenance']", '[]'),
     ],
     first: 'what goes wrong a dead host',
   },
   {
     name: 'in dry-run the plan acts',
     edits: edit(
-      'ups/begin.ts',
+      'ups/step.ts',
       "dryRun: state.policy.mode === 'dry-run'",
       "dryRun: state.policy.mode === 'never' as string",
     ),
@@ -230,11 +246,11 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     edits: [
       ...edit(
         'power/arbiter.ts',
-        "claim.purpose === 'recovery' || claim.purpose === 'ups'",
-        "claim.purpose === 'recovery'",
+        "request.purpose === 'recovery' || request.purpose === 'ups'",
+        "request.purpose === 'recovery'",
       ),
       // A host that seemed dead when the cycle was planned is looked at, whoever asked for it.
-      ...edit('power/arbiter.ts', ' || seemsDead(draft, claim.target))', ')'),
+      ...edit('power/arbiter.ts', ' || seemsDead(draft, request.target))', ')'),
       ...edit('recovery/guards/life.ts', "purposes: ['recovery', 'ups']", "purposes: ['recovery']"),
       ...edit('recovery/guards/power.ts', "purposes: ['ups'], check: mayBoot", 'purposes: [], check: mayBoot'),
     ],
@@ -242,23 +258,23 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'what runs is not remembered before quorum goes',
-    edits: edit('ups/shutting-down.ts', '  rememberGuests(edit, host.cluster)\n', ''),
-    first: 'what ran on a node that is left without quorum',
+    edits: edit('ups/hosts/shut-down.ts', '  rememberGuests(edit, host.cluster)\n', ''),
+    first: 'what goes wrong what ran on a node that is left without quorum',
   },
   {
     name: 'who waits for an outlet is late',
-    edits: edit('ups/bring-back.ts', '  if (!isNoted) edit.setHost(host, { wayAt: edit.now })\n', ''),
-    first: 'hosts that start by their outlet wait',
+    edits: edit('ups/hosts/bring-back.ts', '  if (!isNoted) edit.setHost(host, { wayAt: edit.now })\n', ''),
+    first: 'what goes wrong hosts that start by their outlet wait',
   },
   {
     name: 'all are switched on at once',
-    edits: edit('ups/switching-on.ts', 'if (waitMs > 0) return waitMs', ''),
+    edits: edit('ups/hosts/switching-on.ts', 'if (waitMs > 0) return waitMs', ''),
     first: 'the way back by the network',
   },
   {
     name: 'a packet that is sent again minds nobody',
     edits: edit(
-      'ups/bring-back.ts',
+      'ups/hosts/bring-back.ts',
       'const waitMs = untilSwitchedOnMs(edit, host)',
       'const waitMs = host.ask.attempts > 0 ? 0 : untilSwitchedOnMs(edit, host)',
     ),
@@ -266,19 +282,19 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'who boots slowly takes the turn of another',
-    edits: edit('ups/bring-back.ts', '    own.sort((a, b) => a.ask.attempts - b.ask.attempts)\n', ''),
+    edits: edit('ups/hosts/bring-back.ts', '    own.sort((a, b) => a.ask.attempts - b.ask.attempts)\n', ''),
     first: 'the way back gives a turn',
   },
   {
     name: 'a full UPS is loaded further',
-    edits: edit('ups/switching-on.ts', '> FULL_PERCENT ? LOOK_AGAIN_MS : 0', '> FULL_PERCENT ? 0 : 0'),
+    edits: edit('ups/hosts/switching-on.ts', '> FULL_PERCENT ? LOOK_AGAIN_MS : 0', '> FULL_PERCENT ? 0 : 0'),
     first: 'the way back on a UPS',
   },
   {
     name: 'to start what is off waits as long as another cut',
     edits: [
       ...edit('recovery/guards/power.ts', "if (isStart || purpose === 'operator'", "if (purpose === 'operator'"),
-      ...edit('ups/switching-on.ts', 'isOff || ended === undefined ? 0', 'ended === undefined ? 0'),
+      ...edit('ups/hosts/switching-on.ts', 'isOff || ended === undefined ? 0', 'ended === undefined ? 0'),
     ],
     first: 'the way back by outlets',
   },
@@ -290,14 +306,22 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'hosts are switched on though mains has failed again',
     edits: [
-      ...edit('ups/bring-back.ts', 'return mayStart(edit, host.fed) ? untilCarriedMs', 'return true ? untilCarriedMs'),
+      ...edit(
+        'ups/hosts/bring-back.ts',
+        'return mayStart(edit, host.fed) ? untilCarriedMs',
+        'return true ? untilCarriedMs',
+      ),
       ...edit('recovery/guards/orders.ts', "purposes: ['ups'], check: drainsAgain", 'purposes: [], check: drainsAgain'),
     ],
     first: 'the way back on which mains',
   },
   {
     name: 'the firmware has no time to boot before a blind cut',
-    edits: edit('ups/bring-back.ts', 'if (next !== undefined && isSeenOff) return', 'if (next !== undefined) return'),
+    edits: edit(
+      'ups/hosts/bring-back.ts',
+      'if (next !== undefined && isSeenOff) return',
+      'if (next !== undefined) return',
+    ),
     first: 'the way back waits for a boot',
   },
 ]

@@ -13,7 +13,7 @@ about('a long power failure', () => {
       expect(site.when('power-node-off', 'pve3')).toBeLessThan(site.when('power-node-shutting-down', 'pve1'))
       comesBack(site)
       expect(site.when('power-node-back', 'pve1')).toBeLessThanOrEqual(site.when('power-node-starting', 'pve2'))
-      expect(site.told.filter(({ code }) => code === 'power-outage-over')).toHaveLength(1)
+      expect(site.events.filter(({ code }) => code === 'power-outage-over')).toHaveLength(1)
       expect(site.has('recovery-held')).toBe(false)
     },
   )
@@ -106,8 +106,8 @@ about('a short power failure', () => {
       site.world.mains(true)
       site.run(40)
     }
-    expect(site.told.filter(({ code }) => code === 'power-outage-begun')).toHaveLength(1)
-    // The moments of mains do not begin its five minutes anew.
+    expect(site.events.filter(({ code }) => code === 'power-outage-begun')).toHaveLength(1)
+    // The moments of mains do not reset its five minutes.
     expect(site.has('power-stage-begun')).toBe(true)
     comesBack(site)
   })
@@ -123,7 +123,7 @@ about('a short power failure', () => {
     expect(site.has('power-relapsed')).toBe(true)
     expect(site.world.hosts.pve1?.state).toBe('off')
     comesBack(site)
-    expect(site.told.filter(({ code }) => code === 'power-outage-begun')).toHaveLength(1)
+    expect(site.events.filter(({ code }) => code === 'power-outage-begun')).toHaveLength(1)
   })
 })
 
@@ -170,7 +170,7 @@ about('a forced shutdown', () => {
     expectWhole(site)
   })
 
-  story('that was there before is told, and not obeyed', () => {
+  story('that was there before is reported, and not obeyed', () => {
     const site = begun()
     for (const unit of Object.values(site.world.units)) unit.fsd = true
     site.run(HOUR)

@@ -27,7 +27,7 @@ export type NightOptions = {
   readonly mode?: 'act' | 'dry-run'
   /** 0: no meter tells a host that stands by from one that runs. */
   readonly standbyWatts?: number
-  /** What becomes of an errand: by its number. */
+  /** What becomes of an action: by its number. */
   readonly fault?: (action: PlanAction, number: number) => 'none' | 'lost' | 'unclear' | 'failed'
   /** A mutant in place of the real one. */
   readonly core?: Core
@@ -36,14 +36,14 @@ export type NightOptions = {
 /** The plan for power failures on a small site, second by second of virtual time: the core decides, the world obeys. */
 export class PowerNight {
   readonly world: PowerWorld
-  readonly told: Event[] = []
+  readonly events: Event[] = []
   readonly actions: PlanAction[] = []
   readonly broken: string[] = []
   policy: Policy
   durable: Snapshot = EMPTY_SNAPSHOT
   state: State
   storeOk = true
-  /** Errands fail no more. */
+  /** Actions fail no more. */
   healed = false
   readonly #options: NightOptions
   readonly #core: Core
@@ -52,7 +52,7 @@ export class PowerNight {
   #round = 0
   #wakeAtMs: number | undefined
   #process = 1
-  #later: { atS: number; process: number; event: () => Input }[] = []
+  #later: { atS: number; process: number; input: () => Input }[] = []
   wallJumpMs = 0
   /** Hosts that our probes do not reach, whatever becomes of them. */
   readonly unreached = new Set<string>()
@@ -81,7 +81,7 @@ export class PowerNight {
     }
   }
 
-  /** Another process on the same state; with `reboot` on a machine that has started anew. */
+  /** Another process on the same state; with `reboot` on a machine that has rebooted. */
   restart({ reboot = false } = {}): void {
     this.#process += 1
     if (reboot) {
@@ -112,11 +112,11 @@ export class PowerNight {
   }
 
   has(code: string, host?: string): boolean {
-    return this.told.some((each) => each.code === code && (host === undefined || each.host === host))
+    return this.events.some((each) => each.code === code && (host === undefined || each.host === host))
   }
 
   when(code: string, host?: string): number {
-    const found = this.told.find((each) => each.code === code && (host === undefined || each.host === host))
+    const found = this.events.find((each) => each.code === code && (host === undefined || each.host === host))
     return found === undefined ? Number.NaN : (found.at.wallMs - 1_700_000_000_000) / SECOND
   }
 
@@ -129,7 +129,7 @@ export class PowerNight {
     const decision = this.#core.decide(this.state, input, this.now())
     this.state = this.#core.apply(this.state, decision.changes)
     if (this.storeOk) this.durable = this.#core.snapshotOf(this.state)
-    this.told.push(...decision.events)
+    this.events.push(...decision.events)
     const holding = this.world.holding()
     if (holding.length > 0 && decision.events.some(({ code }) => code === 'power-ha-quiet')) {
       this.broken.push(`HA was called quiet while ${holding.join(', ')} held the watchdog at ${this.world.nowS} s`)
@@ -141,7 +141,7 @@ export class PowerNight {
     if (before.policy !== this.state.policy) this.broken.push('the policy was changed')
   }
 
-  /** The machine that carries us goes down and comes back like any other. */
+  /** The machine that runs the watchdog goes down and comes back like any other. */
   #isAway(): boolean {
     const own = this.#options.runsHere
     if (own === undefined) return false
@@ -157,7 +157,7 @@ export class PowerNight {
     const { nowS } = this.world
     const due = this.#later.filter(({ atS }) => atS <= nowS)
     this.#later = this.#later.filter(({ atS }) => atS > nowS)
-    for (const { process, event: input } of due) {
+    for (const { process, input } of due) {
       const made = input()
       if (process === this.#process) this.deliver(made)
     }
@@ -304,7 +304,7 @@ export class PowerNight {
     if (fault === 'lost' || fault === 'failed') {
       const outcome = fault === 'lost' ? 'unclear' : 'failed'
       return this.#soon(fault === 'lost' ? action.limitMs / SECOND : 2, () =>
-        answer({ outcome, code: fault, sentence: `The errand was ${fault}.` }),
+        answer({ outcome, code: fault, sentence: `The action was ${fault}.` }),
       )
     }
     const { afterS, end } = this.world.carryOut(action)
@@ -329,7 +329,7 @@ export class PowerNight {
   }
 
   #soon(afterS: number, input: () => Input): void {
-    this.#later.push({ atS: this.world.nowS + Math.max(1, Math.round(afterS)), process: this.#process, event: input })
+    this.#later.push({ atS: this.world.nowS + Math.max(1, Math.round(afterS)), process: this.#process, input })
   }
 }
 

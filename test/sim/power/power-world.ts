@@ -51,7 +51,7 @@ export class PowerWorld {
   readonly guests: Record<string, Guest> = {}
   readonly units: Record<string, Unit> = {}
   readonly spec: WorldSpec
-  /** What HA makes of its services: it runs them, was told to ignore each of them, or was disarmed as a whole. */
+  /** What HA makes of its services: it runs them, ignores each of them, or was disarmed as a whole. */
   ha: 'managing' | 'ignoring' | 'disarmed' = 'managing'
   readonly cephFlags = new Set<string>()
   readonly broken: string[] = []
@@ -147,7 +147,7 @@ export class PowerWorld {
     return state === 'up' || (state === 'going-down' && this.nowS - (this.hosts[name]?.sinceS ?? 0) < 5)
   }
 
-  /** Seconds that the errand takes, and what comes of it then. */
+  /** Seconds that the action takes, and what comes of it then. */
   carryOut(action: PlanAction): { readonly afterS: number; readonly end: () => ActionResult } {
     const done: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
     const failed = (sentence: string): ActionResult => ({ outcome: 'failed', code: 'refused', sentence })

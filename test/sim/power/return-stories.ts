@@ -32,8 +32,8 @@ about('the way back', () => {
     expect(Math.max(...NAMES.map((name) => backAfter(site, name)))).toBeLessThan(6)
   })
 
-  for (const [tells, nominalWatts, lateMin] of [['tells', 2_000, 1.5] as const, ['hides', undefined, 2.5] as const]) {
-    story(`keeps hosts apart whose first packets were lost, on a UPS that ${tells} its load`, () => {
+  for (const [verb, nominalWatts, lateMin] of [['reports', 2_000, 1.5] as const, ['hides', undefined, 2.5] as const]) {
+    story(`keeps hosts apart whose first packets were lost, on a UPS that ${verb} its load`, () => {
       const hosts = five.map((host) => ({ ...host, wakes: true }))
       let carriesFromS = 0
       const site = night({
@@ -59,7 +59,7 @@ about('the way back', () => {
     site.world.mains(true)
     expect(site.until(() => site.has('power-node-starting', 'pve1'), HOUR)).toBe(true)
     site.run(10)
-    const downs = () => site.told.filter(({ code }) => code === 'power-node-shutting-down').length
+    const downs = () => site.events.filter(({ code }) => code === 'power-node-shutting-down').length
     const before = downs()
     site.world.mains(false)
     site.run(3 * MINUTE)

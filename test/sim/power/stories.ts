@@ -4,4 +4,4 @@ import './plan-stories.ts'
 import './return-stories.ts'
 import './trouble-stories.ts'
 
-export { STORIES, type Story, tellUnder } from './story.ts'
+export { runUnder, STORIES, type Story } from './story.ts'

@@ -5,12 +5,12 @@ import type { WorldSpec } from './world-spec.ts'
 
 export type Story = { readonly name: string; readonly run: () => void }
 
-/** Every story; each demands what must hold with the core that it is told under. */
+/** Every story; each demands what must hold with the core that it runs under. */
 export const STORIES: Story[] = []
 let core: Core = realCore
 let chapter = ''
 
-export function tellUnder(other: Core, { run }: Story): void {
+export function runUnder(other: Core, { run }: Story): void {
   core = other
   try {
     run()
@@ -96,5 +96,5 @@ export function restartAfter(minutes: number): void {
     site.restart()
   }
   comesBack(site)
-  expect(site.told.filter(({ code }) => code === 'power-outage-begun')).toHaveLength(1)
+  expect(site.events.filter(({ code }) => code === 'power-outage-begun')).toHaveLength(1)
 }

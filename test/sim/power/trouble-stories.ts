@@ -16,7 +16,7 @@ about('a UPS', () => {
     comesBack(site)
   })
 
-  story('that falls silent on battery counts as on battery, and never for ever', () => {
+  story('that stops responding on battery counts as on battery, and never for ever', () => {
     const site = night()
     site.world.mains(false)
     site.run(2 * MINUTE)
@@ -58,7 +58,7 @@ about('a UPS', () => {
     comesBack(site)
   })
 
-  story('that falls silent on mains moves nothing', () => {
+  story('that stops responding on mains moves nothing', () => {
     const site = night()
     for (const unit of Object.values(site.world.units)) unit.heard = false
     site.run(HOUR)
@@ -86,7 +86,7 @@ about('a UPS', () => {
 })
 
 about('what goes wrong', () => {
-  story('a node that hangs while it shuts down is told, holds up nobody, and is cycled in the end', () => {
+  story('a node that hangs while it shuts down is reported, holds up nobody, and is cycled in the end', () => {
     const hosts = three.hosts.map((host) => (host.name === 'pve3' ? { ...host, hangs: true } : host))
     const site = night({ world: { ...three, hosts } })
     site.world.mains(false)
@@ -128,7 +128,7 @@ about('what goes wrong', () => {
     comesBack(site)
   })
 
-  story('a node that tells its uptime is not off, though no probe reaches it', () => {
+  story('a node that reports its uptime is not off, though no probe reaches it', () => {
     const site = cutOff()
     const boots = () => ({ pve3: { at: site.now(), readAt: site.now() } })
     site.peersSay = () => ({ members: ['pve1', 'pve2'], boots: boots() })
@@ -162,9 +162,9 @@ about('what goes wrong', () => {
     comesBack(site)
   })
 
-  story('errands that are lost, unclear or refused are asked again', () => {
+  story('actions that are lost, unclear or refused are asked again', () => {
     const faults = ['lost', 'none', 'unclear', 'failed', 'none'] as const
-    const site = night({ world: { ...three, ceph: true }, fault: (_errand, number) => faults[number % 5] ?? 'none' })
+    const site = night({ world: { ...three, ceph: true }, fault: (_action, number) => faults[number % 5] ?? 'none' })
     site.world.mains(false)
     site.run(40 * MINUTE)
     comesBack(site, 6 * HOUR)
@@ -206,7 +206,7 @@ about('what goes wrong', () => {
     comesBack(site)
   })
 
-  story('what ran on a node that is left without quorum runs again, though nobody could tell any more', () => {
+  story('what ran on a node that is left without quorum runs again, though nobody knew of it any more', () => {
     const guests = [
       { id: 'qemu/100', host: 'pve1', onboot: false },
       { id: 'qemu/101', host: 'pve2' },
@@ -214,8 +214,8 @@ about('what goes wrong', () => {
     const site = night({ world: { ...three, guests } })
     site.world.mains(false)
     site.run(30 * MINUTE)
-    expect(site.told.find(({ code, host }) => code === 'power-node-shutting-down' && host === 'pve1')?.sentence).toBe(
-      'pve1 is shut down, and vm100 with it.',
+    expect(site.events.find(({ code, host }) => code === 'power-node-shutting-down' && host === 'pve1')?.sentence).toBe(
+      'pve1 is shutting down, and vm100 with it.',
     )
     comesBack(site)
   })
@@ -231,11 +231,11 @@ about('what goes wrong', () => {
     expect(site.has('power-node-not-back')).toBe(false)
   })
 
-  story('dry-run tells what it would do, and does nothing', () => {
+  story('dry-run reports what it would do, and does nothing', () => {
     const site = night({ mode: 'dry-run' })
     site.world.mains(false)
     site.run(30 * MINUTE)
-    expect(site.told.filter(({ code }) => code === 'power-stage-would-begin')).toHaveLength(2)
+    expect(site.events.filter(({ code }) => code === 'power-stage-would-begin')).toHaveLength(2)
     expect(site.actions).toEqual([])
     comesBack(site)
   })

@@ -34,7 +34,7 @@ export type WorldSpec = {
   readonly guests?: readonly GuestSpec[]
   /** Seconds that the battery lasts at full load; by unit. */
   readonly batteryS?: number
-  /** What each UPS can carry; missing where it does not tell its load. */
+  /** What each UPS can carry; missing where it does not report its load. */
   readonly nominalWatts?: number
   readonly qdevice?: boolean
   readonly haWay?: 'disarm' | 'ignore' | 'none'

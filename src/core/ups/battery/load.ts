@@ -45,7 +45,7 @@ export function loadsOf(state: State, policy: UpsPolicy, unit: string): UnitLoad
   return { unit, watts, hosts, restRatio: Math.max(0, 1 - taken) }
 }
 
-/** What a UPS carries now, in percent of what it can; undefined where it does not tell, or is not heard. */
+/** What a UPS carries now, in percent of what it can; undefined where it does not say, or is not heard. */
 export function loadPercentOf(state: State, policy: UpsPolicy, name: string, now: At): number | undefined {
   const unit = unitOf(policy, name)
   const heard = state.upsNow[name]?.heard
@@ -55,7 +55,7 @@ export function loadPercentOf(state: State, policy: UpsPolicy, name: string, now
   return watts === undefined || nominalWatts === undefined ? undefined : (watts / nominalWatts) * 100
 }
 
-/** What a host takes of what its UPS can carry, in percent; of several the most. Undefined where none tells its load. */
+/** What a host takes of what its UPS can carry, in percent; of several the most. Undefined where none reports its load. */
 export function takenPercentOf(state: State, policy: UpsPolicy, { host, units }: FedHost, now: At): number | undefined {
   const parts = units.flatMap((unit) => {
     const load = loadPercentOf(state, policy, unit, now)
@@ -120,8 +120,8 @@ function drain(edit: OutageEdit, unit: string, before: OutageUnit | undefined): 
     ...before,
     wattMs: before.wattMs + (heard?.watts ?? 0) * passedMs,
     meteredAt: now,
-    ...(lowestChargePercent === undefined ? {} : { lowestChargePercent }),
-    ...(lowestRuntimeMs === undefined ? {} : { lowestRuntimeMs }),
+    lowestChargePercent,
+    lowestRuntimeMs,
   }
 }
 

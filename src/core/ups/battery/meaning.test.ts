@@ -19,7 +19,7 @@ const FULL = { is: 'OL', chargePercent: 100 }
 
 /** pve1 on two UPSes, and each second what they say: the whole core decides. */
 class Site {
-  readonly told: Event[] = []
+  readonly events: Event[] = []
   readonly units: Record<string, Words> = { left: FULL, right: FULL }
   state: State
   #nowS = 0
@@ -50,14 +50,14 @@ class Site {
             : { ...base, hearing: 'heard', status: is.split(' ') }
         const decision = decide(this.state, { kind: 'ups-read', readings: [reading] }, this.now)
         this.state = apply(this.state, decision.changes)
-        this.told.push(...decision.events)
+        this.events.push(...decision.events)
       }
     }
     return this
   }
 
   get codes(): readonly string[] {
-    return this.told.map(({ code }) => code)
+    return this.events.map(({ code }) => code)
   }
 
   supply(name: string): string {
@@ -73,7 +73,7 @@ describe('a host that lives on either of two UPSes', () => {
   test.each<[string, Words]>([
     ['is off', { is: 'OFF' }],
     ['is low as well', LOW],
-    ['is silent', undefined],
+    ['is not responding', undefined],
     ['says nothing of use', { is: 'CHRG' }],
   ])('goes down when one %s and the other is low', (_how, left) => {
     const site = new Site().says({}, 10).says(both(OUT), 40).says({ left }, 20)
@@ -84,7 +84,7 @@ describe('a host that lives on either of two UPSes', () => {
 
   test.each<[string, Words]>([
     ['was never heard', undefined],
-    ['was on mains and fell silent', FULL],
+    ['was on mains and stopped responding', FULL],
     ['says OFF beside its OL', { is: 'OL OFF' }],
   ])('is not carried by one that %s', (_how, left) => {
     const site = new Site().says({ left }, 10)
@@ -172,7 +172,7 @@ describe('OL DISCHRG', () => {
   test('is battery where its input has lost its voltage', () => {
     const site = new Site().says({ left: { ...FULL, inputVolts: 230 } }, 5)
     expect(site.says({ left: { ...said, inputVolts: 0 } }, 1).supply('left')).toBe('battery')
-    // One that has never told a voltage has no such sensor.
+    // One that has never reported a voltage has no such sensor.
     expect(new Site().says({ left: { ...said, inputVolts: 0 } }, 60).supply('left')).toBe('mains')
   })
 
@@ -196,10 +196,10 @@ describe('what holds recovery', () => {
     },
   )
 
-  test.each(['CHRG', 'LB', 'SOMETHING-NEW'])('is one that says only %s, and that is told', (is) => {
+  test.each(['CHRG', 'LB', 'SOMETHING-NEW'])('is one that says only %s, and that is reported', (is) => {
     expect(held(is)).toEqual(['left'])
-    const { told } = new Site().says({ left: { is } }, 30)
-    expect(told.find(({ code }) => code === 'ups-silent')?.sentence).toContain(`Its status is ${is}`)
+    const { events } = new Site().says({ left: { is } }, 30)
+    expect(events.find(({ code }) => code === 'ups-silent')?.sentence).toContain(`Its status is ${is}`)
   })
 
   test('is one that went from battery to OFF: its hosts are the plan’s', () => {
@@ -207,32 +207,32 @@ describe('what holds recovery', () => {
     expect(site.supply('left')).toBe('battery')
   })
 
-  describe('a UPS that fell silent on battery, for its upsd runs on the dead host,', () => {
+  describe('a UPS that stopped responding on battery, for its upsd runs on the dead host,', () => {
     const RUNTIME_MS = 15 * MINUTE * SECOND
-    const silent = (right: Words, seconds: number) =>
+    const unresponsive = (right: Words, seconds: number) =>
       new Site().says({ left: { ...OUT, runtimeMs: RUNTIME_MS }, right }, 10).says({ left: undefined, right }, seconds)
     const waitedFor = ({ state, now }: Site) => unknownUnits(state, now)
 
-    test('holds it no longer than its battery lasts where another UPS is on mains, and that is told', () => {
-      const site = silent(FULL, 39 * MINUTE)
+    test('holds it no longer than its battery lasts where another UPS is on mains, and that is reported', () => {
+      const site = unresponsive(FULL, 39 * MINUTE)
       expect(site.supply('left')).toBe('battery')
       site.says({}, 2 * MINUTE)
       expect(site.supply('left')).toBe('unknown')
       expect(waitedFor(site)).toEqual([])
-      const told = site.told.filter(({ code }) => code === 'ups-not-awaited')
-      expect(told.map(({ sentence }) => sentence)).toEqual([
-        'Recovery no longer waits for the word of UPS left: its battery must be empty by now, and UPS right is on mains.',
+      const events = site.events.filter(({ code }) => code === 'ups-not-awaited')
+      expect(events.map(({ sentence }) => sentence)).toEqual([
+        'Recovery no longer waits for UPS left: its battery must be empty by now, and UPS right is on mains.',
       ])
     })
 
-    test('holds it for half an hour more where no other one tells', () => {
-      const site = silent({ is: 'OFF' }, 65 * MINUTE)
+    test('holds it for half an hour more where no other one reports mains', () => {
+      const site = unresponsive({ is: 'OFF' }, 65 * MINUTE)
       expect(waitedFor(site)).toEqual(['left'])
       expect(waitedFor(site.says({}, 10 * MINUTE))).toEqual([])
     })
 
-    test('is waited for anew by a process that has just started, whatever the clock says', () => {
-      const site = silent(FULL, 42 * MINUTE)
+    test('is waited for again by a process that has just started, whatever the clock says', () => {
+      const site = unresponsive(FULL, 42 * MINUTE)
       site.state = { ...site.state, upsNow: {} }
       expect(waitedFor(site.says({}, 9 * MINUTE))).toEqual(['left'])
       expect(waitedFor(site.says({}, 2 * MINUTE))).toEqual([])

@@ -2,7 +2,7 @@ import { type At, elapsedMs } from '../../time.ts'
 import type { Supply, UnitNow, UnitRow } from '../types.ts'
 import type { UpsReading } from './reading.ts'
 
-/** Below this a UPS that tells its input voltage has no mains. */
+/** Below this a UPS that reports its input voltage has no mains. */
 const NO_INPUT_VOLTS = 50
 /** A battery that floats at its full charge loses a percent or two at times, and calls that `DISCHRG`, too. */
 const DRAINED_PERCENT = 5
@@ -16,7 +16,7 @@ const BYPASS_HOLDS_MS = 10 * 60_000
 /** What one look at a UPS means, with only those numbers that can be believed. */
 export type Meaning = {
   readonly reading: UpsReading
-  /** Undefined where its words do not tell what it runs on. */
+  /** Undefined where its flags do not show what it runs on. */
   readonly supply: Supply | undefined
   readonly tells: NonNullable<UnitRow['tells']>
   readonly discharging: UnitNow['discharging']
@@ -34,9 +34,9 @@ export type Meaning = {
  * - `OL DISCHRG` is a floating battery (issue 1970), or a CyberPower UT that runs on it, with an input of 0 V (PR 811).
  * - `ACFAIL` (belkinunv) is the input, whatever else is said.
  */
-export function meaningOf(told: UpsReading, row: UnitRow | undefined, before: UnitNow | undefined): Meaning {
-  const tells = sensors(told, row)
-  const reading = believed(told, tells)
+export function meaningOf(raw: UpsReading, row: UnitRow | undefined, before: UnitNow | undefined): Meaning {
+  const tells = sensors(raw, row)
+  const reading = believed(raw, tells)
   const hasInput = inputOf(reading, tells)
   const discharging = dischargingSince(reading, before)
   const isDraining = hasInput === undefined && drains(reading, row, before, discharging)
@@ -52,12 +52,12 @@ function sensors({ chargePercent = 0, inputVolts = 0 }: UpsReading, row: UnitRow
 
 /**
  * Numbers that cannot be: a charge of 0 from a UPS that has no such sensor, or on battery without `LB`, which comes long
- * before; a runtime of 0, which many drivers tell who cannot reckon one (nutdrv_qx without `runtimecal`).
+ * before; a runtime of 0, which many drivers report that cannot estimate one (nutdrv_qx without `runtimecal`).
  */
-function believed(told: UpsReading, tells: Meaning['tells']): UpsReading {
-  const { chargePercent, runtimeMs, ...rest } = told
-  const isLow = told.status.includes('LB')
-  const isOnBattery = told.status.includes('OB')
+function believed(raw: UpsReading, tells: Meaning['tells']): UpsReading {
+  const { chargePercent, runtimeMs, ...rest } = raw
+  const isLow = raw.status.includes('LB')
+  const isOnBattery = raw.status.includes('OB')
   const isCharge =
     chargePercent !== undefined && (chargePercent > 0 || (isOnBattery ? isLow : tells.includes('charge')))
   const charge = isCharge ? Math.min(100, chargePercent) : undefined
@@ -70,7 +70,7 @@ function believed(told: UpsReading, tells: Meaning['tells']): UpsReading {
   }
 }
 
-/** Whether there is mains at its input; undefined where it does not tell. */
+/** Whether there is mains at its input; undefined where it does not say. */
 function inputOf({ status, inputVolts }: UpsReading, tells: Meaning['tells']): boolean | undefined {
   if (status.includes('ACFAIL')) return false
   return inputVolts === undefined || !tells.includes('volts') ? undefined : inputVolts >= NO_INPUT_VOLTS

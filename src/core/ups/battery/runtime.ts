@@ -36,7 +36,7 @@ function isFirstWordAwaited(state: State, policy: UpsPolicy, name: string, now: 
 }
 
 export type Battery = {
-  /** Time on battery so far; moments of mains in between do not begin it anew. */
+  /** Time on battery so far; moments of mains in between do not reset it. */
   readonly onBatteryMs: number
   readonly chargePercent?: number
   readonly runtimeMs?: number
@@ -54,7 +54,7 @@ export function batteryOf(
   const rows = drainingUnits(state, policy, host, now)
   if (rows.length === 0) return undefined
   const isAll = host.onBatteryWhen === 'all'
-  // What one that is off or silent had left when it last spoke carries nobody while another one drains.
+  // What one that is off or not responding had left when it last spoke carries nobody while another one drains.
   const alive = isAll ? rows.filter(({ unit }) => isAlive(state, policy, unit, now)) : []
   const each = (alive.length === 0 ? rows : alive).map((row) =>
     leftOf(state, unitOf(policy, row.unit), outage, row, now),
@@ -87,7 +87,7 @@ function pick(numbers: readonly (number | undefined)[], best: boolean): number |
   return best ? Math.max(...known) : Math.min(...known)
 }
 
-/** A silent UPS is taken to drain on as it said last. */
+/** A UPS that is not responding is taken to drain on as it said last. */
 function leftOf(
   state: State,
   unit: UnitPolicy | undefined,
@@ -98,13 +98,13 @@ function leftOf(
   const part = outage.units[row.unit]
   const running = part?.since === undefined ? 0 : elapsedMs(part.since, now)
   const heard = state.upsNow[row.unit]?.heard
-  const told = heard ?? { at: row.heardAt, chargePercent: row.chargePercent, runtimeMs: row.runtimeMs }
-  const sinceMs = unit !== undefined && isHeard(state, unit, now) ? 0 : elapsedMs(told.at, now)
-  const runtimeMs = told.runtimeMs === undefined ? undefined : Math.max(0, told.runtimeMs - sinceMs)
+  const last = heard ?? { at: row.heardAt, chargePercent: row.chargePercent, runtimeMs: row.runtimeMs }
+  const sinceMs = unit !== undefined && isHeard(state, unit, now) ? 0 : elapsedMs(last.at, now)
+  const runtimeMs = last.runtimeMs === undefined ? undefined : Math.max(0, last.runtimeMs - sinceMs)
   return {
     unit: row.unit,
     onBatteryMs: (part?.onBatteryMs ?? 0) + running,
-    chargePercent: told.chargePercent,
+    chargePercent: last.chargePercent,
     runtimeMs,
     low: row.low,
   }
@@ -133,7 +133,7 @@ export function hurryOf(
 
 /**
  * A forced shutdown that was seen to come is an order, even with mains present: the primary will cut the UPS. A host that
- * lives on either of several has it once none is left: one that is off, or long silent, carries it no more.
+ * lives on either of several has it once none is left: one that is off, or has long stopped responding, carries it no more.
  */
 export function isOrderedDown(state: State, { units, onBatteryWhen }: FedHost): boolean {
   const isOrdered = (unit: string): boolean => state.upsUnits[unit]?.fsd === 'ordered'

@@ -5,15 +5,15 @@ import type { PowerOutage, Supply, UnitNow, UnitRow } from '../types.ts'
 import type { UpsReading } from './reading.ts'
 
 /**
- * How long a UPS that was on mains may be silent and still hold recovery: mains that failed together with the network
+ * How long a UPS that was on mains may give no reply and still hold recovery: mains that failed together with the network
  * shows itself by then, and a host that runs upsd and has died must not stay dead because of it.
  */
-export const SILENCE_HOLDS_MS = 10 * 60_000
+export const NO_REPLY_HOLDS_MS = 10 * 60_000
 
 /** A battery does not outlast twice what it said it had; one that never said has had its time after this. */
-const MIN_SILENT_BATTERY_MS = 30 * 60_000
-const SILENT_BATTERY_MS = 2 * 3_600_000
-const SILENT_MARGIN_MS = 10 * 60_000
+const MIN_EMPTY_AFTER_MS = 30 * 60_000
+const DEFAULT_EMPTY_AFTER_MS = 2 * 3_600_000
+const EMPTY_MARGIN_MS = 10 * 60_000
 /** Where no other UPS says that mains is there, recovery waits so much longer than the battery can last. */
 const UNPROVEN_MS = 30 * 60_000
 
@@ -30,13 +30,13 @@ export function liveOutage(state: State): PowerOutage | undefined {
   return undefined
 }
 
-/** Whether a look that is not older than the UPS's patience told its status. */
+/** Whether a look that is not older than the UPS's patience reported its status. */
 export function isHeard(state: State, unit: UnitPolicy, now: At): boolean {
   const heard = state.upsNow[unit.name]?.heard
   return heard !== undefined && elapsedMs(heard.at, now) <= unit.deadMs
 }
 
-/** What it said last of itself, whatever that tells; undefined while it says nothing. */
+/** What it said last of itself, whatever that means; undefined while it says nothing. */
 export function wordsOf(now: UnitNow | undefined): UpsReading | undefined {
   const hearing = now?.reading.hearing
   return hearing === 'heard' || hearing === 'unclear' ? now?.reading : undefined
@@ -48,9 +48,9 @@ export function saysOff(now: UnitNow | undefined): boolean {
 }
 
 /**
- * What a UPS runs on. Last heard on battery and silent now counts as on battery, until the battery must be empty: what
- * runs then runs on mains, or not at all. Never heard of is unknown; and last heard on mains and silent is unknown for
- * as long as that may be the beginning of a power failure.
+ * What a UPS runs on. Last heard on battery and not responding now counts as on battery, until the battery must be
+ * empty: what runs then runs on mains, or not at all. Never heard of is unknown; and last heard on mains and not
+ * responding is unknown for as long as that may be the beginning of a power failure.
  */
 export function supplyOf(state: State, unit: UnitPolicy, now: At): Supply {
   const row = state.upsUnits[unit.name]
@@ -59,10 +59,10 @@ export function supplyOf(state: State, unit: UnitPolicy, now: At): Supply {
   if (row.supply === 'unknown') return 'unknown'
   const silentSince = state.upsNow[unit.name]?.silentSince ?? row.heardAt
   if (row.supply === 'battery') {
-    const silentMs = Math.max(elapsedMs(row.heardAt, now), elapsedMs(silentSince, now))
-    return silentMs <= emptyAfterMs(row) ? 'battery' : 'unknown'
+    const noReplyMs = Math.max(elapsedMs(row.heardAt, now), elapsedMs(silentSince, now))
+    return noReplyMs <= emptyAfterMs(row) ? 'battery' : 'unknown'
   }
-  return elapsedMs(silentSince, now) <= SILENCE_HOLDS_MS ? 'unknown' : 'mains'
+  return elapsedMs(silentSince, now) <= NO_REPLY_HOLDS_MS ? 'unknown' : 'mains'
 }
 
 /**
@@ -76,18 +76,18 @@ export function restsAfterSilence(state: State, unit: UnitPolicy, now: At): stri
   if (silentSince === undefined || supplyOf(state, unit, now) !== 'unknown') return undefined
   const row = state.upsUnits[unit.name]
   const ownMs = elapsedMs(silentSince, now)
-  const silentMs = Math.max(ownMs, row === undefined ? 0 : elapsedMs(row.heardAt, now))
+  const noReplyMs = Math.max(ownMs, row === undefined ? 0 : elapsedMs(row.heardAt, now))
   const emptyMs = emptyAfterMs(row)
-  if (ownMs <= SILENCE_HOLDS_MS || silentMs <= emptyMs) return undefined
+  if (ownMs <= NO_REPLY_HOLDS_MS || noReplyMs <= emptyMs) return undefined
   const others = state.policy.ups?.units ?? []
   const witness = others.find((one) => isHeard(state, one, now) && supplyOf(state, one, now) === 'mains')
   if (witness !== undefined) return `UPS ${witness.name} is on mains`
-  return silentMs > emptyMs + UNPROVEN_MS ? 'nothing says that mains is gone' : undefined
+  return noReplyMs > emptyMs + UNPROVEN_MS ? 'nothing indicates a power failure' : undefined
 }
 
 function emptyAfterMs({ runtimeMs }: Partial<UnitRow> = {}): number {
-  if (runtimeMs === undefined) return SILENT_BATTERY_MS
-  return Math.max(MIN_SILENT_BATTERY_MS, 2 * runtimeMs + SILENT_MARGIN_MS)
+  if (runtimeMs === undefined) return DEFAULT_EMPTY_AFTER_MS
+  return Math.max(MIN_EMPTY_AFTER_MS, 2 * runtimeMs + EMPTY_MARGIN_MS)
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { EventCode } from '../../codes.ts'
 import { spell } from '../../phrase.ts'
 import type { Draft } from '../../state/draft.ts'
-import { type At, elapsedMs } from '../../time.ts'
+import { elapsedMs } from '../../time.ts'
 import type { UnitPolicy, UpsPolicy } from '../policy.ts'
 import type { Supply, UnitNow, UnitRow } from '../types.ts'
 import { type Meaning, meaningOf } from './meaning.ts'
@@ -26,26 +26,26 @@ export function takeReadings(draft: Draft, readings: readonly UpsReading[]): voi
   }
 }
 
-function unitNow(told: UpsReading, meaning: Meaning | undefined, before: UnitNow | undefined): UnitNow {
+function unitNow(raw: UpsReading, meaning: Meaning | undefined, before: UnitNow | undefined): UnitNow {
   const isHeard = meaning?.supply !== undefined
-  const reading = meaning === undefined || isHeard ? (meaning?.reading ?? told) : unclear(meaning.reading)
+  const reading = meaning === undefined || isHeard ? (meaning?.reading ?? raw) : unclear(meaning.reading)
   const heard = isHeard ? reading : before?.heard
   return {
-    unit: told.ups,
+    unit: raw.ups,
     reading,
     heard,
-    ...(isHeard ? {} : { silentSince: before?.silentSince ?? told.at }),
+    ...(isHeard ? {} : { silentSince: before?.silentSince ?? raw.at }),
     discharging: meaning?.discharging,
     told: before?.told ?? [],
   }
 }
 
 function unclear(reading: UpsReading): UpsReading {
-  const sentence = `Its status is ${reading.status.join(' ')}, which does not tell whether mains is there.`
+  const sentence = `Its status is ${reading.status.join(' ')}, which does not show whether mains is present.`
   return { ...reading, hearing: 'unclear', sentence }
 }
 
-/** Words that do not tell what it runs on leave that as it was last known. */
+/** Words that do not show what it runs on leave that as it was last known. */
 function takeWords(draft: Draft, { reading, supply, tells }: Meaning, before: UnitRow | undefined): void {
   const isLow = reading.status.includes('LB')
   const fsd = fsdBy(draft, reading, before, supply)
@@ -68,8 +68,8 @@ function takeWords(draft: Draft, { reading, supply, tells }: Meaning, before: Un
 function numbersOf(from: Pick<UnitRow, 'chargePercent' | 'runtimeMs'> | undefined) {
   const { chargePercent, runtimeMs } = from ?? {}
   return {
-    ...(chargePercent === undefined ? {} : { chargePercent }),
-    ...(runtimeMs === undefined ? {} : { runtimeMs }),
+    chargePercent,
+    runtimeMs,
   }
 }
 
@@ -104,7 +104,7 @@ function report(draft: Draft, row: UnitRow, before: UnitRow | undefined, { statu
     draft.report('ups-on-battery', `UPS ${unit} is on battery${leftOf(row)}.`)
   }
   if (row.supply === 'mains' && status.includes('OL') && before !== undefined && before.supply !== 'mains') {
-    const lasted = before.supply === 'battery' ? ` after ${spell(lastedMs(before, row.heardAt))} on battery` : ''
+    const lasted = before.supply === 'battery' ? ` after ${spell(elapsedMs(before.since, row.heardAt))} on battery` : ''
     draft.report('ups-on-mains', `UPS ${unit} is on mains again${lasted}.`)
   }
   if (row.low && before?.low !== true) {
@@ -116,19 +116,15 @@ function report(draft: Draft, row: UnitRow, before: UnitRow | undefined, { statu
   } else {
     draft.report(
       'ups-fsd-latched',
-      `UPS ${unit} carries FSD since before we looked. It stays until upsd is restarted, so it is no order: restart upsd.`,
+      `UPS ${unit} already had FSD set when the watchdog first read it, so it is not obeyed. Restart upsd to clear it.`,
     )
   }
-}
-
-function lastedMs(before: UnitRow, now: At): number {
-  return elapsedMs(before.since, now)
 }
 
 function leftOf({ chargePercent, runtimeMs }: UnitRow): string {
   const parts = [
     ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
-    ...(runtimeMs === undefined ? [] : [`${spell(runtimeMs)} by its own reckoning`]),
+    ...(runtimeMs === undefined ? [] : [`${spell(runtimeMs)} of runtime left`]),
   ]
   return parts.length === 0 ? '' : `: ${parts.join(', ')}`
 }
@@ -148,76 +144,76 @@ export const UNIT_TROUBLES: Readonly<Record<UnitTrouble, Sign>> = {
   'replace-battery': {
     code: 'ups-replace-battery',
     holds: ({ status }) => status.includes('RB'),
-    say: () => 'asks for a new battery',
+    say: () => 'needs a new battery',
   },
   overload: {
     code: 'ups-overload',
     holds: ({ status }) => status.includes('OVER'),
-    say: () => 'carries more than it can',
+    say: () => 'is overloaded',
   },
   bypass: {
     code: 'ups-bypass',
     holds: ({ status }) => status.includes('BYPASS') && !status.includes('OB'),
-    say: () => 'is on bypass: a power failure would cut what hangs on it at once',
+    say: () => 'is on bypass: a power failure would cut its load at once',
   },
   off: {
     code: 'ups-off',
     // Some say it on battery while they carry everything, and some while they calibrate.
     holds: ({ status }) => status.includes('OFF') && !status.includes('OB') && !status.includes('CAL'),
-    say: () => 'says that it is off and gives no power',
+    say: () => 'reports that its output is off',
   },
   alarm: {
     code: 'ups-alarm',
     holds: ({ status, alarm }) => status.includes('ALARM') || alarm !== undefined,
-    say: ({ alarm }) => (alarm === undefined ? 'has an alarm of its own' : `has an alarm: ${said(alarm)}`),
+    say: ({ alarm }) => (alarm === undefined ? 'reports an alarm' : `has an alarm: ${said(alarm)}`),
   },
   'test-failed': {
     code: 'ups-test-failed',
     holds: ({ testFailed }) => testFailed !== undefined,
-    say: ({ testFailed = '' }) => `did not pass its last self-test: ${said(testFailed)}`,
+    say: ({ testFailed = '' }) => `failed its last self-test: ${said(testFailed)}`,
   },
 }
 
-/** Words of a driver within a sentence of ours: they may end as one themselves. */
+/** Words of a driver within a sentence: they may end as one themselves. */
 function said(words: string): string {
   return words.replace(/[.!\s]+$/, '')
 }
 
-/** Tells once what is wrong with a UPS, and once that it is over. */
+/** Reports once what is wrong with a UPS, and once that it is over. */
 export function watchUnits(draft: Draft, policy: UpsPolicy): void {
   for (const unit of policy.units) {
     const now = draft.state.upsNow[unit.name]
     if (now === undefined) continue
-    const told = [...silence(draft, unit, now), ...troubles(draft, now)]
-    if (told.length !== now.told.length || told.some((one) => !now.told.includes(one))) {
-      draft.put('upsNow', unit.name, { ...now, told })
+    const reported = [...watchReplies(draft, unit, now), ...troubles(draft, now)]
+    if (reported.length !== now.told.length || reported.some((one) => !now.told.includes(one))) {
+      draft.put('upsNow', unit.name, { ...now, told: reported })
     }
   }
 }
 
-function silence(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
-  const { silentSince, told, reading } = now
+function watchReplies(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
+  const { silentSince, told: reported, reading } = now
   // One that is off has a word of its own.
   if (silentSince === undefined || saysOff(now)) {
-    if (told.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is heard again.`)
+    if (reported.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is responding again.`)
     return []
   }
   const leftMs = unit.deadMs - elapsedMs(silentSince, draft.now)
-  if (leftMs > 0 && !told.includes('silent')) {
+  if (leftMs > 0 && !reported.includes('silent')) {
     draft.wakeIn(leftMs)
     return []
   }
-  if (!told.includes('silent')) {
+  if (!reported.includes('silent')) {
     const row = draft.state.upsUnits[unit.name]
-    const counts = row?.supply === 'battery' ? ' It was on battery when it was last heard, and counts as that.' : ''
-    const why = reading.sentence ?? `It is ${reading.hearing}.`
-    draft.report('ups-silent', `UPS ${unit.name} has not been heard for ${spell(unit.deadMs)}. ${why}${counts}`)
+    const counts = row?.supply === 'battery' ? ' It was last seen on battery and is assumed to still be.' : ''
+    const why = reading.sentence ?? `Last result: ${reading.hearing}.`
+    draft.report('ups-silent', `UPS ${unit.name} has given no usable status for ${spell(unit.deadMs)}. ${why}${counts}`)
   }
   const rests = restsAfterSilence(draft.state, unit, draft.now)
   if (rests === undefined) return ['silent']
-  if (!told.includes('not-awaited')) {
+  if (!reported.includes('not-awaited')) {
     const why = `its battery must be empty by now, and ${rests}`
-    draft.report('ups-not-awaited', `Recovery no longer waits for the word of UPS ${unit.name}: ${why}.`)
+    draft.report('ups-not-awaited', `Recovery no longer waits for UPS ${unit.name}: ${why}.`)
   }
   return ['silent', 'not-awaited']
 }

@@ -4,10 +4,10 @@ import { loadsOf, type UnitLoads } from '../battery/load.ts'
 import type { UpsReading } from '../battery/reading.ts'
 import type { UpsPolicy } from '../policy.ts'
 
-/** A UPS that tells no thresholds of its own is taken to call its battery low here. */
+/** A UPS that reports no thresholds of its own is taken to call its battery low here. */
 const LOW_PERCENT = 20
 const LOW_RUNTIME_MS = 2 * 60_000
-/** How long an empty battery takes to be full again: what makers tell is between three and eight hours. */
+/** How long an empty battery takes to be full again: what makers state is between three and eight hours. */
 export const SUPPOSED_CHARGING_MS = 5 * 3_600_000
 
 /** One battery in a forecast. Its energy is counted in milliseconds at the load of the beginning. */

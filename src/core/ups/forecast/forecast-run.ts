@@ -16,9 +16,9 @@ const SITE_EVERY_MS = 15 * SECOND
 const SWITCHING_MS = 2 * SECOND
 const MAX_TURNS = 50
 
-type Later = { readonly atMs: number; readonly event: () => Input }
+type Later = { readonly atMs: number; readonly input: () => Input }
 
-/** One supposed power failure: the real core decides, and a model of the site does as it is told, in virtual time. */
+/** One supposed power failure: the real core decides, and a model of the site obeys, in virtual time. */
 export class ForecastRun {
   readonly site: SiteModel
   readonly batteries: readonly BatteryModel[]
@@ -90,7 +90,7 @@ export class ForecastRun {
     this.#followOwn()
     const due = this.#later.filter(({ atMs }) => atMs <= this.nowMs)
     this.#later = this.#later.filter(({ atMs }) => atMs > this.nowMs)
-    for (const { event: input } of due) this.#deliver(input())
+    for (const { input } of due) this.#deliver(input())
     for (const each of this.#every) {
       if (each.nextMs > this.nowMs) continue
       each.nextMs = this.nowMs + each.ms
@@ -145,7 +145,7 @@ export class ForecastRun {
     const now = this.#now()
     const decision = decide(this.state, input, now)
     this.state = apply(this.state, decision.changes)
-    for (const told of decision.events) this.events.push({ ...told, afterMs: this.nowMs })
+    for (const event of decision.events) this.events.push({ ...event, afterMs: this.nowMs })
     this.#wakeAtMs = decision.wakeAt === undefined ? undefined : this.nowMs + decision.wakeAt.monoMs - now.monoMs
     for (const effect of decision.effects) this.#act(effect)
     // Asked at once they answer at once: many that start are not decided on one by one.
@@ -165,7 +165,7 @@ export class ForecastRun {
   }
 
   #soon(afterMs: number, input: () => Input): void {
-    this.#later.push({ atMs: this.nowMs + Math.max(SECOND, afterMs), event: input })
+    this.#later.push({ atMs: this.nowMs + Math.max(SECOND, afterMs), input })
   }
 
   #read(): void {
@@ -192,16 +192,16 @@ export class ForecastRun {
       ...hosts.map(({ name, channels }) => ({ name, channels, lives: this.site.answers(name, this.nowMs) })),
       ...references.map(({ name, channels }) => ({
         name: `reference:${name}`,
-        channels: channels.map((channel) => ({ name: channel, proves: 'userland' as const })),
+        channels: channels.map((probe) => ({ name: probe, proves: 'userland' as const })),
         lives: true,
       })),
     ].filter(({ name }) => only === undefined || only.includes(name))
     const at = this.#now()
     return asked.flatMap(({ name, channels, lives }) =>
-      channels.map((channel): Evidence => {
+      channels.map((probe): Evidence => {
         const says = lives ? 'life' : 'silence'
-        const proves = lives ? channel.proves : 'none'
-        const given = { host: name, vantage: 'forecast', channel: channel.name, round, says, proves } as const
+        const proves = lives ? probe.proves : 'none'
+        const given = { host: name, vantage: 'forecast', channel: probe.name, round, says, proves } as const
         return { ...given, sentAt: at, receivedAt: at, detail: says }
       }),
     )

@@ -23,7 +23,7 @@ const minute = (found: Forecast, code: string, host?: string) => {
 const codes = (found: Forecast) => found.timeline.map(({ code }) => code)
 
 describe('the forecast of a power failure', () => {
-  it('tells what goes when, and that all of it comes back', () => {
+  it('shows what goes when, and that all of it comes back', () => {
     const found = forecast()
     expect(found).toMatchObject({ isLive: false, mode: 'act', ends: 'over' })
     expect(minute(found, 'power-stage-begun')).toBe(5)
@@ -45,7 +45,7 @@ describe('the forecast of a power failure', () => {
 
   it('agrees with the failure that comes, as long as nothing takes longer than was measured', () => {
     const site = night({ world: { ...haTwo, batteryS: 3_000 } })
-    // One failure to measure by; the next is foretold.
+    // One failure to measure by; the next is forecast.
     site.world.mains(false)
     site.run(30 * MINUTE)
     site.world.mains(true)
@@ -53,13 +53,13 @@ describe('the forecast of a power failure', () => {
     site.run(3_600)
     const found = of(site)
     const fromS = site.world.nowS
-    site.told.length = 0
+    site.events.length = 0
     site.world.mains(false)
     site.run(30 * MINUTE)
     for (const host of ['pve1', 'pve2']) {
-      const toldS = site.when('power-node-off', host) - fromS
-      const foretoldS = (found.hosts.find((each) => each.host === host)?.offAfterMs ?? 0) / MS
-      expect(Math.abs(toldS - foretoldS)).toBeLessThan(90)
+      const actualS = site.when('power-node-off', host) - fromS
+      const forecastS = (found.hosts.find((each) => each.host === host)?.offAfterMs ?? 0) / MS
+      expect(Math.abs(actualS - forecastS)).toBeLessThan(90)
     }
   })
 
@@ -147,10 +147,10 @@ describe('the forecast of a power failure', () => {
     expect(codes(armed)).toContain('power-stage-deferred')
   })
 
-  it('goes down with the machine that carries us, and goes on when that has started', () => {
+  it('goes down with the machine that runs the watchdog, and goes on when that has started', () => {
     const found = forecast({ runsHere: 'pve1' })
     expect(found.ends).toBe('over')
-    expect(found.supposed.join(' ')).toContain('pve1, which carries the watchdog, starts by itself')
+    expect(found.supposed.join(' ')).toContain('pve1, which runs the watchdog, starts by itself')
     expect(minute(found, 'power-node-back', 'pve1')).toBeGreaterThan(20)
   })
 
@@ -190,13 +190,13 @@ describe('the forecast of a power failure', () => {
     expect(codes(found)).toContain('power-node-off')
   })
 
-  it('takes a battery that tells nothing to last, or to last as long as is supposed', () => {
+  it('takes a battery that reports nothing to last, or to last as long as is supposed', () => {
     const site = night()
     const { heard } = site.state.upsNow.rack as NonNullable<(typeof site.state.upsNow)['rack']>
     const { runtimeMs: _, chargePercent: __, ...mute } = heard as NonNullable<typeof heard>
     const state = { ...site.state, upsNow: { rack: { unit: 'rack', reading: mute, heard: mute, told: [] } } }
     const lasts = forecastOutage(state, site.now()) as Forecast
-    expect(lasts.supposed.join(' ')).toContain('UPS rack does not tell what is left: its battery lasts')
+    expect(lasts.supposed.join(' ')).toContain('UPS rack reports no runtime, and its battery does not run out')
     expect(minute(lasts, 'power-stage-begun')).toBe(5)
     const ends = forecastOutage(state, site.now(), { runtimeMs: 8 * MINUTE * MS }) as Forecast
     expect(minute(ends, 'power-stage-begun')).toBeLessThan(5)

@@ -1,4 +1,4 @@
-import { spell } from '../../phrase.ts'
+import { list, spell } from '../../phrase.ts'
 import { metaOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
@@ -19,7 +19,7 @@ import type { Forecast, ForecastCluster, ForecastHost, ForecastMoment, ForecastU
 const HORIZON_MS = 24 * 3_600_000
 /** Where nothing says how long mains is away it is back so long after the last thing that the plan does. */
 const BACK_AFTER_MS = 5 * 60_000
-const TOLD = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
+const IN_TIMELINE = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
 
 /**
  * What would happen if mains failed now, or how the failure that is under way goes on. By the code that decides in a real
@@ -125,23 +125,23 @@ function unitOf(state: State, battery: ForecastRun['batteries'][number], course:
 function hostOf(state: State, policy: UpsPolicy, run: ForecastRun, host: string): ForecastHost {
   const fed = policy.hosts.find((each) => each.host === host)
   const stage = policy.stages.find(({ hosts }) => hosts.includes(host))?.name
-  const when = (code: string) => run.events.find((told) => told.code === code && told.host === host)?.afterMs
+  const when = (code: string) => run.events.find((event) => event.code === code && event.host === host)?.afterMs
   const offAfterMs = when('power-node-off')
   const backAfterMs = when('power-node-back')
   return {
     ...needOf(state, policy, fed as NonNullable<typeof fed>),
     stage,
     offAfterMs,
-    ...(run.site.lostAtMs(host) === undefined ? {} : { lostPowerAfterMs: run.site.lostAtMs(host) as number }),
+    lostPowerAfterMs: run.site.lostAtMs(host),
     backAfterMs,
   }
 }
 
 function timelineOf(run: ForecastRun, { backAtMs, empty }: Course): readonly ForecastMoment[] {
-  const told = run.events
-    .filter(({ code }) => TOLD.test(code))
+  const reported = run.events
+    .filter(({ code }) => IN_TIMELINE.test(code))
     .map(({ afterMs, code, sentence, host }): ForecastMoment => {
-      return { afterMs, code, sentence, ...(host === undefined ? {} : { host }) }
+      return { afterMs, code, sentence, host }
     })
   const lost = run.site.lost.map(({ host, atMs }): ForecastMoment => {
     return { afterMs: atMs, code: 'supposed', sentence: `The battery is empty and ${host} loses its power.`, host }
@@ -150,13 +150,13 @@ function timelineOf(run: ForecastRun, { backAtMs, empty }: Course): readonly For
     return { afterMs, code: 'supposed', sentence: `The battery of UPS ${unit} is empty.` }
   })
   const back: ForecastMoment[] =
-    backAtMs === undefined ? [] : [{ afterMs: backAtMs, code: 'supposed', sentence: 'Mains is back, as is supposed.' }]
+    backAtMs === undefined ? [] : [{ afterMs: backAtMs, code: 'supposed', sentence: 'Mains is back (assumed).' }]
   // What is supposed goes before what the plan says of it.
-  return [...emptied, ...lost, ...back, ...told].sort((a, b) => a.afterMs - b.afterMs)
+  return [...emptied, ...lost, ...back, ...reported].sort((a, b) => a.afterMs - b.afterMs)
 }
 
 function suppositions(state: State, policy: UpsPolicy, run: ForecastRun, supposed: Suppositions): readonly string[] {
-  const silent = run.batteries.filter(({ chargePercent, unit }) => {
+  const withoutRuntime = run.batteries.filter(({ chargePercent, unit }) => {
     return chargePercent === undefined && state.upsNow[unit]?.heard?.runtimeMs === undefined
   })
   const unmeasured = policy.hosts.filter((fed) => !needOf(state, policy, fed).learned).map(({ host }) => host)
@@ -166,22 +166,22 @@ function suppositions(state: State, policy: UpsPolicy, run: ForecastRun, suppose
     .filter(({ cluster, guest }) => learnedMs(state, learnedGuest(cluster, guest.guest)) === undefined)
   return [
     supposed.mainsBackAfterMs === undefined
-      ? `mains is back ${spell(BACK_AFTER_MS)} after everything that goes is down`
+      ? `mains is back ${spell(BACK_AFTER_MS)} after the last shutdown`
       : `mains is back ${spell(supposed.mainsBackAfterMs)} after it failed`,
-    ...(supposed.runtimeMs === undefined && silent.length > 0
-      ? [`UPS ${silent.map(({ unit }) => unit).join(', ')} does not tell what is left: its battery lasts`]
+    ...(supposed.runtimeMs === undefined && withoutRuntime.length > 0
+      ? withoutRuntime.map(({ unit }) => `UPS ${unit} reports no runtime, and its battery does not run out`)
       : []),
-    `an empty battery is full again after ${spell(SUPPOSED_CHARGING_MS)}`,
+    `an empty battery recharges in ${spell(SUPPOSED_CHARGING_MS)}`,
     ...(unmeasured.length === 0
       ? []
       : [
-          `${unmeasured.join(', ')}: how long it takes to go down was not measured yet${guests.length === 0 ? '' : ` (nor ${guests.length === 1 ? 'one guest' : `${guests.length} guests`})`}, so that all of the time it may take is counted`,
+          `shutdown takes the full time allowed where it has not been measured yet: ${list([...unmeasured, ...(guests.length === 0 ? [] : [guests.length === 1 ? '1 guest' : `${guests.length} guests`])])}`,
         ]),
     ...(unbooted.length === 0
       ? []
-      : [`${unbooted.map(({ host }) => host).join(', ')}: answers ${spell(SUPPOSED_BOOT_MS)} after it is switched on`]),
-    ...(run.own === undefined ? [] : [`${run.own}, which carries the watchdog, starts by itself once mains is back`]),
-    'magic packets and outlets start what they are meant to start, and a host that lost its power starts with it',
+      : [`booting takes ${spell(SUPPOSED_BOOT_MS)} for ${list(unbooted.map(({ host }) => host))}`]),
+    ...(run.own === undefined ? [] : [`${run.own}, which runs the watchdog, starts by itself once mains is back`]),
+    'Wake-on-LAN and outlets work, and a host that lost power boots when it returns',
   ]
 }
 

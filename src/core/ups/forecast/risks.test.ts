@@ -19,7 +19,7 @@ describe('what is in the way of the plan', () => {
     const [risk] = of({ world: { ...haTwo, haWay: 'none' } })
     expect(risk).toMatchObject({ code: 'ha-stays-armed', subject: 'main', grave: true })
     expect(risk?.sentence).toBe(
-      'Without pve2, which goes in the stage secondaries, main has no quorum (1 of 2 votes that are needed), and HA cannot be made to let go: Sys.Console is missing. It waits for the last stage, and all go together.',
+      'Cluster main would lose quorum without pve2 in stage secondaries (1 of 2 required votes), and HA cannot be disarmed: Sys.Console is missing. That stage waits for the last one, and all nodes shut down together.',
     )
     expect(codes({ world: { ...haTwo, haWay: 'none', qdevice: true } })).toEqual([])
     const all = [{ name: 'all', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]
@@ -28,7 +28,7 @@ describe('what is in the way of the plan', () => {
 
   it('is access that is missing', () => {
     const site = night()
-    const lacks = [{ for: 'nodes', sentence: 'our token lacks Sys.PowerMgmt on /nodes' }] as const
+    const lacks = [{ for: 'nodes', sentence: 'the API token lacks Sys.PowerMgmt on /nodes' }] as const
     site.deliver({ kind: 'power-site', site: { ...(site.state.powerSites.main as PowerSite), lacks } })
     expect(risksOf(site)).toEqual([
       {
@@ -36,7 +36,7 @@ describe('what is in the way of the plan', () => {
         subject: 'main',
         grave: true,
         sentence:
-          'main: no node can be shut down through the API (our token lacks Sys.PowerMgmt on /nodes). proxmox-watchdog proxmox role prints what grants it.',
+          'main: no node can be shut down through the API (the API token lacks Sys.PowerMgmt on /nodes). Run proxmox-watchdog proxmox role for the commands that grant access.',
       },
     ])
   })
@@ -62,7 +62,7 @@ describe('what is in the way of the plan', () => {
     expect(codes({ fed: { pve2: wake, pve3: wake } })).toEqual([])
     const [first] = of({ fed: all })
     expect(first?.sentence).toBe(
-      'pve1 would not be woken: when it is to come back no other node of its cluster is living to do it. Give it `mac` in `ups.hosts`, or an outlet (`power`).',
+      'pve1 would not be woken: no other node of its cluster would be running to do it. Give it `mac` in `ups.hosts`, or an outlet (`power`).',
     )
     // One that stays up wakes them all, and so does the one that carries the watchdog.
     const stages = [{ name: 'some', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]
@@ -74,7 +74,7 @@ describe('what is in the way of the plan', () => {
     const nodes = main.nodes.map((node) => ({ ...node, wakeable: false }))
     site.deliver({ kind: 'power-site', site: { ...main, nodes } })
     expect(risksOf(site)).toMatchObject([{ code: 'no-way-up', subject: 'pve2', grave: true }])
-    expect(risksOf(site)[0]?.sentence).toContain('Proxmox has no hardware address of it')
+    expect(risksOf(site)[0]?.sentence).toContain('Proxmox does not know its MAC address')
   })
 
   it('is worth knowing where the watchdog goes down with it', () => {

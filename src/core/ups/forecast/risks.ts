@@ -2,7 +2,7 @@ import { clause, list, spell } from '../../phrase.ts'
 import type { HostPolicy } from '../../policy.ts'
 import type { State } from '../../state/types.ts'
 import { votesWithout } from '../ha/quorum.ts'
-import { carriesUs } from '../hosts/progress.ts'
+import { runsWatchdog } from '../hosts/progress.ts'
 import type { FedHost, UpsPolicy } from '../policy.ts'
 import type { PowerSite } from '../site.ts'
 import { budgetOf } from '../timing/budget.ts'
@@ -57,7 +57,7 @@ function haRisks(site: PowerSite, policy: UpsPolicy): readonly PlanRisk[] {
     const left = site.nodes.filter(({ node }) => !gone.includes(node))
     const votes = votesWithout(site, gone)
     if (own.length === 0 || left.length === 0 || votes === undefined || votes.left >= votes.needed) continue
-    const sentence = `Without ${list(own)}, which ${own.length === 1 ? 'goes' : 'go'} in the stage ${name}, ${cluster} has no quorum (${votes.left} of ${votes.needed} votes that are needed), and HA cannot be made to let go: ${clause(ha.why ?? 'there is no way to do it')}. ${own.length === 1 ? 'It waits' : 'They wait'} for the last stage, and all go together.`
+    const sentence = `Cluster ${cluster} would lose quorum without ${list(own)} in stage ${name} (${votes.left} of ${votes.needed} required votes), and HA cannot be disarmed: ${clause(ha.why ?? 'there is no way to do it')}. That stage waits for the last one, and all nodes shut down together.`
     return [{ code: 'ha-stays-armed', subject: cluster, sentence, grave: true }]
   }
   return []
@@ -66,13 +66,13 @@ function haRisks(site: PowerSite, policy: UpsPolicy): readonly PlanRisk[] {
 const NEEDED_FOR = {
   nodes: 'no node can be shut down through the API',
   guests: 'guests cannot be shut down before their node',
-  ceph: 'Ceph is not told to sit still',
-  ha: 'HA cannot be made to let go',
+  ceph: 'the Ceph flag noout cannot be set',
+  ha: 'HA cannot be disarmed',
 } as const
 
 function accessRisks({ cluster, lacks = [] }: PowerSite): readonly PlanRisk[] {
   if (lacks.length === 0) return []
-  const sentence = `${cluster}: ${list(lacks.map((each) => `${NEEDED_FOR[each.for]} (${each.sentence})`))}. proxmox-watchdog proxmox role prints what grants it.`
+  const sentence = `${cluster}: ${list(lacks.map((each) => `${NEEDED_FOR[each.for]} (${each.sentence})`))}. Run proxmox-watchdog proxmox role for the commands that grant access.`
   return [{ code: 'no-access', subject: cluster, sentence, grave: lacks.some((each) => each.for !== 'ceph') }]
 }
 
@@ -89,8 +89,8 @@ function hostRisks(
     const sentence = `There is no way to shut ${host} down: it runs until its battery is empty.`
     risks.push({ code: 'no-way-down', subject: host, sentence, grave: true })
   }
-  if (carriesUs(state, { host })) {
-    const sentence = `${host} carries the watchdog: it goes last, and once it is down only its firmware starts it, which its power has to be cut for. Let upsmon on the primary cut the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to start with the power.`
+  if (runsWatchdog(state, { host })) {
+    const sentence = `${host} runs the watchdog, so it shuts down last. Only its firmware can start it again, and only after a power cut. Let upsmon on the primary cut the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
     risks.push({ code: 'carries-us', subject: host, sentence, grave: false })
   } else if (comeback?.by === 'nothing') {
     risks.push({ code: 'no-way-up', subject: host, sentence: `${comeback.sentence} ${comeback.remedy}`, grave: true })
@@ -102,7 +102,7 @@ function hostRisks(
 export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanRisk | undefined {
   const { needMs = 0, runtimeMs = 0, marginMs } = budgetOf(state, policy, unit) ?? {}
   if (marginMs === undefined || marginMs >= 0) return undefined
-  const sentence = `UPS ${unit} reckons with ${spell(runtimeMs)}, and bringing down what hangs on it takes ${spell(needMs)}, with ${spell(policy.marginMs)} in hand: the plan begins at once when mains fails, and may not get to its end.`
+  const sentence = `UPS ${unit} has ${spell(runtimeMs)} of runtime, but shutting down its hosts takes ${spell(needMs)} plus a margin of ${spell(policy.marginMs)}. Shutdown starts as soon as mains fails, and may not finish.`
   return { code: 'too-short', subject: unit, sentence, grave: true }
 }
 
@@ -111,7 +111,7 @@ const REMEDY = 'Give it `mac` in `ups.hosts`, or an outlet (`power`).'
 /**
  * How each host that goes down comes back, in the order in which they do: the last to go first. Proxmox wakes a node only
  * from another one that lives, and only with its hardware address (`POST /nodes/{node}/wakeonlan`, PVE/API2/Nodes.pm of
- * pve-manager 9.2): the first host back has nobody who could. A magic packet of ours needs neither.
+ * pve-manager 9.2): the first host back has nobody who could. A magic packet from the watchdog needs neither.
  */
 export function comebacksOf(
   policy: UpsPolicy,
@@ -162,20 +162,20 @@ function wokenBy({ host, startBy }: FedHost, sites: readonly WakingSite[], livin
   const nothing = (sentence: string): Comeback => ({ by: 'nothing', sentence, remedy: REMEDY })
   if (!startBy.includes('wake')) {
     return nothing(
-      `${host} comes back only by its firmware, and so only if its power was cut: mains that is back while the battery still lasts does not start it.`,
+      `${host} is started only by its firmware, which takes a power cut: it stays off if mains returns before the battery is empty.`,
     )
   }
   const site = sites.find(({ nodes }) => nodes.some((node) => node.host === host))
   const own = site?.nodes.find((node) => node.host === host)
   if (site === undefined || own === undefined) {
-    return nothing(`${host} would not be woken: it is a node of no Proxmox cluster that is known.`)
+    return nothing(`${host} would not be woken: it is not a node of any known Proxmox cluster.`)
   }
   if (own.wakeable === false) {
     return nothing(
-      `${host} would not be woken: Proxmox has no hardware address of it (\`pvenode config set --wakeonlan ADDRESS\` on ${own.node} sets it).`,
+      `${host} would not be woken: Proxmox does not know its MAC address (\`pvenode config set --wakeonlan ADDRESS\` on ${own.node} sets it).`,
     )
   }
   const isAnyLiving = site.nodes.some((node) => node !== own && living.has(node.host ?? `node ${node.node}`))
   if (isAnyLiving) return { by: 'node' }
-  return nothing(`${host} would not be woken: when it is to come back no other node of its cluster is living to do it.`)
+  return nothing(`${host} would not be woken: no other node of its cluster would be running to do it.`)
 }

@@ -25,7 +25,7 @@ export type Answered = { readonly afterMs: number; readonly end: () => ActionRes
 const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
 const LOCKED: ActionResult = { outcome: 'failed', code: 'not-stopped', sentence: 'It is locked.' }
 
-/** Hosts, guests and HA in a forecast: everything does as it is told, in the time that it took before. */
+/** Hosts, guests and HA in a forecast: everything obeys, in the time that it took before. */
 export class SiteModel {
   readonly #state: State
   readonly #policy: UpsPolicy
@@ -197,7 +197,7 @@ export class SiteModel {
       nodes,
       trusted,
       guests: (this.#guests.get(site.cluster) ?? []).map((guest) => guestOf(guest, trusted ? nodes : [])),
-      ...(quorum === undefined ? {} : { quorum }),
+      quorum,
       ha: {
         ...site.ha,
         quiet: isQuiet,
@@ -249,7 +249,7 @@ export class SiteModel {
     }
   }
 
-  /** HA that is only told to ignore its services holds the watchdogs on for its ten minutes. */
+  /** HA that only ignores its services holds the watchdogs on for its ten minutes. */
   #setHa({ do: what, cluster, way }: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
     if (what === 'quiet-ha') {
       this.#quietFromMs.set(cluster, nowMs + (way === 'ignore' ? LRM_IDLE_MS : 0))
@@ -284,7 +284,7 @@ function done(afterMs: number, act: () => void): Answered {
   }
 }
 
-/** Of a node that is away, or has no quorum, nobody tells what runs there. */
+/** Of a node that is away, or has no quorum, nobody reports what runs there. */
 function guestOf({ startsAtMs: _, running, ...guest }: Guest, nodes: PowerSite['nodes']): SiteGuest {
   const isUp = nodes.find(({ node }) => node === guest.node)?.online === true
   return isUp && running !== undefined ? { ...guest, running } : guest

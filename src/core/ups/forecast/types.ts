@@ -7,7 +7,7 @@ export type Suppositions = {
   readonly units?: readonly string[]
   /** Mains is back this long after it failed; undefined: once everything that goes is down. */
   readonly mainsBackAfterMs?: number
-  /** What a UPS that tells nothing has left; undefined: it lasts. */
+  /** What a UPS that reports nothing has left; undefined: it lasts. */
   readonly runtimeMs?: number
 }
 
@@ -39,7 +39,7 @@ export type ForecastMoment = {
 
 export type ForecastUnit = {
   readonly unit: string
-  /** As it tells them now. */
+  /** As it reports them now. */
   readonly chargePercent?: number
   readonly runtimeMs?: number
   readonly watts?: number

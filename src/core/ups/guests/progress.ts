@@ -5,6 +5,7 @@ import type { OutageEdit } from '../outage-edit.ts'
 import type { SiteGuest } from '../site.ts'
 import type { GuestProgress } from '../types.ts'
 
+/** Its key in the guests of a power failure, such as `main/qemu/100`. */
 export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'guest'>): string {
   return `${cluster}/${guest}`
 }
@@ -49,7 +50,7 @@ export function guestOrders<G extends { readonly order?: number }>(guests: reado
 
 /**
  * A guest that cannot be shut down, or started, now: it is locked, or its task has failed at once. It is asked again, but
- * nobody waits for it: neither is battery spent on a backup, nor does what is well stay down for it. Told once.
+ * nobody waits for it: neither is battery spent on a backup, nor does what is healthy stay down for it. Reported once.
  */
 export function noteHeldUp(edit: OutageEdit, key: string, why: string): void {
   const guest = edit.outage.guests[key]
@@ -59,7 +60,10 @@ export function noteHeldUp(edit: OutageEdit, key: string, why: string): void {
   if (guest.heldUp === heldUp) return
   edit.setGuest(key, { ...guest, heldUp })
   const what = `${guest.name} (${guest.guest}) on ${guest.node} cannot be ${isStop ? 'shut down' : 'started'} now`
-  edit.report('power-guest-held-up', `${what}: ${clause(why)}. The others go on without it, and it is asked again.`)
+  edit.report(
+    'power-guest-held-up',
+    `${what}: ${clause(why)}. The watchdog retries, and continues with the other guests.`,
+  )
 }
 
 /** Why a locked guest is left alone; Proxmox refuses at once, whatever is forced (`check_lock`, PVE/AbstractConfig.pm). */

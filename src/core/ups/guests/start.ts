@@ -11,7 +11,10 @@ const START_LIMIT_MS = 2 * 60_000
 const BY_ITSELF_MS = 3 * 60_000
 const PATIENCE_MS = 30 * 60_000
 
-/** Whether every guest that ran before runs again, or was given up and told. Missed ones are started, in their order. */
+/**
+ * Whether every guest that ran before runs again, or was given up and reported. Missed ones are started, in their
+ * order.
+ */
 export function startGuests(edit: OutageEdit): boolean {
   const groups = [...guestOrders(Object.values(edit.outage.guests))].reverse()
   let isClear = true
@@ -46,7 +49,7 @@ function stepGuest(edit: OutageEdit, key: string, isItsTurn: boolean): void {
   const site = edit.site(guest.cluster)
   const seen = site && guestsIn(site.guests).get(guest.guest)
   const since = upSince(edit, guest)
-  // What was read before its node came up tells nothing of now.
+  // What was read before its node came up says nothing about now.
   const isFresh = site?.trusted === true && since !== undefined && elapsedMs(since, site.at) > 0
   if (isFresh && seen?.running === true) return edit.setGuest(key, { ...guest, step: 'running', startedAt: edit.now })
   if (since === undefined) return
@@ -68,7 +71,7 @@ function startLock({ ha, guest }: GuestProgress, seen: SiteGuest): string | unde
   if (ha || seen.lock === 'suspended') return undefined
   const [type, id] = guest.split('/')
   const locked = lockSentence(seen)
-  return locked && `${locked}; if nothing works on it any more, run ${type === 'lxc' ? 'pct' : 'qm'} unlock ${id}`
+  return locked && `${locked}; if no task is using it, run ${type === 'lxc' ? 'pct' : 'qm'} unlock ${id}`
 }
 
 const guestsIn = derived((guests: readonly SiteGuest[]) => new Map(guests.map((guest) => [guest.guest, guest])))
@@ -100,6 +103,6 @@ function giveUp(edit: OutageEdit, key: string, guest: GuestProgress): void {
   const why = error === undefined ? '' : `: ${clause(error)}`
   edit.report(
     'power-guest-not-back',
-    `${guest.name} (${guest.guest}) ran before the power failure and does not run ${spell(PATIENCE_MS)} after its node is back${why}.`,
+    `${guest.name} (${guest.guest}) ran before the power failure but is still not running ${spell(PATIENCE_MS)} after its node came back${why}.`,
   )
 }

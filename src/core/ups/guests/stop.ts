@@ -12,7 +12,7 @@ const HARD_STOP_MS = 30_000
 const MIN_DOWN_MS = 20_000
 
 /**
- * Before the first node of a cluster goes: what runs on those that are to follow. Later nobody may be left who could tell,
+ * Before the first node of a cluster goes: what runs on those that are to follow. Later nobody may be left who knows,
  * and what ran then has to run again in the end.
  */
 export function rememberGuests(edit: OutageEdit, name: string): void {
@@ -71,7 +71,7 @@ function freshGuest(edit: OutageEdit, cluster: string, guest: SiteGuest, host: s
     guest: guest.guest,
     name: guest.name,
     node: guest.node,
-    ...(host === undefined ? {} : { host }),
+    host,
     order: guest.order,
     downMs: guest.downMs ?? edit.policy.guestDownMs,
     upMs: guest.upMs ?? 0,
@@ -174,7 +174,7 @@ function hasStopped(edit: OutageEdit, { cluster, guest, ask, stopAskedAt }: Gues
 export function noteStopped(edit: OutageEdit, guest: GuestProgress): void {
   edit.setGuest(guestKey(guest), { ...guest, ask: NOT_ASKED, step: 'stopped', stoppedAt: edit.now })
   const { stopAskedAt, ask } = guest
-  // Only what was stopped at the first asking tells how long it takes.
+  // Only what was stopped at the first attempt shows how long it takes.
   if (stopAskedAt !== undefined && ask.attempts === 1) {
     learn(edit.draft, learnedGuest(guest.cluster, guest.guest), elapsedMs(stopAskedAt, edit.now))
   }
@@ -199,7 +199,7 @@ function isInHurry({ state, policy, outage, now }: OutageEdit, { fed }: HostProg
   return hurryOf(state, policy, outage, fed, now) !== undefined
 }
 
-/** What the battery has for guests, or no limit where it does not tell. */
+/** What the battery has for guests, or no limit where it does not say. */
 function spareMs(edit: OutageEdit, host: HostProgress): number {
   const { state, policy, outage, now } = edit
   const runtimeMs = batteryOf(state, policy, outage, host.fed, now)?.runtimeMs
@@ -212,7 +212,7 @@ function leave(edit: OutageEdit, guest: GuestProgress): void {
   edit.setGuest(guestKey(guest), { ...guest, step: 'left' })
   const who = `${guest.name} (${guest.guest}) on ${guest.node}`
   if (guest.stopAskedAt === undefined) {
-    const sentence = `${who} was not shut down by itself: those before it took all of the time. It goes with its node.`
+    const sentence = `${who} will stop with its node: the guests before it used up the time for shutdowns.`
     return edit.report('power-guest-left', sentence)
   }
   const seen = seenNow(edit, guest)

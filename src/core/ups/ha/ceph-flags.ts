@@ -8,14 +8,14 @@ const TRIES = 3
 /**
  * `noout` alone, once the guests of a node are down: its OSDs are not to be filled up elsewhere while it is away
  * (pve-docs, pveceph.adoc, "Shutdown Proxmox VE + Ceph HCI Cluster"). Other flags stop more than that: `pause` all reads
- * and writes of the cluster, also of guests that still run. One that somebody else has set is his.
+ * and writes of the cluster, also of guests that still run. One that somebody else has set is left alone.
  */
 const FLAG: CephFlag = 'noout'
 
 /** What earlier versions set before a node went, in the order in which they are taken off: `pause` stops all I/O. */
 export const OLD_CEPH_FLAGS = ['pause', 'nodown', 'nobackfill', 'norebalance', 'norecover', 'noout'] as const
 
-/** Ceph is told to sit still before the first of its nodes goes. It never keeps a node from going down. */
+/** The flag is set before the first Ceph node goes. It never keeps a node from going down. */
 export function setCephFlag(edit: OutageEdit, name: string): 'wait' | 'go' {
   const cluster = edit.cluster(name)
   const { ceph, cephAsk } = cluster

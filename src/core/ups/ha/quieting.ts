@@ -37,14 +37,14 @@ export function quietHa(edit: OutageEdit, name: string): HaStand {
   if (site === undefined) {
     const isAsked = feedsOf(edit.state).peersConfigured.includes(name)
     if (!isAsked && cluster.haWay === undefined) return free(edit, name)
-    return isLate(edit, cluster.haSince) ? refuse(edit, name, 'what HA manages was never read') : waitFor(edit, cluster)
+    return isLate(edit, cluster.haSince) ? refuse(edit, name, 'the HA status was never read') : waitFor(edit, cluster)
   }
   // What we have armed again ourselves may not be seen yet: it is made quiet once more.
   if (cluster.ha === 'armed' && site.ha.quiet && cluster.haWay === undefined) return free(edit, name)
   if (cluster.ha === 'quieting' && site.ha.quiet && isSince(cluster.haAsk, site)) return noteQuiet(edit, name)
   if (cluster.haFollowedAt !== undefined) return awaitLrms(edit, cluster, cluster.haFollowedAt)
   if (isLate(edit, cluster.haSince)) {
-    return refuse(edit, name, cluster.haAsk.lastError ?? site.ha.busy ?? 'it did not let go in time')
+    return refuse(edit, name, cluster.haAsk.lastError ?? site.ha.busy ?? 'timed out')
   }
   return askQuiet(edit, cluster, site)
 }
@@ -71,7 +71,7 @@ function isSince({ askedAt }: Ask, { at, trusted }: PowerSite): boolean {
 /** Nothing hastens an LRM; one that does not go idle has something left that nobody knows of. */
 function awaitLrms(edit: OutageEdit, { cluster }: ClusterProgress, followedAt: At): HaStand {
   const leftMs = LRM_IDLE_MS + edit.policy.haDeadlineMs - elapsedMs(followedAt, edit.now)
-  if (leftMs <= 0) return refuse(edit, cluster, `${holdersOf(edit, cluster)} still`)
+  if (leftMs <= 0) return refuse(edit, cluster, `${holdersOf(edit, cluster)} longer than expected`)
   edit.draft.wakeIn(leftMs)
   return 'holding'
 }
@@ -118,7 +118,7 @@ function refuse(edit: OutageEdit, name: string, why: string): 'refused' {
   const within = haSince === undefined ? '' : ` within ${spell(elapsedMs(haSince, edit.now))}`
   edit.report(
     'power-ha-refused',
-    `HA of ${name}${what} could not be made to let go of the watchdogs${within}: ${clause(why)}. Nodes go only where the rest keeps quorum, or all together.`,
+    `HA in cluster ${name}${what} could not be disarmed${within}: ${clause(why)}. Nodes shut down only if the rest keeps quorum, or all together.`,
   )
   return 'refused'
 }
@@ -128,17 +128,17 @@ export function noteFollowed(edit: OutageEdit, name: string): void {
   edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAsk: { ...NOT_ASKED, askedAt: edit.now } })
   edit.report(
     'power-ha-letting-go',
-    `HA of ${name} manages nothing for now, but ${holdersOf(edit, name)} for up to ${spell(LRM_IDLE_MS)} more. Until then nodes go only where the rest keeps quorum, or all together.`,
+    `HA in cluster ${name} ignores its resources for now, but ${holdersOf(edit, name)} for up to ${spell(LRM_IDLE_MS)} more. Until then nodes shut down only if the rest keeps quorum, or all together.`,
   )
 }
 
 export function noteQuiet(edit: OutageEdit, name: string): 'quiet' {
   edit.setCluster(name, { ha: 'quiet', haSince: edit.now, haAsk: NOT_ASKED })
-  edit.report('power-ha-quiet', `HA of ${name} has let go of the watchdogs: no node fences itself now.`)
+  edit.report('power-ha-quiet', `HA in cluster ${name} has released the node watchdogs: no node will fence itself.`)
   return 'quiet'
 }
 
-/** HA was told to let go by us, and not to be as it was before, or that is not seen yet. */
+/** The plan has disarmed HA, and has not seen it armed again yet. */
 export function isOursToArm({ ha, haWay }: ClusterProgress): boolean {
   return haWay !== undefined && ha !== 'rearmed' && ha !== 'free'
 }
@@ -167,6 +167,6 @@ function isAsBefore({ haWay, haServices }: ClusterProgress, { ha }: PowerSite): 
 
 export function noteArmed(edit: OutageEdit, name: string): true {
   edit.setCluster(name, { ha: 'rearmed', haAsk: NOT_ASKED, haFollowedAt: undefined })
-  edit.report('power-ha-armed', `HA of ${name} is armed again.`)
+  edit.report('power-ha-armed', `HA in cluster ${name} is armed again.`)
   return true
 }

@@ -78,7 +78,7 @@ function begin(edit: OutageEdit, host: HostProgress): void {
     rounds: 0,
     ask: NOT_ASKED,
   })
-  edit.report('power-node-starting', `${host.host} is to come back.`, { host: host.host, severity: 'info' })
+  edit.report('power-node-starting', `Starting ${host.host}.`, { host: host.host, severity: 'info' })
   const begun = edit.outage.hosts[host.host]
   if (begun !== undefined) start(edit, begun)
 }
@@ -161,16 +161,15 @@ function nextWay(edit: OutageEdit, host: HostProgress): void {
   edit.draft.wakeIn(0)
 }
 
-/** All ways were tried: told, and after a pause they are tried anew, for ever. */
+/** All ways were tried: reported, and after a pause they are tried again, for ever. */
 function pause(edit: OutageEdit, host: HostProgress): void {
   const rounds = host.rounds ?? 0
   if (host.toldLate !== true) {
     edit.setHost(host.host, { toldLate: true })
-    const took = host.startBegunAt === undefined ? '' : ` for ${spell(elapsedMs(host.startBegunAt, edit.now))}`
-    const ways =
-      host.fed.startBy.length === 0 ? 'there is no way configured to start it' : 'every way to start it was tried'
+    const took = host.startBegunAt === undefined ? '' : ` after ${spell(elapsedMs(host.startBegunAt, edit.now))}`
+    const ways = host.fed.startBy.length === 0 ? 'no way to start it is configured' : 'every way to start it was tried'
     const why = host.ask.lastError === undefined ? '' : ` (${clause(host.ask.lastError)})`
-    edit.report('power-node-not-back', `${host.host} does not come back${took}: ${ways}${why}. Go there.`, {
+    edit.report('power-node-not-back', `${host.host} has not come back${took}: ${ways}${why}. Start it by hand.`, {
       host: host.host,
     })
   }
@@ -191,7 +190,7 @@ function wake(edit: OutageEdit, host: HostProgress): void {
     cluster,
     node,
     host: host.host,
-    ...(fed.mac === undefined ? {} : { mac: fed.mac }),
+    mac: fed.mac,
   } as const
   const ask = edit.ask(host.ask, work, WAKE_LIMIT_MS)
   edit.draft.wakeIn(WAKE_AGAIN_MS)
@@ -206,7 +205,7 @@ function mayBoot({ state, now }: OutageEdit, { host, ask, fed, way }: HostProgre
 
 /**
  * Off and on again, once it is certain that nothing runs there: what merely boots slowly is not cut. Once a turn of this
- * way, and one host at a time; a cycle that was given up before it cut anything is wished for again.
+ * way, and one host at a time; a cycle that was given up before it cut anything is requested again.
  */
 function cycle(edit: OutageEdit, host: HostProgress, wayAt: At): void {
   const { state, now, policy } = edit
@@ -224,7 +223,7 @@ function cycle(edit: OutageEdit, host: HostProgress, wayAt: At): void {
     target: host.host,
     purpose: 'ups',
     by: 'ups',
-    reason: 'it was shut down for a power failure and is to start again',
+    reason: 'starting it after a power failure',
     goal: 'cycle',
     blocks: [],
     until: { at: later(now, patienceMs(edit, host.host)) },

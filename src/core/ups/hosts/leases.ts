@@ -6,7 +6,7 @@ import { elapsedMs, later } from '../../time.ts'
 import type { OutageEdit } from '../outage-edit.ts'
 import { isIdle } from './progress.ts'
 
-/** Without a plan that renews it, the claim ends by itself: a plan that was lost does not mute recovery for ever. */
+/** Without a plan that renews it, the lease ends by itself: a plan that was lost does not mute recovery for ever. */
 const TTL_MS = 15 * 60_000
 const RENEW_AFTER_MS = 5 * 60_000
 const BLOCKS: readonly Purpose[] = ['recovery', 'update', 'maintenance']
@@ -44,7 +44,7 @@ export function renewLeases(edit: OutageEdit): void {
   }
 }
 
-/** One from another boot is renewed at once: its age cannot be told. */
+/** One from another boot is renewed at once: its age is unknown. */
 function isAged({ until }: PowerRequest, { now }: Draft): boolean {
   if (until === 'release' || !('renewedAt' in until)) return true
   return until.renewedAt.bootId !== now.bootId || elapsedMs(until.renewedAt, now) >= RENEW_AFTER_MS

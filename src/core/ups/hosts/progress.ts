@@ -12,8 +12,8 @@ export function isIdle({ step }: HostProgress): boolean {
   return step === 'running' || step === 'on'
 }
 
-/** It carries us: it goes last, whatever its stage. */
-export function carriesUs(state: State, { host }: Pick<HostProgress, 'host'>): boolean {
+/** It runs the watchdog: it goes last, whatever its stage. */
+export function runsWatchdog(state: State, { host }: Pick<HostProgress, 'host'>): boolean {
   return state.policy.hosts.find(({ name }) => name === host)?.runsHere === true
 }
 
@@ -24,7 +24,7 @@ export function powerPlanAtWork(state: State, cluster: string): string | undefin
   const hosts = Object.values(outage.hosts).filter((host) => host.cluster === cluster)
   const guests = Object.values(outage.guests).filter((guest) => guest.cluster === cluster)
   const isAtWork = hosts.some((host) => !isIdle(host)) || guests.some(({ step }) => step !== 'running')
-  return isAtWork ? 'A power failure is being dealt with.' : undefined
+  return isAtWork ? 'A power failure is in progress.' : undefined
 }
 
 const DOWN: ReadonlySet<string> = new Set(['shutting-down', 'off', 'not-off', 'starting'])

@@ -11,7 +11,7 @@ import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
 import { isOutOfBudget } from '../timing/due.ts'
 import { learn, learnedMs, learnedNode } from '../timing/learned.ts'
 import type { HostProgress } from '../types.ts'
-import { carriesUs, isIdle, isSettled } from './progress.ts'
+import { isIdle, isSettled, runsWatchdog } from './progress.ts'
 import { isVerifiedOff, lastLifeAt, livedSince, look } from './signs-of-life.ts'
 
 const SHUTDOWN_LIMIT_MS = 30_000
@@ -56,7 +56,7 @@ function prepare(edit: OutageEdit, host: HostProgress): void {
   if (ha === 'quiet' && edit.outage.stages[host.stage]?.deferred !== undefined) {
     edit.setStage(host.stage, { deferred: undefined })
   }
-  const isAlone = carriesUs(edit.state, host) && ha === 'quiet'
+  const isAlone = runsWatchdog(edit.state, host) && ha === 'quiet'
   if (isAlone && !isLastLeft(edit, host)) return
   rememberGuests(edit, host.cluster)
   edit.setHost(host.host, { step: 'stopping-guests', since: edit.now })
@@ -70,7 +70,7 @@ function prepare(edit: OutageEdit, host: HostProgress): void {
  */
 function isSiteAwaited(edit: OutageEdit, host: HostProgress): boolean {
   const { cluster, since } = host
-  // Which clusters are configured is told a moment after the start, too; one that was asked for something is.
+  // Which clusters are configured is known a moment after the start, too; one that was asked for something is.
   const isAsked = feedsOf(edit.state).peersConfigured.includes(cluster) || edit.cluster(cluster).haWay !== undefined
   if (edit.site(cluster) !== undefined || !isAsked) return false
   const waitedMs = Math.min(elapsedMs(since, edit.now), elapsedMs(roundOf(edit.state).startedAt, edit.now))
@@ -94,8 +94,8 @@ function isDeferred(edit: OutageEdit, host: HostProgress, ha: Extract<HaStand, '
     const without = `without ${list(going.map((one) => one.host))} the rest would lose quorum and fence itself`
     const sentence =
       ha === 'refused'
-        ? `The stage ${stage.name} waits for the last one: HA of ${host.cluster} stays armed, and ${without}.`
-        : `The stage ${stage.name} waits until every LRM of ${host.cluster} has let go, ${spell(lrmsLeftMs(edit, host.cluster))} at most, or for the last one: ${without}.`
+        ? `Stage ${stage.name} waits for the last one: HA in cluster ${host.cluster} stays armed, and ${without}.`
+        : `Stage ${stage.name} waits up to ${spell(lrmsLeftMs(edit, host.cluster))} for every LRM in cluster ${host.cluster} to release its watchdog, or until the last stage: ${without}.`
     edit.setStage(host.stage, { deferred: sentence })
     edit.report('power-stage-deferred', sentence)
   }
@@ -135,7 +135,7 @@ function emptyHost(edit: OutageEdit, host: HostProgress): void {
     ready: undefined,
     ask: NOT_ASKED,
   })
-  edit.report('power-node-shutting-down', `${host.host} is shut down${withWhat(edit, host)}.`, { host: host.host })
+  edit.report('power-node-shutting-down', `${host.host} is shutting down${withWhat(edit, host)}.`, { host: host.host })
   shutHostDown(edit, host.host)
 }
 
@@ -168,14 +168,17 @@ function restOf(edit: OutageEdit, { cluster }: HostProgress): readonly HostProgr
   return edit.hosts().filter((one) => one.cluster === cluster && one.stage >= 0 && !isSettled(one))
 }
 
-/** Nodes go in the order of their stages, the one that carries us last; a battery that ends sooner waits for nobody. */
+/**
+ * Nodes go in the order of their stages, the one that runs the watchdog last; a battery that ends sooner waits for
+ * nobody.
+ */
 function isTurnOf(edit: OutageEdit, host: HostProgress): boolean {
   if (goesTogether(edit, host)) {
     return restOf(edit, host).every(({ ready, step }) => ready === true || step === 'shutting-down')
   }
   const before = edit.hosts().filter(({ stage }) => stage >= 0 && stage < host.stage)
-  const isFirst = before.every((one) => isSettled(one) || isIdle(one) || carriesUs(edit.state, one))
-  return (isFirst && (!carriesUs(edit.state, host) || isLastLeft(edit, host))) || isOutOfTime(edit, host)
+  const isFirst = before.every((one) => isSettled(one) || isIdle(one) || runsWatchdog(edit.state, one))
+  return (isFirst && (!runsWatchdog(edit.state, host) || isLastLeft(edit, host))) || isOutOfTime(edit, host)
 }
 
 function isOutOfTime(edit: OutageEdit, host: HostProgress): boolean {
@@ -192,7 +195,9 @@ function isLastLeft(edit: OutageEdit, own: HostProgress): boolean {
     .filter(({ host, stage }) => host !== own.host && stage >= 0)
     .every(
       (one) =>
-        isSettled(one) || (isIdle(one) && !isCarried(edit, one)) || (carriesUs(edit.state, one) && one.host > own.host),
+        isSettled(one) ||
+        (isIdle(one) && !isCarried(edit, one)) ||
+        (runsWatchdog(edit.state, one) && one.host > own.host),
     )
 }
 
@@ -211,17 +216,17 @@ function noteOff(edit: OutageEdit, host: HostProgress): void {
   const from = host.shutdownAt
   const tookMs = from === undefined ? undefined : elapsedMs(from, edit.now)
   if (tookMs !== undefined && host.step === 'shutting-down') learn(edit.draft, learnedNode(host.host), tookMs)
-  const after = tookMs === undefined ? '' : ` ${spell(tookMs)} after the order`
+  const after = tookMs === undefined ? '' : ` ${spell(tookMs)} after the shutdown command`
   edit.report('power-node-off', `${host.host} is verified off${after}.`, { host: host.host })
 }
 
 function noteNotOff(edit: OutageEdit, host: HostProgress, from: At): void {
   edit.setHost(host.host, { step: 'not-off', since: edit.now })
-  const why = host.ask.lastError === undefined ? '' : ` The order was refused: ${clause(host.ask.lastError)}.`
-  const way = host.fed.shutdownBy.length === 0 ? ' There is no way configured to shut it down.' : why
+  const why = host.ask.lastError === undefined ? '' : ` The command failed: ${clause(host.ask.lastError)}.`
+  const way = host.fed.shutdownBy.length === 0 ? ' No way to shut it down is configured.' : why
   edit.report(
     'power-node-not-off',
-    `${host.host} is not off ${spell(elapsedMs(from, edit.now))} after the order. The plan goes on without it; it is asked again while the battery lasts.${way}`,
+    `${host.host} is not off ${spell(elapsedMs(from, edit.now))} after the shutdown command. The plan continues without it; the command is repeated while the battery lasts.${way}`,
     { host: host.host },
   )
 }

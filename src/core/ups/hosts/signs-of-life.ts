@@ -18,9 +18,9 @@ const LOOK_EVERY_MS = 5_000
 /** When the host last answered anything, a probe or the question for its uptime, as far as this process knows. */
 export function lastLifeAt(state: State, host: string): At | undefined {
   const answeredAt = state.hostsNow[host]?.lastLifeAt
-  const toldAt = peersOf(state, host)?.boots?.[host]?.readAt
-  if (answeredAt === undefined || toldAt === undefined) return answeredAt ?? toldAt
-  return elapsedMs(answeredAt, toldAt) > 0 ? toldAt : answeredAt
+  const readAt = peersOf(state, host)?.boots?.[host]?.readAt
+  if (answeredAt === undefined || readAt === undefined) return answeredAt ?? readAt
+  return elapsedMs(answeredAt, readAt) > 0 ? readAt : answeredAt
 }
 
 function peersOf(state: State, host: string): PeersView | undefined {
@@ -35,7 +35,7 @@ export function livedSince(state: State, host: string, since: At): boolean {
 }
 
 /**
- * Off: every channel is silent for long enough while our own network is well, and nothing that knows better contradicts:
+ * Off: no probe gets a reply for long enough while our own network is healthy, and nothing that knows better contradicts:
  * its meters, its cluster. Silence alone is also what a host shows that hangs, that only we cannot reach, or that reboots.
  */
 export function isVerifiedOff(state: State, host: string, now: At): boolean {
@@ -46,10 +46,10 @@ export function isVerifiedOff(state: State, host: string, now: At): boolean {
   const isCut = readings.length === refs.length && readings.every(({ state: outlet }) => outlet === 'off')
   if (refs.length > 0 && isCut) return true
   if (isMember(state, host, now) || isRebooting(state, host, now)) return false
-  const channels = policy.channels.filter(({ proves }) => proves !== 'none')
+  const probes = policy.channels.filter(({ proves }) => proves !== 'none')
   const watts = wattsOf(state, policy.name, readings, now)
-  if (channels.length === 0) return watts === 'idle'
-  return isSilent(state, policy, channels, now) && watts !== 'draws' && watts !== 'wait'
+  if (probes.length === 0) return watts === 'idle'
+  return isNotResponding(state, policy, probes, now) && watts !== 'draws' && watts !== 'wait'
 }
 
 /** The quorate rest still had it as a member when it should long have missed it: only the way to us is gone. */
@@ -74,13 +74,13 @@ export function drawsNothing(state: State, host: string, now: At): boolean {
   return policy !== undefined && wattsOf(state, host, metersOf(state, refsOf(policy)), now) === 'idle'
 }
 
-function isSilent(state: State, policy: HostPolicy, channels: HostPolicy['channels'], now: At): boolean {
-  // With our own network down everybody is silent.
+function isNotResponding(state: State, policy: HostPolicy, probes: HostPolicy['channels'], now: At): boolean {
+  // With our own network down nobody replies.
   if (roundOf(state).referencesAnswer === false) return false
   const seen = state.hostsNow[policy.name]
   if (seen === undefined) return false
   const life = lastLifeAt(state, policy.name)
-  return channels.every(({ name }) => {
+  return probes.every(({ name }) => {
     const latest = seen.latest[name]
     if (latest === undefined || latest.says !== 'silence' || elapsedMs(latest.sentAt, now) > FRESH_MS) return false
     return life === undefined || elapsedMs(life, latest.sentAt) >= OFF_PROOF_MS

@@ -12,7 +12,7 @@ import { isIdle } from './progress.ts'
 
 /**
  * Between two machines that are switched on by the same UPS: supplies draw a multiple of their power for a moment, and
- * disks three times theirs while they spin up. Of a UPS that does not tell its load it is a whole POST with all fans.
+ * disks three times theirs while they spin up. Of a UPS that does not report its load it is a whole POST with all fans.
  */
 const APART_MS = 15_000
 const BLIND_APART_MS = 60_000

@@ -40,10 +40,10 @@ function dueByItself(plan: StagePolicy, battery: Battery): Due | undefined {
     return { because: 'time', sentence: `on battery for ${spell(onBatteryMs)}` }
   }
   if (plan.chargeBelowPercent !== undefined && chargePercent !== undefined && chargePercent < plan.chargeBelowPercent) {
-    return { because: 'charge', sentence: `${Math.round(chargePercent)} % charge are left` }
+    return { because: 'charge', sentence: `${Math.round(chargePercent)} % charge left` }
   }
   if (plan.runtimeBelowMs !== undefined && runtimeMs !== undefined && runtimeMs < plan.runtimeBelowMs) {
-    return { because: 'runtime', sentence: `${spell(runtimeMs)} of battery are left` }
+    return { because: 'runtime', sentence: `${spell(runtimeMs)} of runtime left` }
   }
   return undefined
 }
@@ -57,10 +57,10 @@ function dueByBudget(question: DueQuestion, index: number, { runtimeMs }: Batter
   // Begun for the sake of the wait only while that fits: later nodes go together, and wait for nothing.
   const isTimeToWait = runtimeMs >= needMs + waitMs && runtimeMs <= needMs + waitMs + Math.max(marginMs, MIN_BAND_MS)
   if (runtimeMs > needMs + marginMs && (waitMs === 0 || !isTimeToWait)) return undefined
-  const ha = waitMs === 0 || !isTimeToWait ? '' : `, HA takes ${spell(waitMs)} to let go of the watchdogs`
+  const ha = waitMs === 0 || !isTimeToWait ? '' : `, HA takes ${spell(waitMs)} to release the node watchdogs`
   return {
     because: 'budget',
-    sentence: `${spell(runtimeMs)} of battery are left${ha}, and bringing everything down takes ${spell(needMs)} with ${spell(marginMs)} in hand`,
+    sentence: `${spell(runtimeMs)} of runtime left${ha}, and shutting everything down takes ${spell(needMs)} plus a margin of ${spell(marginMs)}`,
   }
 }
 
