@@ -88,7 +88,7 @@ export const powerDashboard = dashboard({
         stat('Overdue ON', NUMBER, {
           about:
             'How long an outlet that the watchdog turned off has been off past its time. Anything but 0 needs hands.',
-          queries: [{ expr: 'max(proxmox_watchdog_plan_on_overdue_seconds)' }],
+          queries: [{ expr: 'max(proxmox_watchdog_power_operation_on_overdue_seconds)' }],
           unit: 's',
           decimals: 0,
           steps: ['green', [1, 'red']],

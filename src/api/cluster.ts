@@ -1,7 +1,57 @@
 import { z } from 'zod'
-import { guestsBrief } from './guests.ts'
-import { past } from './moments.ts'
-import { trouble } from './trouble.ts'
+import { HISTORY_METRICS } from '../core/history/metrics.ts'
+import { TIMEFRAMES } from '../core/history/timeframe.ts'
+import type { Route } from './route.ts'
+import { instant, past, trouble } from './values.ts'
+
+export const guestsBrief = z.object({
+  total: z.int().describe('without templates'),
+  running: z.int(),
+  stopped: z.int(),
+  unknown: z.int().describe('of which nobody knows: their node is away, or has no quorum'),
+  templates: z.int(),
+  down: z.array(z.string()).describe('stopped although onboot or HA wants them to run, as `qemu/100`'),
+  locked: z.array(z.string()),
+  notBackedUp: z.int().optional().describe('in no backup job that is enabled; missing where that could not be read'),
+})
+export type GuestsBrief = z.infer<typeof guestsBrief>
+
+export const guest = z.object({
+  id: z.string().describe('`qemu/100`, `lxc/101`'),
+  vmid: z.int(),
+  type: z.enum(['qemu', 'lxc']),
+  name: z.string(),
+  node: z.string(),
+  running: z.boolean().nullable().describe('null where nobody knows'),
+  shouldRun: z.boolean().nullable().describe('onboot, or started by HA; null where its settings are not known'),
+  template: z.boolean(),
+  tags: z.array(z.string()),
+  lock: z.string().optional(),
+  haState: z.string().optional(),
+  haRequested: z.string().optional(),
+  onboot: z.boolean().optional(),
+  order: z.number().optional().describe('in which it starts'),
+  agent: z.boolean().optional(),
+  watchdog: z.string().optional(),
+  addresses: z.array(z.string()),
+  task: z.string().optional().describe('what runs on it now'),
+  uptimeS: z.number(),
+  cpuRatio: z.number(),
+  cpus: z.number(),
+  memoryBytes: z.number(),
+  memoryMaxBytes: z.number(),
+  backedUp: z.boolean().optional().describe('whether a backup job that is enabled covers it'),
+  lastBackup: past.optional().describe('the last that came well, as far as the task lists tell'),
+  ageMs: z.number().describe('how old this is'),
+})
+export type Guest = z.infer<typeof guest>
+
+export const guests = z.object({
+  cluster: z.string(),
+  trusted: z.boolean().describe('a fresh view with quorum tells; otherwise this is only what was last known'),
+  guests: z.array(guest),
+})
+export type Guests = z.infer<typeof guests>
 
 const ratio = z.number().describe('0 to 1')
 const standing = z
@@ -131,3 +181,78 @@ export type Cluster = z.infer<typeof cluster>
 
 export const clusters = z.object({ clusters: z.array(cluster) })
 export type Clusters = z.infer<typeof clusters>
+
+export const historyQuery = z
+  .strictObject({
+    cluster: z.string().min(1).max(253).optional().describe('needed where there are several'),
+    target: z
+      .string()
+      .min(1)
+      .max(253)
+      .optional()
+      .describe('a node, a guest by number, id or name, or `storage/NODE/NAME`; without it the whole cluster'),
+    metric: z.enum(HISTORY_METRICS),
+    from: z.iso.datetime({ offset: true }).optional().describe('an hour before `to` without it'),
+    to: z.iso.datetime({ offset: true }).optional().describe('now without it'),
+    cf: z.enum(['AVERAGE', 'MAX']).default('AVERAGE').describe('the average of each interval, or its highest value'),
+  })
+  .refine(({ from, to }) => from === undefined || to === undefined || Date.parse(from) < Date.parse(to), {
+    path: ['from'],
+    message: '`from` must be before `to`',
+  })
+export type HistoryQuery = z.infer<typeof historyQuery>
+
+export const historyLine = z.object({
+  name: z.string(),
+  unit: z.enum(['ratio', 'bytes-per-second', 'load']),
+  min: z.number().optional().describe('this and `avg` and `max` are missing where nothing was recorded'),
+  avg: z.number().optional(),
+  max: z.number().optional(),
+  points: z.array(
+    z.object({ timeS: z.number().describe('Unix time'), value: z.number().nullable().describe('null: not recorded') }),
+  ),
+})
+export type HistoryLine = z.infer<typeof historyLine>
+
+export const history = z.object({
+  cluster: z.string(),
+  target: z.string().describe('`node/pve1`, `qemu/100`, `storage/pve1/local`, or `cluster`'),
+  title: z.string().describe('for people'),
+  metric: z.enum(HISTORY_METRICS),
+  cf: z.enum(['AVERAGE', 'MAX']),
+  from: instant,
+  to: instant,
+  timeframe: z.enum(TIMEFRAMES.map(([name]) => name)).describe('of the round-robin data of Proxmox'),
+  resolutionS: z.number().nullable().describe('seconds from one point to the next; null where there are not two'),
+  reaches: z.boolean().describe('false: it begins before what is kept or was recorded'),
+  firstDataS: z.number().optional().describe('the first point that has a value'),
+  lines: z.array(historyLine),
+  missing: z.array(z.string()).describe('a sentence for each node whose data could not be had, or is not there'),
+})
+export type History = z.infer<typeof history>
+
+/** The part of the API that is about the Proxmox clusters themselves. Answered from what was read last. */
+export const CLUSTER_ROUTES = {
+  clusters: {
+    method: 'GET',
+    path: '/api/v1/clusters',
+    on: 'both',
+    says: 'Each Proxmox cluster: nodes, quorum and its margin, HA, storages, who disagrees, and what could not be read.',
+    answer: clusters,
+  },
+  guests: {
+    method: 'GET',
+    path: '/api/v1/clusters/:cluster/guests',
+    on: 'both',
+    says: 'The guests of one cluster.',
+    answer: guests,
+  },
+  history: {
+    method: 'GET',
+    path: '/api/v1/history',
+    on: 'both',
+    says: 'How something was, by the round-robin data of Proxmox, which is asked for it now.',
+    query: historyQuery,
+    answer: history,
+  },
+} as const satisfies Record<string, Route>

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { instant } from './moments.ts'
+import { instant } from './values.ts'
 
 export const event = z.object({
   id: z.int().optional().describe('grows with each event; missing where the state could not be written'),
@@ -10,7 +10,7 @@ export const event = z.object({
   host: z.string().optional(),
   device: z.string().optional(),
   outlet: z.string().optional(),
-  intent: z.string().optional().describe('the plan that it belongs to'),
+  operation: z.string().optional().describe('the plan that it belongs to'),
   guards: z.array(z.string()).optional().describe('codes of the guards that refused'),
 })
 export type Event = z.infer<typeof event>
@@ -23,7 +23,8 @@ export const MAX_EVENTS = 1000
 export const eventsQuery = z.strictObject({
   host: z.string().max(255).optional().describe('only of this host'),
   code: z.string().max(64).optional().describe('only with this code'),
-  intent: z.string().max(64).optional().describe('only of this plan'),
+  operation: z.string().max(64).optional().describe('only of this power operation'),
+  intent: z.string().max(64).optional().describe('former name of `operation`'),
   since: instant.optional().describe('only from then on'),
   after: z.coerce.number().int().min(0).optional().describe('only with a greater id: the first after it'),
   limit: z.coerce
@@ -36,4 +37,4 @@ export const eventsQuery = z.strictObject({
 })
 export type EventsQuery = z.input<typeof eventsQuery>
 
-export const streamQuery = eventsQuery.pick({ host: true, code: true, intent: true, after: true })
+export const streamQuery = eventsQuery.pick({ host: true, code: true, operation: true, intent: true, after: true })

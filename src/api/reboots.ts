@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { REBOOT_CAUSES, type RebootCause } from '../core/reboots/types.ts'
-import { past } from './moments.ts'
+import type { Route } from './route.ts'
+import { past } from './values.ts'
 
 const causes = Object.keys(REBOOT_CAUSES) as [RebootCause, ...RebootCause[]]
 const cause = z.enum(causes)
@@ -46,3 +47,17 @@ export type Reboots = z.infer<typeof reboots>
 export const rebootsQuery = z.strictObject({
   boot: z.coerce.number().int().min(-50).max(-1).optional().describe('only this one: -1 is the newest'),
 })
+
+/** Lines of a journal may hold anything: whoever may open the socket may read them. */
+export const REBOOT_ROUTES = {
+  reboots: {
+    method: 'GET',
+    path: '/api/v1/nodes/:node/reboots',
+    on: 'socket',
+    says:
+      'Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or the host that it is. ' +
+      'Looks into the newest reboot where nobody has, which may take some seconds.',
+    query: rebootsQuery,
+    answer: reboots,
+  },
+} as const satisfies Record<string, Route>

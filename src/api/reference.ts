@@ -1,9 +1,43 @@
+import { z } from 'zod'
+import { OWN_ALERTS } from '../core/alerts/own/table.ts'
+import type { OwnAlert } from '../core/alerts/own/types.ts'
+import { EVENT_CODES, GUARDS } from '../core/codes.ts'
+import { spell } from '../core/phrase.ts'
+import {
+  alert,
+  alertingBrief,
+  delivery,
+  drill,
+  drillLeg,
+  heartbeatIn,
+  heartbeatOut,
+  notificationChannel,
+  silence,
+} from './alerts.ts'
+import { finding } from './audit.ts'
+import {
+  cluster,
+  clusterNode,
+  clusterStorage,
+  guest,
+  guestsBrief,
+  ha,
+  historyLine,
+  quorum,
+  replicationJob,
+  runningTask,
+  unread,
+} from './cluster.ts'
 import { API_ERRORS } from './errors.ts'
-import { type Field, fieldsOf, formsOf } from './fields.ts'
-import { HOOKS, type Hook } from './hooks.ts'
-import { NAMED } from './named.ts'
+import { event } from './events.ts'
+import { FORMER_FIELDS } from './former-names.ts'
+import { HOOKS, type Hook, hookAnswer } from './hooks.ts'
+import { device, leg, operation, outlet, problem, request } from './power.ts'
+import { reboot } from './reboots.ts'
 import type { Route } from './route.ts'
 import { ROUTES } from './routes.ts'
+import { health, host, probe, reference, refusal } from './status.ts'
+import { future, past } from './values.ts'
 
 const INTRODUCTION = `# HTTP API
 
@@ -47,6 +81,8 @@ export function renderHttpApiReference(): string {
     ...Object.values<Hook>(HOOKS).map(renderHook),
     '## Errors\n',
     renderErrors(),
+    '## Former names\n',
+    renderFormerNames(),
     '## Objects\n',
     ...Object.entries(NAMED).map(
       ([name, schema]) => `### ${name}\n\n${renderFields(fieldsOf(schema, 'output'), false)}`,
@@ -72,9 +108,9 @@ function renderRoute(route: Route): string {
 
 function renderHook({ method, path, says, body, answer }: Hook): string {
   const name = nameOf(answer)
-  const told =
+  const answered =
     name === undefined ? `Answer:\n\n${renderFields(fieldsOf(answer, 'output'), false)}` : `Answer: ${linkTo(name)}\n`
-  return [`### ${method} ${path}\n`, `${says}\n`, ...renderBody(body), told].join('\n')
+  return [`### ${method} ${path}\n`, `${says}\n`, ...renderBody(body), answered].join('\n')
 }
 
 function nameOf(answer: Route['answer']): string | undefined {
@@ -98,10 +134,184 @@ function renderFields(fields: readonly Field[], input: boolean): string {
   return `| field | type | meaning |\n|---|---|---|\n${rows.join('\n')}\n`
 }
 
+function renderFormerNames(): string {
+  const routes: Readonly<Record<string, Route>> = ROUTES
+  const rows = Object.entries(FORMER_FIELDS).flatMap(([source, fields]) =>
+    Object.entries(fields).map(
+      ([path, former]) => `| \`${routes[source]?.path ?? source}\` | \`${path}\` | \`${former}\` |`,
+    ),
+  )
+  return (
+    'These fields also appear under their former names, with the same values: in the API, in `/healthz` and `/readyz`,\n' +
+    'and in what commands print with `--json`. Use the current names in new scripts.\n\n' +
+    `| in | field | former name |\n|---|---|---|\n${rows.join('\n')}\n`
+  )
+}
+
 function renderErrors(): string {
   const rows = Object.entries(API_ERRORS).map(([code, [status, says]]) => `| \`${code}\` | ${status} | ${says} |`)
   return (
     'A call that fails answers `{ "error": { "code": ..., "sentence": ... } }`.\n\n' +
     `| code | status | meaning |\n|---|---|---|\n${rows.join('\n')}\n`
   )
+}
+
+/** The schemas that have a section of their own in the reference; everything else is described where it is used. */
+const NAMED: Readonly<Record<string, z.ZodType>> = {
+  Host: host,
+  Probe: probe,
+  Refusal: refusal,
+  Outlet: outlet,
+  Device: device,
+  Reference: reference,
+  PowerOperation: operation,
+  Leg: leg,
+  PowerRequest: request,
+  Event: event,
+  Health: health,
+  HookAnswer: hookAnswer,
+  Alert: alert,
+  Delivery: delivery,
+  Silence: silence,
+  NotificationChannel: notificationChannel,
+  Drill: drill,
+  DrillLeg: drillLeg,
+  HeartbeatIn: heartbeatIn,
+  HeartbeatOut: heartbeatOut,
+  AlertingBrief: alertingBrief,
+  Cluster: cluster,
+  ClusterNode: clusterNode,
+  Quorum: quorum,
+  Ha: ha,
+  ClusterStorage: clusterStorage,
+  ReplicationJob: replicationJob,
+  RunningTask: runningTask,
+  Unread: unread,
+  GuestsBrief: guestsBrief,
+  Guest: guest,
+  HistoryLine: historyLine,
+  AuditFinding: finding,
+  Problem: problem,
+  Past: past,
+  Future: future,
+  Reboot: reboot,
+}
+
+/** One row of a table in the reference. */
+type Field = { readonly path: string; readonly type: string; readonly needed: boolean; readonly says: string }
+
+type Json = {
+  type?: string | string[]
+  const?: unknown
+  enum?: unknown[]
+  description?: string
+  format?: string
+  default?: unknown
+  properties?: Record<string, Json>
+  required?: string[]
+  items?: Json
+  anyOf?: Json[]
+  oneOf?: Json[]
+  allOf?: Json[]
+  name?: string
+}
+
+/** The fields of an object schema, nested ones with their path (`round.number`, `storms[].cluster`). */
+function fieldsOf(schema: z.ZodType, io: 'input' | 'output'): Field[] {
+  return walk(jsonOf(schema, io), '')
+}
+
+/** The forms that a body can take, one for each alternative of a union. */
+function formsOf(schema: z.ZodType, io: 'input' | 'output'): Field[][] {
+  const json = jsonOf(schema, io)
+  return (json.oneOf ?? json.anyOf ?? [json]).map((form) => walk(form, ''))
+}
+
+function jsonOf(schema: z.ZodType, io: 'input' | 'output'): Json {
+  return z.toJSONSchema(schema, {
+    io,
+    reused: 'inline',
+    override: (context) => {
+      if (context.zodSchema === (schema as unknown)) return
+      const found = Object.entries(NAMED).find(([, named]) => named === (context.zodSchema as unknown))
+      if (found !== undefined) (context.jsonSchema as Json).name = found[0]
+    },
+  }) as Json
+}
+
+function walk(json: Json, prefix: string): Field[] {
+  const fields: Field[] = []
+  for (const [name, value] of Object.entries(json.properties ?? {})) {
+    const path = `${prefix}${name}`
+    fields.push({
+      path,
+      type: typeOf(value),
+      needed: json.required?.includes(name) === true,
+      says: [
+        value.description ?? '',
+        value.default === undefined ? '' : `Default: \`${JSON.stringify(value.default)}\`.`,
+      ]
+        .filter((part) => part !== '')
+        .join('. '),
+    })
+    if (value.name !== undefined) continue
+    if (value.properties !== undefined) fields.push(...walk(value, `${path}.`))
+    if (value.items?.properties !== undefined && value.items.name === undefined) {
+      fields.push(...walk(value.items, `${path}[].`))
+    }
+  }
+  return fields
+}
+
+function typeOf(json: Json): string {
+  if (json.name !== undefined) return `[${json.name}](#${json.name.toLowerCase()})`
+  if (json.const !== undefined) return `\`${JSON.stringify(json.const)}\``
+  if (json.enum !== undefined) return json.enum.map((value) => `\`${JSON.stringify(value)}\``).join(', ')
+  const alternatives = json.anyOf ?? json.oneOf
+  if (alternatives !== undefined) return alternatives.map(typeOf).join(' or ')
+  if (json.type === 'array') return `list of ${typeOf(json.items ?? {})}`
+  if (json.format === 'date-time') return 'time'
+  return Array.isArray(json.type) ? json.type.join(' or ') : (json.type ?? 'anything')
+}
+
+/** docs/codes.md, wholly. */
+export function renderCodesReference(): string {
+  const guards = Object.entries(GUARDS).map(([code, sentence]) => `| \`${code}\` | ${sentence} |`)
+  const happenings = Object.entries(EVENT_CODES).map(
+    ([code, [severity, sentence]]) => `| \`${code}\` | ${severity} | ${sentence} |`,
+  )
+  const alerts = Object.entries<OwnAlert>(OWN_ALERTS).map(([name, alert]) => {
+    const after =
+      alert.kind === 'notice' ? 'at once, once' : alert.forMs === 0 ? 'at once' : `after ${spell(alert.forMs)}`
+    return `| [${name}](runbook.md#${name.toLowerCase()}) | ${alert.severity} | ${after} | ${alert.means} |`
+  })
+  return `# Codes
+
+Generated from \`src/core/codes.ts\` and \`src/core/alerts/own/table.ts\` by \`npm run generate\`; do not edit. Codes are stable: they are metric labels and
+what programs may test for.
+
+## Guards
+
+Reasons not to begin cutting power. A guard never stops an ON.
+
+| code | meaning |
+|---|---|
+${guards.join('\n')}
+
+## Events
+
+Everything that the watchdog tells, in \`proxmox-watchdog events\`, its log and \`/api/v1/events\`.
+
+| code | severity | meaning |
+|---|---|---|
+${happenings.join('\n')}
+
+## Alerts
+
+What is told to people by itself ([alerting.md](alerting.md)). \`alerts.disable\` takes their names.
+
+| alert | severity | told | meaning |
+|---|---|---|---|
+${alerts.join('\n')}
+`
 }

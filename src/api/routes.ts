@@ -1,16 +1,23 @@
-import { backupAnswer, backupRequest, exported, reloadAnswer } from './actions.ts'
-import { ALERT_ROUTES } from './alert-routes.ts'
-import { AUDIT_ROUTES } from './audit-routes.ts'
-import { CLUSTER_ROUTES } from './cluster-routes.ts'
+import { z } from 'zod'
+import { ALERT_ROUTES } from './alerts.ts'
+import { AUDIT_ROUTES } from './audit.ts'
+import { CLUSTER_ROUTES } from './cluster.ts'
 import { event, events, eventsQuery, streamQuery } from './events.ts'
-import { health } from './health.ts'
-import { hostReport } from './hosts.ts'
-import { order, orderAnswer } from './orders.ts'
-import { outlets } from './outlets.ts'
-import { REBOOT_ROUTES } from './reboot-routes.ts'
+import { order, orderAnswer, outlets } from './power.ts'
+import { REBOOT_ROUTES } from './reboots.ts'
 import type { Route } from './route.ts'
-import { status } from './status.ts'
+import { health, hostReport, status } from './status.ts'
 import { UPS_ROUTES } from './ups.ts'
+
+const reloadAnswer = z.object({ ok: z.boolean(), sentence: z.string() })
+
+export const backupRequest = z.strictObject({
+  file: z.string().max(4096).startsWith('/', 'an absolute path is expected').describe('must not exist yet'),
+})
+
+const backupAnswer = z.object({ file: z.string() })
+
+const exported = z.unknown().describe('the situation as `plan FILE` reads it; holds no secret')
 
 /** The whole API. The server, the client of the command line and the reference in docs/ are made from it. */
 export const ROUTES = {

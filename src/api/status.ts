@@ -1,17 +1,91 @@
 import { z } from 'zod'
+import { alertingBrief, proved } from './alerts.ts'
 import { event } from './events.ts'
-import { health } from './health.ts'
-import { channel, host } from './hosts.ts'
-import { instant, past } from './moments.ts'
-import { device, outlet } from './outlets.ts'
-import { plan, request } from './plans.ts'
-import { trouble } from './trouble.ts'
+import { device, operation, outlet, request } from './power.ts'
+import { future, instant, past, trouble } from './values.ts'
+
+export const health = z.object({
+  live: z.boolean().describe('the loop turns and the state can be written'),
+  ready: z.boolean().describe('a first round is done besides'),
+  reasons: z.array(z.string()).describe('a sentence for each thing that is wrong'),
+  loopLagMs: z.number().describe('how late the last round started'),
+  lastRound: past.optional(),
+  rounds: z.int().describe('rounds since the process started'),
+  lateRounds: z.int().describe('rounds that started late or were lost'),
+  storeWritable: z.boolean(),
+  proved: proved.optional().describe('whether all is well by what was seen to work, as heartbeats tell it'),
+  alerting: alertingBrief.optional().describe('how the alert path is'),
+})
+export type Health = z.infer<typeof health>
+
+export const probe = z.object({
+  name: z.string(),
+  proves: z.enum(['kernel', 'userland', 'none']).describe('what its life proves'),
+  says: z.enum(['life', 'silence', 'probe-broken']).optional(),
+  detail: z.string().optional(),
+  noSuchName: z.boolean().optional().describe('its address is a name that nobody knows'),
+  asked: past.optional(),
+  durationMs: z.number().optional(),
+})
+
+export const refusal = z.object({ code: z.string(), sentence: z.string() })
+
+export const next = z.object({ sentence: z.string(), due: future.optional() })
+
+export const host = z.object({
+  name: z.string(),
+  address: z.string(),
+  cluster: z.string(),
+  verdict: z.enum(['up', 'wedged', 'down', 'unknown']),
+  since: past.optional(),
+  failures: z.int().describe('rounds in a row without life'),
+  failureThreshold: z.int(),
+  lastLife: past.optional(),
+  probes: z.array(probe),
+  outage: z
+    .object({
+      id: z.string(),
+      started: past,
+      cycles: z.int(),
+      wouldCycles: z.int().describe('cycles that dry-run only told'),
+      recovered: past.optional(),
+    })
+    .optional(),
+  maxCycles: z.int().describe('the limit of power cycles in one outage'),
+  cyclesInDay: z.int().describe('power cycles in the last 24 hours'),
+  lockout: z.object({ since: past, sentence: z.string() }).optional(),
+  bootGraceUntil: future.optional(),
+  mapping: z.object({
+    verified: past.optional(),
+    proven: z.array(z.string()).optional().describe('outlets that fed it in a verified cycle or a recovery'),
+    verifying: future.optional().describe('a supervised cycle waits until then for the host to answer'),
+    suspect: z.object({ since: past, sentence: z.string() }).optional(),
+    doubts: z.array(refusal).optional().describe('what its devices say against its configured outlets'),
+  }),
+  runsHere: z.boolean(),
+  watchedOnly: z.boolean().describe('it has no power device'),
+  outlets: z.array(outlet),
+  holds: z.array(refusal).describe('the guards that hold now'),
+  heldSince: past.optional(),
+  next: next.optional().describe('missing for a host that is well and has nothing ahead'),
+})
+export type Host = z.infer<typeof host>
+
+export const hostReport = z.object({
+  host,
+  sentence: z.string().optional().describe('where it stands'),
+  guards: z.array(refusal.extend({ holds: z.boolean() })).describe('every guard that applies, holding or not'),
+  operations: z.array(operation),
+  requests: z.array(request),
+})
+export type HostReport = z.infer<typeof hostReport>
+export type Probe = z.infer<typeof probe>
 
 export const reference = z.object({
   name: z.string(),
   address: z.string(),
   answers: z.boolean().nullable().describe('null until it was asked'),
-  channels: z.array(channel),
+  probes: z.array(probe),
 })
 
 export const status = z.object({
@@ -26,7 +100,7 @@ export const status = z.object({
   referencesAnswer: z.boolean().nullable(),
   selfIsolated: past.optional().describe('since when no reference answers'),
   storms: z.array(z.object({ cluster: z.string(), since: past })),
-  brokenChannels: z.array(z.string()).describe('probes that cannot work'),
+  brokenProbes: z.array(z.string()).describe('probes that cannot work'),
   troubles: z
     .array(trouble)
     .optional()
@@ -35,8 +109,8 @@ export const status = z.object({
   references: z.array(reference),
   devices: z.array(device),
   otherOutlets: z.array(outlet).describe('outlets that feed no host'),
-  plans: z.array(plan).describe('what is being switched now'),
-  claims: z.array(request).describe('wishes about power that stand now'),
+  operations: z.array(operation).describe('what is being switched now'),
+  requests: z.array(request).describe('wishes about power that stand now'),
   events: z.array(event).describe('the last few, oldest first'),
 })
 export type Status = z.infer<typeof status>

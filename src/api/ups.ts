@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { instant, past } from './moments.ts'
 import type { Route } from './route.ts'
+import { instant, past } from './values.ts'
 
 const unit = z.object({
   name: z.string(),
@@ -30,9 +30,9 @@ const outage = z.object({
   id: z.string(),
   started: instant,
   ended: instant.optional(),
-  phase: z.enum(['on-battery', 'returning', 'over']),
+  stage: z.enum(['on-battery', 'returning', 'over']).describe('of the power failure as a whole'),
   dryRun: z.boolean(),
-  stages: z.array(stage),
+  stages: z.array(stage).describe('of the shutdown plan'),
   hosts: z.array(z.object({ host: z.string(), step: z.string(), since: past, error: z.string().optional() })),
   guests: z.array(z.object({ guest: z.string(), name: z.string(), node: z.string(), step: z.string() })),
   clusters: z.array(z.object({ cluster: z.string(), ha: z.string(), ceph: z.string() })),

@@ -3,7 +3,7 @@ import { LEGS, troubled } from '../../test/faces/alert-situation.ts'
 import { run } from '../../test/faces/command-line.ts'
 import type { FakeAlerting } from '../../test/faces/fake-alerting.ts'
 import { type Serving, serving } from '../../test/faces/serving.ts'
-import { alertReport, alerts, deliveries, drill, legsAnswer, silences } from '../api/api.ts'
+import { alertReport, alerts, deliveries, drill, legsAnswer, silences } from '../api/alerts.ts'
 
 let served: Serving
 let alerting: FakeAlerting
@@ -37,7 +37,7 @@ describe('alerts', () => {
   it('show tells one, also that it is not there', async () => {
     const { code, out } = await ask('show', '11')
     expect([code, out]).toEqual([0, expect.stringMatching(/^11 {2}HostDown: pve2 is down\n/)])
-    expect(alertReport.parse(await json('show', '11')).folded).toBe(1)
+    expect(alertReport.parse(await json('show', '11')).inhibits).toBe(1)
     expect(await ask('show', '99')).toEqual({ code: 1, out: '', err: 'There is no alert 99.\n' })
   })
 

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from 'commander'
+import type { Calendar } from '../core/history/calendar.ts'
 import type { Failure, Result } from '../core/result.ts'
 import type { Exit } from './exit-codes.ts'
 
@@ -22,4 +23,22 @@ export function numberArgument(min: number, max: number): (text: string) => numb
     if (/^\d+$/.test(text) && value >= min && value <= max) return value
     throw new InvalidArgumentError(`A whole number from ${min} to ${max} is expected.`)
   }
+}
+
+/** The calendar of whoever types the command: the time zone of this machine, or TZ. */
+export const localCalendar: Calendar = {
+  civil(wallMs) {
+    const date = new Date(wallMs)
+    return {
+      year: date.getFullYear(),
+      month: date.getMonth() + 1,
+      day: date.getDate(),
+      hour: date.getHours(),
+      minute: date.getMinutes(),
+      second: date.getSeconds(),
+      weekday: date.getDay(),
+    }
+  },
+  wallMs: ({ year, month, day, hour, minute, second }) =>
+    new Date(year, month - 1, day, hour, minute, second).getTime(),
 }

@@ -1,4 +1,5 @@
 import { type LabPaths, labDirectory, labPaths, runningLabs } from '../app/lab/lab-directory.ts'
+import type { Result } from '../core/result.ts'
 import type { Cli } from './cli.ts'
 import type { CliFailure } from './client.ts'
 
@@ -9,7 +10,7 @@ import type { CliFailure } from './client.ts'
 export async function chosenLab(
   cli: Cli,
   socketOf: (paths: LabPaths) => string,
-): Promise<{ readonly ok: true; readonly paths: LabPaths } | CliFailure> {
+): Promise<Result<{ paths: LabPaths }, CliFailure>> {
   const { lab } = cli.globals()
   const { running, foreign } = await runningLabs(cli.env, socketOf)
   const [first, ...others] = running

@@ -1,14 +1,17 @@
 import { Agent, type IncomingMessage, request } from 'node:http'
+import { dirname, join, resolve } from 'node:path'
 import type { z } from 'zod'
-import { apiError, ROUTES, type RouteName } from '../api/api.ts'
-import type { Failure } from '../core/result.ts'
+import { apiError } from '../api/errors.ts'
+import { withBothNames } from '../api/former-names.ts'
+import { ROUTES, type RouteName } from '../api/routes.ts'
+import { SOCKET_NAME } from '../api/socket-name.ts'
+import { parseJson } from '../core/json.ts'
+import type { Failure, Result } from '../core/result.ts'
 import type { Cli } from './cli.ts'
 import type { Exit } from './exit-codes.ts'
-import { notReached } from './not-reached.ts'
-import { socketPath } from './socket-path.ts'
 
 export type CliFailure = Failure<{ exit: Exit }>
-export type Reply<T> = { readonly ok: true; readonly value: T } | CliFailure
+export type Reply<T> = Result<{ value: T }, CliFailure>
 
 type AnswerOf<Name extends RouteName> = z.output<(typeof ROUTES)[Name]['answer']>
 
@@ -42,15 +45,12 @@ export class Client {
     const answer = await this.#send(route.method, addressOf(route.path, options), options)
     if (!answer.ok) return answer
     const { status, text } = answer.value
-    let body: unknown
-    try {
-      body = JSON.parse(text)
-    } catch {
-      return this.#stranger('its answer is not JSON')
-    }
+    const body = parseJson(text)
+    if (body === undefined) return this.#stranger('its answer is not JSON')
     if (status >= 400 && !('noWith' in route && route.noWith === status)) return this.#refused(status, body)
-    const parsed = route.answer.safeParse(body)
-    if (parsed.success) return { ok: true, value: parsed.data as AnswerOf<Name> }
+    const parsed = route.answer.safeParse(withBothNames(name, body))
+    // The schema drops the former names, which `--json` must still print.
+    if (parsed.success) return { ok: true, value: withBothNames(name, parsed.data) as AnswerOf<Name> }
     const issue = parsed.error.issues[0]
     return this.#stranger(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'its answer is another one'}`)
   }
@@ -113,10 +113,106 @@ async function textOf(incoming: IncomingMessage): Promise<string | undefined> {
 }
 
 /** The client of a command, or why there is none. Without `withLab` a lab that happens to run is no answer. */
-export async function clientOf(
-  cli: Cli,
-  withLab = true,
-): Promise<{ readonly ok: true; readonly client: Client } | CliFailure> {
-  const found = await socketPath(cli, withLab)
-  return found.ok ? { ok: true, client: new Client(found.path ?? '') } : found
+export async function clientOf(cli: Cli, withLab = true): Promise<Result<{ client: Client }, CliFailure>> {
+  const found = await stateDirectory(cli, withLab)
+  return found.ok ? { ok: true, client: new Client(join(found.directory, SOCKET_NAME)) } : found
+}
+
+/** Why nobody was reached on the control socket, in words for whoever typed the command. */
+export function notReached(path: string, error: NodeJS.ErrnoException): CliFailure {
+  switch (error.code) {
+    case 'ENOENT':
+    case 'ECONNREFUSED':
+    case 'ENOTDIR':
+      return {
+        ok: false,
+        exit: 'unavailable',
+        sentence: `No watchdog answers on ${path}: it does not run, or keeps its state elsewhere (--state-directory DIR, --config FILE).`,
+      }
+    case 'EACCES':
+    case 'EPERM':
+      return {
+        ok: false,
+        exit: 'noPermission',
+        sentence: `This user may not open ${path}: use sudo, or join the group of that file.`,
+      }
+    case 'ETIMEDOUT':
+      return {
+        ok: false,
+        exit: 'unavailable',
+        sentence: `The watchdog on ${path} took the call and does not answer: it hangs, or is very busy.`,
+      }
+    case 'ENAMETOOLONG':
+    case 'EINVAL':
+      return {
+        ok: false,
+        exit: 'usage',
+        sentence: `${path} is too long for the name of a socket: choose a shorter state directory.`,
+      }
+    default:
+      return {
+        ok: false,
+        exit: 'unavailable',
+        sentence: `The watchdog on ${path} went away in the middle of its answer (${error.code ?? error.message}).`,
+      }
+  }
+}
+
+type StateDirectory = Result<{ directory: string }, CliFailure>
+
+/**
+ * Where the watchdog keeps its state: `--state-directory`, else what the configuration says (`--config`, or the usual
+ * file), else STATE_DIRECTORY, else the default; where nothing is there, that of a running lab of this user, if that will
+ * do. A usual file that cannot be read is passed over; a named one is not.
+ */
+async function stateDirectory(cli: Cli, withLab = true): Promise<StateDirectory> {
+  const { stateDirectory: given, config, lab } = cli.globals()
+  if (given !== undefined) return { ok: true, directory: resolve(given) }
+  if (lab !== undefined && withLab) return ofLab(cli)
+  const { existsSync } = await import('node:fs')
+  const { locateFile, USUAL_STATE_DIRECTORY } = await import('../config/locate.ts')
+  const located = locateFile(config, cli.env, existsSync)
+  if (located.how !== 'none') {
+    const read = await fromFile(located.file)
+    if ('directory' in read && read.directory !== undefined) return { ok: true, directory: read.directory }
+    if ('sentence' in read && located.how === 'named') {
+      return { ok: false, exit: 'configuration', sentence: read.sentence }
+    }
+  }
+  // systemd may name several, with colons between them; ours is the first.
+  const fromSystemd = cli.env.STATE_DIRECTORY?.split(':')[0]
+  if (fromSystemd) return { ok: true, directory: resolve(fromSystemd) }
+  if (located.how !== 'none' || existsSync(join(USUAL_STATE_DIRECTORY, SOCKET_NAME))) {
+    return { ok: true, directory: USUAL_STATE_DIRECTORY }
+  }
+  if (!withLab) return { ok: true, directory: USUAL_STATE_DIRECTORY }
+  const found = await ofLab(cli)
+  return found.ok ? found : { ok: true, directory: USUAL_STATE_DIRECTORY }
+}
+
+async function ofLab(cli: Cli): Promise<StateDirectory> {
+  const { chosenLab } = await import('./chosen-lab.ts')
+  const found = await chosenLab(cli, ({ state }) => join(state, SOCKET_NAME))
+  return found.ok ? { ok: true, directory: found.paths.state } : found
+}
+
+export /** Only this one key is read: a file that is wrong elsewhere still tells where the running watchdog is. */
+async function fromFile(file: string): Promise<{ directory: string | undefined } | { sentence: string }> {
+  const { readFileSync } = await import('node:fs')
+  const { decodeText } = await import('../config/saved-text.ts')
+  let text: string
+  try {
+    text = decodeText(readFileSync(file))
+  } catch (error) {
+    const reason = (error as NodeJS.ErrnoException).code ?? 'unknown'
+    return { sentence: `The configuration ${file} cannot be read (${reason}).` }
+  }
+  // Reading YAML costs more than all the rest of a short command, and most files do not mention the key.
+  if (!text.includes('stateDirectory')) return { directory: undefined }
+  const { parseDocument } = await import('yaml')
+  const written = parseDocument(text)
+  // As the watchdog reads it: what is no YAML, as it looks.
+  const { asSeen } = await import('../config/slips/as-seen.ts')
+  const value = (written.errors.length === 0 ? written : parseDocument(asSeen(text))).get('stateDirectory')
+  return { directory: typeof value === 'string' && value !== '' ? resolve(dirname(file), value) : undefined }
 }

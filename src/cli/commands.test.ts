@@ -8,7 +8,9 @@ import { run } from '../../test/faces/command-line.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { type Serving, serving } from '../../test/faces/serving.ts'
 import { calm, cycling } from '../../test/faces/situation.ts'
-import { events as eventsSchema, hostReport, outlets, status } from '../api/api.ts'
+import { events as eventsSchema } from '../api/events.ts'
+import { outlets } from '../api/power.ts'
+import { hostReport, status } from '../api/status.ts'
 
 let served: Serving
 let daemon: FakeDaemon
@@ -32,7 +34,7 @@ describe('reading', () => {
     expect(out).toContain('Power cycle of pve2 by recovery')
     expect(out).not.toContain('\u001b')
     const json = await ask('status', '--json')
-    expect(status.parse(JSON.parse(json.out)).plans[0]?.id).toBe('plan-9')
+    expect(status.parse(JSON.parse(json.out)).operations[0]?.id).toBe('plan-9')
   })
 
   it('explain, also for a host that is not there', async () => {

@@ -1,5 +1,4 @@
-import { renderCodesReference } from '../api/codes-reference.ts'
-import { renderHttpApiReference } from '../api/reference.ts'
+import { renderCodesReference, renderHttpApiReference } from '../api/reference.ts'
 import { renderMetricsReference } from '../http/metrics/reference.ts'
 import { renderExitCodesReference } from './exit-codes.ts'
 import { renderCliReference } from './reference.ts'

@@ -1,13 +1,15 @@
 import { type ClientRequest, request } from 'node:http'
 import { type Event, event } from '../api/events.ts'
+import { withBothNames } from '../api/former-names.ts'
 import { ROUTES } from '../api/routes.ts'
-import { addressOf, type CallOptions, type CliFailure } from './client.ts'
-import { notReached } from './not-reached.ts'
+import { parseJson } from '../core/json.ts'
+import type { Result } from '../core/result.ts'
+import { addressOf, type CallOptions, type CliFailure, notReached } from './client.ts'
 
 /** A server that says nothing, not even its sign of life, for this long is gone. */
-const SILENT_MS = 45_000
+const MAX_IDLE_MS = 45_000
 
-export type StreamEnd = CliFailure | { readonly ok: true }
+export type StreamEnd = Result<unknown, CliFailure>
 
 /**
  * Reads the event stream until it ends or `signal` aborts. `opened` is called when the server has accepted: from then on
@@ -20,8 +22,13 @@ export function readEvents(
   signal: AbortSignal,
 ): Promise<StreamEnd> {
   return new Promise((resolve) => {
-    const outgoing = request({ socketPath, path: addressOf(ROUTES.stream.path, { query }), timeout: SILENT_MS, signal })
-    outgoing.on('timeout', () => outgoing.destroy(Object.assign(new Error('silent'), { code: 'ETIMEDOUT' })))
+    const outgoing = request({
+      socketPath,
+      path: addressOf(ROUTES.stream.path, { query }),
+      timeout: MAX_IDLE_MS,
+      signal,
+    })
+    outgoing.on('timeout', () => outgoing.destroy(Object.assign(new Error('timeout'), { code: 'ETIMEDOUT' })))
     outgoing.on('error', (error) => resolve(signal.aborted ? { ok: true } : notReached(socketPath, error)))
     outgoing.on('close', () => resolve({ ok: true }))
     receive(outgoing, handlers, resolve)
@@ -55,8 +62,8 @@ function receive(
       const frames = text.split('\n\n')
       text = frames.pop() ?? ''
       for (const frame of frames) {
-        const told = eventIn(frame)
-        if (told !== undefined) handlers.event(told)
+        const next = eventIn(frame)
+        if (next !== undefined) handlers.event(next)
       }
     })
   })
@@ -65,9 +72,6 @@ function receive(
 function eventIn(frame: string): Event | undefined {
   const data = frame.split('\n').find((line) => line.startsWith('data: '))
   if (data === undefined) return undefined
-  try {
-    return event.safeParse(JSON.parse(data.slice('data: '.length))).data
-  } catch {
-    return undefined
-  }
+  const sent = withBothNames('stream', parseJson(data.slice('data: '.length)))
+  return withBothNames('stream', event.safeParse(sent).data)
 }

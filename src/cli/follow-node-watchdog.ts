@@ -13,20 +13,20 @@ const EVERY_MS = 500
 export async function followNodeWatchdog(cli: Cli, client: Client, followed: FollowedNode): Promise<Exit> {
   const { node, cluster, goal } = followed
   const stop = interruption()
-  let told = 0
+  let lastId = 0
   let away = false
   while (!stop.aborted) {
     const reply = await client.call('nodeWatchdogWork', { node, query: { cluster } })
     if (reply.ok) {
       away = false
-      const { steps, wish, working } = reply.value
+      const { steps, request, working } = reply.value
       // A watchdog that was restarted meanwhile counts anew.
-      if ((steps.at(-1)?.id ?? 0) < told) told = 0
-      for (const { id, at, sentence } of steps.filter((step) => step.id > told)) {
-        told = id
+      if ((steps.at(-1)?.id ?? 0) < lastId) lastId = 0
+      for (const { id, at, sentence } of steps.filter((step) => step.id > lastId)) {
+        lastId = id
         cli.terminal.out(`${clockTime(at.at)}  ${tame(sentence)}`)
       }
-      if (!working) return end(cli, goal, wish?.goal)
+      if (!working) return end(cli, goal, request?.goal)
     } else if (!away) {
       away = true
       cli.terminal.err('The watchdog does not answer. Waiting for it: it carries this on when it is back.')

@@ -1,3 +1,6 @@
+import type { Cli } from './cli.ts'
+import { type Canvas, canvasOf } from './text/canvas.ts'
+
 /** Aborts with the first SIGINT or SIGTERM; a second one ends the process as ever. */
 export function interruption(): AbortSignal {
   const stop = new AbortController()
@@ -23,4 +26,25 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
     const timer = setTimeout(done, ms)
     signal.addEventListener('abort', done, { once: true })
   })
+}
+
+const EVERY_MS = 1_000
+
+/**
+ * Draws again every second until interrupted. On a terminal in place; elsewhere a drawing is printed only when it has
+ * changed, apart from what `same` calls the same.
+ */
+export async function redraw(cli: Cli, draw: (canvas: Canvas) => Promise<string>): Promise<void> {
+  const { terminal } = cli
+  const stop = interruption()
+  let last: string | undefined
+  if (terminal.interactive) terminal.screen()
+  while (!stop.aborted) {
+    const text = await draw(canvasOf(terminal))
+    if (stop.aborted) break
+    if (terminal.interactive) terminal.screen(text)
+    else if (text !== last) terminal.out(text)
+    last = text
+    await pause(EVERY_MS, stop)
+  }
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { judgeFiles } from './judge-files.ts'
+import { judgeFiles } from './journal/judge.ts'
 
 const RECORDED = join(import.meta.dirname, '../../test/golden/reboots')
 

@@ -1,20 +1,21 @@
 import { existsSync } from 'node:fs'
 import type { Status } from '../api/status.ts'
 import { outletKey } from '../core/power/types.ts'
+import type { Result } from '../core/result.ts'
 import type { Snapshot } from '../core/state/types.ts'
 import { breadcrumbsIn } from '../store/breadcrumbs.ts'
 import { openOffline } from '../store/offline.ts'
 import { stateFile } from '../store/state-directory.ts'
 import type { CliFailure } from './client.ts'
-import { outletName } from './render/outlets.ts'
+import { outletName } from './render/power.ts'
 import { until } from './text/span.ts'
 
-export type Left = { readonly ok: true; readonly things: readonly string[] } | CliFailure
+export type Left = Result<{ things: readonly string[] }, CliFailure>
 
 /** What the running watchdog has off or armed, one sentence each. */
 export function leftByDaemon(status: Status): Left {
-  const things = status.plans.map(
-    (plan) => `A ${plan.kind} of ${plan.target} is under way (${plan.id}, ${plan.barrier}).`,
+  const things = status.operations.map(
+    (operation) => `A ${operation.kind} of ${operation.target} is under way (${operation.id}, ${operation.barrier}).`,
   )
   for (const outlet of [...status.hosts.flatMap(({ outlets }) => outlets), ...status.otherOutlets]) {
     const name = outletName(outlet)
@@ -51,7 +52,7 @@ export function leftInState(directory: string): Left {
 }
 
 function leftInSnapshot(snapshot: Snapshot): string[] {
-  const plans = Object.values(snapshot.intents).flatMap(({ id, target, kind, legs }) =>
+  const operations = Object.values(snapshot.intents).flatMap(({ id, target, kind, legs }) =>
     legs
       .filter((leg) => (leg.offCommittedAt !== undefined && leg.step !== 'on') || leg.timerArmed === 'yes')
       .map(
@@ -62,5 +63,5 @@ function leftInSnapshot(snapshot: Snapshot): string[] {
   const ordered = Object.values(snapshot.outlets)
     .filter(({ offOnPurpose }) => offOnPurpose !== undefined)
     .map(({ key, offOnPurpose }) => `Outlet ${key} is off on order of ${offOnPurpose?.by}.`)
-  return [...plans, ...ordered]
+  return [...operations, ...ordered]
 }

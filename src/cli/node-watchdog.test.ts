@@ -14,7 +14,7 @@ import { MuxShell } from '../engine/node-watchdog/testing/mux-shell.ts'
 const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 
 let site: Serving
-let desk: DisarmService
+let service: DisarmService
 let ha: HaCluster
 let shell: MuxShell
 beforeEach(async () => {
@@ -23,7 +23,7 @@ beforeEach(async () => {
   ha = new HaCluster(clock)
   ha.lines = ["Nov 20 18:58:28 pve1 watchdog-mux[134]: Watchdog driver 'Software Watchdog', version 0"]
   shell = new MuxShell()
-  desk = new DisarmService({
+  service = new DisarmService({
     clock,
     store: keptDisarms(new KeptStore()),
     watches: () => [ha],
@@ -31,12 +31,12 @@ beforeEach(async () => {
     told: () => {},
     late: () => {},
   })
-  site.daemon.watchdogs = desk
+  site.daemon.watchdogs = service
   site.daemon.now = () => clock.now()
   shell.more = () => ({ marker: ha.holding.includes('pve1') })
 })
 afterEach(async () => {
-  await desk.stop()
+  await service.stop()
   await site.close()
 })
 
@@ -79,8 +79,8 @@ describe('node-watchdog', () => {
     const { code, out } = await command('node-watchdog', 'disarm', 'pve1', '--for-good', '-y')
     expect(code).toBe(0)
     // Whether it has to wait for the clients depends on the moment at which it looks.
-    const told = steps(out).replace(/^.* still has clients: .*\n/m, '')
-    await expect(told).toMatchFileSnapshot(golden('node-watchdog-for-good'))
+    const shown = steps(out).replace(/^.* still has clients: .*\n/m, '')
+    await expect(shown).toMatchFileSnapshot(golden('node-watchdog-for-good'))
     expect(shell.running).toBe(false)
     await expect((await command('node-watchdog', 'status', 'pve1')).out).toMatchFileSnapshot(
       golden('node-watchdog-status-for-good'),

@@ -93,10 +93,10 @@ function explained(text: string, file: string, problems: readonly Problem[]): st
   const unseen = judge.parse(asSeen(text)).problems.length === 0 ? unseenProblem(text, file, KNOWN_KEYS) : undefined
   if (unseen !== undefined) return formatProblems([unseen])
   // The check itself tells the rest, once it can read the file.
-  const told = explainSlips(text, { file, judge, knownKeys: KNOWN_KEYS }).filter(
+  const problemsFound = explainSlips(text, { file, judge, knownKeys: KNOWN_KEYS }).filter(
     (problem) => problem.file !== undefined,
   )
-  return formatProblems(told)
+  return formatProblems(problemsFound)
 }
 
 /** As it is written: gopkg.in/yaml.v2, which Alertmanager uses, keeps `0123` as text and takes `yes` for true. */

@@ -1,7 +1,19 @@
 import type { Context } from 'hono'
 import type { z } from 'zod'
 import { API_ERRORS, type ApiError, type ApiErrorCode } from '../api/errors.ts'
+import { withBothNames } from '../api/former-names.ts'
+import type { RouteName } from '../api/routes.ts'
 import type { Result } from '../core/result.ts'
+
+/** The answer of a route as JSON, with the former names of its fields. */
+export function routeAnswer(
+  context: Context,
+  route: RouteName,
+  value: object,
+  status: 200 | 409 | 503 = 200,
+): Response {
+  return context.json(withBothNames(route, value), status)
+}
 
 export function errorAnswer(context: Context, code: ApiErrorCode, sentence: string): Response {
   const body: ApiError = { error: { code, sentence } }

@@ -8,9 +8,8 @@ import { Hono } from 'hono'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { call, type Serving, serving } from '../../test/faces/serving.ts'
-import { apiError } from '../api/api.ts'
-import { closeServer } from './listen.ts'
-import { listenSocket, MAX_SOCKET_PATH_BYTES } from './listen-socket.ts'
+import { apiError } from '../api/errors.ts'
+import { closeServer, listenSocket, MAX_SOCKET_PATH_BYTES } from './listen.ts'
 import { serveHttp } from './serve.ts'
 
 let served: Serving

@@ -2,10 +2,10 @@ import type { Context } from 'hono'
 import { type SSEStreamingApi, streamSSE } from 'hono/streaming'
 import type { z } from 'zod'
 import type { streamQuery } from '../api/events.ts'
+import { withBothNames } from '../api/former-names.ts'
 import type { Event } from '../core/state/types.ts'
-import type { Daemon } from '../ports/daemon.ts'
+import type { Daemon, StoredEvent } from '../ports/daemon.ts'
 import { errorAnswer } from './answers.ts'
-import { EventTail } from './event-tail.ts'
 import { eventOf } from './views/events.ts'
 
 type Query = z.output<typeof streamQuery>
@@ -51,10 +51,10 @@ export class EventStreams {
     try {
       // Sent at once, so that the client knows from where on it misses nothing.
       await stream.write(': following\n\n')
-      for await (const told of tail) {
-        if (!matches(told, query)) continue
-        const event = eventOf(told)
-        await stream.writeSSE({ data: JSON.stringify(event), ...(event.id === undefined ? {} : { id: `${event.id}` }) })
+      for await (const next of tail) {
+        if (!matches(next, query)) continue
+        const event = withBothNames('stream', eventOf(next))
+        await stream.writeSSE({ data: JSON.stringify(event), id: event.id?.toString() })
       }
     } finally {
       clearInterval(heartbeat)
@@ -67,10 +67,103 @@ export class EventStreams {
   }
 }
 
-function matches(told: Event, query: Query): boolean {
+function matches(next: Event, query: Query): boolean {
+  const operation = query.operation ?? query.intent
   return (
-    (query.host === undefined || told.host === query.host) &&
-    (query.code === undefined || told.code === query.code) &&
-    (query.intent === undefined || told.intent === query.intent)
+    (query.host === undefined || next.host === query.host) &&
+    (query.code === undefined || next.code === query.code) &&
+    (operation === undefined || next.intent === operation)
   )
+}
+
+type Tailed = Event & { readonly id?: number }
+
+const PAGE = 500
+/** Told events that wait for a slow reader; beyond that the history is where to read. */
+const MAX_WAITING = 1000
+const REMEMBERED = 2000
+
+/**
+ * What happens from now on, or after an id, in order and once each. What is told is only the signal to read on in the
+ * history, which has the ids; where the history has nothing (the store cannot write) the told event itself is given.
+ */
+class EventTail implements AsyncIterable<Tailed> {
+  readonly #daemon: Daemon
+  readonly #unsubscribe: () => void
+  readonly #given = new Set<string>()
+  #afterId: number | undefined
+  #waiting: Event[] = []
+  #wake: (() => void) | undefined
+  #closed = false
+
+  constructor(daemon: Daemon, afterId: number | undefined) {
+    this.#daemon = daemon
+    this.#afterId = afterId
+    this.#unsubscribe = daemon.subscribe((event) => {
+      if (this.#waiting.length < MAX_WAITING) this.#waiting.push(event)
+      this.#wake?.()
+    })
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#unsubscribe()
+    this.#wake?.()
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Tailed> {
+    if (this.#afterId === undefined) this.#afterId = await this.#newestId()
+    else yield* this.#stored()
+    while (!this.#closed) {
+      if (this.#waiting.length === 0) {
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve
+        })
+        continue
+      }
+      const events = this.#waiting
+      this.#waiting = []
+      yield* this.#stored()
+      for (const one of events) {
+        if (!this.#closed && this.#isNew(one)) yield one
+      }
+    }
+  }
+
+  async *#stored(): AsyncGenerator<StoredEvent> {
+    while (!this.#closed) {
+      const page = await this.#read({ afterId: this.#afterId, limit: PAGE })
+      for (const event of page) {
+        this.#afterId = Math.max(this.#afterId ?? 0, event.id)
+        if (this.#isNew(event)) yield event
+      }
+      if (page.length < PAGE) return
+    }
+  }
+
+  async #newestId(): Promise<number> {
+    const [newest] = await this.#read({ limit: 1 })
+    return newest?.id ?? 0
+  }
+
+  async #read(query: { readonly afterId?: number; readonly limit: number }): Promise<readonly StoredEvent[]> {
+    try {
+      const events = await this.#daemon.events(query)
+      return [...events].sort((one, other) => one.id - other.id)
+    } catch {
+      return []
+    }
+  }
+
+  #isNew(event: Event): boolean {
+    const key = keyOf(event)
+    if (this.#given.has(key)) return false
+    this.#given.add(key)
+    if (this.#given.size > REMEMBERED) this.#given.delete(this.#given.values().next().value as string)
+    return true
+  }
+}
+
+function keyOf({ at, code, host, outlet, sentence }: Event): string {
+  return [at.bootId, at.monoMs, code, host, outlet, sentence].join('\n')
 }

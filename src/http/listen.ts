@@ -1,9 +1,12 @@
+import { chmodSync, lstatSync, unlinkSync } from 'node:fs'
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http'
+import { connect } from 'node:net'
+import { isMainThread } from 'node:worker_threads'
 import { createAdaptorServer } from '@hono/node-server'
 import type { Hono } from 'hono'
 import type { CodedFailure, Result } from '../core/result.ts'
-import { answerClientErrors } from './client-errors.ts'
-import { type ConnectionRules, Connections } from './connections.ts'
+import { failure } from '../core/result.ts'
+import { answerClientErrors, type ConnectionRules, Connections } from './connections.ts'
 
 export type ListenFailureCode =
   | 'port-in-use'
@@ -15,7 +18,7 @@ export type ListenFailureCode =
   | 'socket-failed'
   | 'listen-failed'
 
-export type Listening = Result<{ server: Server }, CodedFailure<ListenFailureCode>>
+type Listening = Result<{ server: Server }, CodedFailure<ListenFailureCode>>
 
 const HEADERS_TIMEOUT_MS = 10_000
 const REQUEST_TIMEOUT_MS = 30_000
@@ -28,7 +31,7 @@ const SWEEP_MS = 20
 /** Takes a request and answers true, or leaves it to the app and answers false. */
 export type RawHandler = (incoming: IncomingMessage, outgoing: ServerResponse) => boolean
 
-export function serverOf(app: Hono, rules: ConnectionRules, first: RawHandler = () => false): Server {
+function serverOf(app: Hono, rules: ConnectionRules, first: RawHandler = () => false): Server {
   const before = (_: unknown, rest: RequestListener): Server =>
     createServer({ connectionsCheckingInterval: TIMEOUTS_CHECKED_MS }, (incoming, outgoing) => {
       if (!first(incoming, outgoing)) rest(incoming, outgoing)
@@ -66,4 +69,139 @@ export function closeServer(server: Server): Promise<void> {
     })
     server.closeIdleConnections()
   })
+}
+
+export type TcpOptions = {
+  readonly port: number
+  /** Every address, IPv6 and IPv4, without it. */
+  readonly host?: string | undefined
+  readonly rules: ConnectionRules
+  /** Sees each request before the app. */
+  readonly first: RawHandler
+}
+
+/** Serves on a TCP port. */
+export async function listenTcp(app: Hono, { port, host, rules, first }: TcpOptions): Promise<Listening> {
+  const server = serverOf(app, rules, first)
+  const error = await listening(server, () => server.listen({ port, host, exclusive: true }))
+  if (error === undefined) return { ok: true, server }
+  switch (error.code) {
+    case 'EADDRINUSE':
+      return {
+        ok: false,
+        code: 'port-in-use',
+        sentence: `Port ${port} is in use by another program: stop that, or set METRICS_PORT (http.port) to a free one.`,
+      }
+    case 'EACCES':
+      return {
+        ok: false,
+        code: 'port-forbidden',
+        sentence: `Port ${port} may not be opened by this user: set METRICS_PORT (http.port) to one above 1023.`,
+      }
+    case 'EADDRNOTAVAIL':
+    case 'ENOTFOUND':
+    case 'EAI_AGAIN':
+      return { ok: false, code: 'no-such-address', sentence: `${host} is no address of this machine.` }
+    default:
+      return {
+        ok: false,
+        code: 'listen-failed',
+        sentence: `Port ${port} cannot be listened on (${error.code ?? error.message}).`,
+      }
+  }
+}
+
+/** What fits into `sun_path` of unix(7) with its closing zero. */
+export const MAX_SOCKET_PATH_BYTES = 107
+const SOCKET_MODE = 0o660
+const KNOCK_MS = 1_000
+
+/**
+ * Serves on a Unix socket with mode 0660. A socket file that nobody answers on was left by a process that died and is
+ * replaced; anything else at the path stays, and is told.
+ */
+export async function listenSocket(app: Hono, path: string, onNotice?: (sentence: string) => void): Promise<Listening> {
+  const bytes = Buffer.byteLength(path)
+  if (bytes > MAX_SOCKET_PATH_BYTES) {
+    return failure(
+      'socket-path-too-long',
+      `The path of the control socket is ${bytes} bytes long and a socket takes ${MAX_SOCKET_PATH_BYTES}: ` +
+        `choose a shorter state directory than ${path.replace(/\/[^/]*$/, '')}.`,
+    )
+  }
+  const inTheWay = await clear(path)
+  if (inTheWay !== undefined) return inTheWay
+  // Orders and event streams last as long as they take.
+  const server = serverOf(app, { onNotice, kindOf: () => 'takes-its-time' })
+  const error = await listening(server, () => bind(server, path))
+  if (error !== undefined) return failed(path, error)
+  try {
+    chmodSync(path, SOCKET_MODE)
+  } catch (cause) {
+    server.close()
+    return failed(path, cause as NodeJS.ErrnoException)
+  }
+  return { ok: true, server }
+}
+
+/** The file is made within `listen`, so the mask keeps it closed to others even for the moment before `chmod`. */
+function bind(server: Server, path: string): void {
+  if (!isMainThread) {
+    // The mask belongs to the process and cannot be set from a worker.
+    server.listen(path)
+    return
+  }
+  const mask = process.umask(0o117)
+  try {
+    server.listen(path)
+  } finally {
+    process.umask(mask)
+  }
+}
+
+async function clear(path: string): Promise<Listening | undefined> {
+  const stat = lstatSync(path, { throwIfNoEntry: false })
+  if (stat === undefined) return undefined
+  if (!stat.isSocket()) {
+    return failure(
+      'socket-not-ours',
+      `${path} exists and is not a socket: move it away, it is where the control socket goes.`,
+    )
+  }
+  const knock = await knockOn(path)
+  if (knock === 'ENOENT') return undefined
+  if (knock !== 'ECONNREFUSED') {
+    const why = knock === undefined ? 'another process answers on it' : `what is behind it cannot be told (${knock})`
+    return failure(
+      'socket-in-use',
+      `The control socket ${path} is taken: ${why}. One watchdog serves one state directory.`,
+    )
+  }
+  try {
+    unlinkSync(path)
+  } catch (error) {
+    return failed(path, error as NodeJS.ErrnoException)
+  }
+  return undefined
+}
+
+/** The error of a connection attempt; undefined where somebody took it. Silence counts as somebody. */
+function knockOn(path: string): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    const socket = connect(path)
+    const done = (code: string | undefined) => {
+      socket.destroy()
+      resolve(code)
+    }
+    socket.setTimeout(KNOCK_MS, () => done(undefined))
+    socket.once('connect', () => done(undefined))
+    socket.once('error', (error: NodeJS.ErrnoException) => done(error.code ?? 'UNKNOWN'))
+  })
+}
+
+function failed(path: string, error: NodeJS.ErrnoException): Listening {
+  if (error.code === 'EADDRINUSE') {
+    return failure('socket-in-use', `The control socket ${path} is taken: another process has just made it.`)
+  }
+  return failure('socket-failed', `The control socket ${path} cannot be made (${error.code ?? error.message}).`)
 }

@@ -2,7 +2,10 @@ import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type Serving, serving } from '../../test/faces/serving.ts'
 import { cycling } from '../../test/faces/situation.ts'
-import { apiError, events, health, hostReport, outlets, status } from '../api/api.ts'
+import { apiError } from '../api/errors.ts'
+import { events } from '../api/events.ts'
+import { outlets } from '../api/power.ts'
+import { health, hostReport, status } from '../api/status.ts'
 
 let served: Serving
 beforeAll(async () => {
@@ -34,9 +37,11 @@ describe('the read-only side', () => {
 
   it('shows a plan with its countdown', async () => {
     const body = status.parse(await (await get('/api/v1/status')).json())
-    const [plan] = body.plans
-    expect(plan).toMatchObject({ target: 'pve2', barrier: 'holding', holdEnds: { inMs: 7 * 60_000 } })
-    expect(plan?.legs).toMatchObject([{ outlet: '1', step: 'off', owesOn: true, deviceTimer: { inMs: 9 * 60_000 } }])
+    const [operation] = body.operations
+    expect(operation).toMatchObject({ target: 'pve2', barrier: 'holding', holdEnds: { inMs: 7 * 60_000 } })
+    expect(operation?.legs).toMatchObject([
+      { outlet: '1', step: 'off', owesOn: true, deviceTimer: { inMs: 9 * 60_000 } },
+    ])
     const host = body.hosts.find(({ name }) => name === 'pve2')
     expect(host).toMatchObject({ verdict: 'down', cyclesInDay: 2, outage: { cycles: 2 }, maxCycles: 5 })
     expect(body.otherOutlets.map(({ outlet }) => outlet)).toEqual(['3', '4'])

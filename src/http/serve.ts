@@ -1,17 +1,14 @@
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { CodedFailure } from '../core/result.ts'
+import type { CodedFailure, Result } from '../core/result.ts'
 import type { HookGate } from '../ports/alerting.ts'
 import type { Daemon } from '../ports/daemon.ts'
+import { socketApp, tcpApp } from './apps.ts'
 import type { ConnectionRules } from './connections.ts'
 import { EventStreams } from './event-stream.ts'
 import { isForHooks, serveHooks } from './hooks/serve-hooks.ts'
-import { closeServer, type ListenFailureCode } from './listen.ts'
-import { listenSocket } from './listen-socket.ts'
-import { listenTcp } from './listen-tcp.ts'
+import { closeServer, type ListenFailureCode, listenSocket, listenTcp } from './listen.ts'
 import { createMetrics } from './metrics/metrics.ts'
-import { socketApp } from './socket-app.ts'
-import { tcpApp } from './tcp-app.ts'
 
 export { SOCKET_NAME } from '../api/socket-name.ts'
 
@@ -30,7 +27,7 @@ export type HttpOptions = {
   readonly onNotice?: (sentence: string) => void
 }
 
-export type Side<Value> = ({ readonly ok: true } & Value) | CodedFailure<ListenFailureCode>
+export type Side<Value> = Result<Value, CodedFailure<ListenFailureCode>>
 
 export type Http = {
   /** Each side stands on its own: a port in use must not keep the watchdog from watching, nor from being ordered. */

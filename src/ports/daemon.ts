@@ -47,7 +47,7 @@ export interface Daemon {
   /** The situation as `plan FILE` reads it. Holds no secret. */
   exportState(): unknown
   /** Called with each thing told, after its commit (or its failure to commit). Answers how to stop. */
-  subscribe(listener: (told: Event) => void): () => void
+  subscribe(listener: (event: Event) => void): () => void
 }
 
 export type About = {

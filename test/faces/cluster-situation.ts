@@ -111,12 +111,12 @@ function localTo(node: string, status: ClusterStatus): ClusterStatus {
 
 /** The manager was asked in the healthy cluster alone; a minute after the loss it says `unknown`. */
 function managerOf(from: Recorded): unknown {
-  const told = recorded('healthy/cluster_ha_status_manager_status') as {
+  const read = recorded('healthy/cluster_ha_status_manager_status') as {
     manager_status: { node_status: Record<string, string> }
   }
-  if (from === 'healthy') return told
-  const node_status = { ...told.manager_status.node_status, pve3: 'unknown' }
-  return { ...told, manager_status: { ...told.manager_status, node_status } }
+  if (from === 'healthy') return read
+  const node_status = { ...read.manager_status.node_status, pve3: 'unknown' }
+  return { ...read, manager_status: { ...read.manager_status, node_status } }
 }
 
 function ownOf(index: number): NodeStatus {

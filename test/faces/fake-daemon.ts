@@ -34,7 +34,7 @@ export class FakeDaemon implements Daemon {
   proved: Proof = { well: true, reasons: [] }
   readonly orders: Order[] = []
   readonly history: StoredEvent[] = []
-  readonly #listeners = new Set<(told: Event) => void>()
+  readonly #listeners = new Set<(event: Event) => void>()
   current: State
   answer: (order: Order) => OrderAnswer = () => ({ ok: true, code: 'claim-made', sentence: 'Recorded.' })
   nextSteps: Record<string, { sentence: string; at?: At }> = {}
@@ -148,7 +148,7 @@ export class FakeDaemon implements Daemon {
     return { format: 'situation', state: this.current }
   }
 
-  subscribe(listener: (told: Event) => void): () => void {
+  subscribe(listener: (event: Event) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
@@ -159,8 +159,8 @@ export class FakeDaemon implements Daemon {
 
   /** As after a commit: in the history first (where that can be written), then to the listeners. */
   report(code: EventCode, sentence: string, about: Partial<Event> = {}): void {
-    const told: Event = { code, severity: EVENT_CODES[code][0], at: this.clock, sentence, ...about }
-    if (this.storeWorks) this.history.push({ ...told, id: this.history.length + 1 })
-    for (const listener of this.#listeners) listener(told)
+    const event: Event = { code, severity: EVENT_CODES[code][0], at: this.clock, sentence, ...about }
+    if (this.storeWorks) this.history.push({ ...event, id: this.history.length + 1 })
+    for (const listener of this.#listeners) listener(event)
   }
 }

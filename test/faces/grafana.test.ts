@@ -86,7 +86,7 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
   const filled = (text, values) => text.replace(/\$(\w+)/g, (whole, name) => values[name] ?? whole)
 
   /** Each is asked until it has answered with something that its legend can name. What never does is left. */
-  const silent = async (asked) => {
+  const withoutData = async (asked) => {
     let left = asked
     await until(async () => {
       const answers = await Promise.all(left.map(({ expr }) => ask('/api/v1/query', { query: expr })))
@@ -114,7 +114,7 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
       asked.push(...queries.map(({ expr, legend }) => ({ expr: filled(expr, values), legend })))
     }
     expect(asked.length).toBeGreaterThan(50)
-    expect(await silent(asked)).toEqual([])
+    expect(await withoutData(asked)).toEqual([])
   })
 
   it('has power cycles, battery and alerts to show once there are some', async () => {
@@ -128,6 +128,6 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
     const asked = [...marks, ...alerts].map(({ expr, legend }) => {
       return { expr: filled(expr, { __rate_interval: '1m' }), legend }
     })
-    expect(await silent(asked)).toEqual([])
+    expect(await withoutData(asked)).toEqual([])
   })
 })

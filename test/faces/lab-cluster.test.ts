@@ -1,7 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { clusters } from '../../src/api/cluster.ts'
-import { guests } from '../../src/api/guests.ts'
-import { history } from '../../src/api/history.ts'
+import { clusters, guests, history } from '../../src/api/cluster.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { LAB_API_TOKEN, type Lab, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'

@@ -36,7 +36,7 @@ function addReading(cli: Cli, alerts: Command): void {
     .option('--limit <count>', 'at most so many, newest first', numberArgument(1, 1000), 100)
     .option('--json', 'as JSON')
     .action(async (options) => {
-      const { listAlerts } = await import('../alerts/read-alerts.ts')
+      const { listAlerts } = await import('../alerts.ts')
       cli.end(await listAlerts(cli, options))
     })
   alerts
@@ -45,7 +45,7 @@ function addReading(cli: Cli, alerts: Command): void {
     .argument('<id>', 'its number', number)
     .option('--json', 'as JSON')
     .action(async (id: number, options) => {
-      const { showAlert } = await import('../alerts/read-alerts.ts')
+      const { showAlert } = await import('../alerts.ts')
       cli.end(await showAlert(cli, id, options))
     })
 }
@@ -57,7 +57,7 @@ function addChanging(cli: Cli, alerts: Command): void {
     .argument('<id>', 'its number', number)
     .option('--comment <text>', 'for those who look at it')
     .action(async (id: number, options) => {
-      const { acknowledge } = await import('../alerts/change-alerts.ts')
+      const { acknowledge } = await import('../alerts.ts')
       cli.end(await acknowledge(cli, id, options))
     })
   alerts
@@ -67,7 +67,7 @@ function addChanging(cli: Cli, alerts: Command): void {
     .requiredOption('--for <duration>', 'how long, such as 2h; it ends by itself')
     .option('--comment <text>', 'why')
     .action(async (matchers: string[], options) => {
-      const { silence } = await import('../alerts/change-alerts.ts')
+      const { silence } = await import('../alerts.ts')
       cli.end(await silence(cli, matchers, options))
     })
   alerts
@@ -75,7 +75,7 @@ function addChanging(cli: Cli, alerts: Command): void {
     .description('silences that hold')
     .option('--json', 'as JSON')
     .action(async (options) => {
-      const { listSilences } = await import('../alerts/read-alerts.ts')
+      const { listSilences } = await import('../alerts.ts')
       cli.end(await listSilences(cli, options))
     })
   alerts
@@ -83,7 +83,7 @@ function addChanging(cli: Cli, alerts: Command): void {
     .description('end a silence now; what still fires is told')
     .argument('<id>', 'the number of the silence', number)
     .action(async (id: number) => {
-      const { unsilence } = await import('../alerts/change-alerts.ts')
+      const { unsilence } = await import('../alerts.ts')
       cli.end(await unsilence(cli, id))
     })
 }
@@ -96,7 +96,7 @@ function addOutbox(cli: Cli, alerts: Command): void {
     .option('--limit <count>', 'at most so many, newest first', numberArgument(1, 1000), 100)
     .option('--json', 'as JSON')
     .action(async (options) => {
-      const { listDead } = await import('../alerts/read-alerts.ts')
+      const { listDead } = await import('../alerts.ts')
       cli.end(await listDead(cli, options))
     })
   alerts
@@ -106,7 +106,7 @@ function addOutbox(cli: Cli, alerts: Command): void {
     .option('--channel <name>', 'all of this channel')
     .option('--all', 'all that there are')
     .action(async (ids: readonly number[], options) => {
-      const { replay } = await import('../alerts/change-alerts.ts')
+      const { replay } = await import('../alerts.ts')
       cli.end(await replay(cli, ids, options))
     })
 }
@@ -118,7 +118,7 @@ function addProving(cli: Cli, alerts: Command): void {
     .option('--channel <name>', 'only through this one')
     .option('--json', 'as JSON')
     .action(async (options) => {
-      const { testChannels } = await import('../alerts/prove-channels.ts')
+      const { testChannels } = await import('../alerts.ts')
       cli.end(await testChannels(cli, options))
     })
   alerts
@@ -127,7 +127,7 @@ function addProving(cli: Cli, alerts: Command): void {
     .option('--channel <name>', 'only along this one')
     .option('--json', 'as JSON')
     .action(async (options) => {
-      const { drill } = await import('../alerts/prove-channels.ts')
+      const { drill } = await import('../alerts.ts')
       cli.end(await drill(cli, options))
     })
 }

@@ -1,11 +1,12 @@
 import { Command } from 'commander'
 import type { AuditFinding } from '../../api/audit.ts'
+import type { Result } from '../../core/result.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { CliFailure } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
 
 type Options = { readonly json?: boolean; readonly offline?: boolean }
-type Audited = { readonly ok: true; readonly findings: readonly AuditFinding[] } | CliFailure
+type Audited = Result<{ findings: readonly AuditFinding[] }, CliFailure>
 
 /** Each node is looked at from inside, and its journal read. */
 const TIMEOUT_MS = 120_000
@@ -56,7 +57,7 @@ async function findingsOf(cli: Cli, offline: boolean): Promise<Audited> {
 async function alone(cli: Cli): Promise<Audited> {
   const { loadConfiguration } = await import('../../app/configuration/load.ts')
   const { config } = cli.globals()
-  const loaded = loadConfiguration({ env: cli.env, ...(config === undefined ? {} : { file: config }) })
+  const loaded = loadConfiguration({ env: cli.env, file: config })
   if (!loaded.ok) {
     const { formatProblems } = await import('../../config/problem.ts')
     return { ok: false, exit: 'configuration', sentence: formatProblems(loaded.problems) }

@@ -48,16 +48,15 @@ async function asked(client: Client, name: string | undefined): Promise<Reply<Cl
   const reply = await client.call('clusters')
   if (!reply.ok) return reply
   const all = reply.value.clusters
-  const { clustersCalled } = await import('../no-such-cluster.ts')
+  const { clustersCalled, noSuchCluster } = await import('../spelled.ts')
   const clusters = clustersCalled(all, name)
   if (clusters.length > 0) return { ok: true, value: { clusters } }
-  const { noSuchCluster } = await import('../no-such-cluster.ts')
   return noSuchCluster(all, name)
 }
 
 /** A watchdog that is away is told and waited for. */
 async function watch(cli: Cli, client: Client, name: string | undefined, draw: Draw): Promise<Exit> {
-  const { redraw } = await import('../redraw.ts')
+  const { redraw } = await import('../interruption.ts')
   await redraw(cli, async (canvas) => {
     const reply = await asked(client, name)
     return reply.ok ? draw(reply.value, canvas) : reply.sentence

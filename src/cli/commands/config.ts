@@ -36,7 +36,7 @@ export function configCommand(cli: Cli): Command {
 async function load(cli: Cli, file: string | undefined) {
   const { loadConfiguration } = await import('../../app/configuration/load.ts')
   const named = file ?? cli.globals().config
-  return loadConfiguration({ env: cli.env, ...(named === undefined ? {} : { file: named }) })
+  return loadConfiguration({ env: cli.env, file: named })
 }
 
 async function check(cli: Cli, file: string | undefined, options: CheckOptions): Promise<Exit> {

@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
-import { giveOrder } from '../give-order.ts'
+import { giveOrder } from '../orders.ts'
 
 export function devicesCommand(cli: Cli): Command {
   const devices = new Command('devices').description('the power devices themselves')

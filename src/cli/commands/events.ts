@@ -47,13 +47,7 @@ async function events(cli: Cli, options: Options): Promise<Exit> {
   if (!reply.ok) return fail(cli, reply)
   for (const event of reply.value.events) show(event)
   return options.follow === true
-    ? follow(
-        cli,
-        found.client,
-        { ...options, ...(host === undefined ? {} : { host }) },
-        reply.value.events.at(-1)?.id,
-        show,
-      )
+    ? follow(cli, found.client, { ...options, host }, reply.value.events.at(-1)?.id, show)
     : 'ok'
 }
 
@@ -77,10 +71,10 @@ async function follow(
   const { interruption, pause } = await import('../interruption.ts')
   const stop = interruption()
   let after = last ?? (await newestId(client))
-  let told = false
+  let warned = false
   const handlers = {
     opened: () => {
-      told = false
+      warned = false
     },
     event: (event: Event) => {
       after = event.id ?? after
@@ -90,8 +84,8 @@ async function follow(
   while (!stop.aborted) {
     const end = await readEvents(client.path, { host, code, after }, handlers, stop)
     if (stop.aborted) break
-    if (!told && !end.ok) cli.terminal.err(`${end.sentence} Waiting for it.`)
-    told = told || !end.ok
+    if (!warned && !end.ok) cli.terminal.err(`${end.sentence} Waiting for it.`)
+    warned = warned || !end.ok
     await pause(RETRY_MS, stop)
   }
   return 'ok'
@@ -106,7 +100,7 @@ async function newestId(client: Client): Promise<number | undefined> {
 async function sinceOf(text: string | undefined) {
   if (text === undefined) return { ok: true as const, at: undefined }
   const { MOMENT_EXPECTED, parseMoment } = await import('../../core/history/moment.ts')
-  const { localCalendar } = await import('../local-calendar.ts')
+  const { localCalendar } = await import('../arguments.ts')
   const moment = parseMoment(text, Date.now(), localCalendar)
   if (moment !== undefined) return { ok: true as const, at: new Date(moment.wallMs).toISOString() }
   return { ok: false as const, exit: 'usage' as const, sentence: `--since ${text}: ${MOMENT_EXPECTED}.` }

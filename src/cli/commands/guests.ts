@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import type { Guest, Guests, GuestsBrief } from '../../api/guests.ts'
+import type { Guest, Guests, GuestsBrief } from '../../api/cluster.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure, Reply } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
@@ -37,7 +37,7 @@ async function guests(cli: Cli, options: Options): Promise<Exit> {
   if (!reply.ok) return fail(cli, reply)
   const { spelled } = await import('../spelled.ts')
   const node = await spelled(found.client, 'node', options.node)
-  const wanted = { ...options, ...(node === undefined ? {} : { node }) }
+  const wanted = { ...options, node }
   const shown = reply.value.map((each) => ({ ...each, guests: each.guests.filter((guest) => fits(guest, wanted)) }))
   await show(cli, shown, options)
   return 'ok'
@@ -49,7 +49,7 @@ async function everywhere(client: Client, only: string | undefined): Promise<Rep
   const known = await client.call('clusters')
   if (!known.ok) return known
   const all = known.value.clusters
-  const { clustersCalled, noSuchCluster } = await import('../no-such-cluster.ts')
+  const { clustersCalled, noSuchCluster } = await import('../spelled.ts')
   const wanted = clustersCalled(all, only)
   if (wanted.length === 0) return noSuchCluster(all, only)
   const replies = await Promise.all(wanted.map(({ name }) => client.call('guests', { cluster: name })))

@@ -19,8 +19,8 @@ async function health(cli: Cli, options: Options): Promise<Exit> {
   const reply = await found.client.call('health')
   if (!reply.ok) return fail(cli, reply)
   const { value } = reply
-  const well = value.live && value.ready
-  const exit = well || options.answers === true ? 'ok' : 'no'
+  const healthy = value.live && value.ready
+  const exit = healthy || options.answers === true ? 'ok' : 'no'
   if (options.json === true) {
     cli.terminal.out(JSON.stringify(value, null, 2))
     return exit
@@ -28,7 +28,7 @@ async function health(cli: Cli, options: Options): Promise<Exit> {
   const { span } = await import('../text/span.ts')
   const last = value.lastRound === undefined ? 'no round yet' : `last round ${span(value.lastRound.agoMs)} ago`
   const lag = `${Math.round(value.loopLagMs)} ms late`
-  const words = well ? 'Healthy' : value.live ? 'Alive, not ready' : 'Unhealthy'
+  const words = healthy ? 'Healthy' : value.live ? 'Alive, not ready' : 'Unhealthy'
   cli.terminal.out(`${words}: ${value.rounds} rounds, ${value.lateRounds} of them late; ${last}, ${lag}.`)
   for (const reason of value.reasons) cli.terminal.out(`  ${reason}`)
   return exit

@@ -2,9 +2,9 @@ import { Argument, Command, Option } from 'commander'
 import { HISTORY_METRICS } from '../../core/history/metrics.ts'
 import { windowOf } from '../../core/history/window.ts'
 import { wrap } from '../../core/layout.ts'
+import { localCalendar } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
-import { localCalendar } from '../local-calendar.ts'
 
 type Options = {
   readonly at?: string
@@ -89,7 +89,7 @@ async function history(cli: Cli, metric: string, target: string | undefined, opt
   }
   const { renderHistory } = await import('../render/history.ts')
   const { canvasOf } = await import('../text/canvas.ts')
-  const plain = options.ascii === true || !(await import('../text/encoding.ts')).drawsBlocks(cli.env)
+  const plain = options.ascii === true || !(await import('../text/canvas.ts')).drawsBlocks(cli.env)
   terminal.out(renderHistory(reply.value, { ...canvasOf(terminal), plain, atMs }))
   return 'ok'
 }

@@ -49,7 +49,7 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
   const { renderInitialConfiguration } = await import('../../config/initial.ts')
   const { defaultGateway } = await import('../../app/default-gateway.ts')
   const { identity, username } = found
-  for (const pair of options.host) tellUnmatched(cli, pair, identity.outlets)
+  for (const pair of options.host) warnUnmatched(cli, pair, identity.outlets)
   const text = renderInitialConfiguration({
     device: {
       address,
@@ -78,7 +78,7 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
 }
 
 /** Such a host is not in the file: nobody but its owner knows which outlet feeds it. */
-function tellUnmatched(cli: Cli, pair: string, outlets: readonly { readonly alias?: string }[]): void {
+function warnUnmatched(cli: Cli, pair: string, outlets: readonly { readonly alias?: string }[]): void {
   const [host = ''] = pair.split('=')
   const aliases = outlets.flatMap(({ alias }) => alias?.trim() || [])
   if (aliases.some((alias) => alias.toLowerCase() === host.trim().toLowerCase())) return

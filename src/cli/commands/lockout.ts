@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import type { Cli } from '../cli.ts'
-import { giveOrder } from '../give-order.ts'
+import { giveOrder } from '../orders.ts'
 
 export function lockoutCommand(cli: Cli): Command {
   const lockout = new Command('lockout').description('hosts that have reached their limit of power cycles')

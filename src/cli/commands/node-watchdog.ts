@@ -86,9 +86,9 @@ async function disarm(cli: Cli, node: string, options: DisarmOptions): Promise<E
       by,
       mode,
       acceptsQuorumLoss: options.acceptQuorumLoss === true,
-      ...clusterOf(named),
-      ...(reason === undefined ? {} : { reason }),
-      ...(lasting === undefined ? {} : { forMs: lasting.ms }),
+      cluster: named.cluster,
+      reason,
+      forMs: lasting?.ms,
     }
     return client.call('disarmNodeWatchdog', { node: named.node, body, timeoutMs: TIMEOUT_MS })
   })
@@ -102,21 +102,19 @@ function warning(node: string, forGood: boolean): string {
 
 async function arm(cli: Cli, node: string, cluster: string | undefined): Promise<Exit> {
   return order(cli, { node, cluster }, 'armed', async (client, by, named) => {
-    const body = { by, ...clusterOf(named) }
+    const body = { by, cluster: named.cluster }
     return client.call('armNodeWatchdog', { node: named.node, body, timeoutMs: TIMEOUT_MS })
   })
 }
 
 type Named = { readonly node: string; readonly cluster: string | undefined }
 
-const clusterOf = ({ cluster }: Named) => (cluster === undefined ? {} : { cluster })
-
 type Answer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 type Give = (client: Client, by: string, named: Named) => Promise<Result<{ value: Answer }, Failure<{ exit: Exit }>>>
 
 async function order(cli: Cli, given: Named, goal: 'armed' | 'disarmed', give: Give): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
-  const { who } = await import('../who.ts')
+  const { who } = await import('../orders.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const { spelled } = await import('../spelled.ts')
@@ -131,5 +129,5 @@ async function order(cli: Cli, given: Named, goal: 'armed' | 'disarmed', give: G
   cli.terminal.out(sentence)
   if (code.startsWith('nothing-')) return 'ok'
   const { followNodeWatchdog } = await import('../follow-node-watchdog.ts')
-  return followNodeWatchdog(cli, found.client, { node: named.node, goal, ...clusterOf(named) })
+  return followNodeWatchdog(cli, found.client, { node: named.node, goal, cluster: named.cluster })
 }

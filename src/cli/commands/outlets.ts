@@ -1,8 +1,8 @@
 import { Command } from 'commander'
 import type { Cli } from '../cli.ts'
 import { refuseWords } from '../default-command.ts'
-import type { Wanted } from '../progress.ts'
-import type { SwitchOptions } from '../switch-outlet.ts'
+import type { SwitchOptions } from '../outlets/outlets.ts'
+import type { Wanted } from '../outlets/progress.ts'
 
 const TARGET = 'a host, or DEVICE/OUTLET'
 const EXAMPLES = `
@@ -21,7 +21,7 @@ export function outletsCommand(cli: Cli): Command {
     .description('every outlet: what it feeds, its state and power, and whether it is protected')
     .option('--json', 'as JSON')
     .action(async (options: { json?: boolean }) => {
-      const { listOutlets } = await import('../list-outlets.ts')
+      const { listOutlets } = await import('../outlets/outlets.ts')
       cli.end(await listOutlets(cli, options))
     })
   switching(cli, outlets, 'on', 'turn on, and end an order that keeps it off')
@@ -42,7 +42,7 @@ function switching(cli: Cli, outlets: Command, wanted: Wanted, description: stri
     .option('--protected', 'even though the outlet is protected')
     .option('--reason <text>', 'for the history', 'by hand')
     .action(async (target: string, options: SwitchOptions) => {
-      const { switchOutlet } = await import('../switch-outlet.ts')
+      const { switchOutlet } = await import('../outlets/outlets.ts')
       cli.end(await switchOutlet(cli, wanted, target, options))
     })
 }

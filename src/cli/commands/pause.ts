@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import { durationOf } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
-import { giveOrder } from '../give-order.ts'
+import { giveOrder } from '../orders.ts'
 
 type Options = { readonly for?: string; readonly reason: string }
 

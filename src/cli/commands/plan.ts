@@ -26,7 +26,8 @@ async function plan(cli: Cli, file: string, { json }: { readonly json?: boolean 
   }
   const result = planSituation(parsed.situation)
   if (json === true) {
-    cli.terminal.out(JSON.stringify(result, null, 2))
+    const { withBothNames } = await import('../../api/former-names.ts')
+    cli.terminal.out(JSON.stringify(withBothNames('plan --json', result), null, 2))
     return 'ok'
   }
   const { renderPlan } = await import('../render/plan.ts')

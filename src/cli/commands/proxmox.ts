@@ -79,7 +79,7 @@ async function configuredFeatures(cli: Cli): Promise<readonly string[]> {
   const { loadConfiguration } = await import('../../app/configuration/load.ts')
   const { configuredClusters } = await import('../../app/proxmox/configured.ts')
   const { config } = cli.globals()
-  const loaded = loadConfiguration({ env: cli.env, ...(config === undefined ? {} : { file: config }) })
+  const loaded = loadConfiguration({ env: cli.env, file: config })
   const features = loaded.ok ? configuredClusters(loaded.configuration).flatMap((each) => each.features) : []
   return features.length > 0 ? features : ['views', 'agent', 'journals']
 }
@@ -87,7 +87,7 @@ async function configuredFeatures(cli: Cli): Promise<readonly string[]> {
 async function check(cli: Cli, options: { readonly json?: boolean }): Promise<Exit> {
   const { loadConfiguration } = await import('../../app/configuration/load.ts')
   const { config } = cli.globals()
-  const loaded = loadConfiguration({ env: cli.env, ...(config === undefined ? {} : { file: config }) })
+  const loaded = loadConfiguration({ env: cli.env, file: config })
   if (!loaded.ok) {
     const { formatProblems } = await import('../../config/problem.ts')
     return fail(cli, { exit: 'configuration', sentence: formatProblems(loaded.problems) })

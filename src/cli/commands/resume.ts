@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import type { Cli } from '../cli.ts'
-import { giveOrder } from '../give-order.ts'
+import { giveOrder } from '../orders.ts'
 
 export function resumeCommand(cli: Cli): Command {
   return new Command('resume')

@@ -37,7 +37,7 @@ async function status(cli: Cli, options: Options): Promise<Exit> {
 
 /** A watchdog that is away is told and waited for: it is being restarted, and that is when one watches. */
 async function watch(cli: Cli, client: Client, options: Options): Promise<Exit> {
-  const { redraw } = await import('../redraw.ts')
+  const { redraw } = await import('../interruption.ts')
   const { renderStatus } = await import('../render/status.ts')
   await redraw(cli, async (canvas) => {
     const reply = await client.call('status')

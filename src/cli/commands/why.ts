@@ -89,7 +89,7 @@ async function judge(
   node: string | undefined,
   options: Options & { readonly journal: string },
 ): Promise<Exit> {
-  const { judgeFiles } = await import('../judge-files.ts')
+  const { judgeFiles } = await import('../journal/judge.ts')
   const judged = await judgeFiles(options, node)
   if (!judged.ok) return fail(cli, { exit: 'no', sentence: judged.sentence })
   const { verdict } = judged

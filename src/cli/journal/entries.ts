@@ -1,3 +1,4 @@
+import { parseJsonObject } from '../../core/json.ts'
 import { decoded } from './raw-lines.ts'
 
 type Fields = Map<string, string>
@@ -108,12 +109,8 @@ export class Entries {
   }
 
   #fromJson(json: string): readonly string[] {
-    let entry: Record<string, unknown>
-    try {
-      entry = JSON.parse(decoded(json)) as Record<string, unknown>
-    } catch {
-      return [decoded(json)]
-    }
+    const entry = parseJsonObject(decoded(json))
+    if (entry === undefined) return [decoded(json)]
     const fields: Fields = new Map()
     for (const name of WANTED) {
       const value = entry[name]

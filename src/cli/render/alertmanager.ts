@@ -1,4 +1,5 @@
 import type { PlacedFinding, Way } from '../../alertmanager/check.ts'
+import { withBothNames } from '../../api/former-names.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, tame } from '../text/paint.ts'
@@ -62,13 +63,14 @@ function waysWords(ways: readonly Way[]): string {
 
 /** The same for programs. */
 export function checkAsJson({ file, findings, deadMan, critical, receiver }: Checked): object {
-  return {
+  return withBothNames('alertmanager check --json', {
     file,
     ok: findings.every(({ severity }) => severity !== 'error'),
     findings: findings.map(({ code, severity, line, column, path, sentence, why, remedy }) => ({
       code,
       severity,
-      ...(line === undefined ? {} : { line, column }),
+      line,
+      column,
       path: pathWords(path),
       sentence,
       why,
@@ -76,7 +78,7 @@ export function checkAsJson({ file, findings, deadMan, critical, receiver }: Che
     })),
     routes: { deadMan, critical },
     receiver,
-  }
+  })
 }
 
 /** `route.routes[0].receiver`. */

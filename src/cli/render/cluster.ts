@@ -1,11 +1,9 @@
-import type { Cluster, Ha, Quorum, Unread } from '../../api/cluster.ts'
+import type { Cluster, ClusterNode, ClusterStorage, Ha, Quorum, Unread } from '../../api/cluster.ts'
 import { wrap } from '../../core/layout.ts'
-import { count } from '../text/amount.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { type Paint, tame } from '../text/paint.ts'
-import { span } from '../text/span.ts'
-import { nodeTable } from './cluster-nodes.ts'
-import { replicationTable, storageTable, taskTable } from './cluster-parts.ts'
+import { type Paint, type Style, tame } from '../text/paint.ts'
+import { count, percent, share, span } from '../text/span.ts'
+import { type Cell, table } from '../text/table.ts'
 import { guestsLine } from './guests.ts'
 
 /** One cluster on one screen, trouble first. */
@@ -66,8 +64,8 @@ function facts({ quorum, ha, ceph, guests }: Cluster, { paint, columns }: Canvas
 }
 
 function qdeviceWords({ qdevice, qdeviceVotes, qdeviceWords: words }: Quorum, paint: Paint): string {
-  const told = words === undefined ? '' : ` (${tame(words)})`
-  return `${paint('red', qdevice.toUpperCase())}, ${count(qdeviceVotes, 'vote')} missing${told}`
+  const detail = words === undefined ? '' : ` (${tame(words)})`
+  return `${paint('red', qdevice.toUpperCase())}, ${count(qdeviceVotes, 'vote')} missing${detail}`
 }
 
 function haWords({ armed, master, services }: Ha, paint: Paint): string {
@@ -113,4 +111,175 @@ function notRead(all: readonly Unread[], { paint, columns }: Canvas): string[] {
 
 function titled(title: string, lines: readonly string[], paint: Paint): string[] {
   return lines.length === 0 ? [] : [paint('bold', title), ...lines]
+}
+
+const COLUMNS = [
+  { title: 'NODE' },
+  { title: 'STATE' },
+  { title: 'SEEN BY', spare: 8 },
+  { title: 'OWN VIEW', spare: 7 },
+  { title: 'UPTIME', right: true, spare: 3 },
+  { title: 'VERSION', spare: 5 },
+  { title: 'CPU', right: true, spare: 1 },
+  { title: 'MEMORY', right: true, spare: 2 },
+  { title: 'ROOT', right: true, spare: 4 },
+  { title: 'LRM', spare: 6 },
+  { title: 'REMARKS', prose: true },
+] as const
+
+/** One line a node, those that are away on top: what the others see of it, and what it tells of itself. */
+function nodeTable({ nodes }: Cluster, canvas: Canvas): string[] {
+  const rank = ({ online }: ClusterNode) => (online === false ? 0 : online === null ? 1 : 2)
+  const ordered = nodes.toSorted((a, b) => rank(a) - rank(b))
+  return nodes.length === 0 ? [] : table(COLUMNS, ordered.map(row), canvas)
+}
+
+function row(node: ClusterNode): Cell[] {
+  return [
+    node.name,
+    stateOf(node),
+    seenBy(node),
+    viewOf(node),
+    node.uptimeS === undefined ? '' : span(node.uptimeS * 1000),
+    node.version ?? '',
+    node.cpuRatio === undefined ? '' : percent(node.cpuRatio),
+    used(node.memoryBytes, node.memoryMaxBytes),
+    used(node.rootUsedBytes, node.rootTotalBytes),
+    lrmOf(node),
+    { text: remarks(node).join('; '), style: 'yellow' },
+  ]
+}
+
+function stateOf({ online, inMaintenance }: ClusterNode): Cell {
+  if (online === null) return { text: 'unknown', style: 'yellow' }
+  if (!online) return { text: 'OFFLINE', style: 'red' }
+  return inMaintenance ? { text: 'maintenance', style: 'yellow' } : { text: 'online', style: 'green' }
+}
+
+/** Nothing where all do, else who does and who does not. */
+function seenBy({ seenBy: seers, notSeenBy }: ClusterNode): Cell {
+  if (seers.length + notSeenBy.length === 0) return 'nobody was asked'
+  if (notSeenBy.length === 0) return ''
+  return {
+    text: seers.length === 0 ? 'none' : `${seers.join(', ')}; not by ${notSeenBy.join(', ')}`,
+    style: seers.length === 0 ? 'red' : 'yellow',
+  }
+}
+
+const VIEW_STYLE: Readonly<Record<ClusterNode['standing'], Style | undefined>> = {
+  fresh: undefined,
+  'no-quorum': 'red',
+  stale: 'yellow',
+  silent: 'yellow',
+}
+
+function viewOf({ standing, viewAgeMs }: ClusterNode): Cell {
+  if (standing === 'fresh') return ''
+  const age = viewAgeMs === undefined ? '' : span(viewAgeMs)
+  const text = standing === 'silent' ? 'never read' : `${standing} ${age}`
+  return { text, style: VIEW_STYLE[standing] }
+}
+
+function used(part: number | undefined, whole: number | undefined): Cell {
+  if (part === undefined || whole === undefined || whole === 0) return ''
+  return { text: share(part, whole), style: part / whole > 0.9 ? 'red' : undefined }
+}
+
+function lrmOf({ lrm }: ClusterNode): Cell {
+  if (lrm === undefined) return ''
+  if (lrm.dead) return { text: `${lrm.state} (dead?)`, style: 'red' }
+  return lrm.watchdog === 'active' ? `${lrm.state}, watchdog` : lrm.state
+}
+
+function remarks(node: ClusterNode): string[] {
+  return [
+    node.losingCostsQuorum === true ? 'losing it costs quorum' : '',
+    node.haState === undefined || node.haState === 'online' ? '' : `HA: ${node.haState}`,
+    node.rebootRequired === true ? 'reboot required' : '',
+    (node.updatesPending ?? 0) > 0 ? count(node.updatesPending ?? 0, 'update') : '',
+    Math.abs(node.clockOffsetS ?? 0) >= 1 ? `clock ${node.clockOffsetS?.toFixed(1)} s off` : '',
+  ].filter((text) => text !== '')
+}
+
+/** A shared storage is the same everywhere: one line, with the nodes on which it is not there. */
+function storageTable({ storages }: Cluster, canvas: Canvas): string[] {
+  if (storages.length === 0) return []
+  const columns = [
+    { title: 'STORAGE' },
+    { title: 'NODE' },
+    { title: 'TYPE', spare: 2 },
+    { title: 'STATE' },
+    { title: 'USED', right: true, spare: 1 },
+    { title: '', right: true },
+  ]
+  const groups = Map.groupBy(storages, ({ storage, node, shared }) => (shared ? storage : `${storage}\n${node}`))
+  const odd = (those: readonly ClusterStorage[]) => those.some(({ active }) => active !== true)
+  const ordered = [...groups.values()].toSorted((a, b) => Number(odd(b)) - Number(odd(a)) || ratioOf(b) - ratioOf(a))
+  return table(columns, ordered.map(storageRow), canvas)
+}
+
+/** How full it is, rounded so that those that are alike keep their order. */
+function ratioOf(those: readonly ClusterStorage[]): number {
+  return Math.max(
+    ...those.map(({ usedBytes, totalBytes }) => (totalBytes === 0 ? 0 : Math.round((10 * usedBytes) / totalBytes))),
+  )
+}
+
+function storageRow(those: readonly ClusterStorage[]): Cell[] {
+  const known = those.find(({ active, totalBytes }) => active === true && totalBytes > 0) ?? those[0]
+  if (known === undefined) return []
+  const { usedBytes, totalBytes } = known
+  const ratio = totalBytes === 0 ? 0 : usedBytes / totalBytes
+  return [
+    known.storage,
+    those.length === 1 ? known.node : 'shared',
+    known.type,
+    storageState(those),
+    totalBytes === 0 ? '' : share(usedBytes, totalBytes),
+    totalBytes === 0 ? '' : { text: `${Math.floor(ratio * 100)} %`, style: ratio > 0.9 ? 'red' : undefined },
+  ]
+}
+
+function storageState(those: readonly ClusterStorage[]): Cell {
+  const missing = those.filter(({ active }) => active === false).map(({ node }) => node)
+  if (missing.length > 0) {
+    return { text: those.length === 1 ? 'INACTIVE' : `INACTIVE on ${missing.join(', ')}`, style: 'red' }
+  }
+  return those.every(({ active }) => active === null) ? { text: 'unknown', style: 'yellow' } : 'active'
+}
+
+function replicationTable({ replication }: Cluster, canvas: Canvas): string[] {
+  if (replication.length === 0) return []
+  const columns = [
+    { title: 'JOB' },
+    { title: 'FROM' },
+    { title: 'TO' },
+    { title: 'LAST' },
+    { title: 'STATE', prose: true },
+  ]
+  const rows = replication.map(({ id, source, target, lastSync, failures, error, idle }): Cell[] => [
+    id,
+    source,
+    target,
+    lastSync === undefined ? { text: 'never', style: 'yellow' } : `${span(lastSync.agoMs)} ago`,
+    idle !== undefined
+      ? idle
+      : failures === 0
+        ? { text: 'ok', style: 'green' }
+        : { text: `${failures} failed in a row${error === undefined ? '' : `: ${error}`}`, style: 'red' },
+  ])
+  return table(columns, rows, canvas)
+}
+
+function taskTable({ tasks }: Cluster, canvas: Canvas): string[] {
+  if (tasks.length === 0) return []
+  const columns = [
+    { title: 'NODE' },
+    { title: 'TASK' },
+    { title: 'ABOUT' },
+    { title: 'BY', spare: 1 },
+    { title: 'FOR', right: true },
+  ]
+  const rows = tasks.map(({ node, type, id, user, started }) => [node, type, id, user, span(started.agoMs)])
+  return table(columns, rows, canvas)
 }

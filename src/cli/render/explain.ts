@@ -1,11 +1,10 @@
-import type { HostReport } from '../../api/hosts.ts'
+import type { HostReport } from '../../api/status.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { VERDICT_STYLE } from '../text/paint.ts'
 import { span, until, withDue } from '../text/span.ts'
 import { table } from '../text/table.ts'
-import { outletName, outletRemarks, watts } from './outlets.ts'
-import { planLines, requestLines } from './plans.ts'
+import { operationLines, outletName, outletRemarks, requestLines, watts } from './power.ts'
 
 const SAYS_STYLE = { life: 'green', silence: 'red', 'probe-broken': 'yellow' } as const
 
@@ -25,10 +24,13 @@ export function renderExplanation(report: HostReport, canvas: Canvas): string {
       'Guards that hold back a power cycle',
       holding.map(({ code, sentence }) => line(`${paint('yellow', code)}: ${sentence}`)),
     ],
-    ['Under way', report.plans.flatMap((plan) => planLines(plan, inside).map((text) => `  ${text}`))],
+    [
+      'Under way',
+      report.operations.flatMap((operation) => operationLines(operation, inside).map((text) => `  ${text}`)),
+    ],
     ['Evidence', evidence(report, inside).map((text) => `  ${text}`)],
     ['Power', power(report).map(line)],
-    ['Requests', requestLines(report.claims).map(line)],
+    ['Requests', requestLines(report.requests).map(line)],
   ]
   return [
     heading(report, isHealthy, canvas),
@@ -60,7 +62,7 @@ function evidence({ host }: HostReport, canvas: Canvas): string[] {
     { title: 'ASKED', right: true, spare: 1 },
     { title: 'DETAIL', prose: true },
   ]
-  const rows = host.channels.map(({ name, says, detail, proves, asked }) => [
+  const rows = host.probes.map(({ name, says, detail, proves, asked }) => [
     name,
     { text: says ?? 'not asked yet', style: says === undefined ? undefined : SAYS_STYLE[says] },
     proves,

@@ -1,9 +1,8 @@
-import type { Guest, Guests, GuestsBrief } from '../../api/guests.ts'
+import type { Guest, Guests, GuestsBrief } from '../../api/cluster.ts'
 import { wrap } from '../../core/layout.ts'
-import { count, percent, share } from '../text/amount.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, tame } from '../text/paint.ts'
-import { span } from '../text/span.ts'
+import { count, percent, share, span } from '../text/span.ts'
 import { type Cell, table } from '../text/table.ts'
 
 const COLUMNS = [

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
-import { type History, history as historySchema } from '../../api/history.ts'
+import { type History, history as historySchema } from '../../api/cluster.ts'
 import { summaryOf } from '../../core/history/lines.ts'
 import { painter } from '../text/paint.ts'
 import { type HistoryCanvas, renderHistory } from './history.ts'

@@ -1,4 +1,4 @@
-import type { NodeWatchdogStatusAnswer } from '../../api/node-watchdogs.ts'
+import type { NodeWatchdogStatusAnswer } from '../../api/audit.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { tame } from '../text/paint.ts'
@@ -18,7 +18,7 @@ export function renderNodeWatchdog(status: NodeWatchdogStatusAnswer, canvas: Can
   for (const words of unitWords(status)) add('service', words)
   if (status.inside?.configuredModule !== undefined)
     add('configured', `WATCHDOG_MODULE=${status.inside.configuredModule}`)
-  if (status.wish !== undefined) add('wanted', wishWords(status.wish))
+  if (status.request !== undefined) add('wanted', requestWords(status.request))
   for (const sentence of status.trouble) add('not seen', sentence)
   if (status.findings.length > 0) lines.push('')
   lines.push(...findingLines(status.findings, canvas))
@@ -30,8 +30,8 @@ function haWords({ armed, lrm, journal }: NodeWatchdogStatusAnswer): string {
     lrm === undefined
       ? ''
       : `; its LRM is ${lrm.state}${lrm.watchdog === 'unknown' ? '' : `, watchdog ${lrm.watchdog}`}`
-  const told = journal?.crm === 'active' ? '; it was the manager and took the watchdog' : ''
-  return `${armed === 'unknown' ? 'whether it is armed is not told (before pve-ha-manager 5.1.3)' : armed}${local}${told}`
+  const detail = journal?.crm === 'active' ? '; it was the manager and took the watchdog' : ''
+  return `${armed === 'unknown' ? 'whether it is armed is not told (before pve-ha-manager 5.1.3)' : armed}${local}${detail}`
 }
 
 function deviceWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
@@ -67,7 +67,14 @@ function unitWords({ inside }: NodeWatchdogStatusAnswer): string[] {
   return Object.entries(inside?.units ?? {}).map(([name, { enabled, active }]) => `${name}: ${active}, ${enabled}`)
 }
 
-function wishWords({ goal, forGood, by, rearm, settled, note }: NonNullable<NodeWatchdogStatusAnswer['wish']>): string {
+function requestWords({
+  goal,
+  forGood,
+  by,
+  rearm,
+  settled,
+  note,
+}: NonNullable<NodeWatchdogStatusAnswer['request']>): string {
   const when = rearm === undefined ? (forGood ? 'for good' : '') : `armed again ${until(rearm.inMs)}`
   const stand = settled ? 'reached' : 'not reached yet'
   const words = [goal, when, `by ${by}`, stand].filter((each) => each !== '')

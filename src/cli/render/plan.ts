@@ -10,10 +10,10 @@ const HEALTHY = 'Nothing: it is well.'
 export function renderPlan(plan: Plan, canvas: Canvas): string {
   const { paint } = canvas
   const time = localTime(new Date(plan.at.wallMs).toISOString())
-  const well = plan.hosts.filter(({ next }) => next.sentence === HEALTHY).map(({ host }) => host)
+  const healthy = plan.hosts.filter(({ next }) => next.sentence === HEALTHY).map(({ host }) => host)
   const lines = [paint('bold', `The situation of ${time}, mode ${plan.mode}`), '']
   for (const host of plan.hosts) if (host.next.sentence !== HEALTHY) lines.push(...hostLines(host, canvas))
-  if (well.length > 0) lines.push(labelled(paint('green', 'well'), 'well     ', well.join(', '), canvas))
+  if (healthy.length > 0) lines.push(labelled(paint('green', 'well'), 'well     ', healthy.join(', '), canvas))
   lines.push('', paint('bold', 'The next step'))
   if (plan.tells.length === 0 && plan.does.length === 0) lines.push('  Nothing is told and nothing is done.')
   for (const { severity, sentence } of plan.tells) lines.push(indented('tells', `${severity}: ${sentence}`, canvas))

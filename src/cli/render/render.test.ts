@@ -8,13 +8,13 @@ import { calm, cycling, hostNow, POLICY, stripNow } from '../../../test/faces/si
 import { status as statusSchema } from '../../api/status.ts'
 import type { State } from '../../core/state/types.ts'
 import { hostReportOf } from '../../http/views/hosts.ts'
-import { devicesOf, outletsOf } from '../../http/views/outlets.ts'
+import { devicesOf, outletsOf } from '../../http/views/power.ts'
 import { statusOf } from '../../http/views/status.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { painter } from '../text/paint.ts'
 import { renderExplanation } from './explain.ts'
-import { deviceLines, outletsTable } from './outlets.ts'
+import { deviceLines, outletsTable } from './power.ts'
 import { renderStatus } from './status.ts'
 
 const zone = process.env.TZ

@@ -2,9 +2,8 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { ago, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
-import type { AuditFinding } from '../../api/audit.ts'
+import type { AuditFinding, NodeWatchdogStatusAnswer } from '../../api/audit.ts'
 import type { Event } from '../../api/events.ts'
-import type { NodeWatchdogStatusAnswer } from '../../api/node-watchdogs.ts'
 import { parseSituation } from '../../api/situation.ts'
 import type { UpsAnswer } from '../../api/ups.ts'
 import { planSituation } from '../../core/plan/plan.ts'
@@ -49,7 +48,7 @@ const FINDINGS: readonly AuditFinding[] = [
 ]
 
 const outage: NonNullable<UpsAnswer['outage']> = {
-  ...{ id: 'power-1', started: iso(12 * MINUTE), phase: 'on-battery', dryRun: false, guests: [], clusters: [] },
+  ...{ id: 'power-1', started: iso(12 * MINUTE), stage: 'on-battery', dryRun: false, guests: [], clusters: [] },
   stages: [
     { name: 'secondaries', begun: since(7 * MINUTE), why: 'on battery for 5 min', committed: true },
     { name: 'last', committed: false, waits: 'until the guests of the stage before are down' },
@@ -79,7 +78,7 @@ const UPS: UpsAnswer = {
   ],
   outage,
   ended: [
-    { ...outage, phase: 'over', report: 'UPS rack was on battery for 23 min 5 s, down to 52 %. Nothing was lost.' },
+    { ...outage, stage: 'over', report: 'UPS rack was on battery for 23 min 5 s, down to 52 %. Nothing was lost.' },
   ],
 }
 

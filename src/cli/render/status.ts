@@ -1,14 +1,12 @@
-import type { Host } from '../../api/hosts.ts'
-import type { Status } from '../../api/status.ts'
+import type { AlertingBrief } from '../../api/alerts.ts'
+import type { Host, Status } from '../../api/status.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, type Style, VERDICT_STYLE } from '../text/paint.ts'
-import { span, until, withDue } from '../text/span.ts'
+import { count, span, until, withDue } from '../text/span.ts'
 import { type Cell, tableRows } from '../text/table.ts'
-import { alertsBrief } from './alerts-brief.ts'
 import { eventLine } from './events.ts'
-import { deviceLines, outletName, outletRemarks, watts } from './outlets.ts'
-import { planLines, requestLines } from './plans.ts'
+import { deviceLines, operationLines, outletName, outletRemarks, requestLines, watts } from './power.ts'
 
 export type { Canvas } from '../text/canvas.ts'
 
@@ -21,8 +19,8 @@ export function renderStatus(status: Status, canvas: Canvas): string {
   const sections = [
     [...site(status, canvas), ...watchdog(status, canvas)],
     hosts(status, canvas),
-    status.plans.flatMap((plan) => planLines(plan, canvas)),
-    titled('Requests', requestLines(status.claims), canvas),
+    status.operations.flatMap((operation) => operationLines(operation, canvas)),
+    titled('Requests', requestLines(status.requests), canvas),
     titled('References', references(status, paint), canvas),
     titled('Power devices', deviceLines(status.devices.filter(isOdd), { paint, columns: 0 }), canvas),
     titled('Other outlets', otherOutlets(status, paint), canvas),
@@ -48,12 +46,13 @@ function site(status: Status, { paint, columns }: Canvas): string[] {
     ...[...isolated, ...critical].map((sentence) => ({ style: 'red' as const, sentence })),
     ...warnings.map((sentence) => ({ style: 'yellow' as const, sentence })),
   ]
-  if (all.length === 0) return [paint('green', wrap(wellSentence(hosts, round.started !== undefined), columns, '  '))]
+  if (all.length === 0)
+    return [paint('green', wrap(healthySentence(hosts, round.started !== undefined), columns, '  '))]
   const shown = all.slice(0, MAX_TROUBLES).map(({ style, sentence }) => paint(style, wrap(sentence, columns, '  ')))
   return all.length > MAX_TROUBLES ? [...shown, `and ${all.length - MAX_TROUBLES} more`] : shown
 }
 
-function wellSentence(hosts: readonly Host[], hasLooked: boolean): string {
+function healthySentence(hosts: readonly Host[], hasLooked: boolean): string {
   if (hosts.length === 0) return 'No host is watched.'
   if (!hasLooked) return 'Nothing is known yet: the first round is under way.'
   return hosts.length === 1 ? `${hosts[0]?.name} is up.` : `All ${hosts.length} hosts are up.`
@@ -73,7 +72,7 @@ function watchdog(status: Status, { paint, columns }: Canvas): string[] {
     ...status.storms.map(
       ({ cluster, since }) => `Storm in ${cluster} for ${span(since.agoMs)}: too many hosts do not respond at once.`,
     ),
-    ...status.brokenChannels.map((channel) => `The probe ${channel} cannot work.`),
+    ...status.brokenProbes.map((probe) => `The probe ${probe} cannot work.`),
   ]
   return [
     wrap(`Watchdog ${state}, mode ${mode}, ${turn}, up ${span(started.agoMs)} (${version})`, columns, '  '),
@@ -143,10 +142,10 @@ function power(host: Host): Cell {
 
 /** Only what is worth attention: a host that is well has its one line. */
 function remarks(host: Host, { paint, columns }: Canvas): string[] {
-  const well = host.verdict === 'up'
+  const healthy = host.verdict === 'up'
   const doubts = host.mapping.doubts ?? []
-  const nameless = host.channels.find(({ noSuchName }) => noSuchName === true)
-  const graceTold = host.holds.some(({ code }) => code === 'boot-grace')
+  const nameless = host.probes.find(({ noSuchName }) => noSuchName === true)
+  const graceShown = host.holds.some(({ code }) => code === 'boot-grace')
   const isNews = ({ code, sentence }: { readonly code: string; readonly sentence: string }) =>
     sentence !== host.lockout?.sentence && !doubts.some((doubt) => doubt.code === code)
   const holds = host.holds.filter(isNews)
@@ -158,11 +157,11 @@ function remarks(host: Host, { paint, columns }: Canvas): string[] {
     ...host.outlets
       .map((outlet) => ({ outlet, says: outletRemarks(outlet) }))
       .flatMap(({ outlet, says }) => (says === '' ? [] : [`${outletName(outlet)}: ${says}`])),
-    ...(well ? [] : holds.map(({ code, sentence }) => `${code}: ${sentence}`)),
-    ...(host.bootGraceUntil === undefined || well || graceTold
+    ...(healthy ? [] : holds.map(({ code, sentence }) => `${code}: ${sentence}`)),
+    ...(host.bootGraceUntil === undefined || healthy || graceShown
       ? []
       : [`boot grace ends ${until(host.bootGraceUntil.inMs)}`]),
-    ...(well || host.next === undefined ? [] : [`next: ${withDue(host.next.sentence, host.next.due)}`]),
+    ...(healthy || host.next === undefined ? [] : [`next: ${withDue(host.next.sentence, host.next.due)}`]),
   ]
   return lines.map((line, index) => {
     const branch = index === lines.length - 1 ? '└' : '├'
@@ -174,9 +173,9 @@ function remarks(host: Host, { paint, columns }: Canvas): string[] {
 function references(status: Status, paint: Paint): string[] {
   const odd = status.references.filter(({ answers }) => answers !== true)
   const width = Math.max(0, ...odd.map(({ name }) => name.length))
-  return odd.map(({ name, address, answers, channels }) => {
+  return odd.map(({ name, address, answers, probes }) => {
     const state = answers === null ? paint('yellow', 'not asked yet') : paint('red', 'no reply')
-    const details = channels.map((each) => (each.detail === undefined ? each.name : `${each.name} ${each.detail}`))
+    const details = probes.map((each) => (each.detail === undefined ? each.name : `${each.name} ${each.detail}`))
     return `${name.padEnd(width)}  ${state}  ${address}  ${details.join(', ')}`
   })
 }
@@ -220,5 +219,36 @@ function titled(title: string, lines: readonly string[], { paint, columns }: Can
   return [
     paint('bold', title),
     ...lines.flatMap((line) => line.split('\n').flatMap((part) => `  ${wrap(part, inside, '      ')}`)),
+  ]
+}
+
+const LOUDEST_FIRST = ['emergency', 'critical', 'warning', 'info']
+
+/** The alert path in one line, for the status: what fires, and what keeps anybody from hearing of it. */
+export function alertsBrief(brief: AlertingBrief, paint: Paint): string {
+  const trouble = deliveryTroubles(brief)
+  const grave = trouble.length > 0 || firingOf(brief) > 0
+  return paint(grave ? 'yellow' : undefined, `Alerts: ${[firing(brief), ...trouble].join('; ')}.`)
+}
+
+export function firingOf({ firing }: AlertingBrief): number {
+  return Object.values(firing).reduce((sum, each) => sum + each, 0)
+}
+
+function firing(brief: AlertingBrief): string {
+  const kinds = LOUDEST_FIRST.flatMap((severity) =>
+    (brief.firing[severity] ?? 0) > 0 ? [`${brief.firing[severity]} ${severity}`] : [],
+  )
+  return kinds.length === 0 ? 'none' : `${kinds.join(', ')}`
+}
+
+function deliveryTroubles({ channels, failing, away = [], queued, dead, drill }: AlertingBrief): string[] {
+  return [
+    ...(channels === 0 ? ['nobody is notified, since no channel is configured'] : []),
+    ...failing.map(({ channel, since }) => `channel ${channel} has failed for ${span(since.agoMs)}`),
+    ...away.map(({ channel, server, since }) => `${server} of ${channel} has been away for ${span(since.agoMs)}`),
+    ...(queued === 0 || failing.length === 0 ? [] : [`${count(queued, 'message')} ${queued === 1 ? 'waits' : 'wait'}`]),
+    ...(dead === 0 ? [] : [`${count(dead, 'message')} never arrived (\`alerts dead\`)`]),
+    ...(drill?.ok === false ? [`the last drill, ${span(drill.started.agoMs)} ago, FAILED`] : []),
   ]
 }

@@ -70,9 +70,9 @@ function layOut(columns: readonly Column[], used: readonly Shown[], room: number
   }
   let shown = bare
   while (totalOf(shown) > room) {
-    const spared = shown.reduce<Shown | undefined>((most, each) => {
-      const [own = 0, before = 0] = [columns[each.index]?.spare, most && columns[most.index]?.spare]
-      return own > before ? each : most
+    const spared = shown.reduce<Shown | undefined>((max, each) => {
+      const [own = 0, before = 0] = [columns[each.index]?.spare, max && columns[max.index]?.spare]
+      return own > before ? each : max
     }, undefined)
     if (spared === undefined) break
     shown = shown.filter((each) => each !== spared)
@@ -130,8 +130,8 @@ function linesBelow(
     const text = textOf(cell)
     const style = typeof cell === 'object' ? cell.style : undefined
     const { title = '', prose = false } = columns[index] ?? {}
-    const isTold = text !== '' && (prose || style === 'red' || style === 'yellow')
-    return isTold ? [paint(style, prose ? text : `${title}: ${text}`)] : []
+    const isShown = text !== '' && (prose || style === 'red' || style === 'yellow')
+    return isShown ? [paint(style, prose ? text : `${title}: ${text}`)] : []
   })
   return parts.length === 0 ? [] : wrap(BELOW + parts.join('; '), room, BELOW).split('\n')
 }

@@ -2,8 +2,8 @@ import { ALERT_SEVERITIES } from '../../core/alerts/types.ts'
 import type { At } from '../../core/time.ts'
 import type { AlertingStatus, ChannelStatus, HeartbeatInStatus, HeartbeatOutStatus } from '../../ports/alerting.ts'
 import { NOTIFY_FAILURES } from '../../ports/notifier.ts'
-import { lastGoodDrillMs } from '../views/alerting.ts'
-import { asNumber, type Put } from './samples.ts'
+import { lastGoodDrillMs } from '../views/alerts.ts'
+import { asNumber, type Put } from './table.ts'
 
 const STATES: readonly HeartbeatInStatus['state'][] = ['waiting', 'well', 'ill', 'missing']
 const HOOKS = ['alertmanager', 'proxmox', 'generic', 'heartbeats', 'relay']

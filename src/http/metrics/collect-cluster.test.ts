@@ -67,8 +67,8 @@ describe('metrics of a healthy cluster', () => {
     const viewsWith = (maintenanceWanted: readonly string[]): ClusterViews => {
       const views = Object.values(healthy.views).map(({ replication, ha, ...view }): [string, NodeView] => {
         const jobs = replication?.value.map((job) => (job.id === '101-0' ? { ...job, target: 'pve3' } : job)) ?? []
-        const told = { ha: ha && { ...ha, value: { ...ha.value, maintenanceWanted } } }
-        return [view.node, { ...view, ...told, replication: replication && { ...replication, value: jobs } }]
+        const read = { ha: ha && { ...ha, value: { ...ha.value, maintenanceWanted } } }
+        return [view.node, { ...view, ...read, replication: replication && { ...replication, value: jobs } }]
       })
       return { ...healthy, views: Object.fromEntries(views) }
     }

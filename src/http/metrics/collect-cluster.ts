@@ -1,3 +1,5 @@
+import { clusterLabels } from '../../core/alerts/own/cluster-labels.ts'
+import { CLUSTER_ALERTS } from '../../core/alerts/own/cluster-table.ts'
 import { nodesOf } from '../../core/cluster/feeds.ts'
 import { whyNotReplicated } from '../../core/cluster/guest-duty.ts'
 import type { ClusterModel, NodeModel } from '../../core/cluster/model-types.ts'
@@ -6,7 +8,7 @@ import type { State } from '../../core/state/types.ts'
 import type { CallStat } from '../../ports/cluster.ts'
 import { updatesPending, viewsAgree } from '../views/cluster.ts'
 import type { SeenCluster } from '../views/cluster-models.ts'
-import { asNumber, type Put } from './samples.ts'
+import { asNumber, type Put } from './table.ts'
 
 /** As the HA manager calls them (PVE::HA::Manager); another one that holds is shown besides. */
 const SERVICE_STATES = [
@@ -130,4 +132,23 @@ function collectCalls({ endpoint, section, calls, errors, lastDurationMs }: Call
     put('proxmox_watchdog_cluster_api_errors_total', { ...labels, code }, count)
   }
   put('proxmox_watchdog_cluster_api_call_duration_seconds', labels, lastDurationMs / 1000)
+}
+
+/** What is found in journals and by asking, and is in no view of a cluster: as long as its alert holds. */
+const SIGNS = {
+  PveGuestNotStarted: 'proxmox_watchdog_node_guests_not_started',
+  PveFenceCountdown: 'proxmox_watchdog_node_fence_countdown',
+  PveNodeRebooted: 'proxmox_watchdog_node_rebooted_unexpectedly',
+} as const
+
+export function collectNodeSigns(state: State, put: Put): void {
+  for (const { name, subject, raised } of Object.values(state.alerts)) {
+    if (!isSign(name)) continue
+    const { cluster = '', node = '' } = clusterLabels(CLUSTER_ALERTS[name].about, subject)
+    put(SIGNS[name], { cluster, node }, asNumber(raised?.holds === true))
+  }
+}
+
+function isSign(name: string): name is keyof typeof SIGNS {
+  return Object.hasOwn(SIGNS, name)
 }

@@ -1,8 +1,14 @@
+import type { Device, Outlet } from '../../api/power.ts'
 import type { Verdict } from '../../core/evidence/types.ts'
 import type { HostPolicy } from '../../core/policy.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
+import type { Barrier, LegStep, PowerOperation } from '../../core/power/types.ts'
 import type { State } from '../../core/state/types.ts'
-import { asNumber, type Put } from './samples.ts'
+import type { At } from '../../core/time.ts'
+import type { ProbeStat } from '../../ports/daemon.ts'
+import { leftMs } from '../views/moments.ts'
+import { devicesOf, outletsOf } from '../views/power.ts'
+import { asNumber, type Put } from './table.ts'
 
 const VERDICTS: readonly Verdict[] = ['up', 'wedged', 'down', 'unknown']
 
@@ -34,3 +40,90 @@ function collectHost(host: HostPolicy, state: State, put: Put): void {
 }
 
 /** Somebody knows why this host is silent, so that its silence is no news. */
+
+export function collectProbes(state: State, stats: readonly ProbeStat[], put: Put): void {
+  const clusters = new Map(state.policy.hosts.map((host) => [host.name, host.cluster]))
+  for (const stat of stats) {
+    const cluster = clusters.get(stat.target)
+    // A host that a reload took away may still have counters.
+    if (stat.of === 'host' && cluster !== undefined) collectProbe(stat, cluster, put)
+  }
+  for (const { name } of state.policy.references) {
+    const asked = stats.filter((stat) => stat.of === 'reference' && stat.target === name && stat.last !== undefined)
+    if (asked.length === 0) continue
+    put(
+      'proxmox_watchdog_reference_up',
+      { reference: name },
+      asNumber(asked.some((stat) => stat.last?.says === 'life')),
+    )
+  }
+  const round = state.roundNow.now
+  put('proxmox_watchdog_self_isolated', {}, asNumber(round?.isolatedSince !== undefined))
+  for (const cluster of new Set(clusters.values())) {
+    put('proxmox_watchdog_storm', { cluster }, asNumber(round?.storms[cluster] !== undefined))
+  }
+}
+
+function collectProbe(stat: ProbeStat, cluster: string, put: Put): void {
+  const labels = { host: stat.target, cluster, channel: stat.channel, kind: stat.kind }
+  if (stat.last !== undefined) {
+    put('proxmox_watchdog_probe_success', labels, asNumber(stat.last.says === 'life'))
+    put('proxmox_watchdog_probe_duration_seconds', labels, Math.round(stat.last.durationMs * 1000) / 1_000_000)
+  }
+  put('proxmox_watchdog_probe_attempts_total', labels, stat.life + stat.silence + stat.broken)
+  put('proxmox_watchdog_probe_failures_total', labels, stat.silence)
+  put('proxmox_watchdog_probe_broken_total', labels, stat.broken)
+}
+
+const KINDS: readonly PowerOperation['kind'][] = ['cycle', 'off', 'on']
+const BARRIERS: readonly Barrier[] = ['checking', 'all-off', 'holding', 'all-on', 'stuck']
+const STEPS: readonly LegStep[] = ['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']
+
+export function collectPower(state: State, now: At, put: Put): void {
+  for (const outlet of outletsOf(state, now)) collectOutlet(outlet, put)
+  for (const device of devicesOf(state, now)) collectDevice(device, put)
+  collectOperations(Object.values(state.intents), now, put)
+}
+
+function collectOutlet(outlet: Outlet, put: Put): void {
+  const labels = {
+    device: outlet.device,
+    outlet: outlet.outlet,
+    label: outlet.label ?? '',
+    host: outlet.host ?? '',
+    cluster: outlet.cluster ?? '',
+  }
+  if (outlet.state !== 'unknown') put('proxmox_watchdog_outlet_on', labels, asNumber(outlet.state === 'on'))
+  if (outlet.watts !== undefined) put('proxmox_watchdog_outlet_power_watts', labels, outlet.watts)
+  if (outlet.maxWatts !== undefined) put('proxmox_watchdog_outlet_power_limit_watts', labels, outlet.maxWatts)
+  put('proxmox_watchdog_outlet_owed_on', labels, asNumber(outlet.offByUs))
+}
+
+function collectDevice(device: Device, put: Put): void {
+  const labels = { device: device.name, driver: device.driver }
+  if (device.reachable !== null) put('proxmox_watchdog_power_device_up', labels, asNumber(device.reachable))
+  put('proxmox_watchdog_power_device_consecutive_failures', labels, device.failures)
+  if (device.reachable === false && device.lastError !== undefined) {
+    put('proxmox_watchdog_power_device_error', { ...labels, code: device.lastError.code }, 1)
+  }
+  if (device.identityOk !== undefined) {
+    put('proxmox_watchdog_power_device_identity_ok', labels, asNumber(device.identityOk))
+  }
+}
+
+function collectOperations(operations: readonly PowerOperation[], now: At, put: Put): void {
+  for (const kind of KINDS) {
+    for (const barrier of BARRIERS) {
+      const count = operations.filter((operation) => operation.kind === kind && operation.barrier === barrier).length
+      put('proxmox_watchdog_power_operations', { kind, barrier }, count)
+    }
+  }
+  const legs = operations.flatMap((operation) => operation.legs)
+  for (const step of STEPS) {
+    put('proxmox_watchdog_power_operation_outlets', { step }, legs.filter((leg) => leg.step === step).length)
+  }
+  const overdueMs = operations.map((operation) =>
+    operation.mustBeOnBy === undefined ? 0 : -leftMs(operation.mustBeOnBy, now),
+  )
+  put('proxmox_watchdog_power_operation_on_overdue_seconds', {}, Math.max(0, ...overdueMs) / 1000)
+}

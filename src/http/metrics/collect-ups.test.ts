@@ -5,9 +5,8 @@ import { onBattery, outageOf, UPS } from '../../../test/faces/ups-situation.ts'
 import type { State } from '../../core/state/types.ts'
 import type { UpsControl } from '../../ports/ups.ts'
 import { labelText } from '../metric-text.ts'
-import { collectUps } from './collect-ups.ts'
-import { nutText } from './nut-text.ts'
-import type { Put } from './samples.ts'
+import { collectUps, nutText } from './collect-ups.ts'
+import type { Put } from './table.ts'
 
 function samples(state: State): Record<string, number> {
   const found: Record<string, number> = {}
@@ -18,7 +17,7 @@ function samples(state: State): Record<string, number> {
   return found
 }
 
-const silent = (state: State): State => {
+const unresponsive = (state: State): State => {
   const { rack } = state.upsNow
   if (rack === undefined) return state
   const heard = rack.heard === undefined ? {} : { heard: { ...rack.heard, at: ago(5 * MINUTE) } }
@@ -66,13 +65,13 @@ describe('metrics of UPSes', () => {
 
   it('guess nothing: last heard on battery is on battery, last heard on mains is nobody knows', () => {
     const state = onBattery(calm())
-    expect(samples(silent(state))).toMatchObject({ 'ups_heard{ups="rack"}': 0, 'ups_on_battery{ups="rack"}': 1 })
+    expect(samples(unresponsive(state))).toMatchObject({ 'ups_heard{ups="rack"}': 0, 'ups_on_battery{ups="rack"}': 1 })
     const { rack } = state.upsUnits
     const onMains = {
       ...state,
       upsUnits: { rack: { ...(rack as NonNullable<typeof rack>), supply: 'mains' as const } },
     }
-    const found = samples(silent(onMains))
+    const found = samples(unresponsive(onMains))
     expect(found['ups_on_battery{ups="rack"}']).toBeUndefined()
     expect(found['ups_heard{ups="rack"}']).toBe(0)
   })
@@ -86,7 +85,7 @@ describe('metrics of UPSes', () => {
 })
 
 describe('what UPSes tell, as nut_exporter names it', () => {
-  const told: Record<string, string> = {
+  const variables: Record<string, string> = {
     'battery.charge': '70',
     'battery.charge.low': '20',
     'input.voltage': '230.4',
@@ -100,9 +99,9 @@ describe('what UPSes tell, as nut_exporter names it', () => {
     'battery.charge-low': '21',
     'strange name': '1',
   }
-  const desk = { variables: () => told } as unknown as UpsControl
+  const control = { variables: () => variables } as unknown as UpsControl
   const lines = (state: State) =>
-    nutText(state, NOON, desk)
+    nutText(state, NOON, control)
       .split('\n')
       .filter((line) => line !== '' && !line.startsWith('#'))
 
@@ -127,8 +126,8 @@ describe('what UPSes tell, as nut_exporter names it', () => {
   })
 
   it('is silent of a UPS that is not heard, and where there is none', () => {
-    expect(nutText(silent(onBattery(calm())), NOON, desk)).toBe('')
-    expect(nutText(calm(), NOON, desk)).toBe('')
+    expect(nutText(unresponsive(onBattery(calm())), NOON, control)).toBe('')
+    expect(nutText(calm(), NOON, control)).toBe('')
     expect(nutText(onBattery(calm()), NOON, undefined)).toBe('')
     expect(UPS.units).toHaveLength(1)
   })

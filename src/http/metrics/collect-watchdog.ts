@@ -1,7 +1,8 @@
+import { EVENT_CODES } from '../../core/codes.ts'
+import type { Event, State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
-import { storeWritable } from '../views/health.ts'
-import { modeOf } from '../views/status.ts'
-import { asNumber, type Put } from './samples.ts'
+import { modeOf, storeWritable } from '../views/status.ts'
+import { asNumber, type Put } from './table.ts'
 
 export function collectWatchdog(daemon: Daemon, put: Put): void {
   const health = daemon.health()
@@ -20,4 +21,52 @@ export function collectWatchdog(daemon: Daemon, put: Put): void {
   const { user, system } = process.cpuUsage()
   put('process_cpu_seconds_total', {}, (user + system) / 1_000_000)
   put('process_resident_memory_bytes', {}, process.memoryUsage.rss())
+}
+
+/** Counts what is told from now on: the only numbers that the metrics keep themselves. */
+export class EventCounters {
+  readonly #events = new Map<string, number>()
+  readonly #cycles = new Map<string, number>()
+  readonly #wouldCycles = new Map<string, number>()
+  readonly #refusals = new Map<string, Map<string, number>>()
+  readonly #unsubscribe: () => void
+
+  constructor(daemon: Daemon) {
+    this.#unsubscribe = daemon.subscribe((event) => this.#count(event))
+  }
+
+  #count(event: Event): void {
+    raise(this.#events, event.code)
+    if (event.host === undefined) return
+    if (event.code === 'cycle-begun') raise(this.#cycles, event.host)
+    if (event.code === 'cycle-would-begin') raise(this.#wouldCycles, event.host)
+    if (event.code === 'refused') {
+      const refusals = this.#refusals.get(event.host) ?? new Map<string, number>()
+      this.#refusals.set(event.host, refusals)
+      for (const guard of event.guards ?? []) raise(refusals, guard)
+    }
+  }
+
+  /** Every host and every code starts at 0, so that the first increase can be seen by `increase()`. */
+  collect(state: State, put: Put): void {
+    for (const [code, [severity]] of Object.entries(EVENT_CODES)) {
+      put('proxmox_watchdog_events_total', { code, severity }, this.#events.get(code) ?? 0)
+    }
+    for (const { name, cluster } of state.policy.hosts) {
+      const labels = { host: name, cluster }
+      put('proxmox_watchdog_host_power_cycles_total', labels, this.#cycles.get(name) ?? 0)
+      put('proxmox_watchdog_host_would_power_cycles_total', labels, this.#wouldCycles.get(name) ?? 0)
+      for (const [guard, count] of this.#refusals.get(name) ?? []) {
+        put('proxmox_watchdog_guard_refusals_total', { ...labels, guard }, count)
+      }
+    }
+  }
+
+  close(): void {
+    this.#unsubscribe()
+  }
+}
+
+function raise(counts: Map<string, number>, key: string): void {
+  counts.set(key, (counts.get(key) ?? 0) + 1)
 }

@@ -1,17 +1,13 @@
 import type { Daemon } from '../../ports/daemon.ts'
+import { labelText, MetricText } from '../metric-text.ts'
 import { clustersNow } from '../views/cluster-models.ts'
 import { collectAlerts } from './collect-alerts.ts'
-import { collectCluster } from './collect-cluster.ts'
-import { collectHosts } from './collect-hosts.ts'
-import { collectNodeSigns } from './collect-node-signs.ts'
-import { collectPower } from './collect-power.ts'
-import { collectProbes } from './collect-probes.ts'
-import { collectUps } from './collect-ups.ts'
-import { collectWatchdog } from './collect-watchdog.ts'
-import { EventCounters } from './event-counters.ts'
-import { Families } from './families.ts'
-import { nutText } from './nut-text.ts'
+import { collectCluster, collectNodeSigns } from './collect-cluster.ts'
+import { collectHosts, collectPower, collectProbes } from './collect-hosts.ts'
+import { collectUps, nutText } from './collect-ups.ts'
+import { collectWatchdog, EventCounters } from './collect-watchdog.ts'
 import { spared } from './spared.ts'
+import { METRICS, type Metric, type Put } from './table.ts'
 
 export type Metrics = {
   readonly contentType: string
@@ -21,20 +17,20 @@ export type Metrics = {
 }
 
 export function createMetrics(daemon: Daemon): Metrics {
-  const told = new EventCounters(daemon)
+  const counters = new EventCounters(daemon)
   const text = spared(
-    () => textOf(daemon, told),
+    () => textOf(daemon, counters),
     () => daemon.now().monoMs,
   )
   return {
     contentType: 'text/plain; version=0.0.4; charset=utf-8',
     scrape: async () => text(),
-    close: () => told.close(),
+    close: () => counters.close(),
   }
 }
 
 /** Everything is read anew from one state, so a host that is gone leaves no series behind. */
-function textOf(daemon: Daemon, told: EventCounters): string {
+function textOf(daemon: Daemon, counters: EventCounters): string {
   const families = new Families()
   const { put } = families
   const state = daemon.state()
@@ -46,7 +42,41 @@ function textOf(daemon: Daemon, told: EventCounters): string {
   collectNodeSigns(state, put)
   collectUps(state, now, put)
   collectWatchdog(daemon, put)
-  told.collect(state, put)
+  counters.collect(state, put)
   for (const seen of clustersNow(daemon)) collectCluster(seen, state, put)
   return `${families}${nutText(state, now, daemon.upsControl?.())}`
+}
+
+/**
+ * The text of one scrape, written straight: a registry would make, look up and take apart an object for each of the many
+ * thousand series of a large site, at each scrape.
+ */
+class Families {
+  readonly #samples = new Map<string, MetricText>()
+  /** Several samples of one thing come one after another. */
+  #last: { readonly labels: object; readonly text: string } | undefined
+
+  readonly put: Put = (name, labels, value) => {
+    let samples = this.#samples.get(name)
+    if (samples === undefined) {
+      samples = new MetricText()
+      this.#samples.set(name, samples)
+    }
+    if (this.#last?.labels !== labels) this.#last = { labels, text: labelText(labels) }
+    samples.sample(name, this.#last.text, value)
+  }
+
+  /** In the order of the table; families without samples, too, so that whoever looks knows what there is. */
+  toString(): string {
+    const text = new MetricText()
+    for (const [name, { type, help, formerly }] of Object.entries<Metric>(METRICS)) {
+      text.family(name, type, help)
+      const samples = this.#samples.get(name)
+      if (samples !== undefined) text.append(samples)
+      if (formerly === undefined) continue
+      text.family(formerly, type, `Former name of ${name}.`)
+      text.lines(samples?.toString().replaceAll(name, formerly) ?? '')
+    }
+    return text.toString()
+  }
 }

@@ -1,10 +1,11 @@
-import { METRICS } from './table.ts'
+import { METRICS, type Metric } from './table.ts'
 
 /** docs/metrics.md, wholly. */
 export function renderMetricsReference(): string {
-  const rows = Object.entries(METRICS).map(([name, { type, help, labels }]) => {
+  const rows = Object.entries<Metric>(METRICS).map(([name, { type, help, labels, formerly }]) => {
+    const former = formerly === undefined ? '' : ` Also served under its former name, \`${formerly}\`.`
     const list = labels.map((label) => `\`${label}\``).join(', ')
-    return `| \`${name}\` | ${type} | ${list} | ${help} |`
+    return `| \`${name}\` | ${type} | ${list} | ${help}${former} |`
   })
   return `# Metrics
 
@@ -27,7 +28,10 @@ scrape_configs:
 |---|---|---|---|
 ${rows.join('\n')}
 
-What UPSes tell is there besides under the names and labels of nut_exporter, so that its dashboards and rules work:
+On \`proxmox_watchdog_probe_*\` the label \`channel\` is the name of the probe, such as \`https:8006\`. Everywhere else it
+is a notification channel.
+
+UPS readings are also served under the names and labels of nut_exporter, so that its dashboards and rules work:
 \`network_ups_tools_<variable>\` with the label \`ups\` for each variable of NUT that is a number (such as
 \`network_ups_tools_battery_charge\`), \`network_ups_tools_ups_status\` with \`ups\` and \`flag\`, and
 \`network_ups_tools_device_info\`, without serial number and hardware address. A UPS that is not heard is left out.

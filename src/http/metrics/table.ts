@@ -1,13 +1,239 @@
-import { CLUSTER_METRICS } from './cluster-table.ts'
-import type { Metric } from './metric.ts'
-import { UPS_METRICS } from './ups-table.ts'
+/** One row of the table. */
+export type Metric = {
+  readonly type: 'gauge' | 'counter'
+  /** One sentence, as Prometheus shows it. */
+  readonly help: string
+  readonly labels: readonly string[]
+  /** The name that it was released under. Its series are written under both names: not for metrics by host. */
+  readonly formerly?: string
+}
 
+const cluster = ['cluster'] as const
+const node = ['cluster', 'node'] as const
+const storage = ['cluster', 'node', 'storage'] as const
+const guest = ['cluster', 'guest'] as const
+const job = ['cluster', 'job'] as const
+const call = ['cluster', 'endpoint', 'section'] as const
+
+/** What is seen of Proxmox clusters. Whatever could not be read, or not lately, is missing. */
+const CLUSTER_METRICS = {
+  proxmox_watchdog_cluster_quorate: {
+    type: 'gauge',
+    help: 'Whether the cluster has quorum, by the view that is believed; 0 where every node that answers says no.',
+    labels: cluster,
+  },
+  proxmox_watchdog_cluster_quorum_margin: {
+    type: 'gauge',
+    help: 'So many more nodes may fail, whichever they are, before quorum is lost. 0: the next one takes it.',
+    labels: cluster,
+  },
+  proxmox_watchdog_cluster_votes_present: { type: 'gauge', help: 'Votes that are there.', labels: cluster },
+  proxmox_watchdog_cluster_votes_needed: { type: 'gauge', help: 'Votes that quorum needs.', labels: cluster },
+  proxmox_watchdog_cluster_votes_expected: { type: 'gauge', help: 'Votes that are configured.', labels: cluster },
+  proxmox_watchdog_cluster_qdevice_up: {
+    type: 'gauge',
+    help: 'Whether the QDevice is connected, on every node that tells; missing where there is none.',
+    labels: cluster,
+  },
+  proxmox_watchdog_cluster_views_agree: {
+    type: 'gauge',
+    help: 'Whether the nodes that were read lately agree on who is there and who has quorum; missing with fewer than two.',
+    labels: cluster,
+  },
+  proxmox_watchdog_cluster_view_age_seconds: {
+    type: 'gauge',
+    help: 'How old the own view of the node is; missing where it was never read.',
+    labels: node,
+  },
+  proxmox_watchdog_cluster_node_online: {
+    type: 'gauge',
+    help: 'Whether the node is a member, by the view that is believed.',
+    labels: node,
+  },
+  proxmox_watchdog_cluster_losing_costs_quorum: {
+    type: 'gauge',
+    help: 'Whether losing this node would cost quorum; missing for a node that is away.',
+    labels: node,
+  },
+  proxmox_watchdog_cluster_ha_armed: {
+    type: 'gauge',
+    help: 'Whether HA is armed; missing before 9.2, which does not tell.',
+    labels: cluster,
+  },
+  proxmox_watchdog_cluster_ha_service_state: {
+    type: 'gauge',
+    help: 'The state of a service of HA: 1 for the one that holds, 0 for the others.',
+    labels: ['cluster', 'service', 'node', 'state'],
+  },
+  proxmox_watchdog_cluster_guest_running: {
+    type: 'gauge',
+    help: 'Whether the guest runs; missing where nobody knows, such as on a node that is away.',
+    labels: ['cluster', 'guest', 'name', 'node'],
+  },
+  proxmox_watchdog_cluster_storage_active: {
+    type: 'gauge',
+    help: 'Whether the storage can be used on the node; missing where nobody knows.',
+    labels: storage,
+  },
+  proxmox_watchdog_cluster_storage_used_ratio: {
+    type: 'gauge',
+    help: 'Used part of the storage, 0 to 1.',
+    labels: storage,
+  },
+  proxmox_watchdog_cluster_backup_age_seconds: {
+    type: 'gauge',
+    help: 'How long ago the last backup of the guest came well, as far as the task lists tell; missing where they do not, and where its jobs are disabled.',
+    labels: guest,
+  },
+  proxmox_watchdog_cluster_guest_backed_up: {
+    type: 'gauge',
+    help: 'Whether a backup job that is enabled covers the guest.',
+    labels: guest,
+  },
+  proxmox_watchdog_cluster_replication_failures: {
+    type: 'gauge',
+    help: 'Failed runs of the replication job in a row; missing while it is disabled.',
+    labels: job,
+  },
+  proxmox_watchdog_cluster_replication_on_hold: {
+    type: 'gauge',
+    help: 'Whether the replication job may fail without an alert, since one of its nodes is in maintenance; missing while the job is disabled.',
+    labels: job,
+  },
+  proxmox_watchdog_cluster_replication_age_seconds: {
+    type: 'gauge',
+    help: 'How long ago the replication job last came well; missing before the first time, and while it is disabled.',
+    labels: job,
+  },
+  proxmox_watchdog_cluster_updates_pending: {
+    type: 'gauge',
+    help: 'Packages that could be updated; missing without the privilege to read the list.',
+    labels: node,
+  },
+  node_reboot_required: {
+    type: 'gauge',
+    help: 'Whether a newer kernel is installed than the one that runs.',
+    labels: node,
+  },
+  proxmox_watchdog_cluster_time_skew_seconds: {
+    type: 'gauge',
+    help: 'The clock of the node minus that of the watchdog.',
+    labels: node,
+  },
+  proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds: {
+    type: 'gauge',
+    help: 'When the certificate of the node ends.',
+    labels: [...node, 'file'],
+  },
+  proxmox_watchdog_cluster_api_calls_total: {
+    type: 'counter',
+    help: 'Calls of the API of Proxmox, by what they were for.',
+    labels: call,
+  },
+  proxmox_watchdog_cluster_api_errors_total: {
+    type: 'counter',
+    help: 'Calls that failed, by the code of the failure; only those that happened.',
+    labels: [...call, 'code'],
+  },
+  proxmox_watchdog_cluster_api_call_duration_seconds: {
+    type: 'gauge',
+    help: 'How long the last call took.',
+    labels: call,
+  },
+} as const satisfies Record<string, Metric>
+
+const ups = ['ups'] as const
 const host = ['host', 'cluster'] as const
+
+/** What is known of UPSes and of the plan for power failures. Missing where no UPS is configured. */
+const UPS_METRICS = {
+  proxmox_watchdog_ups_heard: { type: 'gauge', help: 'Whether the UPS was heard lately.', labels: ups },
+  proxmox_watchdog_ups_heard_age_seconds: {
+    type: 'gauge',
+    help: 'How long ago the UPS was last heard; missing where this process never heard it.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_on_battery: {
+    type: 'gauge',
+    help: 'Whether the UPS is on battery; missing where nobody knows. Last heard on battery and silent counts as on battery.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_on_battery_seconds: {
+    type: 'gauge',
+    help: 'How long the UPS has been on battery; 0 on mains.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_low_battery: {
+    type: 'gauge',
+    help: 'Whether the battery of the UPS is low.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_forced_shutdown: {
+    type: 'gauge',
+    help: 'Whether the UPS has ordered a forced shutdown while we watched, until it was carried out.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_test_failed: {
+    type: 'gauge',
+    help: 'Whether the last self-test of the UPS did not end well; missing while it is not heard.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_login_refused: {
+    type: 'gauge',
+    help: 'Whether upsd refuses our LOGIN, so that the primary does not wait for our hosts.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_budget_need_seconds: {
+    type: 'gauge',
+    help: 'What it takes to bring down all that hangs on the UPS, by the measured times; missing where the plan shuts nothing down there.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_budget_margin_seconds: {
+    type: 'gauge',
+    help: 'Runtime of the battery beyond that and what the plan keeps in hand; below 0 it is too small.',
+    labels: ups,
+  },
+  proxmox_watchdog_power_failure: {
+    type: 'gauge',
+    help: 'Whether a power failure is in this phase of its plan: on-battery or returning.',
+    labels: ['phase'],
+  },
+  proxmox_watchdog_power_failure_seconds: {
+    type: 'gauge',
+    help: 'How long the power failure has lasted that is not over; 0 where there is none.',
+    labels: [],
+  },
+  proxmox_watchdog_power_failure_stage_begun: {
+    type: 'gauge',
+    help: 'Whether the stage of the plan has begun in the power failure that is not over.',
+    labels: ['stage'],
+  },
+  proxmox_watchdog_power_failure_host_step: {
+    type: 'gauge',
+    help: 'Where the host stands in the power failure that is not over: 1 for that step, 0 for the others.',
+    labels: [...host, 'step'],
+  },
+  proxmox_watchdog_power_failure_host_not_back: {
+    type: 'gauge',
+    help: 'Whether every way to start the host again was tried in vain.',
+    labels: host,
+  },
+  proxmox_watchdog_power_failure_return_stuck: {
+    type: 'gauge',
+    help: 'Whether the cluster is not back whole long after mains is.',
+    labels: [],
+  },
+  proxmox_watchdog_power_plan_obstacles: {
+    type: 'gauge',
+    help: 'How many things keep the plan for power failures from being carried out as it is meant (`ups plan` names them).',
+    labels: [],
+  },
+} as const satisfies Record<string, Metric>
+
 const probe = ['host', 'cluster', 'channel', 'kind'] as const
 const outlet = ['device', 'outlet', 'label', 'host', 'cluster'] as const
 const device = ['device', 'driver'] as const
 const messenger = ['channel', 'type'] as const
-const node = ['cluster', 'node'] as const
 const none = [] as const
 
 /**
@@ -152,17 +378,20 @@ export const METRICS = {
     help: 'Whether the power device is the one that was pinned on first use; missing until it was asked.',
     labels: device,
   },
-  proxmox_watchdog_plans: {
+  proxmox_watchdog_power_operations: {
+    formerly: 'proxmox_watchdog_plans',
     type: 'gauge',
     help: 'Plans to switch a target that are under way, by the barrier that they stand at.',
     labels: ['kind', 'barrier'],
   },
-  proxmox_watchdog_plan_outlets: {
+  proxmox_watchdog_power_operation_outlets: {
+    formerly: 'proxmox_watchdog_plan_outlets',
     type: 'gauge',
     help: 'Outlets in plans that are under way, by their step.',
     labels: ['step'],
   },
-  proxmox_watchdog_plan_on_overdue_seconds: {
+  proxmox_watchdog_power_operation_on_overdue_seconds: {
+    formerly: 'proxmox_watchdog_plan_on_overdue_seconds',
     type: 'gauge',
     help: 'How long past its time the longest overdue ON is; 0 where none is.',
     labels: none,
@@ -318,5 +547,10 @@ export const METRICS = {
   process_resident_memory_bytes: { type: 'gauge', help: 'Memory that the process holds in RAM.', labels: none },
 } as const satisfies Record<string, Metric>
 
-export type MetricName = keyof typeof METRICS
-export type LabelsOf<Name extends MetricName> = Readonly<Record<(typeof METRICS)[Name]['labels'][number], string>>
+type MetricName = keyof typeof METRICS
+type LabelsOf<Name extends MetricName> = Readonly<Record<(typeof METRICS)[Name]['labels'][number], string>>
+
+/** Takes one sample of one metric; the labels are checked against the table by the compiler. */
+export type Put = <Name extends MetricName>(name: Name, labels: LabelsOf<Name>, value: number) => void
+
+export const asNumber = (yes: boolean): number => (yes ? 1 : 0)

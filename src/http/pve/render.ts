@@ -1,9 +1,18 @@
-import { MetricText } from '../metric-text.ts'
-import { writeCluster, writeUp } from './cluster.ts'
-import { writeNodes } from './nodes.ts'
-import { rowsOf, writeResources } from './resources.ts'
-import type { Scope } from './scope.ts'
-import { writeScrape } from './scrape.ts'
+import {
+  type Backups,
+  type ClusterStatus,
+  type NodeView,
+  type QDevice,
+  type Read,
+  type ReadError,
+  type Replication,
+  SECTIONS,
+  type Section,
+} from '../../core/cluster/types.ts'
+import { elapsedMs } from '../../core/time.ts'
+import { labelText, MetricText } from '../metric-text.ts'
+import { type Rows, rowsOf, writeResources } from './resources.ts'
+import type { NodePart, Scope } from './target.ts'
 
 export type Parts = { readonly cluster: boolean; readonly node: boolean }
 
@@ -25,4 +34,148 @@ export function renderPve(scope: Scope, parts: Parts): string {
   }
   writeScrape(scope, text)
   return text.toString()
+}
+
+/** A node, guest or storage that is there and runs. What a node that is away was last said to run does not count. */
+function writeUp(status: ClusterStatus | undefined, rows: Rows | undefined, text: MetricText): void {
+  text.family(
+    'pve_up',
+    'gauge',
+    'Whether a node is online, a guest runs, a storage is available, the cluster has quorum.',
+  )
+  if (status?.name !== undefined) text.sample('pve_up', labelText({ id: clusterId(status) }), status.quorate)
+  for (const { name, online } of status?.members ?? []) text.sample('pve_up', labelText({ id: `node/${name}` }), online)
+  for (const row of rows?.guests ?? []) text.sample('pve_up', row.labels, row.alive && row.status === 'running')
+  for (const row of rows?.storages ?? []) text.sample('pve_up', row.labels, row.alive && row.status === 'available')
+}
+
+/** What there is one of in a cluster. */
+function writeCluster({ status, resources, version, backups, qdevice }: Scope, text: MetricText): void {
+  if (status !== undefined) {
+    const levels = new Map(resources?.nodes.map(({ node, level }) => [node, level]))
+    text.family('pve_node_info', 'gauge', 'A node, as labels.')
+    for (const { name, nodeId } of status.members) {
+      const labels = { id: `node/${name}`, level: levels.get(name) ?? '', name, nodeid: String(nodeId) }
+      text.sample('pve_node_info', labelText(labels), 1)
+    }
+    writeClusterInfo(status, text)
+  }
+  if (version !== undefined) {
+    text.family('pve_version_info', 'gauge', 'The version of Proxmox VE, as labels.')
+    const { release, repoId, version: full } = version
+    text.sample('pve_version_info', labelText({ release, repoid: repoId, version: full }), 1)
+  }
+  if (backups !== undefined) writeBackups(backups, status, text)
+  if (qdevice !== undefined && status?.name !== undefined) writeQDevice(qdevice, clusterId(status), text)
+}
+
+const clusterId = ({ name = '' }: ClusterStatus) => `cluster/${name}`
+
+function writeClusterInfo(status: ClusterStatus, text: MetricText): void {
+  if (status.name === undefined) return
+  text.family('pve_cluster_info', 'gauge', 'The cluster, as labels.')
+  const labels = {
+    id: clusterId(status),
+    nodes: String(status.members.length),
+    quorate: status.quorate ? '1' : '0',
+    version: String(status.configVersion ?? ''),
+  }
+  text.sample('pve_cluster_info', labelText(labels), 1)
+}
+
+function writeBackups({ notBackedUp }: Backups, status: ClusterStatus | undefined, text: MetricText): void {
+  text.family('pve_not_backed_up_total', 'gauge', 'Guests that no backup job covers.')
+  // A single node has no cluster's name; it goes by its own.
+  const name = status?.name ?? status?.members.find(({ local }) => local)?.name
+  if (name !== undefined) {
+    text.sample('pve_not_backed_up_total', labelText({ id: `cluster/${name}` }), notBackedUp.length)
+  }
+  text.family('pve_not_backed_up_info', 'gauge', 'A guest that no backup job covers.')
+  for (const { id } of notBackedUp) text.sample('pve_not_backed_up_info', labelText({ id }), 1)
+}
+
+function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
+  if (qdevice.state === 'none') return
+  text.family('pve_qdevice_up', 'gauge', 'Whether the QDevice is connected.')
+  text.sample('pve_qdevice_up', labelText({ id }), qdevice.state === 'connected')
+  text.family('pve_qdevice_info', 'gauge', 'The QDevice, as labels.')
+  const labels = {
+    algorithm: qdevice.algorithm ?? '',
+    id,
+    model: qdevice.model ?? '',
+    qnetd_host: qdevice.host ?? '',
+    // Its own word, such as `Connect failed`.
+    state: qdevice.words.split(',')[0] ?? '',
+    tie_breaker: qdevice.tieBreaker ?? '',
+  }
+  text.sample('pve_qdevice_info', labelText(labels), 1)
+}
+
+/** What only each node itself tells: settings of its guests, and replication from it. */
+function writeNodes(nodes: readonly NodePart[], guestTypes: ReadonlyMap<number, string>, text: MetricText): void {
+  text.family('pve_onboot_status', 'gauge', 'Whether a guest starts with its node.')
+  for (const { node, guests = {} } of nodes) {
+    for (const [id, { onboot }] of Object.entries(guests)) {
+      text.sample('pve_onboot_status', labelText({ id, node, type: id.split('/')[0] ?? '' }), onboot)
+    }
+  }
+  // A job is told by both of its ends.
+  const jobs = new Map<string, Replication>()
+  for (const { node, replication = [] } of nodes) {
+    for (const job of replication) if (!jobs.has(job.id) || job.source === node) jobs.set(job.id, job)
+  }
+  writeReplication([...jobs.values()], guestTypes, text)
+}
+
+const TIMES = [
+  ['pve_replication_duration_seconds', 'durationS', 'How long the last replication took.'],
+  ['pve_replication_last_sync_timestamp_seconds', 'lastSyncS', 'When the job last came well; 0: never.'],
+  ['pve_replication_last_try_timestamp_seconds', 'lastTryS', 'When the job last ran.'],
+  ['pve_replication_next_sync_timestamp_seconds', 'nextSyncS', 'When the job runs next.'],
+  ['pve_replication_failed_syncs', 'failures', 'Failed runs of the job in a row.'],
+] as const
+
+function writeReplication(
+  jobs: readonly Replication[],
+  guestTypes: ReadonlyMap<number, string>,
+  text: MetricText,
+): void {
+  for (const [name, field, help] of TIMES) {
+    text.family(name, 'gauge', help)
+    for (const job of jobs) text.sample(name, labelText({ id: job.id }), job[field])
+  }
+  text.family('pve_replication_info', 'gauge', 'A replication job, as labels.')
+  for (const { id, guest, source, target, type } of jobs) {
+    const labels = {
+      guest: `${guestTypes.get(guest) ?? 'qemu'}/${guest}`,
+      id,
+      source: `node/${source}`,
+      target: `node/${target}`,
+      type,
+    }
+    text.sample('pve_replication_info', labelText(labels), 1)
+  }
+}
+
+/** How old the parts are that the rest was made of, and which could not be read. The other exporter has no such thing. */
+function writeScrape({ views, now }: Scope, text: MetricText): void {
+  text.family('pve_scrape_section_age_seconds', 'gauge', 'How old the last reading of a part is.')
+  for (const view of views) {
+    for (const section of SECTIONS) {
+      const read = readOf(view, section)
+      if (read === undefined) continue
+      const ageS = Math.max(0, elapsedMs(read.at, now)) / 1000
+      text.sample('pve_scrape_section_age_seconds', labelText({ node: view.node, section }), ageS)
+    }
+  }
+  text.family('pve_scrape_section_error', 'gauge', 'Why a part could not be read the last time; only while it cannot.')
+  for (const { node, errors } of views) {
+    for (const [section, { code }] of Object.entries(errors) as [Section, ReadError][]) {
+      text.sample('pve_scrape_section_error', labelText({ node, section, code }), 1)
+    }
+  }
+}
+
+function readOf(view: NodeView, section: Section): Read<unknown> | undefined {
+  return view[section === 'node' ? 'own' : section]
 }

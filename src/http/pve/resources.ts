@@ -1,6 +1,5 @@
 import type { GuestRow, NodeRow, Resources, StorageRow } from '../../core/cluster/types.ts'
 import { labelText, type MetricText } from '../metric-text.ts'
-import { GUEST_STATES, LOCKS, NODE_STATES, stateLines } from './state-lines.ts'
 
 /** Rows with what is written of each of them, made once: many families speak of the same ones. */
 export type Rows = {
@@ -118,4 +117,32 @@ function writeInfo({ guests, storages }: Rows, text: MetricText): void {
     const sorted = content.split(',').sort().join(',')
     text.sample('pve_storage_info', labelText({ content: sorted, id, node, plugintype: pluginType, storage }), 1)
   }
+}
+
+const GUEST_STATES = [
+  ...['stopped', 'request_stop', 'request_start', 'request_start_balance', 'started', 'fence', 'recovery'],
+  ...['migrate', 'relocate', 'freeze', 'error'],
+]
+const NODE_STATES = ['online', 'maintenance', 'unknown', 'fence', 'gone']
+const LOCKS = [
+  ...['backup', 'clone', 'create', 'migrate', 'rollback', 'snapshot', 'snapshot-delete', 'suspended', 'suspending'],
+]
+
+const MAX_KEPT = 20_000
+const kept = new Map<string, string>()
+
+/**
+ * A line for each state, 1 for the one that is. These are more than half of all lines and seldom change, so they are
+ * kept from scrape to scrape. `labels` as `labelText` makes them.
+ */
+function stateLines(name: string, labels: string, states: readonly string[], is: string | undefined): string {
+  const key = `${name}${labels}${is ?? ''}`
+  const known = kept.get(key)
+  if (known !== undefined) return known
+  const start = `${name}${labels.slice(0, -1)}`
+  const made = states.map((state) => `${start},state="${state}"} ${state === is ? 1 : 0}\n`).join('')
+  // Thousands of guests come and go before this is full; then it begins anew.
+  if (kept.size >= MAX_KEPT) kept.clear()
+  kept.set(key, made)
+  return made
 }

@@ -1,13 +1,31 @@
-import type { Alert, AlertReport } from '../../api/alerts.ts'
-import type { Silence as SilenceView } from '../../api/silences.ts'
-import type { Incident, Silence } from '../../core/alerts/types.ts'
+import type {
+  Alert,
+  AlertingBrief,
+  AlertingReport,
+  AlertReport,
+  Delivery as DeliveryView,
+  Drill,
+  DrillLeg,
+  NotificationChannel,
+  Silence as SilenceView,
+} from '../../api/alerts.ts'
+import type { Delivery, Incident, Silence } from '../../core/alerts/types.ts'
 import type { At } from '../../core/time.ts'
-import type { IncidentDetail } from '../../ports/alerting.ts'
-import { deliveryOf } from './deliveries.ts'
+import {
+  type AlertingStatus,
+  type ChannelStatus,
+  configuredChannels,
+  type DrillReport,
+  type HeartbeatInStatus,
+  type HeartbeatOutStatus,
+  type IncidentDetail,
+  type LegResult,
+  type ServerStatus,
+} from '../../ports/alerting.ts'
 import { isoOf, maybe, wallFuture, wallPast } from './moments.ts'
 
 export function alertOf(incident: Incident, now: At): Alert {
-  const { id, status, severity, source, fingerprint, labels, annotations, link, told, remindAtMs } = incident
+  const { id, status, severity, source, fingerprint, labels, annotations, link, remindAtMs } = incident
   const { acknowledged, muted } = incident
   const name = labels.alertname ?? ''
   return {
@@ -24,7 +42,7 @@ export function alertOf(incident: Incident, now: At): Alert {
     started: wallPast(incident.startsMs, now),
     ended: maybe(incident.endsMs, (ms) => wallPast(ms, now)),
     updated: wallPast(incident.updatedMs, now),
-    told,
+    notified: incident.told,
     acknowledged: maybe(acknowledged, ({ by, atMs, comment }) => ({ by, since: wallPast(atMs, now), comment })),
     muted: maybe(muted, ({ by, id, sinceMs }) => ({ by, id, since: wallPast(sinceMs, now) })),
     reminder: maybe(remindAtMs, (ms) => wallFuture(ms, now)),
@@ -36,7 +54,7 @@ export function alertReportOf({ incident, timeline, deliveries, folded }: Incide
     alert: alertOf(incident, now),
     timeline: timeline.map(({ atMs, kind, sentence }) => ({ at: isoOf(atMs), kind, sentence })),
     deliveries: deliveries.map((delivery) => deliveryOf(delivery, now)),
-    folded,
+    inhibits: folded,
     extra: maybe(incident.extra, (extra) => ({ ...extra })),
   }
 }
@@ -44,4 +62,107 @@ export function alertReportOf({ incident, timeline, deliveries, folded }: Incide
 export function silenceOf({ id, matchers, startsMs, endsMs, by, comment }: Silence, now: At): SilenceView {
   const started = wallPast(startsMs, now)
   return { id, matchers: [...matchers], started, ends: wallFuture(endsMs, now), by, comment }
+}
+
+/** Without `frozen` and `progress`: they are the notifier's own, and may be large. */
+export function deliveryOf(delivery: Delivery, now: At): DeliveryView {
+  const { id, channel, receiver, step, severity, state, attempts, plain, digest, lastError } = delivery
+  const waits = state === 'queued' || state === 'sending'
+  return {
+    id,
+    channel,
+    receiver,
+    step,
+    severity,
+    state,
+    created: wallPast(delivery.createdMs, now),
+    due: waits ? wallFuture(delivery.dueMs, now) : undefined,
+    expires: waits ? wallFuture(delivery.expiresMs, now) : undefined,
+    attempts,
+    plain,
+    digest,
+    delivered: maybe(delivery.deliveredMs, (ms) => wallPast(ms, now)),
+    lastError: maybe(lastError, ({ code, sentence }) => ({ code, sentence })),
+  }
+}
+
+export function alertingOf(status: AlertingStatus, now: At): AlertingReport {
+  return {
+    firing: { ...status.firing },
+    inbox: status.inbox,
+    channels: status.channels.map((channel) => channelOf(channel, now)),
+    drill: maybe(status.drill, (drill) => drillOf(drill, now)),
+    drillWorked: maybe(lastGoodDrillMs(status), (ms) => wallPast(ms, now)),
+    drillDue: maybe(status.drillDueMs, (ms) => wallFuture(ms, now)),
+    heartbeatsOut: status.heartbeatsOut.map((heartbeat) => heartbeatOutOf(heartbeat, now)),
+    heartbeatsIn: status.heartbeatsIn.map((heartbeat) => heartbeatInOf(heartbeat, now)),
+    hooks: Object.fromEntries(Object.entries(status.hooks).map(([hook, results]) => [hook, { ...results }])),
+  }
+}
+
+export function briefOf(status: AlertingStatus, now: At): AlertingBrief {
+  const away = status.channels.flatMap(({ channel, failingSinceMs, servers = [] }) =>
+    servers.flatMap(({ name, awaySinceMs }) =>
+      awaySinceMs === undefined || failingSinceMs !== undefined
+        ? []
+        : [{ channel, server: name, since: wallPast(awaySinceMs, now) }],
+    ),
+  )
+  const sum = (of: (channel: ChannelStatus) => number) => status.channels.reduce((total, each) => total + of(each), 0)
+  return {
+    firing: { ...status.firing },
+    inbox: status.inbox,
+    queued: sum(({ queued }) => queued),
+    dead: sum(({ dead }) => dead),
+    channels: configuredChannels(status).length,
+    failing: status.channels.flatMap(({ channel, failingSinceMs }) =>
+      failingSinceMs === undefined ? [] : [{ channel, since: wallPast(failingSinceMs, now) }],
+    ),
+    away: away.length === 0 ? undefined : away,
+    drill: maybe(status.drill, ({ startedMs, ok }) => ({ started: wallPast(startedMs, now), ok })),
+  }
+}
+
+/** A good drill is the last one, too, until another was begun. */
+export function lastGoodDrillMs({ drill, drillOkMs }: AlertingStatus): number | undefined {
+  return drill?.ok === true ? drill.startedMs : drillOkMs
+}
+
+export function drillOf({ startedMs, ok, legs }: DrillReport, now: At): Drill {
+  return { started: wallPast(startedMs, now), ok, legs: legs.map(legOf) }
+}
+
+export function legOf({ channel, ok, proof, latencyMs, sentence }: LegResult): DrillLeg {
+  return { channel, ok, proof, latencyMs, sentence }
+}
+
+function channelOf(channel: ChannelStatus, now: At): NotificationChannel {
+  const { failingSinceMs, lastError } = channel
+  const error = maybe(lastError, ({ code, sentence }) => ({ code, sentence }))
+  return {
+    name: channel.channel,
+    type: channel.type,
+    local: channel.local,
+    failing: maybe(failingSinceMs, (ms) => ({ since: wallPast(ms, now), error })),
+    queued: channel.queued,
+    oldestQueued: maybe(channel.oldestMs, (ms) => wallPast(ms, now)),
+    dead: channel.dead,
+    lastDelivered: maybe(channel.lastDeliveredMs, (ms) => wallPast(ms, now)),
+    delivered: channel.delivered,
+    failures: { ...channel.failures },
+    servers: maybe(channel.servers, (servers) => servers.map((server) => serverOf(server, now))),
+  }
+}
+
+function serverOf({ name, awaySinceMs, trouble }: ServerStatus, now: At) {
+  return { name, away: maybe(awaySinceMs, (ms) => ({ since: wallPast(ms, now), error: trouble && { ...trouble } })) }
+}
+
+function heartbeatOutOf({ name, type, lastSentMs, lastOk, sentence }: HeartbeatOutStatus, now: At) {
+  return { name, type, last: maybe(lastSentMs, (ms) => wallPast(ms, now)), ok: lastOk, sentence }
+}
+
+function heartbeatInOf({ name, state, sentence, lastMs, periodMs, dueMs }: HeartbeatInStatus, now: At) {
+  const last = maybe(lastMs, (ms) => wallPast(ms, now))
+  return { name, state, sentence, last, periodMs, due: maybe(dueMs, (ms) => wallFuture(ms, now)) }
 }

@@ -1,8 +1,8 @@
-import type { Cluster, ClusterNode, Quorum, Unread } from '../../api/cluster.ts'
-import type { ClusterModel, NodeModel } from '../../core/cluster/model-types.ts'
+import type { Cluster, ClusterNode, Guest, Guests, GuestsBrief, Quorum, Unread } from '../../api/cluster.ts'
+import type { Trouble } from '../../api/values.ts'
+import type { ClusterModel, GuestModel, NodeModel } from '../../core/cluster/model-types.ts'
 import type { ReadError, Section } from '../../core/cluster/types.ts'
-import { clusterTroubles } from './cluster-troubles.ts'
-import { guestsBriefOf } from './guests.ts'
+import { clause, list } from '../../core/phrase.ts'
 import { maybe, wallPast } from './moments.ts'
 
 /** One cluster as the API shows it. What could not be read is missing, and told in `notRead`. */
@@ -127,4 +127,189 @@ function notReadOf({ nodes, unreached }: ClusterModel): Unread[] {
     })),
   )
   return [...endpoints, ...sections]
+}
+
+export function guestsOf(model: ClusterModel): Guests {
+  return { cluster: model.cluster, trusted: model.trusted, guests: model.guests.map((guest) => guestOf(guest, model)) }
+}
+
+function guestOf(guest: GuestModel, { at }: ClusterModel): Guest {
+  const { row } = guest
+  return {
+    id: guest.id,
+    vmid: guest.vmid,
+    type: guest.type,
+    name: guest.name,
+    node: guest.node,
+    running: guest.running ?? null,
+    shouldRun: shouldRun(guest) ?? null,
+    template: guest.template,
+    tags: [...guest.tags],
+    lock: guest.lock,
+    haState: guest.ha?.state,
+    haRequested: guest.ha?.requestState,
+    onboot: guest.onboot,
+    order: guest.order,
+    agent: guest.agent,
+    watchdog: guest.watchdog,
+    addresses: [...guest.addresses],
+    task: guest.task?.type,
+    uptimeS: row.uptimeS,
+    cpuRatio: row.cpuRatio,
+    cpus: row.cpus,
+    memoryBytes: row.memoryBytes,
+    memoryMaxBytes: row.memoryMaxBytes,
+    backedUp: guest.backedUp,
+    lastBackup: maybe(guest.lastGoodBackupS, (endS) => wallPast(endS * 1000, at)),
+    ageMs: guest.ageMs,
+  }
+}
+
+/** Whether somebody wants it to run: HA where that has it, else whether it starts with its node. */
+function shouldRun({ template, ha, onboot }: GuestModel): boolean | undefined {
+  if (template) return false
+  if (ha !== undefined && ha.requestState !== 'ignored') return (ha.requestState ?? ha.state) === 'started'
+  return onboot
+}
+
+export function guestsBriefOf({ guests, backups }: ClusterModel): GuestsBrief {
+  const machines = guests.filter(({ template }) => !template)
+  const count = (running: boolean | undefined) => machines.filter((guest) => guest.running === running).length
+  const ids = (matching: readonly GuestModel[]) => matching.map(({ id }) => id)
+  return {
+    total: machines.length,
+    running: count(true),
+    stopped: count(false),
+    unknown: count(undefined),
+    templates: guests.length - machines.length,
+    down: ids(machines.filter((guest) => guest.running === false && shouldRun(guest) === true)),
+    locked: ids(machines.filter(({ lock }) => lock !== undefined)),
+    notBackedUp: maybe(backups, () => machines.filter(({ backedUp }) => backedUp === false).length),
+  }
+}
+
+const critical = (sentence: string): Trouble => ({ severity: 'critical', sentence })
+const warning = (sentence: string): Trouble => ({ severity: 'warning', sentence })
+
+const FULL_RATIO = 0.9
+/** More of a kind are counted, not named. */
+const MAX_NAMED = 4
+
+/** What is wrong with a cluster, the worst first. */
+function clusterTroubles(cluster: Omit<Cluster, 'troubles'>, model: ClusterModel): Trouble[] {
+  const all = [
+    ...quorumTroubles(cluster),
+    ...nodeTroubles(cluster),
+    ...viewTroubles(model),
+    ...serviceTroubles(cluster),
+    ...guestTroubles(model),
+    ...storageTroubles(cluster),
+    ...cephTroubles(cluster),
+    ...replicationTroubles(cluster),
+  ]
+  return worstFirst(all)
+}
+
+export function worstFirst(all: readonly Trouble[]): Trouble[] {
+  return [
+    ...all.filter(({ severity }) => severity === 'critical'),
+    ...all.filter(({ severity }) => severity === 'warning'),
+  ]
+}
+
+function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'troubles'>): Trouble[] {
+  if (nodes.length === 0) return [warning(`Cluster ${name} has not answered yet.`)]
+  if (!trusted) {
+    const without = nodes.filter(({ standing }) => standing === 'no-quorum').map((node) => node.name)
+    if (without.length === 0) return [critical(`No node of cluster ${name} answers: what is shown of it is old.`)]
+    return [critical(`Cluster ${name} has no quorum by ${named(without)}: what is shown of it is old.`)]
+  }
+  if (quorum === undefined) return []
+  const { survivesFailures, qdevice, qdeviceVotes } = quorum
+  const costly = nodes.filter(({ losingCostsQuorum }) => losingCostsQuorum === true).map((node) => node.name)
+  const whose = costly.length === 0 ? '' : `: losing ${costly.join(' or ')} costs quorum`
+  return [
+    // A cluster of one node never survives its loss, which is no news.
+    ...(survivesFailures === 0 && nodes.length > 1
+      ? [warning(`Cluster ${name} survives no further failure${whose}.`)]
+      : []),
+    ...(qdevice === 'failed'
+      ? [
+          warning(
+            `The QDevice of cluster ${name} is away: its ${qdeviceVotes === 1 ? 'vote is' : 'votes are'} missing.`,
+          ),
+        ]
+      : []),
+  ]
+}
+
+function nodeTroubles({ name, trusted, nodes }: Omit<Cluster, 'troubles'>): Trouble[] {
+  if (!trusted) return []
+  return nodes.flatMap(({ name: node, online, lrm }) => [
+    ...(online === false ? [critical(`${node} is offline in cluster ${name}.`)] : []),
+    ...(online === true && lrm?.dead === true ? [warning(`${node}: its LRM of HA does not report any more.`)] : []),
+  ])
+}
+
+/** A node that is cut off denies every other: that it has no quorum says so once. */
+function viewTroubles({ agreement: { splitBrain, differences } }: ClusterModel): Trouble[] {
+  const isCutOff = differences.some(({ about }) => about === 'quorum')
+  const shown = differences.filter(({ about }) => !isCutOff || about !== 'membership')
+  return [...(splitBrain === undefined ? [] : [splitBrain]), ...shown.map(({ sentence }) => sentence)].map(critical)
+}
+
+function serviceTroubles({ ha }: Omit<Cluster, 'troubles'>): Trouble[] {
+  return (ha?.services ?? []).flatMap(({ sid, node, state, requested }) => {
+    const wanted = requested === undefined ? '' : `, and should be ${requested}`
+    return state === 'error' || state === 'fence'
+      ? [critical(`${sid} is in state ${state} of HA on ${node}${wanted}.`)]
+      : []
+  })
+}
+
+function guestTroubles({ guests }: ClusterModel): Trouble[] {
+  const down = guests.filter((guest) => !guest.template && guest.running === false && shouldRun(guest) === true)
+  if (down.length === 0) return []
+  const names = down.map(({ id, name }) => (name === '' ? id : `${name} (${id})`))
+  return [critical(`${named(names)} ${down.length === 1 ? 'is' : 'are'} down and should run.`)]
+}
+
+function storageTroubles({ storages }: Omit<Cluster, 'troubles'>): Trouble[] {
+  const groups = Map.groupBy(storages, ({ storage, node, shared }) => (shared ? storage : `${storage} of ${node}`))
+  return [...groups].flatMap(([name, those]) => {
+    const away = those.filter(({ active }) => active === false).map(({ node }) => node)
+    const ratio = Math.max(...those.map(({ usedBytes, totalBytes }) => (totalBytes > 0 ? usedBytes / totalBytes : 0)))
+    return [
+      ...(away.length === 0
+        ? []
+        : [critical(`Storage ${name} is inactive${those[0]?.shared ? ` on ${named(away)}` : ''}.`)]),
+      ...(ratio > FULL_RATIO ? [warning(`Storage ${name} is ${Math.floor(ratio * 100)} % full.`)] : []),
+    ]
+  })
+}
+
+function cephTroubles({ name, ceph }: Omit<Cluster, 'troubles'>): Trouble[] {
+  if (ceph === undefined || ceph.health === 'HEALTH_OK') return []
+  const say = ceph.health === 'HEALTH_WARN' ? warning : critical
+  return [
+    say(`Ceph is ${ceph.health} in cluster ${name}${ceph.checks.length === 0 ? '' : `: ${ceph.checks.join('; ')}`}.`),
+  ]
+}
+
+function replicationTroubles({ replication }: Omit<Cluster, 'troubles'>): Trouble[] {
+  return replication.flatMap(({ id, source, target, failures, error, idle }) => {
+    if (failures === 0 || idle !== undefined) return []
+    const times = failures === 1 ? 'failed' : `failed ${failures} times in a row`
+    return [
+      warning(
+        `Replication ${id} from ${source} to ${target} ${times}${error === undefined ? '' : `: ${clause(error)}`}.`,
+      ),
+    ]
+  })
+}
+
+/** `a, b and c`, or `a, b, c, d and 3 more`. */
+export function named(names: readonly string[]): string {
+  if (names.length <= MAX_NAMED + 1) return list(names)
+  return `${names.slice(0, MAX_NAMED).join(', ')} and ${names.length - MAX_NAMED} more`
 }

@@ -4,8 +4,8 @@ import type { Event } from '../../core/state/types.ts'
 import type { EventQuery, StoredEvent } from '../../ports/daemon.ts'
 import { isoOf } from './moments.ts'
 
-export function eventOf(told: Event & { readonly id?: number }): EventView {
-  const { id, at, code, severity, sentence, host, device, outlet, intent: operation, guards } = told
+export function eventOf(event: Event & { readonly id?: number }): EventView {
+  const { id, at, code, severity, sentence, host, device, outlet, intent: operation, guards } = event
   return {
     id,
     at: isoOf(at.wallMs),
@@ -15,7 +15,7 @@ export function eventOf(told: Event & { readonly id?: number }): EventView {
     host,
     device,
     outlet,
-    intent: operation,
+    operation,
     guards: guards === undefined ? undefined : [...guards],
   }
 }
@@ -25,6 +25,11 @@ export function eventsOf(stored: readonly StoredEvent[]): Events {
 }
 
 export function queryOf(query: z.output<typeof eventsQuery>): EventQuery {
-  const { since, after, ...rest } = query
-  return { ...rest, sinceWallMs: since === undefined ? undefined : Date.parse(since), afterId: after }
+  const { since, after, operation = query.intent, ...rest } = query
+  return {
+    ...rest,
+    intent: operation,
+    sinceWallMs: since === undefined ? undefined : Date.parse(since),
+    afterId: after,
+  }
 }

@@ -1,5 +1,5 @@
-import type { Channel, Host, HostReport } from '../../api/hosts.ts'
-import type { Outlet } from '../../api/outlets.ts'
+import type { Outlet } from '../../api/power.ts'
+import type { Host, HostReport, Probe } from '../../api/status.ts'
 import type { HostPolicy } from '../../core/policy.ts'
 import { outletDoubts } from '../../core/power/outlet-doubts.ts'
 import { derived } from '../../core/state/derived.ts'
@@ -7,8 +7,7 @@ import type { State } from '../../core/state/types.ts'
 import { type At, elapsedMs, reached } from '../../core/time.ts'
 import type { Daemon, Explanation, ProbeStat } from '../../ports/daemon.ts'
 import { futureOf, maybe, pastOf } from './moments.ts'
-import { outletsOf } from './outlets.ts'
-import { plansOf, requestOf } from './plans.ts'
+import { operationsOf, outletsOf, requestOf } from './power.ts'
 
 const DAY_MS = 86_400_000
 
@@ -34,8 +33,8 @@ export function lookAt(daemon: Daemon): Look {
   }
 }
 
-export function statKey(of: ProbeStat['of'], target: string, channel: string): string {
-  return `${of}\n${target}\n${channel}`
+export function statKey(of: ProbeStat['of'], target: string, probe: string): string {
+  return `${of}\n${target}\n${probe}`
 }
 
 export function hostOf(policy: HostPolicy, explanation: Explanation | undefined, look: Look): Host {
@@ -52,7 +51,7 @@ export function hostOf(policy: HostPolicy, explanation: Explanation | undefined,
     failures: known?.failures ?? 0,
     failureThreshold: state.policy.failureThreshold,
     lastLife: maybe(known?.lastLifeAt, (at) => pastOf(at, now)),
-    channels: policy.channels.map((channel) => channelOf(policy.name, channel, look)),
+    probes: policy.channels.map((probe) => probeOf(policy.name, probe, look)),
     outage: maybe(record?.outage, (outage) => ({
       id: outage.id,
       started: pastOf(outage.startedAt, now),
@@ -106,13 +105,13 @@ export function isHealthy(host: string, { state }: Look): boolean {
   )
 }
 
-function channelOf(host: string, channel: HostPolicy['channels'][number], look: Look): Channel {
-  const evidence = look.state.hostsNow[host]?.latest[channel.name]
-  const stat = look.stats.get(statKey('host', host, channel.name))
+function probeOf(host: string, probe: HostPolicy['channels'][number], look: Look): Probe {
+  const evidence = look.state.hostsNow[host]?.latest[probe.name]
+  const stat = look.stats.get(statKey('host', host, probe.name))
   return {
-    name: channel.name,
+    name: probe.name,
     // What its last life proved may be less than what it can prove at best.
-    proves: evidence?.says === 'life' ? evidence.proves : channel.proves,
+    proves: evidence?.says === 'life' ? evidence.proves : probe.proves,
     says: evidence?.says,
     detail: evidence?.detail,
     noSuchName: evidence?.noSuchName,
@@ -133,8 +132,8 @@ export function hostReportOf(daemon: Daemon, name: string): HostReport | undefin
     host,
     sentence: explanation?.sentence,
     guards: (explanation?.guards ?? []).map(({ code, holds, sentence }) => ({ code, holds, sentence })),
-    plans: plansOf(look.state, look.now).filter((plan) => targets.has(plan.target)),
-    claims: Object.values(look.state.claims)
+    operations: operationsOf(look.state, look.now).filter((operation) => targets.has(operation.target)),
+    requests: Object.values(look.state.claims)
       .filter((request) => request.target === '*' || targets.has(request.target))
       .map((request) => requestOf(request, look.now)),
   }

@@ -1,4 +1,4 @@
-import type { Future, Past } from '../../api/moments.ts'
+import type { Future, Past } from '../../api/values.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 
 /** The largest time that a Date can hold; a clock that says more is broken, and must not break an answer. */

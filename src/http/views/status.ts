@@ -1,13 +1,16 @@
-import type { Status } from '../../api/status.ts'
+import type { Health, Host, Status } from '../../api/status.ts'
+import type { Trouble } from '../../api/values.ts'
+import { spell } from '../../core/phrase.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
+import { briefOf } from './alerts.ts'
+import { clusterOf, named, worstFirst } from './cluster.ts'
+import { clustersNow } from './cluster-models.ts'
 import { eventsOf } from './events.ts'
-import { healthOf } from './health.ts'
 import { hostOf, isHealthy, type Look, lookAt } from './hosts.ts'
 import { isoOf, maybe, pastOf } from './moments.ts'
-import { devicesOf } from './outlets.ts'
-import { plansOf, requestOf } from './plans.ts'
-import { siteTroubles } from './site.ts'
+import { devicesOf, operationsOf, requestOf } from './power.ts'
+import { upsOf } from './ups.ts'
 
 /** How many of the last events a status shows. */
 export const STATUS_EVENTS = 10
@@ -35,14 +38,14 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
     referencesAnswer: round?.referencesAnswer ?? null,
     selfIsolated: maybe(round?.isolatedSince, (at) => pastOf(at, now)),
     storms: Object.entries(round?.storms ?? {}).map(([cluster, at]) => ({ cluster, since: pastOf(at, now) })),
-    brokenChannels: [...(round?.brokenChannels ?? [])],
+    brokenProbes: [...(round?.brokenChannels ?? [])],
     troubles: siteTroubles(daemon, hosts, look),
     hosts,
     references: referencesOf(look),
     devices: devicesOf(state, now),
     otherOutlets: look.outlets.filter((outlet) => outlet.host === undefined),
-    plans: plansOf(state, now),
-    claims: Object.values(state.claims).map((request) => requestOf(request, now)),
+    operations: operationsOf(state, now),
+    requests: Object.values(state.claims).map((request) => requestOf(request, now)),
     events: eventsOf(recent).events,
   }
 }
@@ -54,14 +57,17 @@ export function modeOf(state: State): 'dry-run' | 'act' {
 
 function referencesOf(look: Look): Status['references'] {
   return look.state.policy.references.map(({ name, address, channels }) => {
-    const seen = channels.map((channel) => ({ channel, last: look.stats.get(`reference\n${name}\n${channel}`)?.last }))
+    const seen = channels.map((probe) => ({
+      probe,
+      last: look.stats.get(`reference\n${name}\n${probe}`)?.last,
+    }))
     const asked = seen.filter(({ last }) => last !== undefined)
     return {
       name,
       address,
       answers: asked.length === 0 ? null : asked.some(({ last }) => last?.says === 'life'),
-      channels: seen.map(({ channel, last }) => ({
-        name: channel,
+      probes: seen.map(({ probe, last }) => ({
+        name: probe,
         proves: 'none' as const,
         says: last?.says,
         detail: last?.detail,
@@ -69,5 +75,98 @@ function referencesOf(look: Look): Status['references'] {
         durationMs: last?.durationMs,
       })),
     }
+  })
+}
+
+export function healthOf(daemon: Daemon): Health {
+  const { lastRoundAt, reasons, ...rest } = daemon.health()
+  const now = daemon.now()
+  return {
+    ...rest,
+    reasons: [...reasons],
+    lastRound: maybe(lastRoundAt, (at) => pastOf(at, now)),
+    storeWritable: storeWritable(daemon),
+    proved: maybe(daemon.proof?.(), (proof) => ({ healthy: proof.well, reasons: [...proof.reasons] })),
+    alerting: alertingBrief(daemon),
+  }
+}
+
+/** An alert path that cannot be asked must not take the health of the rest with it: that is when it is needed most. */
+function alertingBrief(daemon: Daemon): Health['alerting'] {
+  try {
+    return maybe(daemon.alerting, (alerting) => briefOf(alerting.status(), daemon.now()))
+  } catch {
+    return undefined
+  }
+}
+
+/** Until the first round has spoken there is no reason to think otherwise. */
+export function storeWritable(daemon: Daemon): boolean {
+  return daemon.state().roundNow.now?.storeOk !== false
+}
+
+/** What is wrong with hosts, power and clusters, the worst first: for whoever has one line to read. */
+function siteTroubles(daemon: Daemon, hosts: readonly Host[], look: Look): Trouble[] {
+  const down = hosts.filter(({ verdict }) => verdict === 'down').map(({ name }) => name)
+  return worstFirst([...hostTroubles(hosts, down, look), ...powerTroubles(look), ...inClusters(daemon, down)])
+}
+
+function hostTroubles(hosts: readonly Host[], down: readonly string[], { state }: Look): Trouble[] {
+  const wedged = hosts.filter(({ verdict }) => verdict === 'wedged').map(({ name }) => name)
+  const unknown = hosts.filter(({ verdict }) => verdict === 'unknown').map(({ name }) => name)
+  const is = (names: readonly string[]) => (names.length === 1 ? 'is' : 'are')
+  const hasLooked = state.roundNow.now !== undefined
+  return [
+    ...(down.length === 0 ? [] : [{ severity: 'critical' as const, sentence: `${named(down)} ${is(down)} down.` }]),
+    ...(wedged.length === 0
+      ? []
+      : [
+          {
+            severity: 'critical' as const,
+            sentence: `${named(wedged)} ${is(wedged)} wedged: only the kernel answers.`,
+          },
+        ]),
+    ...(unknown.length === 0 || !hasLooked
+      ? []
+      : [{ severity: 'warning' as const, sentence: `${named(unknown)}: whether up or down is not known.` }]),
+  ]
+}
+
+function powerTroubles({ state, now }: Look): Trouble[] {
+  const { configured, units, outage } = upsOf(state, now)
+  if (!configured) return []
+  const onBattery = units.flatMap(({ name, supply, chargePercent, runtimeMs }): Trouble[] => {
+    if (supply !== 'battery') return []
+    const facts = [
+      ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} %`]),
+      ...(runtimeMs === undefined ? [] : [`${spell(runtimeMs)} left`]),
+    ]
+    return [
+      { severity: 'critical', sentence: `On battery: ${name}${facts.length === 0 ? '' : `, ${facts.join(', ')}`}.` },
+    ]
+  })
+  const unheard = units.filter(({ supply }) => supply === 'unknown').map(({ name }) => name)
+  const isBack = outage?.stage === 'returning'
+  return [
+    ...onBattery,
+    ...(isBack
+      ? [{ severity: 'warning' as const, sentence: 'Mains is back, and the hosts are being brought back.' }]
+      : []),
+    ...(unheard.length === 0
+      ? []
+      : [{ severity: 'warning' as const, sentence: `${named(unheard)}: not known whether on mains or battery.` }]),
+  ]
+}
+
+/** A host that is down is offline in its cluster, too: that is one piece of news. */
+function inClusters(daemon: Daemon, down: readonly string[]): Trouble[] {
+  const all = clustersNow(daemon)
+  return all.flatMap(({ model }) => {
+    const known = new Set(down.map((name) => `${name} is offline in cluster ${model.cluster}.`))
+    const news = (clusterOf(model).troubles ?? []).filter(({ sentence }) => !known.has(sentence))
+    return news.map(({ severity, sentence }) => {
+      const isNamed = all.length === 1 || sentence.includes(`cluster ${model.cluster}`)
+      return { severity, sentence: isNamed ? sentence : `${model.cluster}: ${sentence}` }
+    })
   })
 }

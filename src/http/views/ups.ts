@@ -43,7 +43,7 @@ function outageOf(outage: PowerOutage, now: At): UpsOutage {
     id: outage.id,
     started: isoOf(outage.startedAt.wallMs),
     ended: maybe(outage.endedAt, ({ wallMs }) => isoOf(wallMs)),
-    phase: outage.phase,
+    stage: outage.phase,
     dryRun: outage.dryRun,
     stages: outage.stages.map(({ name, begunAt, why, committedAt, finishedAt, deferred }) => ({
       name,

@@ -1,0 +1,58 @@
+import { isRecord } from '../core/json.ts'
+
+/** The former name of each field, by the field's path; `[]` stands for every item of a list. */
+type Renamed = Readonly<Record<string, string>>
+
+const OF_OPERATION = { operation: 'intent' }
+const OF_POWER = { operations: 'plans', requests: 'claims' }
+const IN_EVENTS = { 'events[].operation': 'intent' }
+
+/**
+ * JSON fields that were released under another name, by the route that answers them or the command that prints them
+ * without a watchdog. Schemas, views and screens know the current names only.
+ */
+export const FORMER_FIELDS: Readonly<Record<string, Renamed>> = {
+  status: {
+    ...OF_POWER,
+    ...IN_EVENTS,
+    brokenProbes: 'brokenChannels',
+    'hosts[].probes': 'channels',
+    'references[].probes': 'channels',
+    'health.proved.healthy': 'well',
+  },
+  host: { ...OF_POWER, 'host.probes': 'channels' },
+  health: { 'proved.healthy': 'well' },
+  events: IN_EVENTS,
+  stream: OF_OPERATION,
+  orders: OF_OPERATION,
+  alerts: { 'alerts[].notified': 'told' },
+  alert: { 'alert.notified': 'told', inhibits: 'folded' },
+  nodeWatchdog: { request: 'wish' },
+  nodeWatchdogWork: { request: 'wish' },
+  ups: { 'outage.stage': 'phase', 'ended[].stage': 'phase' },
+  'plan --json': { events: 'tells', ...IN_EVENTS },
+  'alertmanager check --json': {
+    'routes.deadMan[].notifies': 'tellsSomebody',
+    'routes.critical[].notifies': 'tellsSomebody',
+  },
+}
+
+/**
+ * A copy of `value` with each renamed field of `source` under both names, whichever it had. Older scripts thus understand
+ * this version, and the command line understands an older watchdog that has not been restarted yet.
+ */
+export function withBothNames<Value>(source: string, value: Value): Value {
+  return Object.entries(FORMER_FIELDS[source] ?? {}).reduce(
+    (result, [path, former]) => fill(result, path.replaceAll('[]', '').split('.'), former) as Value,
+    value,
+  )
+}
+
+function fill(value: unknown, path: readonly string[], former: string): unknown {
+  if (Array.isArray(value)) return value.map((item) => fill(item, path, former))
+  if (!isRecord(value)) return value
+  const [name = '', ...rest] = path
+  if (rest.length > 0) return name in value ? { ...value, [name]: fill(value[name], rest, former) } : value
+  const field = value[name] ?? value[former]
+  return field === undefined ? value : { ...value, [name]: field, [former]: field }
+}

@@ -1,0 +1,169 @@
+import type { DrillLeg } from '../api/alerts.ts'
+import { durationOf } from './arguments.ts'
+import { type Cli, fail } from './cli.ts'
+import { clientOf, type Reply } from './client.ts'
+import type { Exit } from './exit-codes.ts'
+import { who } from './orders.ts'
+import { alertsTable, deadLettersTable, legsTable, renderAlert, silencesTable } from './render/alerts.ts'
+import { spelled } from './spelled.ts'
+import { type Canvas, canvasOf } from './text/canvas.ts'
+import { tame } from './text/paint.ts'
+
+type Shown = { readonly json?: boolean }
+
+export async function listAlerts(
+  cli: Cli,
+  options: Shown & { readonly all?: boolean; readonly limit: number },
+): Promise<Exit> {
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const { all, limit } = options
+  const query = { limit, status: all === true ? undefined : 'firing' }
+  return show(cli, await found.client.call('alerts', { query }), options, ({ alerts }, canvas) => {
+    if (alerts.length === 0) return all === true ? 'There has been no alert.' : 'No alert is firing.'
+    return alertsTable(alerts, canvas).join('\n')
+  })
+}
+
+export async function showAlert(cli: Cli, id: number, options: Shown): Promise<Exit> {
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const reply = await found.client.call('alert', { id })
+  return show(cli, reply, options, renderAlert)
+}
+
+export async function listSilences(cli: Cli, options: Shown): Promise<Exit> {
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  return show(cli, await found.client.call('silences'), options, ({ silences }, canvas) =>
+    silences.length === 0 ? 'Nothing is silenced.' : silencesTable(silences, canvas).join('\n'),
+  )
+}
+
+export async function listDead(
+  cli: Cli,
+  options: Shown & { readonly channel?: string; readonly limit: number },
+): Promise<Exit> {
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const { limit } = options
+  const channel = await spelled(found.client, 'channel', options.channel)
+  const query = { state: 'dead', channel, limit }
+  return show(cli, await found.client.call('deliveries', { query }), options, ({ deliveries }, canvas) =>
+    deliveries.length === 0 ? 'There are no dead letters.' : deadLettersTable(deliveries, canvas).join('\n'),
+  )
+}
+
+function show<Value>(
+  cli: Cli,
+  reply: Reply<Value>,
+  { json }: Shown,
+  render: (value: Value, canvas: Canvas) => string,
+): Exit {
+  if (!reply.ok) return fail(cli, reply)
+  const { terminal } = cli
+  terminal.out(json === true ? JSON.stringify(reply.value, null, 2) : render(reply.value, canvasOf(terminal)))
+  return 'ok'
+}
+
+type Answer = { readonly ok: boolean; readonly sentence: string }
+
+export async function acknowledge(cli: Cli, id: number, options: { readonly comment?: string }): Promise<Exit> {
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  return printAnswer(
+    cli,
+    await found.client.call('acknowledge', { id, body: { by: who(cli.env), comment: options.comment } }),
+  )
+}
+
+export async function silence(
+  cli: Cli,
+  matchers: readonly string[],
+  options: { readonly for: string; readonly comment?: string },
+): Promise<Exit> {
+  const lasting = await durationOf('--for', options.for)
+  if (!lasting.ok) return fail(cli, lasting)
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const body = { by: who(cli.env), matchers, forMs: lasting.ms, comment: options.comment }
+  const reply = await found.client.call('silence', { body })
+  const id = reply.ok && reply.value.ok ? reply.value.id : undefined
+  return printAnswer(cli, reply, id === undefined ? '' : ` \`alerts unsilence ${id}\` ends it.`)
+}
+
+export async function unsilence(cli: Cli, id: number): Promise<Exit> {
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  return printAnswer(cli, await found.client.call('endSilence', { id, body: { by: who(cli.env) } }))
+}
+
+export async function replay(
+  cli: Cli,
+  ids: readonly number[],
+  { channel, all }: { readonly channel?: string; readonly all?: boolean },
+): Promise<Exit> {
+  const ways = [ids.length > 0, channel !== undefined, all === true].filter((given) => given).length
+  if (ways !== 1) {
+    const sentence = 'Say which: numbers from `alerts dead`, --channel NAME, or --all; one of the three.'
+    return fail(cli, { exit: 'usage', sentence })
+  }
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const named = await spelled(found.client, 'channel', channel)
+  const body = { by: who(cli.env), channel: named, ids: ids.length > 0 ? ids : undefined }
+  return printAnswer(cli, await found.client.call('replay', { body }))
+}
+
+/** What the watchdog said may hold words of others, such as the name of an alert. */
+function printAnswer(cli: Cli, reply: Reply<Answer>, more = ''): Exit {
+  if (!reply.ok) return fail(cli, reply)
+  if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${tame(reply.value.sentence)}` })
+  cli.terminal.out(`${tame(reply.value.sentence)}${more}`)
+  return 'ok'
+}
+
+type Options = { readonly channel?: string; readonly json?: boolean }
+
+/** A leg through Alertmanager waits for its group, and a slow channel for its turn. */
+const PATIENCE_MS = 15 * 60_000
+
+export async function testChannels(cli: Cli, options: Options): Promise<Exit> {
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const { json } = options
+  const channel = await spelled(found.client, 'channel', options.channel)
+  const reply = await found.client.call('testChannels', { body: { channel }, timeoutMs: PATIENCE_MS })
+  return printLegs(cli, reply, json, 'took it')
+}
+
+export async function drill(cli: Cli, options: Options): Promise<Exit> {
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const { json } = options
+  const channel = await spelled(found.client, 'channel', options.channel)
+  if (cli.terminal.interactive && json !== true) {
+    cli.terminal.err('The canary is on its way; through Alertmanager that takes minutes.')
+  }
+  const reply = await found.client.call('drill', { body: { channel }, timeoutMs: PATIENCE_MS })
+  return printLegs(cli, reply, json, 'worked')
+}
+
+function printLegs(
+  cli: Cli,
+  reply: Reply<{ readonly ok: boolean; readonly legs: readonly DrillLeg[] }>,
+  json: boolean | undefined,
+  success: string,
+): Exit {
+  if (!reply.ok) return fail(cli, reply)
+  const { terminal } = cli
+  const { ok, legs } = reply.value
+  if (json === true) terminal.out(JSON.stringify(reply.value, null, 2))
+  else {
+    const failed = legs.filter((leg) => !leg.ok).length
+    const sum = failed === 0 ? `All ${legs.length} ${success}.` : `${failed} of ${legs.length} failed.`
+    const canvas = canvasOf(terminal)
+    terminal.out([...legsTable(legs, canvas), '', canvas.paint(ok ? 'green' : 'red', sum)].join('\n'))
+  }
+  return ok ? 'ok' : 'no'
+}

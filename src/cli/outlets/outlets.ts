@@ -1,0 +1,156 @@
+import type { OrderRequest, Outlet } from '../../api/power.ts'
+import type { Status } from '../../api/status.ts'
+import { durationOf } from '../arguments.ts'
+import { type Cli, fail } from '../cli.ts'
+import { type Client, clientOf, type Reply } from '../client.ts'
+import { confirm } from '../confirm.ts'
+import type { Exit } from '../exit-codes.ts'
+import { who } from '../orders.ts'
+import { deviceLines, outletName, outletsTable, watts } from '../render/power.ts'
+import { canvasOf } from '../text/canvas.ts'
+import { span } from '../text/span.ts'
+import { followOrder } from './follow.ts'
+import { type Subject, subjectOf, type Wanted } from './progress.ts'
+
+export async function listOutlets(cli: Cli, options: { readonly json?: boolean }): Promise<Exit> {
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const reply = await found.client.call('outlets')
+  if (!reply.ok) return fail(cli, reply)
+  const { terminal } = cli
+  if (options.json === true) {
+    terminal.out(JSON.stringify(reply.value, null, 2))
+    return 'ok'
+  }
+  const { outlets, devices } = reply.value
+  if (devices.length === 0) {
+    terminal.out('No power device is configured.')
+    return 'ok'
+  }
+  const canvas = canvasOf(terminal)
+  terminal.out([...outletsTable(outlets, canvas), '', ...deviceLines(devices, canvas)].join('\n'))
+  return 'ok'
+}
+
+export type SwitchOptions = {
+  readonly yes?: boolean
+  readonly protected?: boolean
+  readonly reason: string
+  readonly for?: string
+  readonly untilReleased?: boolean
+  readonly hold?: string
+}
+
+type Times = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
+
+/** Says what will happen, asks, orders it, and tells each step until the end. */
+export async function switchOutlet(cli: Cli, wanted: Wanted, target: string, options: SwitchOptions): Promise<Exit> {
+  const times = await timesOf(wanted, options)
+  if (!times.ok) return fail(cli, times)
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const { client } = found
+  const status = await client.call('status')
+  if (!status.ok) return fail(cli, status)
+  const subject = subjectOf(status.value, target)
+  if (subject === undefined) return fail(cli, { exit: 'no', sentence: unknownTarget(status.value, target) })
+  const agreed = await confirm(
+    cli,
+    foretell(status.value, subject, wanted, { ...times.value, protected: options.protected }),
+    options.yes === true,
+  )
+  if (!agreed.ok) return fail(cli, agreed)
+  const afterId = await newestId(client)
+  if (!afterId.ok) return fail(cli, afterId)
+  const reply = await client.call('orders', { body: orderOf(cli, wanted, subject.target, options, times.value) })
+  if (!reply.ok) return fail(cli, reply)
+  if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${reply.value.sentence}` })
+  cli.terminal.out(reply.value.sentence)
+  return followOrder(cli, client, { subject, wanted, operation: reply.value.operation, afterId: afterId.value })
+}
+
+async function timesOf(wanted: Wanted, options: SwitchOptions): Promise<Reply<Times>> {
+  const wrong = (sentence: string) => ({ ok: false as const, exit: 'usage' as const, sentence })
+  if (wanted === 'off') {
+    if ((options.for === undefined) === (options.untilReleased !== true)) {
+      return wrong('Say how long it stays off: --for 2h, or --until-released; one of the two.')
+    }
+    if (options.for === undefined) return { ok: true, value: { untilMs: 'release' } }
+    const lasting = await durationOf('--for', options.for)
+    return lasting.ok ? { ok: true, value: { untilMs: lasting.ms } } : lasting
+  }
+  if (options.hold === undefined) return { ok: true, value: {} }
+  const hold = await durationOf('--hold', options.hold)
+  return hold.ok ? { ok: true, value: { holdMs: hold.ms } } : hold
+}
+
+function orderOf(cli: Cli, wanted: Wanted, target: string, options: SwitchOptions, times: Times): OrderRequest {
+  return {
+    by: who(cli.env),
+    order: 'switch',
+    target,
+    goal: wanted === 'verify' ? 'cycle' : wanted,
+    reason: options.reason,
+    protected: options.protected === true,
+    verify: wanted === 'verify' ? true : undefined,
+    ...times,
+  }
+}
+
+function unknownTarget(status: Status, target: string): string {
+  const hosts = status.hosts.filter(({ watchedOnly }) => !watchedOnly).map(({ name }) => name)
+  const known =
+    hosts.length === 0 ? 'no host has a power device' : `hosts with a power device: ${hosts.slice(0, 20).join(', ')}`
+  return `Neither a host nor an outlet (DEVICE/OUTLET) is called ${target}; ${known}. \`outlets list\` shows all outlets.`
+}
+
+async function newestId(client: Client): Promise<Reply<number>> {
+  const reply = await client.call('events', { query: { limit: 1 } })
+  return reply.ok ? { ok: true, value: reply.value.events[0]?.id ?? 0 } : reply
+}
+
+type Details = { readonly protected?: boolean; readonly untilMs?: number | 'release'; readonly holdMs?: number }
+
+/** What an order will do, for the person who is about to agree to it. */
+function foretell(status: Status, subject: Subject, wanted: Wanted, times: Details): string {
+  const host = status.hosts.find(({ name }) => name === subject.host)
+  const outlets = subject.outlets.filter(({ level }) => (level ?? 0) === 0 || subject.outlets.length === 1)
+  const lines = outlets.map(
+    (outlet) =>
+      `Outlet ${outletName(outlet)}${nameOf(outlet)} is ${[outlet.state, watts(outlet.watts)].filter((part) => part !== '').join(', ')}.`,
+  )
+  if (host !== undefined) {
+    lines.push(`It feeds ${host.name} (${host.address}), which is ${host.verdict}.`)
+    if (wanted !== 'on' && host.verdict === 'up')
+      lines.push(`${host.name} answers: everything that runs on it will be cut off.`)
+  }
+  for (const { sentence } of host?.mapping.doubts ?? []) lines.push(`WARNING: ${sentence} Follow the cable first.`)
+  if (subject.outlets.some((outlet) => outlet.protected)) {
+    lines.push(
+      times.protected === true
+        ? 'It is protected, and is switched all the same.'
+        : 'It is protected: this needs --protected.',
+    )
+  }
+  return [...lines, actionOf(wanted, times)].join('\n')
+}
+
+function nameOf({ label, alias }: Outlet): string {
+  const name = label ?? alias
+  return name === undefined ? '' : ` (${name})`
+}
+
+function actionOf(wanted: Wanted, { untilMs, holdMs }: Details): string {
+  switch (wanted) {
+    case 'on':
+      return 'It will be turned on.'
+    case 'off':
+      return untilMs === 'release' || untilMs === undefined
+        ? 'It will be turned off and stay off until `outlets on`.'
+        : `It will be turned off, and on again after ${span(untilMs)}.`
+    case 'cycle':
+      return `It will be turned off, verified off, held off for ${holdMs === undefined ? 'the configured time' : span(holdMs)}, and turned on.`
+    case 'verify':
+      return 'It will be turned off for a short while and on again, and the host must fall silent and come back with it.'
+  }
+}

@@ -1,0 +1,163 @@
+import { Hono, type MiddlewareHandler } from 'hono'
+import { bodyLimit } from 'hono/body-limit'
+import { eventsQuery, streamQuery } from '../api/events.ts'
+import { order } from '../api/power.ts'
+import { backupRequest, ROUTES } from '../api/routes.ts'
+import type { Daemon } from '../ports/daemon.ts'
+import { bodyOf, errorAnswer, parse, routeAnswer } from './answers.ts'
+import { bodyTooLarge } from './body-size.ts'
+import type { EventStreams } from './event-stream.ts'
+import type { Metrics } from './metrics/metrics.ts'
+import { addAlertChanging, addAlertReading } from './routes/alerts.ts'
+import { addClusterReading, addPve, addRebootReading } from './routes/clusters.ts'
+import { addNodeWatchdogs } from './routes/node-watchdogs.ts'
+import { addUps, addUpsAsking } from './routes/ups.ts'
+import { eventsOf, queryOf } from './views/events.ts'
+import { hostReportOf } from './views/hosts.ts'
+import { devicesOf, outletsOf } from './views/power.ts'
+import { healthOf, STATUS_EVENTS, statusOf } from './views/status.ts'
+
+type AppParts = {
+  readonly daemon: Daemon
+  readonly metrics: Metrics
+  /** Told of a mistake of ours that became a 500; the caller logs it. */
+  readonly onFault?: (error: unknown) => void
+}
+
+/** What may be read by anybody who reaches it: no secrets, and nothing that changes anything. `first` sees every request. */
+function readApp({ daemon, metrics, onFault }: AppParts, first?: MiddlewareHandler): Hono {
+  const app = new Hono()
+  app.use(async (context, next) => {
+    await next()
+    context.header('cache-control', 'no-store')
+    context.header('x-content-type-options', 'nosniff')
+  })
+  if (first !== undefined) app.use(first)
+  app.onError((error, context) => {
+    onFault?.(error)
+    return errorAnswer(context, 'internal', 'The watchdog made a mistake while answering; its log has the details.')
+  })
+  app.notFound((context) =>
+    errorAnswer(context, 'not-found', `There is nothing at ${context.req.method} ${context.req.path} here.`),
+  )
+  addProbes(app, daemon, metrics)
+  addReading(app, daemon)
+  addAlertReading(app, daemon)
+  addClusterReading(app, daemon)
+  addUps(app, daemon)
+  addPve(app, daemon)
+  return app
+}
+
+function addProbes(app: Hono, daemon: Daemon, metrics: Metrics): void {
+  app.get('/metrics', async (context) => {
+    const text = await metrics.scrape()
+    return context.body(text, 200, { 'content-type': metrics.contentType })
+  })
+  app.get('/healthz', (context) => {
+    const health = healthOf(daemon)
+    return routeAnswer(context, 'health', health, health.live ? 200 : 503)
+  })
+  app.get('/readyz', (context) => {
+    const health = healthOf(daemon)
+    return routeAnswer(context, 'health', health, health.live && health.ready ? 200 : 503)
+  })
+}
+
+function addReading(app: Hono, daemon: Daemon): void {
+  app.get(ROUTES.status.path, async (context) => {
+    return routeAnswer(context, 'status', statusOf(daemon, await recentEvents(daemon)))
+  })
+  app.get(ROUTES.host.path, (context) => {
+    const name = context.req.param('host')
+    const report = hostReportOf(daemon, name)
+    return report === undefined
+      ? errorAnswer(context, 'no-such-host', `No host called ${name} is watched.`)
+      : routeAnswer(context, 'host', report)
+  })
+  app.get(ROUTES.events.path, async (context) => {
+    const query = parse(eventsQuery, context.req.query())
+    if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
+    return routeAnswer(context, 'events', eventsOf(await daemon.events(queryOf(query.value))))
+  })
+  app.get(ROUTES.outlets.path, (context) => {
+    const state = daemon.state()
+    const now = daemon.now()
+    return context.json({ outlets: outletsOf(state, now), devices: devicesOf(state, now) })
+  })
+  app.get(ROUTES.health.path, (context) => routeAnswer(context, 'health', healthOf(daemon)))
+}
+
+/** A history that cannot be read must not take the status with it: that is when it is needed most. */
+async function recentEvents(daemon: Daemon) {
+  try {
+    return await daemon.events({ limit: STATUS_EVENTS })
+  } catch {
+    return []
+  }
+}
+
+/** The read-only side, for the network. */
+export function tcpApp(parts: AppParts): Hono {
+  return readApp(parts, onlyReading)
+}
+
+const onlyReading: MiddlewareHandler = async (context, next) => {
+  if (context.req.method === 'GET' || context.req.method === 'HEAD') return next()
+  context.header('allow', 'GET, HEAD')
+  return errorAnswer(
+    context,
+    'method-not-allowed',
+    'Only GET and HEAD are taken here; calls that change something are taken on the Unix socket.',
+  )
+}
+
+const MAX_BODY_BYTES = 64 * 1024
+
+export type SocketAppParts = AppParts & { readonly streams: EventStreams }
+
+/** Everything, for whoever may open the socket. */
+export function socketApp(parts: SocketAppParts): Hono {
+  const { daemon, streams } = parts
+  const app = readApp(parts)
+  app.use(
+    bodyLimit({
+      maxSize: MAX_BODY_BYTES,
+      onError: (context) => {
+        const bytes = Number(context.req.header('content-length'))
+        return errorAnswer(context, 'too-large', `${bodyTooLarge(bytes || undefined, MAX_BODY_BYTES)}.`)
+      },
+    }),
+  )
+  app.get(ROUTES.stream.path, (context) => {
+    const query = parse(streamQuery, context.req.query())
+    return query.ok ? streams.open(context, query.value) : errorAnswer(context, 'bad-request', query.sentence)
+  })
+  app.get(ROUTES.export.path, (context) => context.json(daemon.exportState()))
+  addChanging(app, daemon)
+  addAlertChanging(app, daemon)
+  addRebootReading(app, daemon)
+  addNodeWatchdogs(app, daemon)
+  addUpsAsking(app, daemon)
+  return app
+}
+
+function addChanging(app: Hono, daemon: Daemon): void {
+  app.post(ROUTES.orders.path, async (context) => {
+    const body = await bodyOf(context, order)
+    if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+    const answer = await daemon.order(body.value)
+    return routeAnswer(context, 'orders', answer, answer.ok ? 200 : ROUTES.orders.noWith)
+  })
+  app.post(ROUTES.reload.path, async (context) => {
+    const answer = await daemon.reload()
+    return context.json(answer, answer.ok ? 200 : ROUTES.reload.noWith)
+  })
+  app.post(ROUTES.backup.path, async (context) => {
+    const body = await bodyOf(context, backupRequest)
+    if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+    const { file } = body.value
+    const outcome = await daemon.backup(file)
+    return outcome.ok ? context.json({ file }) : errorAnswer(context, 'refused', outcome.sentence)
+  })
+}

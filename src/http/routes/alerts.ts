@@ -1,0 +1,122 @@
+import type { Context, Hono } from 'hono'
+import type { z } from 'zod'
+import {
+  acknowledgement,
+  alertsQuery,
+  deliveriesQuery,
+  legsRequest,
+  replayRequest,
+  silenceEnd,
+  silenceRequest,
+} from '../../api/alerts.ts'
+import { ROUTES } from '../../api/routes.ts'
+import { type AlertAnswer, type Alerting, configuredChannels } from '../../ports/alerting.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { bodyOf, errorAnswer, parse, routeAnswer } from '../answers.ts'
+import { alertingOf, alertOf, alertReportOf, deliveryOf, drillOf, legOf, silenceOf } from '../views/alerts.ts'
+
+/** What may be read of alerts. Without an alert path each of them says so. */
+export function addAlertReading(app: Hono, daemon: Daemon): void {
+  const get = (path: string, answer: (context: Context, alerting: Alerting) => Response) => {
+    app.get(path, (context) => withAlerting(context, daemon, (alerting) => answer(context, alerting)))
+  }
+  get(ROUTES.alerts.path, (context, alerting) => {
+    const query = parse(alertsQuery, context.req.query())
+    if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
+    const { status, before, limit } = query.value
+    const found = alerting.list({ status, limit, beforeId: before })
+    return routeAnswer(context, 'alerts', { alerts: found.map((incident) => alertOf(incident, daemon.now())) })
+  })
+  get(ROUTES.alert.path, (context, alerting) => {
+    const detail = maybeShown(alerting, context.req.param('id') ?? '')
+    return detail === undefined
+      ? noSuchAlert(context)
+      : routeAnswer(context, 'alert', alertReportOf(detail, daemon.now()))
+  })
+  get(ROUTES.alerting.path, (context, alerting) => context.json(alertingOf(alerting.status(), daemon.now())))
+  get(ROUTES.silences.path, (context, alerting) =>
+    context.json({ silences: alerting.silences().map((silence) => silenceOf(silence, daemon.now())) }),
+  )
+  get(ROUTES.deliveries.path, (context, alerting) => {
+    const query = parse(deliveriesQuery, context.req.query())
+    if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
+    const { state, channel, alert, before, limit } = query.value
+    const states = state === undefined ? undefined : [state]
+    const found = alerting.deliveries({ states, channel, incident: alert, limit, beforeId: before })
+    return context.json({ deliveries: found.map((delivery) => deliveryOf(delivery, daemon.now())) })
+  })
+}
+
+function withAlerting<Answer extends Response | Promise<Response>>(
+  context: Context,
+  { alerting }: Daemon,
+  answer: (alerting: Alerting) => Answer,
+): Answer | Response {
+  return alerting === undefined ? errorAnswer(context, 'unavailable', 'No alert path runs here.') : answer(alerting)
+}
+
+/** A number of a row; undefined for anything else. */
+function idOf(text: string | undefined): number | undefined {
+  return text !== undefined && /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined
+}
+
+function noSuchAlert(context: Context): Response {
+  return errorAnswer(context, 'no-such-alert', `There is no alert ${context.req.param('id')}.`)
+}
+
+function maybeShown(alerting: Alerting, text: string) {
+  const id = idOf(text)
+  return id === undefined ? undefined : alerting.show(id)
+}
+
+type Change<Body> = (alerting: Alerting, body: Body, context: Context) => Response | Promise<Response>
+
+/** What changes something of the alert path, for whoever may open the socket. */
+export function addAlertChanging(app: Hono, daemon: Daemon): void {
+  const post = <Body>(path: string, schema: z.ZodType<Body>, change: Change<Body>) => {
+    app.post(path, (context) =>
+      withAlerting(context, daemon, async (alerting) => {
+        const body = await bodyOf(context, schema)
+        if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+        return change(alerting, body.value, context)
+      }),
+    )
+  }
+  post(ROUTES.acknowledge.path, acknowledgement, (alerting, { by, comment }, context) => {
+    const id = idOf(context.req.param('id'))
+    return id === undefined ? noSuchAlert(context) : changed(context, alerting.acknowledge(id, by, comment))
+  })
+  post(ROUTES.silence.path, silenceRequest, (alerting, request, context) => changed(context, alerting.silence(request)))
+  post(ROUTES.endSilence.path, silenceEnd, (alerting, { by }, context) => {
+    const id = idOf(context.req.param('id'))
+    if (id !== undefined) return changed(context, alerting.endSilence(id, by))
+    return errorAnswer(context, 'not-found', `There is no silence ${context.req.param('id')}.`)
+  })
+  post(ROUTES.replay.path, replayRequest, (alerting, { by, ids, channel }, context) => {
+    return changed(context, alerting.replay({ ids, channel }, by))
+  })
+  post(ROUTES.testChannels.path, legsRequest, async (alerting, { channel }, context) => {
+    const why = whyNobody(alerting, channel)
+    if (why !== undefined) return errorAnswer(context, 'refused', why)
+    const legs = await alerting.test(channel)
+    return context.json({ ok: legs.every(({ ok }) => ok), legs: legs.map(legOf) })
+  })
+  post(ROUTES.drill.path, legsRequest, async (alerting, { channel }, context) => {
+    const why = whyNobody(alerting, channel)
+    if (why !== undefined) return errorAnswer(context, 'refused', why)
+    return context.json(drillOf(await alerting.drill(channel), daemon.now()))
+  })
+}
+
+/** All changing calls of alerts say no with the same status. */
+function changed(context: Context, answer: AlertAnswer): Response {
+  return context.json(answer, answer.ok ? 200 : ROUTES.acknowledge.noWith)
+}
+
+/** A test of nothing would say that all is well. */
+function whyNobody(alerting: Alerting, channel: string | undefined): string | undefined {
+  const channels = configuredChannels(alerting.status())
+  if (channels.length === 0) return 'No channel is configured, so nobody can be told anything.'
+  if (channel === undefined || channels.some((each) => each.channel === channel)) return undefined
+  return `No channel called ${channel} is configured; there are ${channels.map((each) => each.channel).join(', ')}.`
+}

@@ -1,0 +1,86 @@
+import type { Context, Hono } from 'hono'
+import { historyQuery } from '../../api/cluster.ts'
+import { rebootsQuery } from '../../api/reboots.ts'
+import { ROUTES } from '../../api/routes.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { errorAnswer, parse } from '../answers.ts'
+import { renderPve } from '../pve/render.ts'
+import { scopeOf } from '../pve/target.ts'
+import { clusterOf, guestsOf } from '../views/cluster.ts'
+import { clusterNamed, clustersNow, type SeenCluster } from '../views/cluster-models.ts'
+import { HistoryQueue, historyAnswer } from '../views/history.ts'
+import { rebootsOf } from '../views/reboots.ts'
+
+/** What may be read of the Proxmox clusters. */
+export function addClusterReading(app: Hono, daemon: Daemon): void {
+  const queue = new HistoryQueue()
+  app.get(ROUTES.clusters.path, (context) =>
+    context.json({ clusters: clustersNow(daemon).map(({ model }) => clusterOf(model)) }),
+  )
+  app.get(ROUTES.guests.path, (context) => {
+    const seen = clusterNamed(daemon, context.req.param('cluster'))
+    return seen === undefined
+      ? noSuchCluster(context, daemon, context.req.param('cluster'))
+      : context.json(guestsOf(seen.model))
+  })
+  app.get(ROUTES.history.path, async (context) => {
+    const query = parse(historyQuery, context.req.query())
+    if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
+    const seen = chosen(daemon, query.value.cluster)
+    if (seen === undefined) return noSuchCluster(context, daemon, query.value.cluster)
+    const answer = await historyAnswer(seen, query.value, queue, daemon.now())
+    return answer.ok ? context.json(answer.history) : errorAnswer(context, answer.code, answer.sentence)
+  })
+}
+
+/** Where there is only one it need not be named. */
+function chosen(daemon: Daemon, name: string | undefined): SeenCluster | undefined {
+  if (name !== undefined) return clusterNamed(daemon, name)
+  const [first, second] = clustersNow(daemon)
+  return second === undefined ? first : undefined
+}
+
+function noSuchCluster(context: Context, daemon: Daemon, name: string | undefined): Response {
+  const names = (daemon.clusters?.() ?? []).map(({ cluster }) => cluster)
+  if (names.length === 0) {
+    return errorAnswer(context, 'no-such-cluster', 'No Proxmox cluster is configured: there is nobody to ask.')
+  }
+  const there = `There ${names.length === 1 ? 'is' : 'are'} ${names.join(', ')}.`
+  return name === undefined
+    ? errorAnswer(context, 'bad-request', `Several clusters are configured: say which. ${there}`)
+    : errorAnswer(context, 'no-such-cluster', `No Proxmox cluster called ${name} is asked. ${there}`)
+}
+
+export function addRebootReading(app: Hono, daemon: Daemon): void {
+  app.get(ROUTES.reboots.path, async (context) => {
+    const query = parse(rebootsQuery, context.req.query())
+    if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
+    if (daemon.reboots === undefined) {
+      const sentence = 'No Proxmox cluster is configured, so no node is asked why it rebooted.'
+      return errorAnswer(context, 'unavailable', sentence)
+    }
+    const answer = await daemon.reboots(context.req.param('node') ?? '', query.value.boot)
+    return answer.ok
+      ? context.json(rebootsOf(answer, daemon.now()))
+      : errorAnswer(context, answer.code, answer.sentence)
+  })
+}
+
+const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
+
+/**
+ * `GET /pve?target=`, as prometheus-pve-exporter takes it: `cluster=0` and `node=0` leave out a half, `module` is there
+ * to choose credentials, which are ours to configure. Nothing is asked of Proxmox: this is what was read last.
+ */
+export function addPve(app: Hono, daemon: Daemon): void {
+  app.get('/pve', (context) => {
+    const found = scopeOf(clustersNow(daemon), context.req.query('target'))
+    if (!found.ok) return context.text(`${found.sentence}\n`, found.status)
+    const parts = { cluster: wanted(context.req.query('cluster')), node: wanted(context.req.query('node')) }
+    return context.body(renderPve(found.scope, parts), 200, { 'content-type': CONTENT_TYPE })
+  })
+}
+
+function wanted(text: string | undefined): boolean {
+  return text === undefined || !['false', '0', ''].includes(text.toLowerCase())
+}

@@ -1,0 +1,132 @@
+import type { Context, Hono } from 'hono'
+import {
+  armRequest,
+  disarmRequest,
+  type NodeWatchdogStatusAnswer,
+  type NodeWatchdogWorkAnswer,
+  nodeWatchdogQuery,
+} from '../../api/audit.ts'
+import { ROUTES } from '../../api/routes.ts'
+import type { At } from '../../core/time.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import type { NodeName, NodeWatchdogStatus, NodeWatchdogs, NodeWatchdogWork } from '../../ports/node-watchdog.ts'
+import { bodyOf, errorAnswer, parse, routeAnswer } from '../answers.ts'
+import { futureOf, maybe, pastOf } from '../views/moments.ts'
+
+/** The audit and the watchdogs of nodes, for whoever may open the socket. */
+export function addNodeWatchdogs(app: Hono, daemon: Daemon): void {
+  app.get(ROUTES.audit.path, async (context) => {
+    if (daemon.audit === undefined) return errorAnswer(context, 'unavailable', 'This watchdog cannot audit.')
+    return context.json({ findings: await daemon.audit() })
+  })
+  app.get(ROUTES.nodeWatchdog.path, (context) =>
+    withNode(context, daemon, async (watchdogs, name) => {
+      const status = await watchdogs.status(name)
+      return status === undefined
+        ? nobody(context, name)
+        : routeAnswer(context, 'nodeWatchdog', nodeWatchdogStatusOf(status, daemon.now()))
+    }),
+  )
+  app.get(ROUTES.nodeWatchdogWork.path, (context) =>
+    withNode(context, daemon, async (watchdogs, name) => {
+      const work = watchdogs.work(name)
+      return work === undefined
+        ? nobody(context, name)
+        : routeAnswer(context, 'nodeWatchdogWork', nodeWatchdogWorkOf(work, daemon.now()))
+    }),
+  )
+  app.post(ROUTES.disarmNodeWatchdog.path, async (context) => {
+    const watchdogs = daemon.nodeWatchdogs?.()
+    if (watchdogs === undefined) return noCluster(context)
+    const body = await bodyOf(context, disarmRequest)
+    if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+    const answer = await watchdogs.disarm({
+      node: context.req.param('node'),
+      ...body.value,
+    })
+    return context.json(answer, answer.ok ? 200 : ROUTES.disarmNodeWatchdog.noWith)
+  })
+  app.post(ROUTES.armNodeWatchdog.path, async (context) => {
+    const watchdogs = daemon.nodeWatchdogs?.()
+    if (watchdogs === undefined) return noCluster(context)
+    const body = await bodyOf(context, armRequest)
+    if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+    const { by, cluster } = body.value
+    const node = context.req.param('node')
+    const answer = await watchdogs.arm({ node, by, cluster })
+    return context.json(answer, answer.ok ? 200 : ROUTES.armNodeWatchdog.noWith)
+  })
+}
+
+async function withNode(
+  context: Context,
+  daemon: Daemon,
+  answer: (watchdogs: NodeWatchdogs, name: NodeName) => Promise<Response>,
+): Promise<Response> {
+  const watchdogs = daemon.nodeWatchdogs?.()
+  if (watchdogs === undefined) return noCluster(context)
+  const query = parse(nodeWatchdogQuery, context.req.query())
+  if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
+  const { cluster } = query.value
+  const node = context.req.param('node') ?? ''
+  return answer(watchdogs, { node, cluster })
+}
+
+function noCluster(context: Context): Response {
+  return errorAnswer(context, 'no-such-cluster', 'No Proxmox cluster is configured: there are no nodes to disarm.')
+}
+
+function nobody(context: Context, { node }: NodeName): Response {
+  return errorAnswer(context, 'no-such-node', `No cluster has a node called ${node}, or several have.`)
+}
+
+function nodeWatchdogWorkOf({ row, working, steps }: NodeWatchdogWork, now: At): NodeWatchdogWorkAnswer {
+  return {
+    working,
+    steps: steps.map(({ id, at, sentence }) => ({ id, at: pastOf(at, now), sentence })),
+    request: row && {
+      goal: row.goal,
+      forGood: row.forGood,
+      by: row.by,
+      reason: row.reason,
+      since: pastOf(row.since, now),
+      rearm: row.goal === 'armed' ? undefined : maybe(row.rearmAt, (at) => futureOf(at, now)),
+      settled: row.settledAt !== undefined,
+      note: row.note,
+    },
+  }
+}
+
+function nodeWatchdogStatusOf(status: NodeWatchdogStatus, now: At): NodeWatchdogStatusAnswer {
+  const { cluster, armed, facts, findings } = status
+  const { node, online, lrm, journal, inside } = facts
+  return {
+    ...nodeWatchdogWorkOf(status, now),
+    cluster,
+    node,
+    armed,
+    online,
+    lrm: maybe(lrm, ({ state, watchdog }) => ({ state, watchdog })),
+    journal: maybe(journal, (read) => ({
+      mux: read.mux,
+      driver: read.driver,
+      lrm: read.lrm,
+      crm: read.crm,
+      clients: [...read.clients],
+    })),
+    inside: maybe(inside, (seen) => ({
+      root: seen.root,
+      marker: seen.marker,
+      deviceNode: seen.deviceNode,
+      holders: [...seen.holders],
+      devices: [...seen.devices],
+      modules: seen.modules.map(({ name }) => name),
+      units: Object.fromEntries(
+        Object.entries(seen.units).map(([name, { enabled, active }]) => [name, { enabled, active }]),
+      ),
+      configuredModule: seen.configuredModule,
+    })),
+    trouble: [facts.journalTrouble, facts.insideTrouble].filter((each) => each !== undefined),
+    findings: [...findings],
+  }
+}

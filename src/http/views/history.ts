@@ -1,0 +1,206 @@
+import type { History, HistoryLine, HistoryQuery } from '../../api/cluster.ts'
+import type { ApiErrorCode } from '../../api/errors.ts'
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import { findName } from '../../core/find-name.ts'
+import { coarser, type Line, lineOf, resolutionS, summaryOf, within } from '../../core/history/lines.ts'
+import { type Point, recipesFor, type Subject } from '../../core/history/metrics.ts'
+import { type Timeframe, timeframeFor } from '../../core/history/timeframe.ts'
+import type { CodedFailure, Result } from '../../core/result.ts'
+import type { At } from '../../core/time.ts'
+import type { ApiOutcome, ClusterWatch, HistoryPoint, HistoryQuery as ProxmoxQuery } from '../../ports/cluster.ts'
+import type { SeenCluster } from './cluster-models.ts'
+import { isoOf } from './moments.ts'
+
+export type HistoryAnswer = Result<{ history: History }, CodedFailure<ApiErrorCode>>
+
+type Member = { readonly name: string; readonly points: readonly Point[]; readonly why?: string }
+
+const HOUR_S = 3_600
+
+/** Asks Proxmox for what it kept, and makes lines of it. */
+export async function historyAnswer(
+  { watch, model }: SeenCluster,
+  query: HistoryQuery,
+  queue: HistoryQueue,
+  now: At,
+): Promise<HistoryAnswer> {
+  const found = findTarget(model, query.target)
+  if (!found.ok) return found
+  const { target } = found
+  if (recipesFor(target.subject, query.metric) === undefined) return nothingLikeIt(target, query)
+  const nowS = now.wallMs / 1000
+  const toS = Math.min(query.to === undefined ? nowS : Date.parse(query.to) / 1000, nowS)
+  const fromS = query.from === undefined ? toS - HOUR_S : Date.parse(query.from) / 1000
+  if (fromS >= toS) return { ok: false, code: 'bad-request', sentence: 'There is no history of the future.' }
+  const { timeframe, reaches } = timeframeFor(fromS, nowS)
+  const members = await Promise.all(
+    target.members.map(async ({ name, id }): Promise<Member> => {
+      const outcome = await queue.ask(watch, { target: id, timeframe, cf: query.cf }, now.monoMs)
+      return outcome.ok ? { name, points: outcome.value } : { name, points: [], why: outcome.sentence }
+    }),
+  )
+  const failed = members.filter(({ why }) => why !== undefined)
+  if (members.length === failed.length) {
+    const sentence = failed[0]?.why ?? 'No node of the cluster is known yet.'
+    return { ok: false, code: 'unavailable', sentence }
+  }
+  return { ok: true, history: historyOf({ target, query, members, fromS, toS, timeframe, reaches, model }) }
+}
+
+type Parts = {
+  readonly target: HistoryTarget
+  readonly query: HistoryQuery
+  readonly members: readonly Member[]
+  readonly fromS: number
+  readonly toS: number
+  readonly timeframe: Timeframe
+  readonly reaches: boolean
+  readonly model: SeenCluster['model']
+}
+
+function historyOf({ target, query, members, fromS, toS, timeframe, reaches, model }: Parts): History {
+  const steps = members.flatMap(({ points }) => resolutionS(points) ?? [])
+  const stepS = steps.length === 0 ? undefined : Math.max(...steps)
+  const all = members.map(({ points }) => coarser(points, stepS ?? 0))
+  const inside = all.map((points) => within(points, fromS, toS, stepS ?? 0))
+  const recipes = recipesFor(target.subject, query.metric) ?? []
+  const lines = recipes.map((recipe) => lineOf(recipe, inside))
+  // What is asked of all that was kept tells whether the data begin later than the question.
+  const firstDataS = firstOf(recipes.map((recipe) => lineOf(recipe, all)))
+  return {
+    cluster: model.cluster,
+    target: target.id,
+    title: target.title,
+    metric: query.metric,
+    cf: query.cf,
+    from: isoOf(fromS * 1000),
+    to: isoOf(toS * 1000),
+    timeframe,
+    resolutionS: stepS ?? null,
+    reaches: reaches && firstDataS !== undefined && firstDataS <= fromS + (stepS ?? 0),
+    firstDataS,
+    lines: lines.map(shown),
+    missing: members.flatMap(({ name, points, why }, index) => {
+      if (why !== undefined) return [`${name}: ${why}`]
+      const some = recipes.some((recipe) => summaryOf(lineOf(recipe, [inside[index] ?? []]).samples) !== undefined)
+      return some || points.length === 0 ? [] : [`${name} recorded nothing in that time.`]
+    }),
+  }
+}
+
+function shown({ name, unit, samples }: Line): HistoryLine {
+  const points = samples.map(({ timeS, value }) => ({ timeS, value: value ?? null }))
+  return { name, unit, ...summaryOf(samples), points }
+}
+
+function firstOf(lines: readonly Line[]): number | undefined {
+  const firsts = lines.flatMap(({ samples }) => samples.find(({ value }) => value !== undefined)?.timeS ?? [])
+  return firsts.length === 0 ? undefined : Math.min(...firsts)
+}
+
+function nothingLikeIt({ title, subject }: HistoryTarget, { metric }: HistoryQuery): HistoryAnswer {
+  const known = (['cpu', 'mem', 'disk', 'net', 'load'] as const).filter((each) => recipesFor(subject, each))
+  const sentence = `Proxmox records no ${metric} of ${title}; there is ${known.join(', ')}.`
+  return { ok: false, code: 'bad-request', sentence }
+}
+
+/** Whose data are asked for. A cluster is its nodes together. */
+type HistoryTarget = {
+  /** `node/pve1`, `qemu/100`, `storage/pve1/local`, or `cluster`. */
+  readonly id: string
+  readonly title: string
+  readonly subject: Subject
+  /** As Proxmox is asked, with the name of each for people. */
+  readonly members: readonly { readonly name: string; readonly id: string }[]
+}
+
+export type FoundTarget = Result<{ target: HistoryTarget }, CodedFailure<'no-such-target' | 'bad-request'>>
+
+/** By a node's name, a guest's number, id or name, or `storage/NODE/NAME`; the whole cluster without a name. */
+function findTarget(model: ClusterModel, given: string | undefined): FoundTarget {
+  if (given === undefined) return cluster(model)
+  const name = findName(namesIn(model), given) ?? given
+  const node = model.nodes.find((each) => each.name === name || `node/${each.name}` === name)
+  if (node !== undefined) return single(`node/${node.name}`, node.name, 'node')
+  const storage = model.storages.find((each) => `storage/${each.node}/${each.storage}` === name)
+  if (storage !== undefined) return single(name, `${storage.storage} on ${storage.node}`, 'storage')
+  const byNumber = model.guests.find(({ id, vmid }) => id === name || String(vmid) === name)
+  const guests = byNumber === undefined ? model.guests.filter((guest) => guest.name === name) : [byNumber]
+  const [guest, another] = guests
+  if (guest === undefined) {
+    const sentence = `Cluster ${model.cluster} has no node, guest or storage called ${name}.`
+    return { ok: false, code: 'no-such-target', sentence }
+  }
+  if (another !== undefined) {
+    const sentence = `Several guests are called ${name}: say ${guests.map(({ vmid }) => vmid).join(' or ')}.`
+    return { ok: false, code: 'bad-request', sentence }
+  }
+  return single(guest.id, guestTitle(guest), 'guest')
+}
+
+function* namesIn({ nodes, storages, guests }: ClusterModel): Generator<string> {
+  for (const { name } of nodes) yield* [name, `node/${name}`]
+  for (const { node, storage } of storages) yield `storage/${node}/${storage}`
+  for (const { id, name } of guests) yield* [id, name]
+}
+
+function single(id: string, title: string, subject: Subject): FoundTarget {
+  return { ok: true, target: { id, title, subject, members: [{ name: title, id }] } }
+}
+
+function cluster({ cluster: name, nodes }: ClusterModel): FoundTarget {
+  const title = `cluster ${name} (${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'})`
+  const members = nodes.map((node) => ({ name: node.name, id: `node/${node.name}` }))
+  return { ok: true, target: { id: 'cluster', title, subject: 'node', members } }
+}
+
+function guestTitle({ vmid, name, node }: GuestModel): string {
+  return `guest ${vmid} (${name}) on ${node}`
+}
+
+type Points = ApiOutcome<readonly HistoryPoint[]>
+type Kept = { readonly watch: ClusterWatch; readonly atMs: number; readonly points: Promise<Points> }
+
+const GOOD_FOR_MS = 15_000
+const MAX_KEPT = 64
+const MAX_ASKED_AT_ONCE = 16
+
+/**
+ * Between those who ask (anybody who reaches the port) and Proxmox: the same question within a quarter of a minute is
+ * asked once, and no more than a few are under way, however many ask.
+ */
+export class HistoryQueue {
+  readonly #kept = new Map<string, Kept>()
+  #asked = 0
+
+  ask(watch: ClusterWatch, query: ProxmoxQuery, monoMs: number): Promise<Points> {
+    const key = [watch.cluster, query.target, query.timeframe, query.cf].join('\n')
+    const known = this.#kept.get(key)
+    // After a reload it is another one of the same name.
+    if (known?.watch === watch && monoMs - known.atMs < GOOD_FOR_MS) return known.points
+    if (this.#asked >= MAX_ASKED_AT_ONCE) {
+      const sentence = `${MAX_ASKED_AT_ONCE} questions about the past are under way, and no more are asked at once: try again in a moment.`
+      return Promise.resolve({ ok: false, code: 'aborted', sentence })
+    }
+    this.#asked += 1
+    const points = watch.history(query).finally(() => {
+      this.#asked -= 1
+    })
+    this.#keep(key, { watch, atMs: monoMs, points })
+    return points
+  }
+
+  /** The oldest goes first. A failure is asked again by the next one. */
+  #keep(key: string, kept: Kept): void {
+    this.#kept.delete(key)
+    this.#kept.set(key, kept)
+    for (const oldest of this.#kept.keys()) {
+      if (this.#kept.size <= MAX_KEPT) break
+      this.#kept.delete(oldest)
+    }
+    const forget = () => {
+      if (this.#kept.get(key) === kept) this.#kept.delete(key)
+    }
+    void kept.points.then((outcome) => outcome.ok || forget(), forget)
+  }
+}

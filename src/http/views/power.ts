@@ -1,0 +1,170 @@
+import type { Device, Operation, Outlet, PowerRequest as RequestView } from '../../api/power.ts'
+import type { DevicePolicy, HostPolicy } from '../../core/policy.ts'
+import { policyIndex } from '../../core/policy-index.ts'
+import { type Leg, outletKey, type PowerOperation, type PowerRequest } from '../../core/power/types.ts'
+import { derived } from '../../core/state/derived.ts'
+import type { State } from '../../core/state/types.ts'
+import { type At, later } from '../../core/time.ts'
+import { futureOf, leftMs, maybe, pastOf } from './moments.ts'
+
+const byNumber = new Intl.Collator('en', { numeric: true })
+
+type Feeding = { readonly host: HostPolicy; readonly level: number }
+
+/** Every outlet: the configured ones, those that feed a host, and those that the device itself shows. */
+export function outletsOf(state: State, now: At): Outlet[] {
+  const feeding = feedingOf(state)
+  const outlets: Outlet[] = []
+  for (const device of state.policy.devices) {
+    for (const outlet of outletNames(device, state)) {
+      outlets.push(outletOf(device, outlet, feeding.get(outletKey({ device: device.name, outlet })), state, now))
+    }
+  }
+  return outlets
+}
+
+function feedingOf(state: State): Map<string, Feeding> {
+  const feeding = new Map<string, Feeding>()
+  for (const host of state.policy.hosts) {
+    host.levels.forEach((refs, level) => {
+      for (const ref of refs) feeding.set(outletKey(ref), { host, level })
+    })
+  }
+  return feeding
+}
+
+/** What is being done with each outlet, by `DEVICE/OUTLET`. */
+const legsIn = derived((operations: State['intents']) => {
+  const legs = Object.values(operations).flatMap((operation: PowerOperation) =>
+    operation.legs.map((leg: Leg) => ({ leg, owed: owesOn(operation, leg) })),
+  )
+  return Map.groupBy(legs, ({ leg }) => outletKey(leg.ref))
+})
+
+function outletNames(device: DevicePolicy, state: State): string[] {
+  const names = new Set(device.outlets.map((outlet) => outlet.outlet))
+  for (const host of policyIndex(state.policy).hostsOfDevice(device.name)) {
+    for (const ref of host.levels.flat()) if (ref.device === device.name) names.add(ref.outlet)
+  }
+  for (const name of Object.keys(state.devicesNow[device.name]?.readings ?? {})) names.add(name)
+  return [...names].sort(byNumber.compare)
+}
+
+function outletOf(device: DevicePolicy, name: string, feeds: Feeding | undefined, state: State, now: At): Outlet {
+  const key = outletKey({ device: device.name, outlet: name })
+  const policy = policyIndex(state.policy).outlet(key)
+  const reading = state.devicesNow[device.name]?.readings[name]
+  const record = state.outlets[key]
+  const legs = legsIn(state.intents).get(key) ?? []
+  // A meter that answers nonsense has not answered.
+  const watts = Number.isFinite(reading?.watts) ? reading?.watts : undefined
+  const maxWatts = policy?.maxWatts
+  return {
+    device: device.name,
+    outlet: name,
+    label: policy?.label,
+    alias: reading?.alias,
+    host: feeds?.host.name,
+    cluster: feeds?.host.cluster,
+    level: feeds?.level,
+    state: reading?.state ?? 'unknown',
+    watts,
+    maxWatts,
+    overLimit: watts !== undefined && maxWatts !== undefined && watts > maxWatts,
+    protected: policy?.protected === true,
+    read: maybe(reading, (known) => pastOf(known.at, now)),
+    offByUs: legs.some(({ owed }) => owed),
+    deviceTimer: maybe(
+      legs.map(({ leg }) => armedTimer(leg)).find((at) => at !== undefined),
+      (at) => futureOf(at, now),
+    ),
+    offByPersonSince: maybe(record?.personOffSince, (at) => pastOf(at, now)),
+    offOnPurpose: maybe(record?.offOnPurpose, ({ by, at }) => ({ by, since: pastOf(at, now) })),
+  }
+}
+
+export function devicesOf(state: State, now: At): Device[] {
+  return state.policy.devices.map(({ name, driver }) => {
+    const known = state.devicesNow[name]
+    const pin = state.pins[name]
+    return {
+      name,
+      driver,
+      reachable: known?.reachable ?? null,
+      since: maybe(known?.since, (at) => pastOf(at, now)),
+      failures: known?.failures ?? 0,
+      identityOk: known?.identityOk,
+      pinned: maybe(pin, ({ deviceId, model, at }) => ({ deviceId, model, since: pastOf(at, now) })),
+      lastError: known?.lastError,
+    }
+  })
+}
+
+/** We turned it off, it is to come back, and it is not verified on: the one thing that must never be forgotten. */
+function owesOn(operation: PowerOperation, leg: Leg): boolean {
+  return operation.kind !== 'off' && leg.offCommittedAt !== undefined && leg.step !== 'on'
+}
+
+export function operationsOf(state: State, now: At): Operation[] {
+  return Object.values(state.intents).map((operation) => operationOf(operation, now))
+}
+
+export function operationOf(operation: PowerOperation, now: At): Operation {
+  return {
+    id: operation.id,
+    target: operation.target,
+    kind: operation.kind,
+    purpose: operation.purpose,
+    reason: operation.reason,
+    barrier: operation.barrier,
+    level: operation.level,
+    basis: [...operation.basis],
+    created: pastOf(operation.createdAt, now),
+    holdMs: operation.holdMs,
+    holdEnds: maybe(holdEnd(operation, now), (at) => futureOf(at, now)),
+    mustBeOnBy: maybe(operation.mustBeOnBy, (at) => futureOf(at, now)),
+    aborted: operation.aborted,
+    verifiesMapping: operation.verifiesMapping === true,
+    legs: operation.legs.map((leg) => ({
+      device: leg.ref.device,
+      outlet: leg.ref.outlet,
+      step: leg.step,
+      attempts: leg.attempts,
+      state: leg.last?.state,
+      watts: leg.last?.watts,
+      owesOn: owesOn(operation, leg),
+      deviceTimer: maybe(armedTimer(leg), (at) => futureOf(at, now)),
+      lastError: leg.lastError,
+    })),
+  }
+}
+
+function armedTimer(leg: Leg): At | undefined {
+  return leg.timerArmed === 'yes' ? leg.deviceTimerAt : undefined
+}
+
+/** Whichever is sooner: the hold from the OFF, or a whole hold from when this process first saw it. */
+function holdEnd(operation: PowerOperation, now: At): At | undefined {
+  const ends = [operation.allOffAt, operation.holdSeenAt]
+    .filter((at) => at !== undefined)
+    .map((at) => later(at, operation.holdMs))
+    .sort((one, other) => leftMs(one, now) - leftMs(other, now))
+  return operation.allOffAt === undefined ? undefined : ends[0]
+}
+
+export function requestOf(request: PowerRequest, now: At): RequestView {
+  const { until } = request
+  const end = until === 'release' ? undefined : 'at' in until ? until.at : later(until.renewedAt, until.ttlMs)
+  return {
+    id: request.id,
+    target: request.target,
+    purpose: request.purpose,
+    by: request.by,
+    reason: request.reason,
+    goal: request.goal,
+    blocks: [...request.blocks],
+    made: pastOf(request.madeAt, now),
+    ends: maybe(end, (at) => futureOf(at, now)),
+    renewed: until !== 'release' && 'renewedAt' in until,
+  }
+}
