@@ -27,9 +27,9 @@ const deliveries = (result: string, legend: string) => ({
 const heartbeat = stateOf<HeartbeatInStatus['state']>(
   { name: 'proxmox_watchdog_heartbeat_in_state', label: 'state', by: 'heartbeat' },
   {
-    waiting: ['not come yet', 'text'],
+    waiting: ['not received yet', 'text'],
     well: ['ok', 'green'],
-    ill: ['says it is ill', 'orange'],
+    ill: ['unhealthy', 'orange'],
     missing: ['missing', 'red'],
   },
 )
@@ -40,7 +40,7 @@ const ABOUT = ['host', 'node', 'guest', 'service', 'storage', 'ups', 'device', '
 export const alertsDashboard = dashboard({
   uid: 'proxmox-watchdog-alerts',
   title: 'Proxmox alerts and channels',
-  about: 'What fires, whether it reaches anybody, and how the watchdog itself is.',
+  about: 'What fires, whether it reaches anybody, and whether the watchdog is healthy.',
   variables: [],
   sections: [
     {
@@ -58,8 +58,8 @@ export const alertsDashboard = dashboard({
         stat('Watchdog', NUMBER, {
           about: 'Whether Prometheus has an answer from every watchdog that it knows.',
           queries: [{ expr: `min(up${OWN_JOB})` }],
-          states: { 1: ['answers', 'green'], 0: ['does not answer', 'red'] },
-          nothing: 'Prometheus knows none',
+          states: { 1: ['up', 'green'], 0: ['not responding', 'red'] },
+          nothing: 'not scraped',
           runbook: ['ProxmoxWatchdogDown'],
         }),
         stat('Alerts last proved to arrive', NUMBER, {
@@ -71,20 +71,20 @@ export const alertsDashboard = dashboard({
           steps: ['green', [8 * 86_400, 'orange'], [32 * 86_400, 'red']],
           runbook: ['WatchdogDrillStale', 'WatchdogDrillFailed'],
         }),
-        stat('Messages that wait', NUMBER, {
-          about: 'For a channel that does not take them now.',
+        stat('Queued messages', NUMBER, {
+          about: 'Waiting for a channel to accept them.',
           queries: [{ expr: 'sum(proxmox_watchdog_channel_queue_length) or vector(0)' }],
           steps: ['green', [1, 'orange']],
           runbook: ['WatchdogChannelFailing'],
         }),
         stat('Messages never delivered', NUMBER, {
-          about: 'Refused for good, or expired. `proxmox-watchdog alerts dead` shows them.',
+          about: 'Rejected permanently, or expired. `proxmox-watchdog alerts dead` shows them.',
           queries: [{ expr: 'sum(proxmox_watchdog_channel_dead_letters) or vector(0)' }],
           steps: ['green', [1, 'red']],
           runbook: ['WatchdogDeadLetters'],
         }),
-        stat('Heartbeats that are missing', NUMBER, {
-          about: 'Of those that the watchdog expects of others.',
+        stat('Missing heartbeats', NUMBER, {
+          about: 'Expected heartbeats that are missing or report a problem.',
           queries: [{ expr: count('proxmox_watchdog_heartbeat_in_state{state=~"missing|ill"} == 1') }],
           steps: ['green', [1, 'red']],
           runbook: ['WatchdogHeartbeatMissing'],
@@ -119,7 +119,7 @@ export const alertsDashboard = dashboard({
       title: 'Channels and heartbeats',
       panels: [
         timeline('Channels', HALF, {
-          about: 'Whether each channel took the last message that it was given.',
+          about: 'Whether each channel accepted its last message.',
           queries: [byChannel('proxmox_watchdog_channel_up')],
           states: { 1: ['delivers', 'green'], 0: ['fails', 'red'] },
           nothing: 'No channel is configured',
@@ -129,7 +129,7 @@ export const alertsDashboard = dashboard({
           'Deliveries',
           HALF,
           {
-            about: 'Messages that a channel took, and tries that failed and are made again.',
+            about: 'Delivered messages, and failed attempts that are retried.',
             queries: [deliveries('result="delivered"', 'delivered'), deliveries('result!="delivered"', 'failed')],
             decimals: 0,
             min: 0,
@@ -144,8 +144,8 @@ export const alertsDashboard = dashboard({
           min: 0,
           nothing: 'No channel is configured',
         }),
-        timeline('Heartbeats of others', HALF, {
-          about: 'How each sender is that the watchdog expects.',
+        timeline('Incoming heartbeats', HALF, {
+          about: 'The state of each expected sender.',
           queries: [{ expr: heartbeat.expr, legend: '{{heartbeat}}' }],
           states: heartbeat.states,
           nothing: 'None is expected',
@@ -164,7 +164,7 @@ export const alertsDashboard = dashboard({
           runbook: ['WatchdogLate'],
         }),
         lines('Memory', THIRD, {
-          about: 'What the process holds.',
+          about: 'Resident memory of the process.',
           queries: [{ expr: `process_resident_memory_bytes${OWN_JOB}`, legend: '{{instance}}' }],
           unit: 'bytes',
           min: 0,
@@ -194,7 +194,7 @@ function firingRules(size: Size) {
         expr: `max by (alertname, severity, cluster, about, runbook) (label_replace(${about}, "runbook", "$1", "alertname", "(.+)"))`,
       },
     ],
-    nothing: 'None fires',
+    nothing: 'None firing',
     columns: {
       alertname: { name: 'Alert' },
       severity: {

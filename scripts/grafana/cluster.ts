@@ -5,8 +5,8 @@ const OF_CLUSTER = '{cluster="$cluster"}'
 const OF_NODES = '{cluster="$cluster",node=~"$node"}'
 
 /**
- * What `/pve` tells of the chosen nodes or their guests. Where its target is the cluster, that alone counts, since two
- * clusters may have nodes of the same name; where each node is a target, whatever tells of them.
+ * What `/pve` reports about the chosen nodes or their guests. Where its target is the cluster, that alone counts, since two
+ * clusters may have nodes of the same name; where each node is a target, any target that reports them.
  */
 const pve = (metric: string, which: string) =>
   `(pve_${metric}{instance="$cluster",${which}} or on (id) pve_${metric}{${which}})`
@@ -46,8 +46,7 @@ export const clusterDashboard = dashboard({
     {
       panels: [
         stat('Nodes that may still fail', NUMBER, {
-          about:
-            'So many more nodes may fail, whichever they are, before the cluster loses quorum. 0: the next one takes it.',
+          about: 'How many more nodes may fail, whichever they are, without the cluster losing quorum.',
           queries: [{ expr: `min(proxmox_watchdog_cluster_quorum_margin${OF_CLUSTER})` }],
           steps: ['red', [1, 'green']],
           runbook: ['PveMarginZero'],
@@ -58,7 +57,7 @@ export const clusterDashboard = dashboard({
           states: { 1: ['Yes', 'green'], 0: ['Lost', 'red'] },
           runbook: ['PveQuorumLost'],
         }),
-        stat('Nodes away', NUMBER, {
+        stat('Nodes offline', NUMBER, {
           about: 'Nodes that are offline in their cluster now.',
           queries: [
             { expr: `count(max by (node) (proxmox_watchdog_cluster_node_online${OF_NODES}) == 0) or vector(0)` },
@@ -66,7 +65,7 @@ export const clusterDashboard = dashboard({
           steps: ['green', [1, 'red']],
           runbook: ['PveNodeOffline'],
         }),
-        stat('Guests that run', NUMBER, {
+        stat('Running guests', NUMBER, {
           about: 'Virtual machines and containers.',
           queries: [{ expr: `sum(max by (guest) (proxmox_watchdog_cluster_guest_running${OF_NODES}))` }],
           runbook: ['PveGuestDown'],
@@ -163,14 +162,14 @@ export const clusterDashboard = dashboard({
           'Votes',
           HALF,
           {
-            about: 'Where those that are there fall below those that are needed, quorum is lost.',
+            about: 'Quorum is lost when fewer votes are present than needed.',
             queries: [
-              { expr: `max(proxmox_watchdog_cluster_votes_present${OF_CLUSTER})`, legend: 'there' },
+              { expr: `max(proxmox_watchdog_cluster_votes_present${OF_CLUSTER})`, legend: 'present' },
               { expr: `max(proxmox_watchdog_cluster_votes_needed${OF_CLUSTER})`, legend: 'needed' },
             ],
             decimals: 0,
             min: 0,
-            colours: { there: 'green', needed: 'red' },
+            colours: { present: 'green', needed: 'red' },
             runbook: ['PveVotesMissing', 'PveQDeviceDown'],
           },
           { steps: true },
@@ -178,7 +177,7 @@ export const clusterDashboard = dashboard({
         timeline('Members', HALF, {
           about: 'Which nodes were members of the cluster.',
           queries: [{ expr: `max by (node) (proxmox_watchdog_cluster_node_online${OF_NODES})`, legend: '{{node}}' }],
-          states: { 1: ['member', 'green'], 0: ['away', 'red'] },
+          states: { 1: ['online', 'green'], 0: ['offline', 'red'] },
           runbook: ['PveNodeOffline'],
         }),
         lines('Storage', HALF, {

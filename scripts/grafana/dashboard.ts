@@ -71,7 +71,7 @@ const DATA_SOURCE_VARIABLE: Variable = {
   refresh: 1,
 }
 
-/** The same path as in `runbook_url` of the alert rules, so that one replacement mends both. */
+/** The same path as in `runbook_url` of the alert rules, so that one replacement fixes both. */
 const RUNBOOK: Variable = {
   name: 'runbook',
   description: 'Where you read the runbook',

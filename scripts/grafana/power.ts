@@ -5,7 +5,7 @@ import { count, orNone, stateOf, timesInRange } from './promql.ts'
 
 const CHOSEN = 'cluster=~"$cluster",host=~"$host"'
 const OUTLET = 'device, outlet, label, host'
-/** An outlet has the name of its host, or the label of what else hangs on it. */
+/** An outlet has the name of its host, or the label of whatever else it powers. */
 const OUTLET_NAME = '{{host}}{{label}} ({{device}}/{{outlet}})'
 
 const CYCLES = `round(increase(proxmox_watchdog_host_power_cycles_total{${CHOSEN}}[$__range]))`
@@ -87,14 +87,14 @@ export const powerDashboard = dashboard({
         }),
         stat('Overdue ON', NUMBER, {
           about:
-            'How long an outlet that the watchdog turned off has been off past its time. Anything but 0 needs hands.',
+            'How long an outlet that the watchdog turned off has been off past its time. Anything but 0 needs attention.',
           queries: [{ expr: 'max(proxmox_watchdog_power_operation_on_overdue_seconds)' }],
           unit: 's',
           decimals: 0,
           steps: ['green', [1, 'red']],
           runbook: ['ProxmoxOutletNotOn'],
         }),
-        stat('Power devices that do not answer', NUMBER, {
+        stat('Power devices not responding', NUMBER, {
           about: 'Without its device a host cannot be power-cycled.',
           queries: [{ expr: count('max by (device) (proxmox_watchdog_power_device_up) == 0') }],
           steps: ['green', [1, 'red']],
@@ -115,7 +115,7 @@ export const powerDashboard = dashboard({
           about: 'Whether each outlet was on.',
           queries: [{ expr: `max by (${OUTLET}) (proxmox_watchdog_outlet_on{${CHOSEN}})`, legend: OUTLET_NAME }],
           states: { 1: ['on', 'green'], 0: ['off', 'red'] },
-          nothing: 'No power device tells',
+          nothing: 'No power device reports it',
           runbook: ['OutletSwitchedByPerson'],
         }),
         lines(
@@ -165,8 +165,8 @@ export const powerDashboard = dashboard({
           states: { 1: ['holds', 'blue'], 0: ['nothing to hold', 'transparent'] },
           runbook: ['ProxmoxRecoveryHeld'],
         }),
-        lines('Answer time of the probes', HALF, {
-          about: 'The slowest probe of each host. What does not answer takes as long as it is waited for.',
+        lines('Probe duration', HALF, {
+          about: 'The slowest probe of each host. A probe without a reply takes its full timeout.',
           queries: [{ expr: `max by (host) (proxmox_watchdog_probe_duration_seconds{${CHOSEN}})`, legend: '{{host}}' }],
           unit: 's',
           min: 0,

@@ -33,7 +33,7 @@ export const upsDashboard = dashboard({
     {
       panels: [
         stat('Power from', NUMBER, {
-          about: 'A UPS that was last heard on battery, and says nothing more, counts as on battery.',
+          about: 'A UPS that stops responding on battery still counts as on battery.',
           queries: [byUps('proxmox_watchdog_ups_on_battery')],
           states: { 0: ['mains', 'green'], 1: ['battery', 'red'] },
           nothing: 'unknown',
@@ -48,14 +48,14 @@ export const upsDashboard = dashboard({
           runbook: ['UpsLowBattery'],
         }),
         stat('Lasts for', NUMBER, {
-          about: 'By the reckoning of the UPS, with what hangs on it now.',
+          about: 'As the UPS estimates it at its current load.',
           queries: [byUps('network_ups_tools_battery_runtime')],
           unit: 's',
           decimals: 0,
           steps: ['red', [300, 'orange'], [600, 'green']],
         }),
         stat('To spare after the shutdown', NUMBER, {
-          about: 'What the battery lasts beyond shutting down all that hangs on it. Below 0 it is too small.',
+          about: 'What the battery lasts beyond shutting down everything that it powers. Below 0 it is too small.',
           queries: [byUps('proxmox_watchdog_ups_budget_margin_seconds')],
           unit: 's',
           decimals: 0,
@@ -76,7 +76,7 @@ export const upsDashboard = dashboard({
           max: 100,
         }),
         lines('Runtime and need', HALF, {
-          about: 'How long the battery lasts, and how long it takes to shut down all that hangs on it.',
+          about: 'How long the battery lasts, and how long it takes to shut down everything that it powers.',
           queries: [
             named('network_ups_tools_battery_runtime', 'lasts'),
             named('proxmox_watchdog_ups_budget_need_seconds', 'needed'),
@@ -94,10 +94,10 @@ export const upsDashboard = dashboard({
           runbook: ['UpsOverload'],
         }),
         lines('Voltage', HALF, {
-          about: 'Of mains, as far as the UPS tells.',
+          about: 'Mains voltage, if the UPS reports it.',
           queries: [byUps('network_ups_tools_input_voltage')],
           unit: 'volt',
-          nothing: 'The UPS does not tell',
+          nothing: 'Not reported by the UPS',
         }),
       ],
     },

@@ -14,7 +14,7 @@ export const delivery = z.object({
     .enum(DELIVERY_STATES)
     .describe(
       '`merged`: an earlier message of the channel said it, too. `dropped`: the other relay delivered it, or nobody ' +
-        'needs it any more. `dead`: refused for good, or expired',
+        'needs it any more. `dead`: refused permanently, or expired',
     ),
   created: past,
   due: future.optional().describe('the next try, while it is queued'),
@@ -36,7 +36,7 @@ export const deliveriesQuery = z.strictObject({
   channel: z.string().max(255).optional().describe('only of this channel'),
   alert: z.coerce.number().int().min(1).optional().describe('only about this alert'),
   before: z.coerce.number().int().min(1).optional().describe('only with a smaller number: the next page'),
-  limit: z.coerce.number().int().min(1).max(MAX_DELIVERIES).default(100).describe('at most so many'),
+  limit: z.coerce.number().int().min(1).max(MAX_DELIVERIES).default(100).describe('at most this many'),
 })
 
 export const replayRequest = z
@@ -80,13 +80,13 @@ export const alert = z.object({
   started: past,
   ended: past.optional(),
   updated: past.describe('when it was last heard of'),
-  notified: z.boolean().describe('whether a message about it was ever put on its way'),
+  notified: z.boolean().describe('whether a notification about it was ever queued'),
   acknowledged: z.object({ by: z.string(), since: past, comment: z.string() }).optional(),
   muted: z
     .object({ by: z.enum(['silence', 'inhibition']), id: z.int(), since: past })
     .optional()
-    .describe('told to nobody now, because of the silence or the other alert with this number'),
-  reminder: future.optional().describe('when it is told again if it still fires then'),
+    .describe('nobody is notified, because of the silence or inhibiting alert with this ID'),
+  reminder: future.optional().describe('when the next reminder is sent, if it is still firing'),
 })
 export type Alert = z.infer<typeof alert>
 
@@ -97,16 +97,16 @@ export const MAX_ALERTS = 1000
 export const alertsQuery = z.strictObject({
   status: alertStatus.optional().describe('only these'),
   before: z.coerce.number().int().min(1).optional().describe('only with a smaller number: the next page'),
-  limit: z.coerce.number().int().min(1).max(MAX_ALERTS).default(100).describe('at most so many'),
+  limit: z.coerce.number().int().min(1).max(MAX_ALERTS).default(100).describe('at most this many'),
 })
 
 export const timelineEntry = z.object({ at: instant, kind: z.enum(TIMELINE_KINDS), sentence: z.string() })
 
 export const alertReport = z.object({
   alert,
-  timeline: z.array(timelineEntry).describe('its story, oldest first'),
+  timeline: z.array(timelineEntry).describe('what happened, oldest first'),
   deliveries: z.array(delivery).describe('the messages about it'),
-  inhibits: z.int().describe('alerts that are folded into it'),
+  inhibits: z.int().describe('how many alerts it inhibits'),
   extra: z.record(z.string(), z.unknown()).optional().describe('what else its source sent, as it was'),
 })
 export type AlertReport = z.infer<typeof alertReport>
@@ -148,7 +148,7 @@ const counts = z.record(z.string(), z.int())
 export const notificationChannel = z.object({
   name: z.string(),
   type: z.string(),
-  local: z.boolean().describe('it works when our own uplink does not'),
+  local: z.boolean().describe('it works without the site’s uplink'),
   failing: z.object({ since: past, error: problem.optional() }).optional(),
   queued: z.int().describe('messages that wait for it'),
   oldestQueued: past.optional(),
@@ -159,7 +159,7 @@ export const notificationChannel = z.object({
   servers: z
     .array(z.object({ name: z.string(), away: z.object({ since: past, error: problem.optional() }).optional() }))
     .optional()
-    .describe('of a channel whose servers all have to be told; `away`: it has not taken the last call'),
+    .describe('of a channel whose servers all have to be notified; `away`: the last call to it failed'),
 })
 export type NotificationChannel = z.infer<typeof notificationChannel>
 
@@ -169,7 +169,9 @@ export const drillLeg = z.object({
   proof: z
     .enum(['accepted', 'read-back', 'returned'])
     .optional()
-    .describe('`accepted`: the channel’s word. `read-back`: seen in it. `returned`: Alertmanager brought it back'),
+    .describe(
+      '`accepted`: the channel confirmed it. `read-back`: found in the channel. `returned`: Alertmanager brought it back',
+    ),
   latencyMs: z.number().optional(),
   sentence: z.string(),
 })
@@ -182,13 +184,15 @@ export const heartbeatOut = z.object({
   name: z.string(),
   type: z.string(),
   last: past.optional().describe('when one was last sent'),
-  ok: z.boolean().optional().describe('whether it was taken'),
+  ok: z.boolean().optional().describe('whether it was accepted'),
   sentence: z.string().optional(),
 })
 
 export const heartbeatIn = z.object({
   name: z.string(),
-  state: z.enum(['waiting', 'well', 'ill', 'missing']).describe('`waiting`: none has come yet'),
+  state: z
+    .enum(['waiting', 'well', 'ill', 'missing'])
+    .describe('`waiting`: none received yet; `well`: healthy; `ill`: the sender reports a problem'),
   sentence: z.string(),
   last: past.optional(),
   periodMs: z.number().optional().describe('configured, or as it was learned'),
@@ -215,11 +219,11 @@ export const alertingBrief = z.object({
   queued: z.int().describe('messages that wait for a channel'),
   dead: z.int().describe('messages that were given up'),
   channels: z.int(),
-  failing: z.array(z.object({ channel: z.string(), since: past })).describe('channels that take nothing'),
+  failing: z.array(z.object({ channel: z.string(), since: past })).describe('channels that are failing'),
   away: z
     .array(z.object({ channel: z.string(), server: z.string(), since: past }))
     .optional()
-    .describe('servers that take nothing, of channels where another one does'),
+    .describe('failing servers of channels that still have a working one'),
   drill: z.object({ started: past, ok: z.boolean() }).optional().describe('the last one'),
 })
 export type AlertingBrief = z.infer<typeof alertingBrief>
@@ -233,13 +237,13 @@ export const legsRequest = z.strictObject({ channel: line(255).optional().descri
 
 export const legsAnswer = z.object({ ok: z.boolean().describe('every one worked'), legs: z.array(drillLeg) })
 
-/** The part of the API that is about alerts and how they are told. */
+/** The part of the API that is about alerts and their delivery. */
 export const ALERT_ROUTES = {
   alerts: {
     method: 'GET',
     path: '/api/v1/alerts',
     on: 'both',
-    says: 'Alerts, those that fire and those that are over.',
+    says: 'Firing and past alerts.',
     query: alertsQuery,
     answer: alerts,
   },
@@ -247,17 +251,17 @@ export const ALERT_ROUTES = {
     method: 'GET',
     path: '/api/v1/alerts/:id',
     on: 'both',
-    says: 'One alert: its story, and what became of the messages about it.',
+    says: 'One alert: its timeline, and the delivery of its notifications.',
     answer: alertReport,
   },
   alerting: {
     method: 'GET',
     path: '/api/v1/alerting',
     on: 'both',
-    says: 'How the alert path itself is: channels, queues, the last drill, heartbeats, hooks.',
+    says: 'The health of alerting: channels, queues, the last drill, heartbeats, hooks.',
     answer: alerting,
   },
-  silences: { method: 'GET', path: '/api/v1/silences', on: 'both', says: 'Silences that hold.', answer: silences },
+  silences: { method: 'GET', path: '/api/v1/silences', on: 'both', says: 'Active silences.', answer: silences },
   deliveries: {
     method: 'GET',
     path: '/api/v1/deliveries',
@@ -270,7 +274,7 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/alerts/:id/ack',
     on: 'socket',
-    says: 'Says that somebody takes care of an alert: it is not told again, and goes to nobody else.',
+    says: 'Acknowledges an alert, which stops reminders and escalation.',
     body: acknowledgement,
     answer: alertAnswer,
     noWith: 409,
@@ -279,7 +283,7 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/silences',
     on: 'socket',
-    says: 'Silences what matches, for a while: it is recorded and told to nobody.',
+    says: 'Mutes matching alerts for a while; they are still recorded.',
     body: silenceRequest,
     answer: silenceAnswer,
     noWith: 409,
@@ -288,7 +292,7 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/silences/:id/end',
     on: 'socket',
-    says: 'Ends a silence now; what still fires is told.',
+    says: 'Ends a silence now; alerts that are still firing are sent.',
     body: silenceEnd,
     answer: alertAnswer,
     noWith: 409,
@@ -306,7 +310,7 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/alerting/test',
     on: 'socket',
-    says: 'Sends a marked message through one channel or each, and answers when all have said what came of it.',
+    says: 'Sends a test message through one channel or all, and waits for the results.',
     body: legsRequest,
     answer: legsAnswer,
   },
@@ -314,7 +318,7 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/alerting/drill',
     on: 'socket',
-    says: 'Sends a marked canary along every configured way to a person, or one, and looks whether it arrived.',
+    says: 'Sends a test alert along one delivery path or all, and checks that it arrives.',
     body: legsRequest,
     answer: drill,
   },

@@ -30,7 +30,7 @@ export const disarmRequest = z.strictObject({
     .min(60_000)
     .max(30 * DAY_MS)
     .optional()
-    .describe('armed again after this, even after a crash; without it for good'),
+    .describe('armed again after this, even after a crash; without it permanently'),
   mode: z.enum(['freeze', 'ignore']).default('freeze').describe('what becomes of the services of HA meanwhile'),
   acceptsQuorumLoss: z.boolean().default(false),
 })
@@ -56,7 +56,7 @@ const request = z.object({
 
 export const nodeWatchdogWork = z.object({
   request: request.optional().describe('what is wanted of it; missing where nothing is'),
-  working: z.boolean().describe('the end is not reached yet'),
+  working: z.boolean().describe('still in progress'),
   steps: z.array(z.object({ id: z.int(), at: past, sentence: z.string() })).describe('oldest first'),
 })
 export type NodeWatchdogWorkAnswer = z.infer<typeof nodeWatchdogWork>
@@ -75,10 +75,10 @@ const nodeWatchdogStatus = nodeWatchdogWork.extend({
       driver: z.string().optional(),
       lrm: state,
       crm: state,
-      clients: z.array(z.int()).describe('PIDs that came; that one left is not told'),
+      clients: z.array(z.int()).describe('PIDs that connected; disconnects are not logged'),
     })
     .optional()
-    .describe('as its journal tells since it booted'),
+    .describe('from its journal since it booted'),
   inside: z
     .object({
       root: z.boolean(),
@@ -111,14 +111,14 @@ export const AUDIT_ROUTES = {
     method: 'GET',
     path: '/api/v1/audit',
     on: 'socket',
-    says: 'What would reset a node, what the next loss costs, and what our own alarm hangs on. Looks now: takes seconds.',
+    says: 'What would reset a node, what the next loss costs, and what alerting depends on. Takes a few seconds.',
     answer: auditAnswer,
   },
   nodeWatchdog: {
     method: 'GET',
     path: '/api/v1/nodes/:node/watchdog',
     on: 'socket',
-    says: 'The watchdog of one Proxmox node, looked at now: takes seconds.',
+    says: 'The watchdog of one Proxmox node, inspected now. Takes a few seconds.',
     query: nodeWatchdogQuery,
     answer: nodeWatchdogStatus,
   },
@@ -126,7 +126,7 @@ export const AUDIT_ROUTES = {
     method: 'GET',
     path: '/api/v1/nodes/:node/watchdog/work',
     on: 'socket',
-    says: 'What is being done about the watchdog of one node, step by step. Nothing is looked at.',
+    says: 'What is being done about the watchdog of one node, step by step. The node is not contacted.',
     query: nodeWatchdogQuery,
     answer: nodeWatchdogWork,
   },
@@ -134,7 +134,7 @@ export const AUDIT_ROUTES = {
     method: 'POST',
     path: '/api/v1/nodes/:node/watchdog/disarm',
     on: 'socket',
-    says: 'Disarms HA of its cluster for a time, or the node for good. Answers once that is begun or refused.',
+    says: 'Disarms HA of its cluster for a time, or the node permanently. Answers once that has started or is refused.',
     body: disarmRequest,
     answer: nodeWatchdogAnswer,
     noWith: 409,
@@ -143,7 +143,7 @@ export const AUDIT_ROUTES = {
     method: 'POST',
     path: '/api/v1/nodes/:node/watchdog/arm',
     on: 'socket',
-    says: 'Arms it again. Answers once that is begun.',
+    says: 'Arms it again. Answers once that has started.',
     body: armRequest,
     answer: nodeWatchdogAnswer,
     noWith: 409,

@@ -8,7 +8,7 @@ export const guestsBrief = z.object({
   total: z.int().describe('without templates'),
   running: z.int(),
   stopped: z.int(),
-  unknown: z.int().describe('of which nobody knows: their node is away, or has no quorum'),
+  unknown: z.int().describe('state unknown: their node is offline or has no quorum'),
   templates: z.int(),
   down: z.array(z.string()).describe('stopped although onboot or HA wants them to run, as `qemu/100`'),
   locked: z.array(z.string()),
@@ -22,7 +22,7 @@ export const guest = z.object({
   type: z.enum(['qemu', 'lxc']),
   name: z.string(),
   node: z.string(),
-  running: z.boolean().nullable().describe('null where nobody knows'),
+  running: z.boolean().nullable().describe('null if unknown'),
   shouldRun: z.boolean().nullable().describe('onboot, or started by HA; null where its settings are not known'),
   template: z.boolean(),
   tags: z.array(z.string()),
@@ -41,14 +41,14 @@ export const guest = z.object({
   memoryBytes: z.number(),
   memoryMaxBytes: z.number(),
   backedUp: z.boolean().optional().describe('whether a backup job that is enabled covers it'),
-  lastBackup: past.optional().describe('the last that came well, as far as the task lists tell'),
+  lastBackup: past.optional().describe('the last successful one in the task lists'),
   ageMs: z.number().describe('how old this is'),
 })
 export type Guest = z.infer<typeof guest>
 
 export const guests = z.object({
   cluster: z.string(),
-  trusted: z.boolean().describe('a fresh view with quorum tells; otherwise this is only what was last known'),
+  trusted: z.boolean().describe('based on a fresh view with quorum; otherwise this is the last known state'),
   guests: z.array(guest),
 })
 export type Guests = z.infer<typeof guests>
@@ -60,7 +60,7 @@ const standing = z
 
 export const clusterNode = z.object({
   name: z.string(),
-  online: z.boolean().nullable().describe('by the view that is believed; null where none tells'),
+  online: z.boolean().nullable().describe('by the view that is believed; null if unknown'),
   standing,
   viewAgeMs: z.number().optional().describe('how old its own view is'),
   sees: z.array(z.string()).describe('the nodes that it sees as members'),
@@ -85,7 +85,7 @@ export const clusterNode = z.object({
   inMaintenance: z.boolean(),
   updatesPending: z.int().optional(),
   rebootRequired: z.boolean().optional(),
-  clockOffsetS: z.number().optional().describe('its clock minus ours, seconds'),
+  clockOffsetS: z.number().optional().describe('its clock minus the watchdog’s, seconds'),
 })
 export type ClusterNode = z.infer<typeof clusterNode>
 
@@ -94,23 +94,25 @@ export const quorum = z.object({
   votesPresent: z.int(),
   votesNeeded: z.int(),
   votesExpected: z.int(),
-  survivesFailures: z.int().describe('so many more nodes may fail, whichever they are; 0: the next one takes quorum'),
+  survivesFailures: z
+    .int()
+    .describe('how many more nodes may fail, whichever they are; 0: the next failure can cost quorum'),
   qdevice: z.enum(['none', 'connected', 'failed', 'unknown']),
   qdeviceVotes: z.int(),
-  qdeviceWords: z.string().optional().describe('as the node tells of its QDevice'),
+  qdeviceWords: z.string().optional().describe('the QDevice status as the node reports it'),
 })
 export type Quorum = z.infer<typeof quorum>
 
 export const ha = z.object({
   ageMs: z.number(),
-  armed: z.enum(['armed', 'standby', 'disarming', 'disarmed', 'unknown']).describe('told from 9.2 on'),
+  armed: z.enum(['armed', 'standby', 'disarming', 'disarmed', 'unknown']).describe('reported since Proxmox VE 9.2'),
   master: z.string().optional(),
   services: z.array(
     z.object({
       sid: z.string(),
       node: z.string(),
       state: z.string(),
-      requested: z.string().optional().describe('what somebody wants it to be'),
+      requested: z.string().optional().describe('the requested state'),
     }),
   ),
 })
@@ -122,7 +124,7 @@ export const clusterStorage = z.object({
   type: z.string(),
   content: z.string(),
   shared: z.boolean(),
-  active: z.boolean().nullable().describe('null where nobody knows'),
+  active: z.boolean().nullable().describe('null if unknown'),
   usedBytes: z.number(),
   totalBytes: z.number(),
 })
@@ -162,7 +164,7 @@ export type Unread = z.infer<typeof unread>
 export const cluster = z.object({
   name: z.string().describe('as hosts carry it in the configuration'),
   ownName: z.string().optional().describe('as it calls itself'),
-  trusted: z.boolean().describe('a fresh view with quorum tells; otherwise this is only what was last known'),
+  trusted: z.boolean().describe('based on a fresh view with quorum; otherwise this is the last known state'),
   believed: z.string().optional().describe('the node whose view is believed'),
   viewsAgree: z.boolean().nullable().describe('null where there are not two views to compare'),
   differences: z.array(z.string()).describe('who disagrees with whom'),
@@ -227,7 +229,7 @@ export const history = z.object({
   reaches: z.boolean().describe('false: it begins before what is kept or was recorded'),
   firstDataS: z.number().optional().describe('the first point that has a value'),
   lines: z.array(historyLine),
-  missing: z.array(z.string()).describe('a sentence for each node whose data could not be had, or is not there'),
+  missing: z.array(z.string()).describe('a sentence for each node whose data could not be fetched, or is not there'),
 })
 export type History = z.infer<typeof history>
 
@@ -251,7 +253,7 @@ export const CLUSTER_ROUTES = {
     method: 'GET',
     path: '/api/v1/history',
     on: 'both',
-    says: 'How something was, by the round-robin data of Proxmox, which is asked for it now.',
+    says: 'The history of a metric, fetched from the round-robin data of Proxmox.',
     query: historyQuery,
     answer: history,
   },

@@ -7,19 +7,19 @@ export const API_ERRORS = {
   'not-found': [404, 'There is nothing at this address, or not on this side of the API.'],
   'no-such-host': [404, 'No host of this name is watched.'],
   'no-such-alert': [404, 'There is no alert with this number.'],
-  'no-such-cluster': [404, 'No Proxmox cluster of this name is asked.'],
+  'no-such-cluster': [404, 'No Proxmox cluster of this name is configured.'],
   'no-such-target': [404, 'The cluster has no node, guest or storage of this name.'],
   'no-such-node': [404, 'No node of this name was seen in a Proxmox cluster, or several were.'],
-  'no-such-boot': [404, 'So many reboots of this node are not known.'],
+  'no-such-boot': [404, 'Fewer reboots of this node are known.'],
   'method-not-allowed': [
     405,
-    'Not with this method; see the Allow header. Changing calls are taken on the socket alone.',
+    'Not with this method; see the Allow header. Changing calls are accepted only on the socket.',
   ],
   'too-large': [413, 'The body of the request is too large; the sentence says how large it was and may be.'],
   'too-many-streams': [429, 'More event streams are open than are allowed.'],
-  refused: [409, 'The watchdog understood and said no; the sentence says why.'],
-  unavailable: [503, 'What was asked for cannot be had now; the sentence says why.'],
-  internal: [500, 'The watchdog made a mistake; its log has the details.'],
+  refused: [409, 'The watchdog refused the request; the sentence says why.'],
+  unavailable: [503, 'What was asked for is not available now; the sentence says why.'],
+  internal: [500, 'Internal error; the watchdog’s log has the details.'],
 } as const satisfies Record<string, readonly [number, string]>
 export type ApiErrorCode = keyof typeof API_ERRORS
 

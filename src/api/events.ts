@@ -10,7 +10,7 @@ export const event = z.object({
   host: z.string().optional(),
   device: z.string().optional(),
   outlet: z.string().optional(),
-  operation: z.string().optional().describe('the plan that it belongs to'),
+  operation: z.string().optional().describe('the ID of the power operation that it belongs to'),
   guards: z.array(z.string()).optional().describe('codes of the guards that refused'),
 })
 export type Event = z.infer<typeof event>
@@ -33,7 +33,7 @@ export const eventsQuery = z.strictObject({
     .min(1)
     .max(MAX_EVENTS)
     .default(100)
-    .describe('at most so many: the newest, or with `after` the first'),
+    .describe('at most this many: the newest, or with `after` the first'),
 })
 export type EventsQuery = z.input<typeof eventsQuery>
 

@@ -11,7 +11,7 @@ export const genericAlert = z
     status: z
       .enum(['firing', 'resolved', 'notice'])
       .default('notice')
-      .describe('`notice` is told once; `firing` lasts until the same alert comes as `resolved`'),
+      .describe('`notice` is sent once; `firing` lasts until the same alert comes as `resolved`'),
     title: z.string().min(1).max(255).optional().describe('its name, where `labels` has no `alertname`'),
     labels: texts.optional().describe('texts by name: they make it this alert and no other, and route it'),
     severity: z
@@ -38,15 +38,15 @@ export type GenericAlert = z.output<typeof genericAlert>
 
 /** What every hook that takes alerts answers once they are on disk. */
 export const hookAnswer = z.object({
-  accepted: z.int().describe('alerts that are written down'),
-  rejected: z.int().describe('alerts of the same payload that could not be understood, and are told as text'),
-  reasons: z.array(z.string()).describe('what was wrong, also in what was taken all the same'),
+  accepted: z.int().describe('alerts that were stored'),
+  rejected: z.int().describe('alerts of the same payload that could not be understood, and are passed on as text'),
+  reasons: z.array(z.string()).describe('what was wrong, also in what was accepted anyway'),
 })
 
 /** Tolerant: another version of the program may send more. */
 export const heartbeatBody = z.object({
   status: z.enum(['ok', 'well', 'ill']).default('ok').describe('`ok` and `well` are the same'),
-  reasons: z.array(z.string().max(2000)).max(100).default([]).describe('why it is ill'),
+  reasons: z.array(z.string().max(2000)).max(100).default([]).describe('why it is unhealthy'),
   sender: z.string().max(255).optional().describe('who says it, for people'),
 })
 
@@ -89,7 +89,7 @@ export const HOOKS = {
   generic: {
     method: 'POST',
     path: '/hooks/generic',
-    says: 'One alert of a script or a program, in a form of our own. What does not fit is named in the answer, and the alert is taken all the same where it has a name.',
+    says: 'One alert of a script or a program, in the watchdog’s own format. What does not fit is named in the answer, and the alert is accepted anyway where it has a name.',
     body: genericAlert,
     answer: hookAnswer,
   },

@@ -17,7 +17,7 @@ export const outlet = z.object({
   overLimit: z.boolean(),
   protected: z.boolean().describe('never switched but by hand with --protected'),
   read: past.optional().describe('when it was last read'),
-  offByUs: z.boolean().describe('we turned it off and owe it an ON'),
+  offByUs: z.boolean().describe('the watchdog turned it off and must turn it on again'),
   deviceTimer: future.optional().describe('when a timer inside the device turns it on'),
   offByPersonSince: past.optional(),
   offOnPurpose: z.object({ by: z.string(), since: past }).optional(),
@@ -29,7 +29,7 @@ export const device = z.object({
   driver: z.string(),
   reachable: z.boolean().nullable().describe('null until it was tried'),
   since: past.optional(),
-  failures: z.int().describe('failed looks in a row'),
+  failures: z.int().describe('failed checks in a row'),
   identityOk: z.boolean().optional().describe('whether it is the device that was pinned'),
   pinned: z.object({ deviceId: z.string(), model: z.string(), since: past }).optional(),
   lastError: problem.optional(),
@@ -46,7 +46,7 @@ export const leg = z.object({
   attempts: z.int().describe('tries of the present step'),
   state: z.enum(['on', 'off', 'unknown']).optional().describe('as last read'),
   watts: z.number().optional(),
-  owesOn: z.boolean().describe('we turned it off, and it is not yet verified on'),
+  owesOn: z.boolean().describe('the watchdog turned it off, and it is not yet verified on'),
   deviceTimer: future.optional(),
   lastError: problem.optional(),
 })
@@ -126,6 +126,6 @@ export const orderAnswer = z.object({
   ok: z.boolean(),
   code: z.string(),
   sentence: z.string(),
-  operation: z.string().optional().describe('the plan that carries it out, where it is already made'),
+  operation: z.string().optional().describe('the ID of the power operation that carries it out, if it has started'),
 })
 export type OrderReply = z.infer<typeof orderAnswer>

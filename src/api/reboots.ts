@@ -17,12 +17,14 @@ export const rebootVerdict = z.object({
       z.object({
         source: z
           .enum(['previous', 'current', 'copy', 'netconsole', 'peers', 'watchdog'])
-          .describe('`previous` and `current`: the journals of the boot that ended and of the next. `copy`: ours'),
+          .describe(
+            '`previous` and `current`: the journals of the boot that ended and of the next. `copy`: the watchdog’s copy',
+          ),
         text: z.string(),
       }),
     )
     .describe('what shows it'),
-  missing: z.array(z.string()).describe('evidence that there is not, and that would have told more'),
+  missing: z.array(z.string()).describe('missing evidence that would have shown more'),
   couldBe: z.array(cause).describe('causes that leave the same record'),
   before: cause.optional().describe('why it was dead or down before its power was cut'),
 })

@@ -44,8 +44,8 @@ const INTRODUCTION = `# HTTP API
 Generated from the schemas in \`src/api\` by \`npm run generate\`; do not edit.
 
 The same API is served twice. On \`METRICS_PORT\` (8000) it can be read by anybody who reaches the port. On the Unix
-socket \`control.sock\` in the state directory (mode 0660) it takes the calls that change something besides; who may
-open the socket may order.
+socket \`control.sock\` in the state directory (mode 0660) it also accepts calls that change something, from anybody
+who may open the socket.
 
 \`\`\`sh
 curl http://127.0.0.1:8000/api/v1/status
@@ -58,14 +58,14 @@ Answers may gain fields. Fields marked \`?\` are missing where there is nothing 
 |---|---|
 | \`GET /metrics\` | [metrics](metrics.md) for Prometheus |
 | \`GET /pve?target=\` | the clusters by the names of prometheus-pve-exporter: [prometheus-setup.md](prometheus-setup.md) |
-| \`GET /healthz\` | 200 while the loop turns and the state can be written, else 503; the reasons are in the body |
-| \`GET /readyz\` | 200 once a first round is done besides, else 503 |
+| \`GET /healthz\` | 200 while the loop is running and the state can be written, else 503; the reasons are in the body |
+| \`GET /readyz\` | 200 once the first round has also finished, else 503 |
 | \`POST /hooks/...\`, \`/heartbeats/NAME\` | alerts and signs of life of others, with a token: [below](#hooks) |
 
 [hooks.md](hooks.md) shows how Alertmanager, Proxmox and scripts are pointed here.
 `
 
-const HOOKS_INTRODUCTION = `Taken on \`METRICS_PORT\` alone, and only where the configuration opens them: with \`Authorization: Bearer TOKEN\`, basic
+const HOOKS_INTRODUCTION = `Accepted only on \`METRICS_PORT\`, and only where the configuration opens them: with \`Authorization: Bearer TOKEN\`, basic
 authentication, or \`?token=TOKEN\`. 200 means that it is on disk. Never a redirect. See [hooks.md](hooks.md).
 `
 
@@ -300,7 +300,7 @@ ${guards.join('\n')}
 
 ## Events
 
-Everything that the watchdog tells, in \`proxmox-watchdog events\`, its log and \`/api/v1/events\`.
+Everything that the watchdog reports, in \`proxmox-watchdog events\`, its log and \`/api/v1/events\`.
 
 | code | severity | meaning |
 |---|---|---|
@@ -308,9 +308,9 @@ ${happenings.join('\n')}
 
 ## Alerts
 
-What is told to people by itself ([alerting.md](alerting.md)). \`alerts.disable\` takes their names.
+The alerts that the watchdog raises itself ([alerting.md](alerting.md)). \`alerts.disable\` takes their names.
 
-| alert | severity | told | meaning |
+| alert | severity | sent | meaning |
 |---|---|---|---|
 ${alerts.join('\n')}
 `

@@ -5,7 +5,7 @@ import type { UpsPolicy } from '../core/ups/policy.ts'
 const moment = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
 const rows = z.record(z.string(), z.looseObject({})).default({})
 
-/** In milliseconds or percent. Only where no host hangs on a UPS may they be missing: nothing is reckoned by them. */
+/** In milliseconds or percent. Only where no host is powered by a UPS may they be missing: nothing is reckoned by them. */
 const UPS_AMOUNTS = [
   'debounceMs',
   'marginMs',
@@ -32,7 +32,7 @@ const ups = z
       const amount = policy[name]
       if (amount === undefined && policy.hosts.length === 0) continue
       if (typeof amount === 'number' && amount >= 0) continue
-      context.addIssue({ code: 'custom', path: [name], message: 'a number from 0 on is expected' })
+      context.addIssue({ code: 'custom', path: [name], message: 'a number of 0 or more is expected' })
     }
   })
 

@@ -5,25 +5,25 @@ import { device, operation, outlet, request } from './power.ts'
 import { future, instant, past, trouble } from './values.ts'
 
 export const health = z.object({
-  live: z.boolean().describe('the loop turns and the state can be written'),
-  ready: z.boolean().describe('a first round is done besides'),
+  live: z.boolean().describe('the loop is running and the state can be written'),
+  ready: z.boolean().describe('the first round has also finished'),
   reasons: z.array(z.string()).describe('a sentence for each thing that is wrong'),
   loopLagMs: z.number().describe('how late the last round started'),
   lastRound: past.optional(),
   rounds: z.int().describe('rounds since the process started'),
   lateRounds: z.int().describe('rounds that started late or were lost'),
   storeWritable: z.boolean(),
-  proved: proved.optional().describe('whether all is well by what was seen to work, as heartbeats tell it'),
-  alerting: alertingBrief.optional().describe('how the alert path is'),
+  proved: proved.optional().describe('whether everything was seen to work, as reported in heartbeats'),
+  alerting: alertingBrief.optional().describe('the health of alerting'),
 })
 export type Health = z.infer<typeof health>
 
 export const probe = z.object({
   name: z.string(),
-  proves: z.enum(['kernel', 'userland', 'none']).describe('what its life proves'),
+  proves: z.enum(['kernel', 'userland', 'none']).describe('what a reply proves to be alive'),
   says: z.enum(['life', 'silence', 'probe-broken']).optional(),
   detail: z.string().optional(),
-  noSuchName: z.boolean().optional().describe('its address is a name that nobody knows'),
+  noSuchName: z.boolean().optional().describe('its address is a name that does not resolve'),
   asked: past.optional(),
   durationMs: z.number().optional(),
 })
@@ -38,7 +38,7 @@ export const host = z.object({
   cluster: z.string(),
   verdict: z.enum(['up', 'wedged', 'down', 'unknown']),
   since: past.optional(),
-  failures: z.int().describe('rounds in a row without life'),
+  failures: z.int().describe('rounds in a row without a reply'),
   failureThreshold: z.int(),
   lastLife: past.optional(),
   probes: z.array(probe),
@@ -47,7 +47,7 @@ export const host = z.object({
       id: z.string(),
       started: past,
       cycles: z.int(),
-      wouldCycles: z.int().describe('cycles that dry-run only told'),
+      wouldCycles: z.int().describe('cycles that dry-run only reported'),
       recovered: past.optional(),
     })
     .optional(),
@@ -67,7 +67,7 @@ export const host = z.object({
   outlets: z.array(outlet),
   holds: z.array(refusal).describe('the guards that hold now'),
   heldSince: past.optional(),
-  next: next.optional().describe('missing for a host that is well and has nothing ahead'),
+  next: next.optional().describe('missing for a healthy host with nothing pending'),
 })
 export type Host = z.infer<typeof host>
 
@@ -100,7 +100,7 @@ export const status = z.object({
   referencesAnswer: z.boolean().nullable(),
   selfIsolated: past.optional().describe('since when no reference answers'),
   storms: z.array(z.object({ cluster: z.string(), since: past })),
-  brokenProbes: z.array(z.string()).describe('probes that cannot work'),
+  brokenProbes: z.array(z.string()).describe('probes that are broken'),
   troubles: z
     .array(trouble)
     .optional()
@@ -109,8 +109,8 @@ export const status = z.object({
   references: z.array(reference),
   devices: z.array(device),
   otherOutlets: z.array(outlet).describe('outlets that feed no host'),
-  operations: z.array(operation).describe('what is being switched now'),
-  requests: z.array(request).describe('wishes about power that stand now'),
+  operations: z.array(operation).describe('power operations in progress'),
+  requests: z.array(request).describe('active power requests'),
   events: z.array(event).describe('the last few, oldest first'),
 })
 export type Status = z.infer<typeof status>

@@ -19,7 +19,7 @@ const check = (...args: string[]) => run(['alertmanager', 'check', ...args])
 describe('alertmanager check', () => {
   it('ends with 0 where nothing is lost, with 1 where something is, with 78 where it cannot be read', async () => {
     const clean = await check(join(GOLDEN, 'clean.yml'))
-    expect(clean).toMatchObject({ code: 0, err: '', out: expect.stringContaining('clean.yml: no trap was found\n') })
+    expect(clean).toMatchObject({ code: 0, err: '', out: expect.stringContaining('clean.yml: no problems found\n') })
     expect(clean.out).not.toContain('To paste')
     expect(await check(join(GOLDEN, 'one-relay.yml'))).toMatchObject({
       code: 0,
@@ -55,7 +55,7 @@ describe('alertmanager check', () => {
     expect(await command.ended).toMatchObject({ code: 78, err: 'standard input is empty.\n' })
   })
 
-  it('tells everything to programs', async () => {
+  it('shows everything to programs', async () => {
     const { code, out } = await check(join(GOLDEN, 'watchdog-slow.yml'), '--json')
     expect(code).toBe(0)
     expect(JSON.parse(out)).toMatchObject({

@@ -24,17 +24,17 @@ describe('alerts', () => {
     const firing = await ask('list')
     expect([firing.code, firing.err]).toEqual([0, ''])
     expect(firing.out).toMatch(/^ID +SEVERITY +STATE/)
-    expect(firing.out).toContain('folded into 11')
+    expect(firing.out).toContain('inhibited by 11')
     expect(firing.out).not.toContain('ProxmoxBackupFailed')
     expect((await ask('list', '--all')).out).toContain('ProxmoxBackupFailed')
     expect((await ask('list', '--limit', '1')).out).not.toContain('HostDown')
     expect(alerts.parse(await json('list')).alerts.map(({ id }) => id)).toEqual([12, 11, 9])
     alerting.incidents = []
     expect((await ask('list')).out).toBe('No alert is firing.\n')
-    expect((await ask('list', '--all')).out).toBe('There has been no alert.\n')
+    expect((await ask('list', '--all')).out).toBe('No alerts have been recorded.\n')
   })
 
-  it('show tells one, also that it is not there', async () => {
+  it('show prints one alert, or says that it does not exist', async () => {
     const { code, out } = await ask('show', '11')
     expect([code, out]).toEqual([0, expect.stringMatching(/^11 {2}HostDown: pve2 is down\n/)])
     expect(alertReport.parse(await json('show', '11')).inhibits).toBe(1)
@@ -87,7 +87,7 @@ describe('alerts', () => {
     expect(alerting.asked).toEqual([asked])
   })
 
-  it('tells a refusal on standard error, without what a terminal would take as a command', async () => {
+  it('shows a refusal on standard error, without what a terminal would take as a command', async () => {
     alerting.answer = { ok: false, code: 'unknown', sentence: 'No alert \u001b[2J there.' }
     expect(await ask('ack', '11')).toEqual({ code: 1, out: '', err: 'Refused: No alert \\u001b[2J there.\n' })
   })
@@ -116,10 +116,10 @@ describe('alerts', () => {
     expect(alerting.asked).toEqual([])
   })
 
-  it('drill tells each leg with its latency and proof, and fails where one does', async () => {
+  it('drill prints each leg with its latency and proof, and fails where one does', async () => {
     const { code, out } = await ask('drill')
     expect(code).toBe(1)
-    expect(out).toMatch(/phone +ok +812 ms +seen in it/)
+    expect(out).toMatch(/phone +ok +812 ms +read back/)
     expect(out).toMatch(/prometheus +FAILED +90 s/)
     expect(out).toContain('1 of 3 failed.')
     expect(drill.parse(await json('drill')).ok).toBe(false)
@@ -133,7 +133,7 @@ describe('alerts', () => {
     alerting.legs = LEGS.slice(0, 2)
     expect(await ask('test', '--channel', 'chat')).toMatchObject({
       code: 0,
-      out: expect.stringContaining('All 2 took it.'),
+      out: expect.stringContaining('All 2 accepted the message.'),
     })
     expect(legsAnswer.parse(await json('test')).ok).toBe(true)
     expect(await ask('test', '--channel', 'pager')).toMatchObject({
@@ -153,7 +153,7 @@ describe('alerts', () => {
       ['drill'],
       ['replay', '--all'],
     ]) {
-      expect(await ask(...args)).toEqual({ code: 69, out: '', err: 'No alert path runs here.\n' })
+      expect(await ask(...args)).toEqual({ code: 69, out: '', err: 'Alerting is not running in this watchdog.\n' })
     }
   })
 })

@@ -20,7 +20,7 @@ export async function listAlerts(
   const { all, limit } = options
   const query = { limit, status: all === true ? undefined : 'firing' }
   return show(cli, await found.client.call('alerts', { query }), options, ({ alerts }, canvas) => {
-    if (alerts.length === 0) return all === true ? 'There has been no alert.' : 'No alert is firing.'
+    if (alerts.length === 0) return all === true ? 'No alerts have been recorded.' : 'No alert is firing.'
     return alertsTable(alerts, canvas).join('\n')
   })
 }
@@ -105,7 +105,7 @@ export async function replay(
 ): Promise<Exit> {
   const ways = [ids.length > 0, channel !== undefined, all === true].filter((given) => given).length
   if (ways !== 1) {
-    const sentence = 'Say which: numbers from `alerts dead`, --channel NAME, or --all; one of the three.'
+    const sentence = 'Specify exactly one of: IDs from `alerts dead`, --channel NAME, or --all.'
     return fail(cli, { exit: 'usage', sentence })
   }
   const found = await clientOf(cli)
@@ -134,7 +134,7 @@ export async function testChannels(cli: Cli, options: Options): Promise<Exit> {
   const { json } = options
   const channel = await spelled(found.client, 'channel', options.channel)
   const reply = await found.client.call('testChannels', { body: { channel }, timeoutMs: PATIENCE_MS })
-  return printLegs(cli, reply, json, 'took it')
+  return printLegs(cli, reply, json, 'accepted the message')
 }
 
 export async function drill(cli: Cli, options: Options): Promise<Exit> {
@@ -143,7 +143,7 @@ export async function drill(cli: Cli, options: Options): Promise<Exit> {
   const { json } = options
   const channel = await spelled(found.client, 'channel', options.channel)
   if (cli.terminal.interactive && json !== true) {
-    cli.terminal.err('The canary is on its way; through Alertmanager that takes minutes.')
+    cli.terminal.err('Sending the test alert. Through Alertmanager this takes a few minutes.')
   }
   const reply = await found.client.call('drill', { body: { channel }, timeoutMs: PATIENCE_MS })
   return printLegs(cli, reply, json, 'worked')
@@ -161,7 +161,8 @@ function printLegs(
   if (json === true) terminal.out(JSON.stringify(reply.value, null, 2))
   else {
     const failed = legs.filter((leg) => !leg.ok).length
-    const sum = failed === 0 ? `All ${legs.length} ${success}.` : `${failed} of ${legs.length} failed.`
+    const all = legs.length === 1 ? 'The channel' : `All ${legs.length}`
+    const sum = failed === 0 ? `${all} ${success}.` : `${failed} of ${legs.length} failed.`
     const canvas = canvasOf(terminal)
     terminal.out([...legsTable(legs, canvas), '', canvas.paint(ok ? 'green' : 'red', sum)].join('\n'))
   }

@@ -5,7 +5,7 @@ import type { CliFailure } from './client.ts'
 
 /**
  * The lab of this user that is meant: the one that runs, or that of `--lab`. What another user put in the place of one is
- * told and not talked to: whoever made it could otherwise keep us from the real watchdog.
+ * reported and not talked to: whoever made it could otherwise keep us from the real watchdog.
  */
 export async function chosenLab(
   cli: Cli,
@@ -17,7 +17,9 @@ export async function chosenLab(
   const number = lab ?? first
   if (number !== undefined && running.includes(number)) {
     if (lab === undefined && others.length > 0) {
-      cli.terminal.err(`Labs ${running.join(', ')} run. This is lab ${number}; --lab NUMBER means another one.`)
+      cli.terminal.err(
+        `Labs ${running.join(', ')} are running. This is lab ${number}; use --lab NUMBER for another one.`,
+      )
     }
     return { ok: true, paths: labPaths(labDirectory(cli.env, number)) }
   }

@@ -11,7 +11,7 @@ export type Cli = {
   end(exit: Exit): void
 }
 
-/** For a command's action: tells a failure on standard error and answers how to end. */
+/** For a command's action: prints a failure on standard error and answers how to end. */
 export function fail(cli: Cli, failure: { readonly exit: Exit; readonly sentence: string }): Exit {
   cli.terminal.err(failure.sentence)
   return failure.exit

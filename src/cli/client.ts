@@ -52,7 +52,7 @@ export class Client {
     // The schema drops the former names, which `--json` must still print.
     if (parsed.success) return { ok: true, value: withBothNames(name, parsed.data) as AnswerOf<Name> }
     const issue = parsed.error.issues[0]
-    return this.#stranger(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'its answer is another one'}`)
+    return this.#stranger(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected answer'}`)
   }
 
   #refused(status: number, body: unknown): CliFailure {
@@ -63,7 +63,7 @@ export class Client {
   }
 
   #stranger(what: string): CliFailure {
-    const sentence = `What answers on ${this.path} does not speak as this version does (${what}): restart the watchdog after an update.`
+    const sentence = `The program on ${this.path} is not compatible with this version (${what}): restart the watchdog after an update.`
     return { ok: false, exit: 'protocol', sentence }
   }
 
@@ -127,7 +127,7 @@ export function notReached(path: string, error: NodeJS.ErrnoException): CliFailu
       return {
         ok: false,
         exit: 'unavailable',
-        sentence: `No watchdog answers on ${path}: it does not run, or keeps its state elsewhere (--state-directory DIR, --config FILE).`,
+        sentence: `No watchdog is listening on ${path}: it is not running, or keeps its state elsewhere (--state-directory DIR, --config FILE).`,
       }
     case 'EACCES':
     case 'EPERM':
@@ -140,7 +140,7 @@ export function notReached(path: string, error: NodeJS.ErrnoException): CliFailu
       return {
         ok: false,
         exit: 'unavailable',
-        sentence: `The watchdog on ${path} took the call and does not answer: it hangs, or is very busy.`,
+        sentence: `The watchdog on ${path} accepted the connection but is not responding: it is hung or very busy.`,
       }
     case 'ENAMETOOLONG':
     case 'EINVAL':
@@ -153,7 +153,7 @@ export function notReached(path: string, error: NodeJS.ErrnoException): CliFailu
       return {
         ok: false,
         exit: 'unavailable',
-        sentence: `The watchdog on ${path} went away in the middle of its answer (${error.code ?? error.message}).`,
+        sentence: `The watchdog on ${path} closed the connection in the middle of its answer (${error.code ?? error.message}).`,
       }
   }
 }
@@ -196,7 +196,7 @@ async function ofLab(cli: Cli): Promise<StateDirectory> {
   return found.ok ? { ok: true, directory: found.paths.state } : found
 }
 
-export /** Only this one key is read: a file that is wrong elsewhere still tells where the running watchdog is. */
+export /** Only this one key is read: a file that is wrong elsewhere still says where the running watchdog is. */
 async function fromFile(file: string): Promise<{ directory: string | undefined } | { sentence: string }> {
   const { readFileSync } = await import('node:fs')
   const { decodeText } = await import('../config/saved-text.ts')
@@ -211,7 +211,7 @@ async function fromFile(file: string): Promise<{ directory: string | undefined }
   if (!text.includes('stateDirectory')) return { directory: undefined }
   const { parseDocument } = await import('yaml')
   const written = parseDocument(text)
-  // As the watchdog reads it: what is no YAML, as it looks.
+  // As the watchdog reads it: what is not YAML, as it looks.
   const { asSeen } = await import('../config/slips/as-seen.ts')
   const value = (written.errors.length === 0 ? written : parseDocument(asSeen(text))).get('stateDirectory')
   return { directory: typeof value === 'string' && value !== '' ? resolve(dirname(file), value) : undefined }

@@ -26,7 +26,7 @@ describe('cluster', () => {
     served.daemon.watched = [cluster, new FakeCluster({ ...healthyViews(), cluster: 'attic', ownName: 'attic' })]
     const both = await command(['cluster'])
     expect(both).toMatchObject({ code: 0, err: '' })
-    expect(both.out).toMatch(/^Cluster home\nvm:100 is in state error of HA/)
+    expect(both.out).toMatch(/^Cluster home\nvm:100 is in HA state error/)
     expect(both.out).toContain('\nCluster attic has quorum: 5 of 5 votes')
     expect((await command(['cluster', 'ATTIC'])).out).not.toContain('Cluster home')
   })
@@ -86,7 +86,7 @@ describe('history', () => {
     expect(out).toMatch(/^CPU of cluster home \(3 nodes\), weighted by cores\n/)
     expect(out).toContain('█')
     expect(out).toContain('min 25 %, avg 25 %, max 25 %')
-    expect(out.replaceAll(/\n +/g, ' ')).toContain("a point is the average of 1m (Proxmox's data of an hour)")
+    expect(out.replaceAll(/\n +/g, ' ')).toContain('each point is the average of 1m (Proxmox timeframe: hour)')
   })
 
   it('uses plain characters where the locale has no others, or on request', async () => {
@@ -130,7 +130,7 @@ describe('history', () => {
     [['history', 'cpu', '--from', '2999-01-01'], /no history of the future/],
     [['history', 'cpu', '--from', '-1h', '--to', '-2h'], /--from must be before --to/],
     [['history', 'heat'], /Allowed choices are cpu, mem, disk, net, load/],
-  ])('%j is a mistake', async (args, sentence) => {
+  ])('%j is a usage error', async (args, sentence) => {
     const ended = await command(args)
     expect(ended.code).toBe(64)
     expect(ended.err).toMatch(sentence)

@@ -38,7 +38,7 @@ describe('reading', () => {
   })
 
   it('explain, also for a host that is not there', async () => {
-    expect((await ask('explain', 'PVE2')).out).toMatch(/^pve2 is down for /)
+    expect((await ask('explain', 'PVE2')).out).toMatch(/^pve2 has been down for /)
     expect(hostReport.parse(JSON.parse((await ask('explain', 'pve2', '--json')).out)).host.name).toBe('pve2')
     expect(await ask('explain', 'pve9')).toEqual({ code: 1, out: '', err: 'No host called pve9 is watched.\n' })
   })
@@ -65,7 +65,7 @@ describe('reading', () => {
     expect(outlets.parse(JSON.parse((await ask('outlets', 'list', '--json')).out)).outlets).toHaveLength(6)
   })
 
-  it('health, with the exit code telling it', async () => {
+  it('health, with a matching exit code', async () => {
     expect(await ask('health')).toMatchObject({ code: 0, out: expect.stringMatching(/^Healthy: 120 rounds/) })
     daemon.wrong = { live: false, ready: false, reasons: ['The state cannot be written.'] }
     expect(await ask('health')).toMatchObject({ code: 1, out: expect.stringContaining('The state cannot be written.') })
@@ -73,7 +73,7 @@ describe('reading', () => {
     daemon.wrong = {}
   })
 
-  it('uninstall-check, with the exit code telling it', async () => {
+  it('uninstall-check, with a matching exit code', async () => {
     const cut = await ask('uninstall-check')
     expect(cut.code).toBe(1)
     expect(cut.out).toContain('Outlet strip/1 is off, and the watchdog has yet to turn it on.')
@@ -104,7 +104,7 @@ describe('ordering', () => {
     expect(daemon.orders).toEqual([{ by: 'cli:anna', ...order }])
   })
 
-  it('tells a refusal on standard error', async () => {
+  it('shows a refusal on standard error', async () => {
     daemon.answer = () => ({ ok: false, code: 'unknown-host', sentence: 'There is no host pve9.' })
     expect(await ask('pause', 'pve9')).toEqual({ code: 1, out: '', err: 'Refused: There is no host pve9.\n' })
   })
@@ -128,7 +128,7 @@ describe('ordering', () => {
   it('reloads, backs up and exports', async () => {
     expect(await ask('config', 'reload')).toMatchObject({ code: 78, err: expect.stringContaining('intervall') })
     const file = join(served.directory, 'copy.db')
-    expect(await ask('state', 'backup', file)).toMatchObject({ code: 0, out: `The state is copied to ${file}.\n` })
+    expect(await ask('state', 'backup', file)).toMatchObject({ code: 0, out: `The state was copied to ${file}.\n` })
     expect(await ask('state', 'backup', '/nowhere/x')).toMatchObject({ code: 73, out: '' })
     expect(JSON.parse((await ask('state', 'export')).out)).toMatchObject({ format: 'situation' })
     const exported = join(served.directory, 'situation.json')
@@ -163,7 +163,7 @@ describe('without a watchdog', () => {
     expect(await words(['status', '--config', '/nowhere.yaml'])).toContain('/nowhere.yaml cannot be read (ENOENT)')
   })
 
-  it('says when what answers is no watchdog, hangs or breaks off', async () => {
+  it('says when what answers is not a watchdog, hangs or breaks off', async () => {
     const cases = [
       ['strange', 76, (path: string) => createServer((_, answer) => answer.end('<html>')).listen(path)],
       ['other', 76, (path: string) => createServer((_, answer) => answer.end('{"live":1}')).listen(path)],
@@ -190,7 +190,7 @@ describe('without a watchdog', () => {
       const path = mkdtempSync(join(directory, name))
       const server = listen(join(path, 'control.sock'))
       const ended = await run(['health', '--state-directory', path])
-      expect(ended, name).toMatchObject({ code, out: '', err: expect.stringMatching(/^(What answers|The watchdog)/) })
+      expect(ended, name).toMatchObject({ code, out: '', err: expect.stringMatching(/^(The program on|The watchdog)/) })
       await new Promise((resolve) => server.close(resolve))
     }
   })

@@ -10,9 +10,9 @@ export async function confirm(cli: Cli, what: string, yes: boolean): Promise<Res
     return {
       ok: false,
       exit: 'usage',
-      sentence: 'Nobody can be asked here: say --yes if that is meant. Nothing was done.',
+      sentence: 'There is no terminal to confirm on: pass --yes to proceed. Nothing was done.',
     }
   }
   const { askYes } = await import('./ask.ts')
-  return (await askYes('Go on?')) ? { ok: true } : { ok: false, exit: 'no', sentence: 'Nothing was done.' }
+  return (await askYes('Continue?')) ? { ok: true } : { ok: false, exit: 'no', sentence: 'Nothing was done.' }
 }

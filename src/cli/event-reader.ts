@@ -46,7 +46,7 @@ function receive(
       resolve({
         ok: false,
         exit: 'protocol',
-        sentence: `The watchdog refuses the event stream (${incoming.statusCode}).`,
+        sentence: `The watchdog refused the event stream (${incoming.statusCode}).`,
       })
       outgoing.destroy()
       return

@@ -99,7 +99,7 @@ describe('init', () => {
     expect([code, err]).toEqual([0, expect.stringMatching(/no outlet is called pve9 \(there are socket 0, .*by hand/i)])
   })
 
-  it('writes to standard output where that is wanted, and nothing after a mistake', async () => {
+  it('writes to standard output where that is wanted, and nothing after an error', async () => {
     const { out } = await run(['init', '127.0.0.1', ...ports(), ...account, '-o', '-'], withPassword)
     expect(out).toContain('mode: dry-run')
     const file = join(directory, 'other.yaml')

@@ -9,7 +9,7 @@ export type FollowedNode = { readonly node: string; readonly cluster?: string; r
 
 const EVERY_MS = 500
 
-/** Tells each step until the end. The watchdog carries it on whether somebody looks or not. */
+/** Prints each step until the end. The watchdog carries it on whether somebody looks or not. */
 export async function followNodeWatchdog(cli: Cli, client: Client, followed: FollowedNode): Promise<Exit> {
   const { node, cluster, goal } = followed
   const stop = interruption()
@@ -20,7 +20,7 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Fol
     if (reply.ok) {
       away = false
       const { steps, request, working } = reply.value
-      // A watchdog that was restarted meanwhile counts anew.
+      // A watchdog that was restarted meanwhile counts from the start.
       if ((steps.at(-1)?.id ?? 0) < lastId) lastId = 0
       for (const { id, at, sentence } of steps.filter((step) => step.id > lastId)) {
         lastId = id
@@ -29,11 +29,11 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Fol
       if (!working) return end(cli, goal, request?.goal)
     } else if (!away) {
       away = true
-      cli.terminal.err('The watchdog does not answer. Waiting for it: it carries this on when it is back.')
+      cli.terminal.err('The watchdog is not responding. Waiting for it: it continues the operation when it is back.')
     }
     await pause(EVERY_MS, stop)
   }
-  const sentence = `Not followed any longer; the watchdog carries it on. \`proxmox-watchdog node-watchdog status ${node}\` shows how far it is.`
+  const sentence = `Stopped following; the watchdog continues the operation. \`proxmox-watchdog node-watchdog status ${node}\` shows its progress.`
   return fail(cli, { exit: 'interrupted', sentence })
 }
 
@@ -41,5 +41,5 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Fol
 function end(cli: Cli, goal: FollowedNode['goal'], reached: 'armed' | 'disarmed' | undefined): Exit {
   const now = reached ?? 'armed'
   if (now === goal) return 'ok'
-  return fail(cli, { exit: 'failed', sentence: `It was given up: it is ${now} again.` })
+  return fail(cli, { exit: 'failed', sentence: `The operation was abandoned: the node’s watchdog is ${now} again.` })
 }

@@ -50,7 +50,7 @@ function renamedIn(source: string, answer: unknown) {
   return Object.entries(FORMER_FIELDS[source] ?? {}).flatMap(([path, former]) => {
     const steps = path.replaceAll('[]', '').split('.')
     const name = steps.pop() as string
-    const holders = steps.reduce<Json[]>((all, step) => all.flatMap((each) => each[step] as Json), [answer as Json])
+    const holders = steps.reduce<Json[]>((all, step) => all.flatMap((each) => each[step] as Json[]), [answer as Json])
     expect(holders, path).not.toEqual([])
     return holders.map((holder) => ({ holder, name, former }))
   })

@@ -175,7 +175,7 @@ describe('a journal of two boots says the same', () => {
 })
 
 describe('a journal of many boots', () => {
-  it('tells of the reboot that is asked for', async () => {
+  it('shows the reboot that is asked for', async () => {
     const file = join(directory, 'many')
     const names = ['recorded-mux-sigkill', 'recorded-clean-reboot'] as const
     writeFileSync(file, names.map((name) => written(name, FORMS.short as Form)).join(''))
@@ -224,7 +224,7 @@ describe('a log that does not hold all', () => {
     const last = said.at(-1) as Said
     writeFileSync(file, said.map((each) => `${form(each, last, '')}\n`).join(''))
     const judgedAfter = (ms: number) => judgeFiles({ journal: file }, undefined, new Date(last.at.getTime() + ms))
-    expect(await judgedAfter(5_000)).toMatchObject({ ok: false, sentence: expect.stringContaining('still runs') })
+    expect(await judgedAfter(5_000)).toMatchObject({ ok: false, sentence: expect.stringContaining('is still running') })
     expect(await judgedAfter(300_000)).toMatchObject({ ok: true, verdict: { cause: 'abrupt-undetermined' } })
   })
 
@@ -241,7 +241,7 @@ Dec 13 12:02:00 pve1 kernel: [    0.000000] Linux version 6.8.12-4-pve
     expect(await causeOf(text('systemd[1]: Stopping rsyslog.service...'))).toBe('abrupt-undetermined')
   })
 
-  it('dmesg -T tells what the next boot found, and nothing of an end', async () => {
+  it('dmesg -T shows what the next boot found, and nothing of an end', async () => {
     const dmesg = (says: string) =>
       `[Fri Nov 20 19:33:10 2026] Linux version 6.14.8-2-pve\n[Fri Nov 20 19:33:11 2026] ${says}\n`
     expect(await causeOf(dmesg('usb 1-1: new device'))).toBe('cannot-tell')

@@ -36,7 +36,7 @@ describe('uninstall-check without a watchdog', () => {
     leave([{ collection: 'intents', key: 'plan-9', value: cycling().intents['plan-9'] }])
     const { code, out } = await check()
     expect(code).toBe(1)
-    expect(out).toContain('The cycle of pve2 (plan-9) was interrupted with outlet strip/1')
+    expect(out).toContain('The power cycle of pve2 (plan-9) was interrupted at outlet strip/1')
   })
 
   it('sees an order that keeps an outlet off', async () => {
@@ -44,7 +44,7 @@ describe('uninstall-check without a watchdog', () => {
     leave([{ collection: 'outlets', key: 'strip/0', value: { key: 'strip/0', offOnPurpose } }])
     expect(await check()).toMatchObject({
       code: 1,
-      out: expect.stringContaining('strip/0 is off on order of cli:anna'),
+      out: expect.stringContaining('strip/0 is off at the request of cli:anna'),
     })
   })
 

@@ -15,16 +15,17 @@ export type Left = Result<{ things: readonly string[] }, CliFailure>
 /** What the running watchdog has off or armed, one sentence each. */
 export function leftByDaemon(status: Status): Left {
   const things = status.operations.map(
-    (operation) => `A ${operation.kind} of ${operation.target} is under way (${operation.id}, ${operation.barrier}).`,
+    (operation) =>
+      `A power ${operation.kind} of ${operation.target} is in progress (${operation.id}, ${operation.barrier}).`,
   )
   for (const outlet of [...status.hosts.flatMap(({ outlets }) => outlets), ...status.otherOutlets]) {
     const name = outletName(outlet)
     if (outlet.offByUs) things.push(`Outlet ${name} is off, and the watchdog has yet to turn it on.`)
     if (outlet.offOnPurpose !== undefined) {
-      things.push(`Outlet ${name} is off on order of ${outlet.offOnPurpose.by}: \`outlets on\` ends that.`)
+      things.push(`Outlet ${name} is off at the request of ${outlet.offOnPurpose.by}: \`outlets on\` ends that.`)
     }
     if (outlet.deviceTimer !== undefined) {
-      things.push(`A timer of ours in outlet ${name} turns it on ${until(outlet.deviceTimer.inMs)}.`)
+      things.push(`A timer that the watchdog set in outlet ${name} turns it on ${until(outlet.deviceTimer.inMs)}.`)
     }
   }
   return { ok: true, things }
@@ -33,15 +34,15 @@ export function leftByDaemon(status: Status): Left {
 /** The same from what a stopped watchdog left in its state directory. */
 export function leftInState(directory: string): Left {
   if (!existsSync(stateFile(directory)) && !existsSync(`${directory}/breadcrumbs`)) {
-    const sentence = `No watchdog runs on ${directory}, and there is no state in it: this can only be told with the right --state-directory or --config.`
+    const sentence = `No watchdog runs on ${directory}, and there is no state in it: specify the right --state-directory or --config.`
     return { ok: false, exit: 'unavailable', sentence }
   }
   const { marks, unreadable } = breadcrumbsIn(directory).list()
   const things = marks.map(
     ({ device, outlet, target }) =>
-      `Outlet ${outletName({ device, outlet })} of ${target} was turned off and not yet on again: start the watchdog, it turns it on.`,
+      `Outlet ${outletName({ device, outlet })} of ${target} was turned off and is not back on yet: start the watchdog to turn it on.`,
   )
-  things.push(...unreadable.map((name) => `The mark ${name} of an outlet that is off cannot be read.`))
+  things.push(...unreadable.map((name) => `The breadcrumb ${name} of an outlet that is off cannot be read.`))
   if (!existsSync(stateFile(directory))) return { ok: true, things }
   const opened = openOffline(directory)
   if (!opened.ok) return { ok: false, exit: 'software', sentence: opened.sentence }
@@ -57,11 +58,11 @@ function leftInSnapshot(snapshot: Snapshot): string[] {
       .filter((leg) => (leg.offCommittedAt !== undefined && leg.step !== 'on') || leg.timerArmed === 'yes')
       .map(
         ({ ref }) =>
-          `The ${kind} of ${target} (${id}) was interrupted with outlet ${outletKey(ref)}: start the watchdog, it ends it.`,
+          `The power ${kind} of ${target} (${id}) was interrupted at outlet ${outletKey(ref)}: start the watchdog to finish it.`,
       ),
   )
   const ordered = Object.values(snapshot.outlets)
     .filter(({ offOnPurpose }) => offOnPurpose !== undefined)
-    .map(({ key, offOnPurpose }) => `Outlet ${key} is off on order of ${offOnPurpose?.by}.`)
+    .map(({ key, offOnPurpose }) => `Outlet ${key} is off at the request of ${offOnPurpose?.by}.`)
   return [...operations, ...ordered]
 }

@@ -45,7 +45,7 @@ const command = (...args: string[]) => run([...args, '--state-directory', site.d
 const steps = (out: string) => out.replaceAll(/^\d\d:\d\d:\d\d {2}/gm, '')
 
 describe('node-watchdog', () => {
-  it('status tells in words who holds it, who feeds it, and the risk', async () => {
+  it('status shows who holds it, who feeds it, and the risk', async () => {
     const { code, out } = await command('node-watchdog', 'status', 'pve1')
     expect(code).toBe(0)
     await expect(out).toMatchFileSnapshot(golden('node-watchdog-status'))
@@ -61,14 +61,14 @@ describe('node-watchdog', () => {
     expect(await command('node-watchdog', 'status', 'pve9')).toMatchObject({ code: 1, out: '' })
   })
 
-  it('disarms for a time and arms, telling each step', async () => {
+  it('disarms for a time and arms, printing each step', async () => {
     const { code, out, err } = await command('node-watchdog', 'disarm', 'pve1', '--for', '30d', '--yes')
     expect(code).toBe(0)
-    expect(err).toContain('HA is disarmed for the whole cluster of pve1')
+    expect(err).toContain('will be disarmed for the whole cluster of pve1')
     await expect(steps(out)).toMatchFileSnapshot(golden('node-watchdog-disarm'))
     expect(ha.armed).toBe('disarmed')
     const status = await command('node-watchdog', 'status', 'pve1')
-    expect(status.out).toMatch(/wanted +disarmed, armed again in 29d\d+h, by cli:anna, reached\./)
+    expect(status.out).toMatch(/requested +disarmed, armed again in 29d\d+h, by cli:anna, done\./)
     const armed = await command('node-watchdog', 'arm', 'pve1')
     expect(armed).toMatchObject({ code: 0, err: '' })
     expect(steps(armed.out)).toContain('pve1: HA of home is armed again.')
@@ -106,7 +106,7 @@ describe('node-watchdog', () => {
     [['pve1', '--for', 'soon', '--yes']],
     [['pve1', '--for', '2h', '--mode', 'panic', '--yes']],
     [['pve1', '--for', '2h']],
-  ])('%j is no order', async (args) => {
+  ])('%j is a usage error', async (args) => {
     expect((await command('node-watchdog', 'disarm', ...args)).code).toBe(64)
     expect(ha.asked).toEqual([])
   })
@@ -124,7 +124,7 @@ describe('node-watchdog', () => {
 })
 
 describe('audit', () => {
-  const WARNING = finding('one-channel', 'There is only one way to tell a person: mail.', 'Add a second.')
+  const WARNING = finding('one-channel', 'Only one channel is configured: mail.', 'Add a second.')
   const CRITICAL = finding('fence-near', 'pve2: HA has lost its lock.', 'Look at once.', {
     cluster: 'home',
     node: 'pve2',
@@ -149,6 +149,11 @@ describe('audit', () => {
     await expect((await command('audit')).out).toMatchFileSnapshot(golden('audit'))
   })
 
+  it('explains information with --all, with the remedy for each node', async () => {
+    site.daemon.found = ['pve1', 'pve2'].map((node) => ({ ...INFO, cluster: 'home', node, remedy: `Check ${node}.` }))
+    expect((await command('audit', '--all')).out).toMatch(/Why: .*\n {2}Do: {2}Check pve1\.\n {2}Do: {2}Check pve2\.\n/)
+  })
+
   it('looks by the configuration alone where no watchdog runs', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'audit-'))
     const file = join(folder, 'watchdog.yaml')
@@ -156,7 +161,7 @@ describe('audit', () => {
     const { code, out, err } = await run(['audit', '--config', file])
     rmSync(folder, { recursive: true })
     expect(code).toBe(2)
-    expect(err).toContain('It is looked at by the configuration alone.')
+    expect(err).toContain('Auditing directly from the configuration.')
     expect(out).toContain('critical no-channel: No channel is configured.')
     expect(out).not.toContain('drill')
   })

@@ -74,11 +74,11 @@ export function buildProgram(cli: Cli): Command {
     .description('Keeps a Proxmox VE cluster alive: finds dead hosts, power-cycles them safely, and says why.')
     .option('--config <file>', 'the configuration (or PROXMOX_WATCHDOG_CONFIG)')
     .option('--state-directory <directory>', 'where the watchdog keeps its state, whatever the configuration says')
-    .option('--lab <number>', 'which lab is meant, where several of yours run', numberArgument(1, 9))
+    .option('--lab <number>', 'which lab to use, if several of yours are running', numberArgument(1, 9))
     .version(VERSION, '-V, --version')
     .addHelpText('after', EPILOGUE)
     .helpCommand('help [command]', 'the help of a command')
-    .showHelpAfterError('(--help shows what is possible)')
+    .showHelpAfterError('(use --help for usage)')
   for (const make of COMMANDS) program.addCommand(make(cli))
   return program
 }

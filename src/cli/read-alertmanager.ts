@@ -34,7 +34,8 @@ function firstDocument(text: string): string {
 
 /** The text of an alertmanager.yml as data with places; or why it is none. */
 export function readAlertmanager(whole: string, file: string): Read {
-  if (!READABLE.test(whole)) return { ok: false, sentence: `${file} holds a control character, which YAML cannot.` }
+  if (!READABLE.test(whole))
+    return { ok: false, sentence: `${file} holds a control character, which YAML does not allow.` }
   const text = firstDocument(whole)
   // What a file without a word in it should hold, the reader of our own configuration would say of that.
   if (text.replaceAll(/^\s*#.*$/gm, '').trim() === '') return { ok: false, sentence: `${file} is empty.` }
@@ -44,7 +45,10 @@ export function readAlertmanager(whole: string, file: string): Read {
   }
   const { data } = document
   if (!isMap(data) || !(Object.hasOwn(data, 'route') || Object.hasOwn(data, 'receivers'))) {
-    return { ok: false, sentence: `${file} is no configuration of Alertmanager: it has neither a route nor receivers.` }
+    return {
+      ok: false,
+      sentence: `${file} is not an Alertmanager configuration: it has neither a route nor receivers.`,
+    }
   }
   return { ok: true, source: document }
 }
@@ -92,7 +96,7 @@ function explained(text: string, file: string, problems: readonly Problem[]): st
   }
   const unseen = judge.parse(asSeen(text)).problems.length === 0 ? unseenProblem(text, file, KNOWN_KEYS) : undefined
   if (unseen !== undefined) return formatProblems([unseen])
-  // The check itself tells the rest, once it can read the file.
+  // The check itself reports the rest, once it can read the file.
   const problemsFound = explainSlips(text, { file, judge, knownKeys: KNOWN_KEYS }).filter(
     (problem) => problem.file !== undefined,
   )

@@ -64,7 +64,7 @@ function section(command: Command, parent: string, depth: number): string[] {
   return lines
 }
 
-/** What `addHelpText` put behind the options: commander prints it, and tells it in no other way. */
+/** What `addHelpText` put behind the options: commander prints it, and exposes it in no other way. */
 function epilogue(command: Command): string {
   let printed = ''
   command.configureOutput({

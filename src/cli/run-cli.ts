@@ -53,11 +53,11 @@ function codeOf(error: unknown, terminal: Terminal): number {
   // Help and version come as errors, too; commander has already said what there is to say.
   if (error instanceof CommanderError) return exitCode(error.exitCode === 0 ? 'ok' : 'usage')
   const trace = error instanceof Error ? (error.stack ?? error.message) : String(error)
-  terminal.err(`The program made a mistake; please report this.\n${trace}`)
+  terminal.err(`Internal error; please report this.\n${trace}`)
   return exitCode('software')
 }
 
-/** `status | head` is no mistake, nor is a terminal that was closed (EIO). */
+/** `status | head` is not an error, nor is a terminal that was closed (EIO). */
 function quietPipes(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {

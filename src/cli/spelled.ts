@@ -59,12 +59,12 @@ export function clustersCalled(all: readonly Cluster[], given: string | undefine
 export function noSuchCluster(all: readonly Cluster[], name: string | undefined): CliFailure {
   const there = all.map((each) => each.name).join(', ')
   if (all.length === 0) {
-    const sentence = 'No Proxmox cluster is configured: the section `proxmox` of the configuration says how to ask one.'
+    const sentence = 'No Proxmox cluster is configured: add one under `proxmox` in the configuration.'
     return { ok: false, exit: 'no', sentence }
   }
   const sentence =
     name === undefined
-      ? `Several Proxmox clusters are configured: say which with --cluster. There are ${there}.`
+      ? `Several Proxmox clusters are configured: choose one with --cluster. There are ${there}.`
       : `No Proxmox cluster called ${name} is configured. There ${all.length === 1 ? 'is' : 'are'} ${there}.`
   return { ok: false, exit: 'usage', sentence }
 }

@@ -31,7 +31,7 @@ function start(...args: string[]): CommandLine {
 const about = { host: 'pve2', intent: 'plan-9' }
 
 describe('switching by hand', () => {
-  it('says what will happen, orders it and tells each step until the end', async () => {
+  it('says what will happen, orders it and prints each step until the end', async () => {
     daemon.answer = () => {
       daemon.current = cycling()
       daemon.report('cycle-planned', 'A power cycle of pve2 is planned.', about)
@@ -55,7 +55,7 @@ describe('switching by hand', () => {
       ].join('\n'),
     )
     expect(err).toContain('Outlet strip/1 (pve2) is on, 61.0 W.')
-    expect(err).toContain('pve2 answers: everything that runs on it will be cut off.')
+    expect(err).toContain('pve2 is responding: everything that runs on it will lose power.')
     expect(err).toContain('held off for 5m0s, and turned on')
     expect(daemon.orders).toEqual([
       {
@@ -95,7 +95,7 @@ describe('switching by hand', () => {
     expect(err).toContain('hosts with a power device: pve1, pve2, pve3, pve4')
   })
 
-  it('tells a refusal', async () => {
+  it('shows a refusal', async () => {
     daemon.answer = () => ({ ok: false, code: 'protected-outlet', sentence: 'Outlet 4 is protected.' })
     const { code, err } = await start('outlets', 'cycle', 'strip/4', '--yes').ended
     expect(code).toBe(1)
@@ -114,7 +114,7 @@ describe('switching by hand', () => {
     expect(err).toContain(`WARNING: ${sentence} Follow the cable first.`)
   })
 
-  it('follows a plan over a restart of the watchdog', async () => {
+  it('follows a power operation over a restart of the watchdog', async () => {
     daemon.answer = () => {
       daemon.current = cycling()
       daemon.report('cycle-planned', 'Planned.', about)
@@ -131,7 +131,7 @@ describe('switching by hand', () => {
     await again.close()
   })
 
-  it('is not stopped by stopping the telling', async () => {
+  it('continues when the command is interrupted', async () => {
     daemon.answer = () => {
       daemon.current = cycling()
       return { ok: true, code: 'cycling', sentence: 'It begins.' }
@@ -143,7 +143,10 @@ describe('switching by hand', () => {
     await call(served.socketPath, 'GET', '/api/v1/health')
     await new Promise((resolve) => setTimeout(resolve, 300))
     line.child.kill('SIGINT')
-    expect(await line.ended).toMatchObject({ code: 130, err: expect.stringContaining('the watchdog carries it on') })
+    expect(await line.ended).toMatchObject({
+      code: 130,
+      err: expect.stringContaining('the watchdog continues the operation'),
+    })
   })
 })
 

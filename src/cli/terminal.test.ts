@@ -56,7 +56,7 @@ describe.skipIf(reason)('on a terminal', () => {
 
   it('a person is asked, and no is no', async () => {
     const line = onTerminal(['outlets', 'cycle', 'pve1', ...at()])
-    await until(() => line.output().includes('Go on? [y/N]'))
+    await until(() => line.output().includes('Continue? [y/N]'))
     line.type('n\r')
     expect(await line.ended).toBe(1)
     expect(line.output()).toContain('Nothing was done.')
@@ -65,7 +65,7 @@ describe.skipIf(reason)('on a terminal', () => {
 
   it('Ctrl-C at the question is no', async () => {
     const line = onTerminal(['outlets', 'cycle', 'pve1', ...at()])
-    await until(() => line.output().includes('Go on? [y/N]'))
+    await until(() => line.output().includes('Continue? [y/N]'))
     line.type('\u0003')
     expect(await line.ended).not.toBe(0)
     expect(daemon.orders).toEqual([])
@@ -73,7 +73,7 @@ describe.skipIf(reason)('on a terminal', () => {
 
   it('yes is yes', async () => {
     const line = onTerminal(['devices', 'accept', 'strip', ...at()])
-    await until(() => line.output().includes('Go on? [y/N]'))
+    await until(() => line.output().includes('Continue? [y/N]'))
     line.type('y\r')
     expect(await line.ended).toBe(0)
     expect(daemon.orders).toMatchObject([{ order: 'accept-device', device: 'strip' }])

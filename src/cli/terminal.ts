@@ -31,7 +31,7 @@ export type Terminal = {
 export function processTerminal(env: NodeJS.ProcessEnv = process.env): Terminal {
   const { stdout, stderr, stdin } = process
   const interactive = stdout.isTTY === true
-  // Without a terminal of its own a command is told its size, as by watch(1).
+  // Without a terminal of its own a command is given its size, as by watch(1).
   const columns = () => (interactive ? (stdout.columns ?? 0) : sizeOf(env.COLUMNS))
   const rows = () => (interactive ? (stdout.rows ?? 0) : sizeOf(env.LINES))
   return {
@@ -61,7 +61,7 @@ function sizeOf(text = ''): number {
   return /^[1-9]\d{0,3}$/.test(text) ? Number(text) : 0
 }
 
-/** No sentence of ours begins so. */
+/** No sentence starts with a bracket. */
 function isJson(text: string): boolean {
   return /^[{[]/.test(text)
 }

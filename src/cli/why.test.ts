@@ -114,7 +114,7 @@ describe('why NODE', () => {
 })
 
 describe('the API', () => {
-  it('tells of reboots on the socket, and not to the network', async () => {
+  it('shows reboots on the socket, and not to the network', async () => {
     const { status, body } = await call(served.socketPath, 'GET', '/api/v1/nodes/home%2Fpve2/reboots?boot=-2')
     expect(status).toBe(200)
     expect(reboots.parse(body)).toMatchObject({ reboots: [{ boot: -2, cause: 'abrupt-undetermined' }] })
@@ -144,7 +144,7 @@ describe('why --journal', () => {
     const heard = join(directory, 'netconsole.log')
     writeFileSync(heard, '6,470,1,-;x\r\n2,471,28773688,-;softdog: Initiating system reboot\r\n')
     const { code, out } = await files('recorded-powercut', '--netconsole', heard, 'web')
-    expect([code, out.split('\n')[0]]).toEqual([0, 'web, by the files given'])
+    expect([code, out.split('\n')[0]]).toEqual([0, 'web, from the given files'])
     expect(out).toContain('netconsole  2,471,28773688,-;softdog: Initiating system reboot')
   })
 

@@ -20,7 +20,7 @@ import { healthOf, STATUS_EVENTS, statusOf } from './views/status.ts'
 type AppParts = {
   readonly daemon: Daemon
   readonly metrics: Metrics
-  /** Told of a mistake of ours that became a 500; the caller logs it. */
+  /** Called with an internal error that became a 500; the caller logs it. */
   readonly onFault?: (error: unknown) => void
 }
 
@@ -35,7 +35,7 @@ function readApp({ daemon, metrics, onFault }: AppParts, first?: MiddlewareHandl
   if (first !== undefined) app.use(first)
   app.onError((error, context) => {
     onFault?.(error)
-    return errorAnswer(context, 'internal', 'The watchdog made a mistake while answering; its log has the details.')
+    return errorAnswer(context, 'internal', 'Internal error; the watchdog’s log has the details.')
   })
   app.notFound((context) =>
     errorAnswer(context, 'not-found', `There is nothing at ${context.req.method} ${context.req.path} here.`),
@@ -108,7 +108,7 @@ const onlyReading: MiddlewareHandler = async (context, next) => {
   return errorAnswer(
     context,
     'method-not-allowed',
-    'Only GET and HEAD are taken here; calls that change something are taken on the Unix socket.',
+    'Only GET and HEAD are accepted here; calls that change something go to the Unix socket.',
   )
 }
 

@@ -76,7 +76,7 @@ describe('when many connections are open', () => {
     const crowd = new Crowd()
     crowd.server.emit('error', Object.assign(new Error(), { syscall: 'listen', code: 'EADDRINUSE' }))
     crowd.server.emit('error', Object.assign(new Error(), { syscall: 'accept', code: 'EMFILE' }))
-    expect(crowd.said).toEqual(['New connections cannot be taken (EMFILE), with 0 open.'])
+    expect(crowd.said).toEqual(['New connections cannot be accepted (EMFILE), with 0 open.'])
   })
 
   it('who holds most of them is said, once a minute', () => {
@@ -118,7 +118,7 @@ describe('a request that is none', () => {
   it.each([
     [`GET / HTTP/1.1\r\nx: ${'x'.repeat(20_000)}\r\n\r\n`, '431', '16 KiB'],
     ['hello\r\n\r\n', '400', 'HTTP/1.1'],
-  ])('is told what is wrong with it', async (text, status, words) => {
+  ])('learns what is wrong with it', async (text, status, words) => {
     const served = await serving()
     const connection = new RawConnection(served.url)
     connection.send(text)

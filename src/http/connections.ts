@@ -123,12 +123,12 @@ export class Connections {
     this.#turnedOut = 0
   }
 
-  /** What keeps it from listening at all is told to whoever started it. */
+  /** What keeps it from listening at all is reported to whoever started it. */
   #fail({ syscall, code, message }: NodeJS.ErrnoException): void {
     const nowMs = this.#nowMs()
     if (syscall !== 'accept' || nowMs - this.#reportedMs < REPORT_MS) return
     this.#reportedMs = nowMs
-    this.#rules.onNotice?.(`New connections cannot be taken (${code ?? message}), with ${this.#open.size} open.`)
+    this.#rules.onNotice?.(`New connections cannot be accepted (${code ?? message}), with ${this.#open.size} open.`)
   }
 
   #holdsMost(): readonly [string, number] {
@@ -148,15 +148,15 @@ const ANSWERS: Readonly<Record<string, readonly [string, string]>> = {
     '431 Request Header Fields Too Large',
     `The address and the headers of the request are larger than ${maxHeaderSize / KIBIBYTE} KiB together.`,
   ],
-  ERR_HTTP_REQUEST_TIMEOUT: ['408 Request Timeout', 'The request did not come whole within its time.'],
+  ERR_HTTP_REQUEST_TIMEOUT: ['408 Request Timeout', 'The request did not arrive completely in time.'],
 }
-const OTHER = ['400 Bad Request', 'This is not a request of HTTP/1.1.'] as const
+const OTHER = ['400 Bad Request', 'This is not an HTTP/1.1 request.'] as const
 
 /** Node would answer with a bare status, from which nobody learns what was too large. */
 export function answerClientErrors(server: Server, connections: Connections): void {
   server.on('clientError', (error: NodeJS.ErrnoException, stream) => {
     const socket = stream as Socket
-    // Who has said nothing is told nothing, and in the middle of an answer nothing can be said.
+    // A client that sent nothing gets no answer, and in the middle of an answer nothing can be said.
     if (!socket.writable || socket.bytesRead === 0 || !connections.mayBeAnswered(socket)) return socket.destroy()
     const [status, sentence] = ANSWERS[error.code ?? ''] ?? OTHER
     const body = JSON.stringify({ error: { code: 'bad-request', sentence } } satisfies ApiError)

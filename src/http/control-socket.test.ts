@@ -115,7 +115,7 @@ describe('what may be in the way of the control socket', () => {
     if (listening.ok) await closeServer(listening.server)
   })
 
-  it('a file that is no socket stays', async () => {
+  it('a file that is not a socket stays', async () => {
     const path = join(directory, 'control.sock')
     writeFileSync(path, 'precious')
     expect(await listenSocket(new Hono(), path)).toMatchObject({ ok: false, code: 'socket-not-ours' })
@@ -133,7 +133,7 @@ describe('what may be in the way of the control socket', () => {
     if (fits.ok) await closeServer(fits.server)
   })
 
-  it('a directory that is not there is told', async () => {
+  it('a directory that is not there is reported', async () => {
     const listening = await listenSocket(new Hono(), join(directory, 'missing', 'control.sock'))
     expect(listening).toMatchObject({ ok: false, code: 'socket-failed' })
   })
@@ -158,7 +158,7 @@ describe('what may be in the way of the control socket', () => {
     await http.close()
   })
 
-  it('an address that is not ours is told', async () => {
+  it('an address that is not local is reported', async () => {
     const http = await serveHttp({
       daemon: new FakeDaemon(),
       socketPath: join(directory, 's'),

@@ -46,7 +46,7 @@ async function follow(query = ''): Promise<{ seen: string[]; ids: (number | unde
 }
 
 describe('the event stream', () => {
-  it('tells what happens from now on, once and in order', async () => {
+  it('shows what happens from now on, once and in order', async () => {
     served.daemon.report('watchdog-started', 'before')
     const { seen, ids } = await follow()
     for (const name of ['one', 'two', 'three']) served.daemon.report('host-up', name)
@@ -73,7 +73,7 @@ describe('the event stream', () => {
     expect(seen).toEqual(['mine'])
   })
 
-  it('still tells when nothing can be written', async () => {
+  it('still streams when nothing can be written', async () => {
     const { seen, ids } = await follow()
     served.daemon.storeWorks = false
     served.daemon.report('store-unavailable', 'The disk is full.')

@@ -10,7 +10,7 @@ import { eventOf } from './views/events.ts'
 
 type Query = z.output<typeof streamQuery>
 
-/** Between two signs of life on a silent stream, so that either side notices when the other is gone. */
+/** Between two signs of life on an idle stream, so that either side notices when the other is gone. */
 const HEARTBEAT_MS = 15_000
 const MAX_STREAMS = 64
 
@@ -79,13 +79,13 @@ function matches(next: Event, query: Query): boolean {
 type Tailed = Event & { readonly id?: number }
 
 const PAGE = 500
-/** Told events that wait for a slow reader; beyond that the history is where to read. */
+/** Events that wait for a slow reader; beyond that the history is where to read. */
 const MAX_WAITING = 1000
 const REMEMBERED = 2000
 
 /**
- * What happens from now on, or after an id, in order and once each. What is told is only the signal to read on in the
- * history, which has the ids; where the history has nothing (the store cannot write) the told event itself is given.
+ * What happens from now on, or after an id, in order and once each. A reported event is only the signal to read on in the
+ * history, which has the ids; where the history has nothing (the store cannot write) the reported event itself is given.
  */
 class EventTail implements AsyncIterable<Tailed> {
   readonly #daemon: Daemon

@@ -101,7 +101,7 @@ export async function listenTcp(app: Hono, { port, host, rules, first }: TcpOpti
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return { ok: false, code: 'no-such-address', sentence: `${host} is no address of this machine.` }
+      return { ok: false, code: 'no-such-address', sentence: `${host} is not an address of this machine.` }
     default:
       return {
         ok: false,
@@ -118,7 +118,7 @@ const KNOCK_MS = 1_000
 
 /**
  * Serves on a Unix socket with mode 0660. A socket file that nobody answers on was left by a process that died and is
- * replaced; anything else at the path stays, and is told.
+ * replaced; anything else at the path stays, and is reported.
  */
 export async function listenSocket(app: Hono, path: string, onNotice?: (sentence: string) => void): Promise<Listening> {
   const bytes = Buffer.byteLength(path)
@@ -171,7 +171,7 @@ async function clear(path: string): Promise<Listening | undefined> {
   const knock = await knockOn(path)
   if (knock === 'ENOENT') return undefined
   if (knock !== 'ECONNREFUSED') {
-    const why = knock === undefined ? 'another process answers on it' : `what is behind it cannot be told (${knock})`
+    const why = knock === undefined ? 'another process answers on it' : `it could not be checked (${knock})`
     return failure(
       'socket-in-use',
       `The control socket ${path} is taken: ${why}. One watchdog serves one state directory.`,

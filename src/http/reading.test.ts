@@ -4,6 +4,7 @@ import { type Serving, serving } from '../../test/faces/serving.ts'
 import { cycling } from '../../test/faces/situation.ts'
 import { apiError } from '../api/errors.ts'
 import { events } from '../api/events.ts'
+import { withBothNames } from '../api/former-names.ts'
 import { outlets } from '../api/power.ts'
 import { health, hostReport, status } from '../api/status.ts'
 
@@ -20,22 +21,22 @@ describe('the read-only side', () => {
     served.daemon.current = cycling()
     served.daemon.report('host-down', 'pve2 is dead by all its probes.', { host: 'pve2', guards: ['storm'] })
     const cases = [
-      ['/api/v1/status', status],
-      ['/api/v1/hosts/pve2', hostReport],
-      ['/api/v1/events', events],
-      ['/api/v1/outlets', outlets],
-      ['/api/v1/health', health],
+      ['/api/v1/status', status, 'status'],
+      ['/api/v1/hosts/pve2', hostReport, 'host'],
+      ['/api/v1/events', events, 'events'],
+      ['/api/v1/outlets', outlets, 'outlets'],
+      ['/api/v1/health', health, 'health'],
     ] as const
-    for (const [path, schema] of cases) {
+    for (const [path, schema, route] of cases) {
       const answer = await get(path)
       const body = await answer.json()
       expect(answer.status, path).toBe(200)
-      expect(schema.parse(body), path).toEqual(body)
+      expect(withBothNames(route, schema.parse(body)), path).toEqual(body)
       expect(answer.headers.get('cache-control')).toBe('no-store')
     }
   })
 
-  it('shows a plan with its countdown', async () => {
+  it('shows a power operation with its countdown', async () => {
     const body = status.parse(await (await get('/api/v1/status')).json())
     const [operation] = body.operations
     expect(operation).toMatchObject({ target: 'pve2', barrier: 'holding', holdEnds: { inMs: 7 * 60_000 } })
@@ -126,7 +127,7 @@ describe('the read-only side', () => {
     expect((await get('/healthz')).status).toBe(200)
   })
 
-  it('turns a mistake of ours into a 500 that hides its details, and goes on', async () => {
+  it('turns an internal error into a 500 that hides its details, and goes on', async () => {
     const real = served.daemon.state
     served.daemon.state = () => {
       throw new TypeError('inside')

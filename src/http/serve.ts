@@ -21,9 +21,9 @@ export type HttpOptions = {
   readonly host?: string
   /** Who may hand alerts and heartbeats in, on the TCP side; asked at each call. Without it nobody may. */
   readonly hooks?: () => HookGate
-  /** Told of each mistake of ours that became a 500. */
+  /** Called with each internal error that became a 500. */
   readonly onFault?: (error: unknown) => void
-  /** Told, in a sentence for the log, of what others do that keeps them or somebody else from being heard. */
+  /** Called with a sentence for the log when a client keeps itself or others from being served. */
   readonly onNotice?: (sentence: string) => void
 }
 

@@ -23,9 +23,9 @@ export interface Daemon {
   /** Puts an operator's order to the core and answers what it said, after the commit. Never rejects. */
   order(order: Order): Promise<OrderAnswer>
   health(): DaemonHealth
-  /** Whether all is well by what was seen to work, as the heartbeats tell it; missing where nobody asks for that. */
+  /** Whether everything was seen to work, as reported in heartbeats; missing where nobody asks for that. */
   proof?(): Proof
-  /** One entry for each channel of each host, each channel of each reference, and the loopback canary. */
+  /** One entry for each probe of each host, each probe of each reference, and the loopback canary. */
   probeStats(): readonly ProbeStat[]
   /** The Proxmox clusters that are asked; missing where none is configured. */
   clusters?(): readonly ClusterWatch[]
@@ -34,7 +34,7 @@ export interface Daemon {
    * `CLUSTER/NODE`, or the host that it is. Missing where no cluster is configured.
    */
   reboots?(node: string, boot?: number): Promise<RebootsAnswer>
-  /** What would reset a node, what the next loss costs, and what our own alarm hangs on. Looks now; never rejects. */
+  /** What would reset a node, what the next loss costs, and what alerting depends on. Looks now; never rejects. */
   audit?(): Promise<readonly Finding[]>
   /** Who disarms and arms the watchdogs of nodes; answers undefined where no cluster is configured. */
   nodeWatchdogs?(): NodeWatchdogs | undefined
@@ -46,7 +46,7 @@ export interface Daemon {
   backup(file: string): Promise<BackupOutcome>
   /** The situation as `plan FILE` reads it. Holds no secret. */
   exportState(): unknown
-  /** Called with each thing told, after its commit (or its failure to commit). Answers how to stop. */
+  /** Called with each event, after its commit (or its failure to commit). Answers how to stop. */
   subscribe(listener: (event: Event) => void): () => void
 }
 
@@ -84,7 +84,7 @@ export type EventQuery = {
   readonly limit: number
 }
 
-/** `code` is stable; `intent` is the plan that carries the order out, where it is already made. */
+/** `code` is stable; `intent` is the power operation that carries the order out, where it is already made. */
 export type OrderAnswer = {
   readonly ok: boolean
   readonly code: string
@@ -92,7 +92,7 @@ export type OrderAnswer = {
   readonly intent?: string
 }
 
-/** `live`: the loop turns and the store can be written. `ready`: a first round is done besides. */
+/** `live`: the loop is running and the store can be written. `ready`: the first round has also finished. */
 export type DaemonHealth = {
   readonly live: boolean
   readonly ready: boolean
@@ -111,7 +111,7 @@ export type ProbeStat = {
   readonly of: 'host' | 'reference' | 'canary'
   /** The name of the host or the reference; `loopback` for the canary. */
   readonly target: string
-  /** The channel within the target, such as `icmp` or `https:8006`. */
+  /** The probe within the target, such as `icmp` or `https:8006`. */
   readonly channel: string
   /** The kind of the probe, such as `icmp` or `https`. */
   readonly kind: string

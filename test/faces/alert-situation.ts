@@ -95,7 +95,7 @@ export function busy(over: Partial<AlertingStatus> = {}): AlertingStatus {
       {
         name: 'home',
         state: 'well',
-        sentence: 'It is well.',
+        sentence: 'It is healthy.',
         lastMs: at(31 * SECOND),
         periodMs: MINUTE,
         dueMs: at(-2 * MINUTE),
@@ -114,7 +114,7 @@ export function busy(over: Partial<AlertingStatus> = {}): AlertingStatus {
   }
 }
 
-/** A dead host, what is folded into it, an alert of Alertmanager that somebody has, and dead letters. */
+/** A dead host, what it inhibits, an alert of Alertmanager that somebody has, and dead letters. */
 export function troubled(): FakeAlerting {
   const alerting = new FakeAlerting()
   alerting.known = busy()

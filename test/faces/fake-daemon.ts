@@ -62,7 +62,7 @@ export class FakeDaemon implements Daemon {
       verdict: known?.verdict ?? ('unknown' as const),
       guards: [
         { code: 'host-alive', holds: known?.verdict === 'up', sentence: `icmp answered 12 s ago.` },
-        { code: 'storm', holds: false, sentence: '1 of 4 hosts of home is silent; 1 is allowed.' },
+        { code: 'storm', holds: false, sentence: '1 of 4 hosts of home is not responding; 1 is allowed.' },
       ],
       next: this.nextSteps[host] ?? { sentence: 'Nothing: it answers.' },
     }

@@ -106,7 +106,7 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
 
   const isAboutTrouble = (expr) => expr.includes('ALERTS{')
 
-  it('has data for every panel while all is well', async () => {
+  it('has data for every panel while everything is healthy', async () => {
     const asked = []
     for (const dashboard of dashboards) {
       const values = await valuesOf(dashboard)

@@ -120,7 +120,7 @@ export function stripNow(over: Partial<DeviceNow> = {}): DeviceNow {
   }
 }
 
-/** All is well: everybody answers, nothing is being switched. */
+/** All healthy: everybody answers, nothing is being switched. */
 export function calm(over: Partial<State> = {}): State {
   const state = initialState(EMPTY_SNAPSHOT, POLICY, ago(50 * HOUR))
   return {

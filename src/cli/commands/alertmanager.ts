@@ -11,18 +11,18 @@ type Options = {
 }
 
 export function alertmanagerCommand(cli: Cli): Command {
-  const alertmanager = new Command('alertmanager').description('an Alertmanager whose alerts come here')
+  const alertmanager = new Command('alertmanager').description('check an Alertmanager that sends its alerts here')
   alertmanager
     .command('check')
     .description(
-      'read an alertmanager.yml, name its traps, and print the receiver to paste; ends with 0 if no alert gets lost',
+      'read an alertmanager.yml, list its problems, and print the receiver to paste; exits with 0 if no alert gets lost',
     )
     .argument('<file>', 'the alertmanager.yml; - for standard input')
     .option('--relay-a <url>', 'address of this watchdog, as Alertmanager reaches it')
     .option('--relay-b <url>', 'address of the second one')
     .option('--dead-man <alertname>', 'the alert that always fires', 'Watchdog')
-    .option('--probe', 'ask each address of a webhook once (HEAD), and tell of redirects')
-    .option('--json', 'everything for programs')
+    .option('--probe', 'send one HEAD request to each webhook and report redirects')
+    .option('--json', 'as JSON')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog alertmanager check /etc/prometheus/alertmanager.yml --probe\n  proxmox-watchdog alertmanager check alertmanager.yml --relay-a http://10.0.0.7:8000 --relay-b http://192.0.2.9:8000',
@@ -35,7 +35,7 @@ async function check(cli: Cli, file: string, options: Options): Promise<Exit> {
   const relays = [options.relayA, options.relayB].filter((relay) => relay !== undefined)
   const wrong = relays.find((relay) => !/^https?:\/\//i.test(relay) || !URL.canParse(relay))
   if (wrong !== undefined) {
-    return fail(cli, { exit: 'usage', sentence: 'The address of a relay begins with http:// or https://.' })
+    return fail(cli, { exit: 'usage', sentence: 'The address of a relay must begin with http:// or https://.' })
   }
   const read = await readSource(file)
   if (!read.ok) return fail(cli, { exit: 'configuration', sentence: read.sentence })

@@ -5,10 +5,10 @@ import { refuseWords } from '../default-command.ts'
 
 const number = (text: string): number => {
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('A number as the lists show it is expected.')
+  throw new InvalidArgumentError('A number from the ID column is expected.')
 }
 const numbers = (text: string, before: readonly number[] = []): readonly number[] => [...before, number(text)]
-const CHANNEL = 'only of this channel'
+const CHANNEL = 'only for this channel'
 
 const EXAMPLES = `
 Examples:
@@ -20,7 +20,7 @@ Examples:
 
 export function alertsCommand(cli: Cli): Command {
   const alerts = new Command('alerts')
-    .description('what is wrong, who was told, and whether the way to them works')
+    .description('list, acknowledge and silence alerts, and test their delivery')
     .addHelpText('after', EXAMPLES)
   addReading(cli, alerts)
   addChanging(cli, alerts)
@@ -31,9 +31,9 @@ export function alertsCommand(cli: Cli): Command {
 
 function addReading(cli: Cli, alerts: Command): void {
   refuseWords(alerts, alerts.command('list', { isDefault: true }))
-    .description('alerts that fire')
-    .option('--all', 'those that are over, too')
-    .option('--limit <count>', 'at most so many, newest first', numberArgument(1, 1000), 100)
+    .description('list firing alerts')
+    .option('--all', 'include alerts that have ended')
+    .option('--limit <count>', 'at most this many, newest first', numberArgument(1, 1000), 100)
     .option('--json', 'as JSON')
     .action(async (options) => {
       const { listAlerts } = await import('../alerts.ts')
@@ -41,8 +41,8 @@ function addReading(cli: Cli, alerts: Command): void {
     })
   alerts
     .command('show')
-    .description('one alert: its labels, its story, and what became of the messages about it')
-    .argument('<id>', 'its number', number)
+    .description('one alert: its labels, its timeline, and the delivery of its notifications')
+    .argument('<id>', 'its ID', number)
     .option('--json', 'as JSON')
     .action(async (id: number, options) => {
       const { showAlert } = await import('../alerts.ts')
@@ -53,16 +53,16 @@ function addReading(cli: Cli, alerts: Command): void {
 function addChanging(cli: Cli, alerts: Command): void {
   alerts
     .command('ack')
-    .description('take care of an alert: it is not told again, and goes to nobody else')
-    .argument('<id>', 'its number', number)
-    .option('--comment <text>', 'for those who look at it')
+    .description('acknowledge an alert: stops reminders and escalation')
+    .argument('<id>', 'its ID', number)
+    .option('--comment <text>', 'a note shown with the alert')
     .action(async (id: number, options) => {
       const { acknowledge } = await import('../alerts.ts')
       cli.end(await acknowledge(cli, id, options))
     })
   alerts
     .command('silence')
-    .description('tell nobody of alerts that match, for a while; they are recorded all the same')
+    .description('mute matching alerts for a while; they are still recorded')
     .argument('<matcher...>', 'name=value, name!=value, name=~pattern or name!~pattern; all of them must match')
     .requiredOption('--for <duration>', 'how long, such as 2h; it ends by itself')
     .option('--comment <text>', 'why')
@@ -72,7 +72,7 @@ function addChanging(cli: Cli, alerts: Command): void {
     })
   alerts
     .command('silences')
-    .description('silences that hold')
+    .description('list active silences')
     .option('--json', 'as JSON')
     .action(async (options) => {
       const { listSilences } = await import('../alerts.ts')
@@ -80,7 +80,7 @@ function addChanging(cli: Cli, alerts: Command): void {
     })
   alerts
     .command('unsilence')
-    .description('end a silence now; what still fires is told')
+    .description('end a silence now; alerts that are still firing are sent')
     .argument('<id>', 'the number of the silence', number)
     .action(async (id: number) => {
       const { unsilence } = await import('../alerts.ts')
@@ -91,9 +91,9 @@ function addChanging(cli: Cli, alerts: Command): void {
 function addOutbox(cli: Cli, alerts: Command): void {
   alerts
     .command('dead')
-    .description('messages that were refused for good, or expired before their channel took them')
+    .description('list dead letters: messages that were rejected permanently or expired undelivered')
     .option('--channel <name>', CHANNEL)
-    .option('--limit <count>', 'at most so many, newest first', numberArgument(1, 1000), 100)
+    .option('--limit <count>', 'at most this many, newest first', numberArgument(1, 1000), 100)
     .option('--json', 'as JSON')
     .action(async (options) => {
       const { listDead } = await import('../alerts.ts')
@@ -101,10 +101,10 @@ function addOutbox(cli: Cli, alerts: Command): void {
     })
   alerts
     .command('replay')
-    .description('put such messages back into the queue')
-    .argument('[id...]', 'these, by their numbers', numbers)
+    .description('put dead letters back into the queue')
+    .argument('[id...]', 'their IDs', numbers)
     .option('--channel <name>', 'all of this channel')
-    .option('--all', 'all that there are')
+    .option('--all', 'all dead letters')
     .action(async (ids: readonly number[], options) => {
       const { replay } = await import('../alerts.ts')
       cli.end(await replay(cli, ids, options))
@@ -114,7 +114,7 @@ function addOutbox(cli: Cli, alerts: Command): void {
 function addProving(cli: Cli, alerts: Command): void {
   alerts
     .command('test')
-    .description('send a marked message through each channel; ends with 0 only if every one took it')
+    .description('send a test message through each channel; exits with 0 only if all accept it')
     .option('--channel <name>', 'only through this one')
     .option('--json', 'as JSON')
     .action(async (options) => {
@@ -123,7 +123,7 @@ function addProving(cli: Cli, alerts: Command): void {
     })
   alerts
     .command('drill')
-    .description('send a canary along every way to a person, and look whether it arrived; ends with 0 only if it did')
+    .description('send a test alert along every delivery path; exits with 0 only if it arrives')
     .option('--channel <name>', 'only along this one')
     .option('--json', 'as JSON')
     .action(async (options) => {

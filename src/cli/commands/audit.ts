@@ -5,21 +5,22 @@ import { type Cli, fail } from '../cli.ts'
 import type { CliFailure } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
 
-type Options = { readonly json?: boolean; readonly offline?: boolean }
+type Options = { readonly all?: boolean; readonly json?: boolean; readonly offline?: boolean }
 type Audited = Result<{ findings: readonly AuditFinding[] }, CliFailure>
 
 /** Each node is looked at from inside, and its journal read. */
 const TIMEOUT_MS = 120_000
 
 const EPILOGUE = `
-Ends with 0 where nothing or only information was found, with 1 where a warning is the worst, with 2 where something is
-critical. Without a running watchdog it looks by itself, and cannot tell of drills and of what is disarmed for a time.`
+Exits with 0 if there are no findings or only information, 1 if the worst is a warning, and 2 if one is critical.
+Without a running watchdog it checks the clusters directly, and cannot report on drills or timed disarming.`
 
 export function auditCommand(cli: Cli): Command {
   return new Command('audit')
-    .description('what would reset a node, what the next loss costs, and what our own alarm hangs on')
+    .description('what would reset a node, what the next loss costs, and what alerting depends on')
+    .option('--all', 'also explain findings of severity info')
     .option('--json', 'as JSON')
-    .option('--offline', 'ask no running watchdog, look by the configuration alone')
+    .option('--offline', 'do not contact a running watchdog; audit directly from the configuration')
     .addHelpText('after', EPILOGUE)
     .action(async (options: Options) => cli.end(await audit(cli, options)))
 }
@@ -36,7 +37,7 @@ async function audit(cli: Cli, options: Options): Promise<Exit> {
     const { renderAudit } = await import('../render/audit.ts')
     const { canvasOf } = await import('../text/canvas.ts')
     const canvas = canvasOf(cli.terminal)
-    cli.terminal.out(renderAudit(findings, canvas))
+    cli.terminal.out(renderAudit(findings, canvas, options.all))
   }
   if (severity === 'critical') return 'critical'
   return severity === 'warning' ? 'no' : 'ok'
@@ -50,7 +51,7 @@ async function findingsOf(cli: Cli, offline: boolean): Promise<Audited> {
   const reply = await found.client.call('audit', { timeoutMs: TIMEOUT_MS })
   if (reply.ok) return { ok: true, findings: reply.value.findings }
   if (reply.exit !== 'unavailable') return reply
-  cli.terminal.err(`${reply.sentence} It is looked at by the configuration alone.`)
+  cli.terminal.err(`${reply.sentence} Auditing directly from the configuration.`)
   return alone(cli)
 }
 

@@ -13,8 +13,8 @@ export function clusterCommand(cli: Cli): Command {
       'a Proxmox cluster on one screen: nodes, quorum and its margin, HA, guests, storage, replication, tasks',
     )
     .argument('[name]', 'only this one')
-    .option('-w, --watch', 'draw again every second, until Ctrl-C')
-    .option('--json', 'as JSON; with --watch one line for each look')
+    .option('-w, --watch', 'refresh every second, until Ctrl-C')
+    .option('--json', 'as JSON; with --watch one line per refresh')
     .addHelpText('after', '\nExamples:\n  proxmox-watchdog cluster\n  proxmox-watchdog cluster home --watch')
     .action(async (name: string | undefined, options: Options) => cli.end(await cluster(cli, name, options)))
 }
@@ -54,7 +54,7 @@ async function asked(client: Client, name: string | undefined): Promise<Reply<Cl
   return noSuchCluster(all, name)
 }
 
-/** A watchdog that is away is told and waited for. */
+/** A watchdog that is unreachable is reported and waited for. */
 async function watch(cli: Cli, client: Client, name: string | undefined, draw: Draw): Promise<Exit> {
   const { redraw } = await import('../interruption.ts')
   await redraw(cli, async (canvas) => {

@@ -8,9 +8,9 @@ export function configCommand(cli: Cli): Command {
   const config = new Command('config').description('the configuration: what is wrong, what is risky, what is in force')
   config
     .command('check')
-    .description('say what is wrong or risky; ends with 0 only if nothing is wrong')
-    .argument('[file]', 'without it --config, or the file that the watchdog would use')
-    .option('--strict', 'take risks for mistakes')
+    .description('say what is wrong or risky; exits with 0 only if nothing is wrong')
+    .argument('[file]', 'default: --config, or the file that the watchdog would use')
+    .option('--strict', 'treat risks and warnings as errors')
     .option('--devices', 'ask the power devices what their outlets are called; nothing is switched')
     .action(async (file: string | undefined, options: CheckOptions) => cli.end(await check(cli, file, options)))
   config

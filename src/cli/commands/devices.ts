@@ -9,7 +9,7 @@ export function devicesCommand(cli: Cli): Command {
     .command('accept')
     .description('accept the device that answers now in place of the pinned one, after it was replaced')
     .argument('<device>')
-    .option('-y, --yes', 'do not ask')
+    .option('-y, --yes', 'do not ask for confirmation')
     .action(async (device: string, options: { yes?: boolean }) => cli.end(await accept(cli, device, options)))
   return devices
 }
@@ -18,7 +18,7 @@ async function accept(cli: Cli, device: string, options: { readonly yes?: boolea
   const { confirm } = await import('../confirm.ts')
   const agreed = await confirm(
     cli,
-    `Whatever answers as ${device} now will be trusted to be it, and its outlets to feed the same hosts.`,
+    `The device that now responds as ${device} will be trusted, and its outlets are assumed to feed the same hosts.`,
     options.yes === true,
   )
   return agreed.ok ? giveOrder(cli, { order: 'accept-device', device }) : fail(cli, agreed)

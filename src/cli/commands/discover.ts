@@ -81,7 +81,7 @@ async function network(cli: Cli, options: Options): Promise<Exit> {
   }
   for (const trouble of found.troubles) terminal.err(trouble)
   if (found.devices.length === 0) {
-    terminal.out('No Kasa device answers on the local network. One in another network is found by its address alone.')
+    terminal.out('No Kasa device answers on the local network. For one on another network, give its address.')
     return 'no'
   }
   const { table } = await import('../text/table.ts')

@@ -20,11 +20,11 @@ const RETRY_MS = 1_000
 export function eventsCommand(cli: Cli): Command {
   return new Command('events')
     .description('what happened, and why')
-    .option('--host <host>', 'only of this host')
+    .option('--host <host>', 'only for this host')
     .option('--code <code>', 'only with this code, such as cycle-begun (docs/codes.md)')
     .option('--since <time>', 'only from then on: 2h, "yesterday 22:00" or 2025-03-01T12:00, as for `history`')
-    .option('--limit <count>', 'at most so many', numberArgument(1, MAX_EVENTS), 50)
-    .option('-f, --follow', 'go on with what happens, until Ctrl-C')
+    .option('--limit <count>', 'at most this many', numberArgument(1, MAX_EVENTS), 50)
+    .option('-f, --follow', 'keep printing new events, until Ctrl-C')
     .option('--json', 'one JSON object a line')
     .addHelpText(
       'after',
@@ -59,7 +59,7 @@ async function showing(cli: Cli, options: Options): Promise<(event: Event) => vo
   return (event) => terminal.out(eventLine(event, canvasOf(terminal)))
 }
 
-/** Reconnects for as long as it takes: what happens while the watchdog is restarted is told when it is back. */
+/** Reconnects for as long as it takes: what happens while the watchdog is restarted is printed when it is back. */
 async function follow(
   cli: Cli,
   client: Client,

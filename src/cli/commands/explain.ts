@@ -2,15 +2,18 @@ import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 
+type Options = { readonly all?: boolean; readonly json?: boolean }
+
 export function explainCommand(cli: Cli): Command {
   return new Command('explain')
-    .description('why a host stands where it stands: what happens next and when, the guards that hold, the evidence')
+    .description('explain the state of a host: what happens next and when, the guards that hold, the evidence')
     .argument('<host>')
+    .option('--all', 'list every guard, including those that do not hold')
     .option('--json', 'as JSON')
-    .action(async (host: string, options: { json?: boolean }) => cli.end(await explain(cli, host, options)))
+    .action(async (host: string, options: Options) => cli.end(await explain(cli, host, options)))
 }
 
-async function explain(cli: Cli, host: string, options: { readonly json?: boolean }): Promise<Exit> {
+async function explain(cli: Cli, host: string, options: Options): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
@@ -24,6 +27,6 @@ async function explain(cli: Cli, host: string, options: { readonly json?: boolea
   }
   const { renderExplanation } = await import('../render/explain.ts')
   const { canvasOf } = await import('../text/canvas.ts')
-  terminal.out(renderExplanation(reply.value, canvasOf(terminal)))
+  terminal.out(renderExplanation(reply.value, canvasOf(terminal), options.all))
   return 'ok'
 }

@@ -16,11 +16,11 @@ type Options = {
 export function guestsCommand(cli: Cli): Command {
   return new Command('guests')
     .description('the guests of the Proxmox clusters: where they run, whether they should, locks, HA, tags, backups')
-    .option('--cluster <name>', 'only of this cluster')
-    .option('--all', 'templates, too, with --json')
+    .option('--cluster <name>', 'only for this cluster')
+    .option('--all', 'include templates in --json')
     .option('--node <name>', 'only on this node')
     .option('--tag <tag>', 'only with this tag')
-    .option('--down', 'only those that do not run, and those of which nobody knows')
+    .option('--down', 'only guests that are stopped or in an unknown state')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',

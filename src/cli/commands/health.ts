@@ -4,9 +4,9 @@ import type { Exit } from '../exit-codes.ts'
 
 export function healthCommand(cli: Cli): Command {
   return new Command('health')
-    .description('whether the watchdog itself is well; ends with 0 only if it is')
+    .description('whether the watchdog itself is healthy; exits with 0 only if it is')
     .option('--json', 'as JSON')
-    .option('--answers', 'ends with 0 if it answers at all: what is wrong besides, a restart does not mend')
+    .option('--answers', 'exits with 0 if it responds at all, since a restart would not fix other problems')
     .action(async (options: Options) => cli.end(await health(cli, options)))
 }
 
@@ -25,11 +25,11 @@ async function health(cli: Cli, options: Options): Promise<Exit> {
     cli.terminal.out(JSON.stringify(value, null, 2))
     return exit
   }
-  const { span } = await import('../text/span.ts')
+  const { count, span } = await import('../text/span.ts')
   const last = value.lastRound === undefined ? 'no round yet' : `last round ${span(value.lastRound.agoMs)} ago`
   const lag = `${Math.round(value.loopLagMs)} ms late`
   const words = healthy ? 'Healthy' : value.live ? 'Alive, not ready' : 'Unhealthy'
-  cli.terminal.out(`${words}: ${value.rounds} rounds, ${value.lateRounds} of them late; ${last}, ${lag}.`)
+  cli.terminal.out(`${words}: ${count(value.rounds, 'round')}, ${value.lateRounds} late; ${last}, ${lag}.`)
   for (const reason of value.reasons) cli.terminal.out(`  ${reason}`)
   return exit
 }

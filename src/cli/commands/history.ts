@@ -17,7 +17,7 @@ type Options = {
 }
 
 const EXAMPLES = `
-Times are in the time zone of this machine: 15:00 (the last time that it was), "yesterday 15:00", "2 days ago",
+Times are in the time zone of this machine: 15:00 (the most recent one), "yesterday 15:00", "2 days ago",
 "monday 03:00", 2h (ago), 2025-03-01, 2025-03-01T12:00, 2025-03-01T12:00Z. A day alone with --at is the whole day.
 
 Examples:
@@ -30,9 +30,9 @@ const TIMEOUT_MS = 40_000
 
 export function historyCommand(cli: Cli): Command {
   return new Command('history')
-    .description('how something was, from the data that Proxmox itself keeps, as a small chart')
-    .addArgument(new Argument('[metric]', 'which one; without it they are listed').choices(HISTORY_METRICS))
-    .argument('[target]', 'a node, a guest by number or name, or storage/NODE/NAME; without it the whole cluster')
+    .description('chart a metric from the history that Proxmox keeps')
+    .addArgument(new Argument('[metric]', 'which one; by default they are listed').choices(HISTORY_METRICS))
+    .argument('[target]', 'a node, a guest by number or name, or storage/NODE/NAME; by default the whole cluster')
     .option('--at <time>', 'around this time')
     .option('--from <time>', 'from this time')
     .option('--to <time>', 'to this time')
@@ -51,7 +51,7 @@ const METRICS: Readonly<Record<(typeof HISTORY_METRICS)[number], string>> = {
   mem: 'memory in use',
   disk: 'how full the disks of nodes and storages were; of guests what was read and written',
   net: 'network, in and out',
-  load: 'load average; of nodes alone',
+  load: 'load average; nodes only',
 }
 
 function listMetrics({ terminal }: Cli, { json }: Options): Exit {

@@ -17,7 +17,7 @@ export function initCommand(cli: Cli): Command {
       collect,
       [],
     )
-    .option('--gateway <address>', 'the reference target; without it the default gateway of this machine')
+    .option('--gateway <address>', 'the reference target; by default the default gateway of this machine')
     .addHelpText(
       'after',
       '\nExample:\n  proxmox-watchdog init 192.168.1.205 --host pve1=192.168.1.105 --host pve2=192.168.1.106',
@@ -69,7 +69,9 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
   // It names secrets and holds none; and copied as it is to /etc, the user of the service has to read it.
   const written = writeNew(options.output, text, 0o644)
   if (!written.ok) return fail(cli, written)
-  cli.terminal.out(`${options.output} is written, in mode dry-run: it watches and tells, and switches nothing.`)
+  cli.terminal.out(
+    `${options.output} was written in mode dry-run: the watchdog watches and reports, but switches nothing.`,
+  )
   cli.terminal.out('Outlets count from 0: the one labelled 1 on the strip is outlet 0 here.')
   cli.terminal.out(
     `Fill in what is commented out, then: proxmox-watchdog config check --devices --config ${options.output}`,

@@ -11,8 +11,8 @@ const ON_HOST = {
   wedge: 'the kernel of a host answers, its userland does not',
   'cut-net': 'a host loses its network',
   partition: 'the cluster network of a node is cut; its API still answers',
-  rejoin: 'the cluster network of a node is whole again',
-  heal: 'a host is well again',
+  rejoin: 'the cluster network of a node is restored',
+  heal: 'a host is healthy again',
   shutdown: 'a host is shut down cleanly',
 } as const
 
@@ -25,7 +25,7 @@ export function labCommand(cli: Cli): Command {
     .description('a simulated cluster and strip on loopback, and the real watchdog on them')
     .addOption(new Option('--pace <factor>', `lab seconds in a real one, 1 to ${MAX_PACE}`).default('30'))
     .option('--no-tour', 'only start it, and wait for orders from another terminal')
-    .option('--stay', 'go on after the tour until interrupted (the default on a terminal)')
+    .option('--stay', 'keep running after the tour until interrupted (the default on a terminal)')
     .addHelpText(
       'after',
       '\nSeveral labs can run at once; --lab 2 means the second.\n\nExamples:\n  proxmox-watchdog lab                      the tour\n  proxmox-watchdog lab --no-tour --pace 10\n  proxmox-watchdog lab hang pve2            from another terminal\n  proxmox-watchdog lab strip offline',
@@ -67,7 +67,7 @@ function stripCommand(cli: Cli): Command {
 
 function gatewayCommand(cli: Cli): Command {
   return new Command('gateway')
-    .description('the reference target falls silent, or answers again')
+    .description('the reference target stops responding, or responds again')
     .addArgument(new Argument('<how>').choices(['down', 'up']))
     .action(async (how: 'down' | 'up') => cli.end(await order(cli, { kind: `gateway-${how}` })))
 }
@@ -86,18 +86,20 @@ function batteryCommand(cli: Cli): Command {
     .action(async (percent: number) => cli.end(await order(cli, { kind: 'set-battery', ups: 'ups', percent })))
 }
 
-const UPS_FAULTS = ['silent', 'stale', 'driver-gone', 'fsd', 'heard'] as const
+const UPS_FAULTS = ['no-reply', 'stale', 'driver-gone', 'fsd', 'heard', 'silent'] as const
 
 function upsCommand(cli: Cli): Command {
   return new Command('ups')
-    .description('upsd falls silent, tells nothing new, has no driver, orders a forced shutdown; or all is well again')
-    .addArgument(new Argument('<how>').choices(UPS_FAULTS))
-    .action(async (how: (typeof UPS_FAULTS)[number]) => cli.end(await order(cli, { kind: `ups-${how}`, ups: 'ups' })))
+    .description('upsd stops responding, serves stale data, loses its driver, orders a forced shutdown, or recovers')
+    .addArgument(new Argument('<how>', '`silent` is the former name of `no-reply`').choices(UPS_FAULTS))
+    .action(async (how: (typeof UPS_FAULTS)[number]) =>
+      cli.end(await order(cli, { kind: `ups-${how === 'no-reply' ? 'silent' : how}`, ups: 'ups' })),
+    )
 }
 
 function discordCommand(cli: Cli): Command {
   return new Command('discord')
-    .description('the channel in which alerts arrive is down, takes nothing for now, or is up again')
+    .description('the channel in which alerts arrive is down, is rate-limited, or is up again')
     .addArgument(new Argument('<how>').choices(['down', 'ratelimit', 'up']))
     .action(async (how: 'down' | 'ratelimit' | 'up') => cli.end(await order(cli, { kind: `discord-${how}` })))
 }

@@ -12,7 +12,7 @@ export function maintenanceCommand(cli: Cli): Command {
     .argument('<host>')
     .option('--for <duration>', 'how long, such as 2h; it ends by itself')
     .option('--end', 'end it now')
-    .option('--reason <text>', 'for the history', 'by hand')
+    .option('--reason <text>', 'recorded in the event history', 'by hand')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog maintenance pve3 --for 2h --reason "new disk"\n  proxmox-watchdog maintenance pve3 --end',
@@ -22,7 +22,7 @@ export function maintenanceCommand(cli: Cli): Command {
 
 async function maintenance(cli: Cli, host: string, options: Options): Promise<Exit> {
   if ((options.for === undefined) === (options.end !== true)) {
-    return fail(cli, { exit: 'usage', sentence: 'Say how long with --for 2h, or end it with --end; one of the two.' })
+    return fail(cli, { exit: 'usage', sentence: 'Specify either a duration (--for 2h) or --end.' })
   }
   if (options.for === undefined) return giveOrder(cli, { order: 'maintenance-end', host })
   const lasting = await durationOf('--for', options.for)

@@ -24,27 +24,27 @@ export function nodeWatchdogCommand(cli: Cli): Command {
     .command('status')
     .description('who holds it, who feeds it, what would reset the node now')
     .argument('<node>')
-    .option('--cluster <name>', 'where several have a node of this name')
+    .option('--cluster <name>', 'if several clusters have a node of this name')
     .option('--json', 'as JSON')
     .action(async (node: string, options: StatusOptions) => cli.end(await status(cli, node, options)))
   command
     .command('disarm')
-    .description('have HA of its cluster let go for a time, or stop the watchdog of the node for good')
+    .description('disarm HA in its cluster for a while, or stop the watchdog of the node permanently')
     .argument('<node>')
     .option('--for <duration>', 'armed again after this, such as 2h, even after a crash')
     .option('--for-good', 'also stop watchdog-mux of the node and keep it from coming back; needs ssh')
-    .option('--mode <mode>', 'what becomes of the services of HA: freeze or ignore', 'freeze')
-    .option('--reason <text>', 'for the history')
-    .option('--accept-quorum-loss', 'go on where a reset of the node by mistake would cost quorum')
-    .option('--cluster <name>', 'where several have a node of this name')
-    .option('-y, --yes', 'do not ask')
+    .option('--mode <mode>', 'what happens to HA services: freeze or ignore', 'freeze')
+    .option('--reason <text>', 'recorded in the event history')
+    .option('--accept-quorum-loss', 'proceed even if an accidental reset of the node would cost quorum')
+    .option('--cluster <name>', 'if several clusters have a node of this name')
+    .option('-y, --yes', 'do not ask for confirmation')
     .addHelpText('after', '\nExample:\n  proxmox-watchdog node-watchdog disarm pve1 --for 2h --reason "new switch"')
     .action(async (node: string, options: DisarmOptions) => cli.end(await disarm(cli, node, options)))
   command
     .command('arm')
-    .description('arm it again, and see that it is')
+    .description('arm it again, and verify that it is armed')
     .argument('<node>')
-    .option('--cluster <name>', 'where several have a node of this name')
+    .option('--cluster <name>', 'if several clusters have a node of this name')
     .action(async (node: string, options: { cluster?: string }) => cli.end(await arm(cli, node, options.cluster)))
   return command
 }
@@ -71,10 +71,10 @@ async function status(cli: Cli, given: string, options: StatusOptions): Promise<
 async function disarm(cli: Cli, node: string, options: DisarmOptions): Promise<Exit> {
   const { forGood = false, mode, cluster, reason } = options
   if (forGood === (options.for !== undefined)) {
-    return fail(cli, { exit: 'usage', sentence: 'Say either for how long, as --for 2h, or --for-good.' })
+    return fail(cli, { exit: 'usage', sentence: 'Specify either a duration (--for 2h) or --for-good.' })
   }
   if (mode !== 'freeze' && mode !== 'ignore') {
-    return fail(cli, { exit: 'usage', sentence: '--mode is freeze or ignore.' })
+    return fail(cli, { exit: 'usage', sentence: '--mode must be freeze or ignore.' })
   }
   const lasting = options.for === undefined ? undefined : await durationOf('--for', options.for)
   if (lasting?.ok === false) return fail(cli, lasting)
@@ -95,9 +95,9 @@ async function disarm(cli: Cli, node: string, options: DisarmOptions): Promise<E
 }
 
 function warning(node: string, forGood: boolean): string {
-  const whole = `HA is disarmed for the whole cluster of ${node}, where it is in use: until it is armed again nothing is recovered when a node dies.`
+  const whole = `HA, if in use, will be disarmed for the whole cluster of ${node}: until it is armed again, nothing is recovered when a node dies.`
   if (!forGood) return whole
-  return `${whole} Besides, watchdog-mux of ${node} is stopped and masked: HA can run no service on it until it is armed again.`
+  return `${whole} In addition, watchdog-mux on ${node} will be stopped and masked: HA can run no service on it until it is armed again.`
 }
 
 async function arm(cli: Cli, node: string, cluster: string | undefined): Promise<Exit> {

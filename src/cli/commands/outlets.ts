@@ -12,8 +12,8 @@ Examples:
   proxmox-watchdog outlets off pve3 --for 2h --reason "new disk"
   proxmox-watchdog outlets cycle strip/4 --protected --yes
 
-Each of them says what will happen and asks first. cycle and verify tell every step until the end; their exit code says
-what came of it (docs/exit-codes.md). Interrupting them ends the telling alone: the watchdog carries the plan on.`
+Each of them says what will happen and asks first. cycle and verify print every step, and their exit code gives the
+result (docs/exit-codes.md). Ctrl-C only stops the output: the watchdog completes the power operation.`
 
 export function outletsCommand(cli: Cli): Command {
   const outlets = new Command('outlets').description('see and switch outlets by hand').addHelpText('after', EXAMPLES)
@@ -24,7 +24,7 @@ export function outletsCommand(cli: Cli): Command {
       const { listOutlets } = await import('../outlets/outlets.ts')
       cli.end(await listOutlets(cli, options))
     })
-  switching(cli, outlets, 'on', 'turn on, and end an order that keeps it off')
+  switching(cli, outlets, 'on', 'turn on, and end any request that keeps it off')
   switching(cli, outlets, 'off', 'turn off, for a while or until turned on again')
     .option('--for <duration>', 'turn it on again after this, such as 2h')
     .option('--until-released', 'keep it off until `outlets on`')
@@ -38,9 +38,9 @@ function switching(cli: Cli, outlets: Command, wanted: Wanted, description: stri
     .command(wanted)
     .description(description)
     .argument('<target>', wanted === 'verify' ? 'a host' : TARGET)
-    .option('-y, --yes', 'do not ask')
+    .option('-y, --yes', 'do not ask for confirmation')
     .option('--protected', 'even though the outlet is protected')
-    .option('--reason <text>', 'for the history', 'by hand')
+    .option('--reason <text>', 'recorded in the event history', 'by hand')
     .action(async (target: string, options: SwitchOptions) => {
       const { switchOutlet } = await import('../outlets/outlets.ts')
       cli.end(await switchOutlet(cli, wanted, target, options))

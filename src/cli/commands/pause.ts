@@ -8,10 +8,10 @@ type Options = { readonly for?: string; readonly reason: string }
 
 export function pauseCommand(cli: Cli): Command {
   return new Command('pause')
-    .description('begin no power cycle, of one host or of all; what has begun is carried to its end')
-    .argument('[host]', 'without it every host')
-    .option('--for <duration>', 'resume by itself after this, such as 2h')
-    .option('--reason <text>', 'for the history', 'by hand')
+    .description('start no new power cycles, for one host or all; those in progress are completed')
+    .argument('[host]', 'default: every host')
+    .option('--for <duration>', 'resume automatically after this, such as 2h')
+    .option('--reason <text>', 'recorded in the event history', 'by hand')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog pause --for 2h --reason "moving the rack"\n  proxmox-watchdog pause pve2',

@@ -4,9 +4,9 @@ import type { Exit } from '../exit-codes.ts'
 
 export function planCommand(cli: Cli): Command {
   return new Command('plan')
-    .description('what the watchdog would do in a situation, offline: nothing is asked and nothing is switched')
+    .description('what the watchdog would do in a situation, offline: nothing is probed or switched')
     .argument('<file>', 'a situation as `state export` writes it; - for standard input')
-    .option('--json', 'the whole plan for programs')
+    .option('--json', 'as JSON')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog state export night.json && proxmox-watchdog plan night.json\n  proxmox-watchdog state export | proxmox-watchdog plan -',
@@ -21,7 +21,7 @@ async function plan(cli: Cli, file: string, { json }: { readonly json?: boolean 
   if ('sentence' in read) return fail(cli, { exit: 'no', sentence: read.sentence })
   const parsed = parseSituation(read.value)
   if (!parsed.ok) {
-    const sentence = `${file} is no situation of this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
+    const sentence = `${file} is not a situation file for this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
     return fail(cli, { exit: 'no', sentence })
   }
   const result = planSituation(parsed.situation)
@@ -48,6 +48,6 @@ async function readJson(file: string): Promise<{ readonly value: unknown } | { r
   try {
     return { value: JSON.parse(text) }
   } catch (error) {
-    return { sentence: `${file} is no JSON: ${error instanceof Error ? error.message : String(error)}` }
+    return { sentence: `${file} is not JSON: ${error instanceof Error ? error.message : String(error)}` }
   }
 }

@@ -15,13 +15,13 @@ export function proxmoxCommand(cli: Cli): Command {
   proxmox
     .command('role')
     .description(
-      'print the commands that make a user, its token and its roles, or mend them, with the least that is needed',
+      'print the commands that create or repair a user, its token and its roles, with the least privileges needed',
     )
     .option(
       '--features <list>',
       'views, agent, journals, updates, start-missed, node-watchdog, power, ceph-flags; or all',
     )
-    .option('--user <user@realm>', 'the user that is made', 'watchdog@pve')
+    .option('--user <user@realm>', 'the user to create', 'watchdog@pve')
     .option('--token <name>', 'its token', 'watchdog')
     .option('--no-token', 'for a user that logs in with a password')
     .option('--pve <version>', 'major version of Proxmox VE', '9')
@@ -32,9 +32,7 @@ export function proxmoxCommand(cli: Cli): Command {
     .action(async (options: RoleOptions) => cli.end(await role(cli, options)))
   proxmox
     .command('check')
-    .description(
-      'ask each endpoint of each cluster, and say which privilege is missing for what; ends with 0 if all is well',
-    )
+    .description('check each endpoint of each cluster and list missing privileges; exits with 0 if all is ok')
     .option('--json', 'as JSON')
     .action(async (options: { json?: boolean }) => cli.end(await check(cli, options)))
   return proxmox
@@ -44,12 +42,12 @@ async function role(cli: Cli, options: RoleOptions): Promise<Exit> {
   const { isTokenName, isUserName, roleCommands } = await import('../../core/audit/access/role-commands.ts')
   const { user, token, pve } = options
   if (!isUserName(user)) {
-    return fail(cli, { exit: 'usage', sentence: `${user} is no user of Proxmox: watchdog@pve is meant.` })
+    return fail(cli, { exit: 'usage', sentence: `${user} is not a Proxmox user name, such as watchdog@pve.` })
   }
   if (token !== false && !isTokenName(token))
     return fail(cli, { exit: 'usage', sentence: `${token} cannot be the name of a token.` })
   const major = Number(/^(\d+)/.exec(pve)?.[1] ?? 'NaN')
-  if (!(major >= 7)) return fail(cli, { exit: 'usage', sentence: 'Proxmox VE 7, 8 and 9 are known.' })
+  if (!(major >= 7)) return fail(cli, { exit: 'usage', sentence: 'Proxmox VE 7, 8 and 9 are supported.' })
   const features = await featuresOf(cli, options.features)
   if (!features.ok) return fail(cli, { exit: 'usage', sentence: features.sentence })
   const commands = roleCommands({ features: features.list, user, major, ...(token === false ? {} : { token }) })

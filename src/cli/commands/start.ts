@@ -7,7 +7,7 @@ import { run } from './run.ts'
 /** What a bare `npm start` does: the configured watchdog, or the lab where no configuration was meant at all. */
 export function startCommand(cli: Cli): Command {
   return new Command('start')
-    .description('run where anything is configured, by file or environment; else show the lab')
+    .description('run the watchdog if a file or the environment configures it; otherwise start the lab')
     .action(async () => cli.end(await start(cli)))
 }
 

@@ -15,7 +15,7 @@ export function stateCommand(cli: Cli): Command {
   state
     .command('export')
     .description('write the situation as JSON, which `plan FILE` reads; it holds no secret')
-    .argument('[file]', 'must not exist yet; without it to standard output')
+    .argument('[file]', 'must not exist yet; by default standard output')
     .action(async (file: string | undefined) => cli.end(await exportTo(cli, file)))
   return state
 }
@@ -27,7 +27,7 @@ async function backup(cli: Cli, file: string): Promise<Exit> {
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('backup', { body: { file: resolve(file) }, timeoutMs: BACKUP_TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply.exit === 'no' ? { ...reply, exit: 'cannotCreate' } : reply)
-  cli.terminal.out(`The state is copied to ${reply.value.file}.`)
+  cli.terminal.out(`The state was copied to ${reply.value.file}.`)
   return 'ok'
 }
 
@@ -45,6 +45,6 @@ async function exportTo(cli: Cli, file: string | undefined): Promise<Exit> {
   const { writeNew } = await import('../write-new.ts')
   const written = writeNew(file, `${text}\n`)
   if (!written.ok) return fail(cli, written)
-  cli.terminal.out(`The situation is written to ${file}.`)
+  cli.terminal.out(`The situation was written to ${file}.`)
   return 'ok'
 }

@@ -8,8 +8,8 @@ type Options = { readonly watch?: boolean; readonly json?: boolean }
 export function statusCommand(cli: Cli): Command {
   return new Command('status')
     .description('everything at a glance: hosts, outlets, what is being done, what happened last')
-    .option('-w, --watch', 'draw again every second, until Ctrl-C')
-    .option('--json', 'as JSON; with --watch one line for each look')
+    .option('-w, --watch', 'refresh every second, until Ctrl-C')
+    .option('--json', 'as JSON; with --watch one line per refresh')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog status --watch\n  proxmox-watchdog status --json | jq .hosts[].verdict',
@@ -35,7 +35,7 @@ async function status(cli: Cli, options: Options): Promise<Exit> {
   return 'ok'
 }
 
-/** A watchdog that is away is told and waited for: it is being restarted, and that is when one watches. */
+/** A watchdog that is unreachable is reported and waited for: it is being restarted, and that is when one watches. */
 async function watch(cli: Cli, client: Client, options: Options): Promise<Exit> {
   const { redraw } = await import('../interruption.ts')
   const { renderStatus } = await import('../render/status.ts')

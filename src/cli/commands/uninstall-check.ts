@@ -4,11 +4,8 @@ import type { Exit } from '../exit-codes.ts'
 
 export function uninstallCheckCommand(cli: Cli): Command {
   return new Command('uninstall-check')
-    .description('whether any outlet is off because of us or has a timer of ours armed; ends with 0 only if none is')
-    .addHelpText(
-      'after',
-      '\nIt works without a running watchdog too: it looks at the state and the marks that it left then.',
-    )
+    .description('check whether the watchdog has left an outlet off or a timer armed; exits with 0 only if not')
+    .addHelpText('after', '\nWithout a running watchdog it reads the stored state and the breadcrumbs.')
     .action(async () => cli.end(await uninstallCheck(cli)))
 }
 
@@ -24,7 +21,7 @@ async function uninstallCheck(cli: Cli): Promise<Exit> {
   const left = status.ok ? leftByDaemon(status.value) : leftInState(dirname(found.client.path))
   if (!left.ok) return fail(cli, left)
   if (left.things.length === 0) {
-    cli.terminal.out('Nothing is off because of the watchdog, and no timer of ours is armed: it can be removed.')
+    cli.terminal.out('Nothing is off because of the watchdog, and none of its timers is armed: it can be removed.')
     return 'ok'
   }
   cli.terminal.out('Not yet: this would be left behind.')

@@ -15,7 +15,7 @@ type Options = {
 const TIMEOUT_MS = 30_000
 
 const EPILOGUE = `
-Ends with 0 where the cause is known, with 1 where the record does not tell it or there is none.
+Exits with 0 if the cause is known, and with 1 if the record does not show it or there is no record.
 
 Examples:
   proxmox-watchdog why pve2
@@ -27,16 +27,16 @@ Examples:
 export function whyCommand(cli: Cli): Command {
   return new Command('why')
     .description('why a Proxmox node rebooted: the cause, the lines that show it, and what evidence is missing')
-    .argument('[node]', 'its name, CLUSTER/NODE, or the host that it is')
+    .argument('[node]', 'its name, CLUSTER/NODE, or its configured host name')
     .option(
       '--boot <number>',
       'which reboot: -1 is the newest, -2 the one before, also in a journal of several boots',
       bootArgument,
       -1,
     )
-    .option('--journal <file>', 'no watchdog is asked: the journal of the boot that ended; - for standard input')
+    .option('--journal <file>', 'work offline from the journal of the boot that ended; - for standard input')
     .option('--current <file>', 'with --journal: the journal of the next boot')
-    .option('--netconsole <file>', 'with --journal: what the kernel said by UDP')
+    .option('--netconsole <file>', 'with --journal: kernel messages received by netconsole')
     .option('--json', 'as JSON')
     .addHelpText('after', EPILOGUE)
     .action(async (node: string | undefined, options: Options) => cli.end(await why(cli, node, options)))
@@ -52,10 +52,10 @@ async function why(cli: Cli, node: string | undefined, options: Options): Promis
   const { journal, current, netconsole } = options
   if (journal !== undefined) return judge(cli, node, { ...options, journal })
   if (current !== undefined || netconsole !== undefined) {
-    return fail(cli, { exit: 'usage', sentence: '--current and --netconsole go with --journal.' })
+    return fail(cli, { exit: 'usage', sentence: '--current and --netconsole require --journal.' })
   }
   if (node !== undefined) return ask(cli, node, options)
-  return fail(cli, { exit: 'usage', sentence: 'Say which node, or name a file with --journal.' })
+  return fail(cli, { exit: 'usage', sentence: 'Specify a node, or a file with --journal.' })
 }
 
 async function ask(cli: Cli, given: string, { boot, json }: Options): Promise<Exit> {

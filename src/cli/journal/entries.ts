@@ -115,7 +115,7 @@ export class Entries {
     for (const name of WANTED) {
       const value = entry[name]
       const first = Array.isArray(value) && typeof value[0] !== 'number' ? value[0] : value
-      // Bytes where the value is no UTF-8 or holds control characters.
+      // Bytes where the value is not UTF-8 or holds control characters.
       if (Array.isArray(first)) fields.set(name, decoded(Buffer.from(first as number[]).toString('latin1')))
       else if (typeof first === 'string' || typeof first === 'number') fields.set(name, `${first}`)
     }
@@ -131,7 +131,7 @@ export class Entries {
     if (stamp === undefined || message === undefined) return []
     const pid = of('_PID') ?? of('SYSLOG_PID')
     const speaker = of('SYSLOG_IDENTIFIER') ?? of('_COMM')
-    // With --output-fields=MESSAGE nobody can tell who spoke: such words are no line of a journal.
+    // With --output-fields=MESSAGE the source is unknown: this is not a journal line.
     if (speaker === undefined) return [message]
     const by = `${speaker}${pid === undefined ? '' : `[${pid}]`}`
     const line = `${stamp} ${of('_HOSTNAME') ?? 'localhost'} ${by}: ${message}`

@@ -53,16 +53,16 @@ export async function judgeFiles(files: RebootFiles, node: string | undefined, n
     also: netconsole === undefined ? {} : { netconsole: netconsole.lines },
   })
   if (next === undefined && verdict.confidence !== 'certain' && isStillWritten(previous, now)) {
-    const sentence = `${nameOf(files.journal)} holds no reboot: its only boot still runs, its last line is of this minute. Take more of the journal (-S), or the boot before (journalctl -b -1).`
+    const sentence = `${nameOf(files.journal)} holds no reboot: its only boot is still running, and its last line is less than a minute old. Export more of the journal (-S), or the boot before (journalctl -b -1).`
     return { ok: false, sentence }
   }
   const more: string[] = []
   if (ofKernel && verdict.confidence !== 'certain') {
-    more.push('what others than the kernel said: a clean end is told by systemd (journalctl -b -1)')
+    more.push('messages from outside the kernel: systemd logs a clean shutdown (journalctl -b -1)')
   }
   if (next === undefined && verdict.cause === 'abrupt-undetermined') {
     more.push(
-      'a later boot in the file: without one nobody can tell whether this one has ended (journalctl --list-boots)',
+      'a later boot in the file: without one it is unknown whether this one has ended (journalctl --list-boots)',
     )
   }
   return { ok: true, node: name, verdict: { ...verdict, missing: [...more, ...verdict.missing] } }
@@ -79,7 +79,7 @@ function isStillWritten(lines: readonly JournalLine[], now: Date): boolean {
   const last = lines.at(-1)
   if (last?.host === undefined) return false
   const local = new Date(now.getTime() - now.getTimezoneOffset() * 60_000)
-  // The short form tells no year and, as the long one, the time of its machine's zone: ours, or UTC.
+  // The short form has no year and, as the long one, the time of its machine's zone: ours, or UTC.
   const moments = [now, local].flatMap((date) => {
     const short = `${date.toUTCString().slice(8, 11)} ${date.toISOString().slice(8, 10)} ${date.toISOString().slice(11, 19)}`
     return [parseLine(`${date.toISOString()} x y: `), parseLine(`${short} x y: `)]
@@ -150,7 +150,7 @@ function readable(texts: readonly string[]): { readonly lines: readonly JournalL
     }
   }
   if (unread !== undefined && unreadLines > lines.length / 10) {
-    return { lines, why: `lines of a form that is not known here, such as “${shortened(unread)}”` }
+    return { lines, why: `lines in an unknown format, such as “${shortened(unread)}”` }
   }
   if (isCutOffAtTheRight(lines)) {
     return { lines, why: 'lines that a pager cut off at the right edge (--no-pager keeps them whole)' }
@@ -166,7 +166,7 @@ function isCutOffAtTheRight(lines: readonly JournalLine[]): boolean {
   return new Set(widest.map(({ message }) => message)).size > 2
 }
 
-const DISORDER = 'an older part behind a newer one: put the oldest file first (cat syslog.1 syslog)'
+const DISORDER = 'an older part after a newer one: put the oldest file first (cat syslog.1 syslog)'
 /** A clock that was wrong at the start is set right by less than that. */
 const DISORDER_MS = 12 * 3_600_000
 

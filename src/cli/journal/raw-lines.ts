@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { createGunzip } from 'node:zlib'
 
-/** Why a file is no text: what it is, and how to make text of it. */
+/** Why a file is not text: what it is, and how to make text of it. */
 export class NoText extends Error {}
 
 const CHUNK_BYTES = 256 * 1024

@@ -9,7 +9,7 @@ import { clockTime } from '../text/span.ts'
 import { concerns, Progress, type Subject, subjectOf, type Wanted } from './progress.ts'
 
 const EVERY_MS = 500
-/** Looks without any plan of ours before it counts that the outlet was as wanted already, */
+/** Polls without a power operation before it counts that the outlet was as wanted already, */
 const SETTLED = 3
 /** and before it is said that nothing can be seen. */
 const PATIENCE = 20
@@ -23,8 +23,8 @@ export type Followed = {
 }
 
 /**
- * Tells each step of an order until its end. The history is read again and again rather than streamed: a watchdog that
- * is restarted in the middle carries the plan on, and then so does this.
+ * Prints each step of an order until its end. The history is read again and again rather than streamed: a watchdog that
+ * is restarted in the middle continues the operation, and then so does this.
  */
 export async function followOrder(cli: Cli, client: Client, followed: Followed): Promise<Exit> {
   const stop = interruption()
@@ -50,7 +50,7 @@ export async function followOrder(cli: Cli, client: Client, followed: Followed):
       if (idle > SETTLED && isAsWanted(status, followed)) return view.end('ok')
       if (idle > PATIENCE) return fail(cli, { exit: 'unknownOutcome', sentence: view.lost(followed.subject.target) })
       view.wait(
-        operation === undefined ? (verifying ? 'waiting for the host to answer' : '') : operationBrief(operation),
+        operation === undefined ? (verifying ? 'waiting for the host to respond' : '') : operationBrief(operation),
       )
     }
     await pause(EVERY_MS, stop)
@@ -58,11 +58,11 @@ export async function followOrder(cli: Cli, client: Client, followed: Followed):
   view.clear()
   return fail(cli, {
     exit: 'interrupted',
-    sentence: `Not followed any longer; the watchdog carries it on. \`proxmox-watchdog status\` shows how far it is.`,
+    sentence: `Stopped following; the watchdog continues the operation. \`proxmox-watchdog status\` shows its progress.`,
   })
 }
 
-/** The status is taken first: whatever has ended in it is told in the history that is read after it. */
+/** The status is taken first: whatever has ended in it is in the history that is read after it. */
 async function look(client: Client, after: number) {
   const status = await client.call('status')
   if (!status.ok) return [undefined, undefined] as const
@@ -75,14 +75,14 @@ function isVerifying(status: Status, { wanted, subject }: Followed): boolean {
   return status.hosts.find(({ name }) => name === subject.host)?.mapping.verifying !== undefined
 }
 
-/** An order for what is the case already makes no plan. */
+/** An order for what is the case already starts no power operation. */
 function isAsWanted(status: Status, { wanted, subject }: Followed): boolean {
   if (wanted !== 'on' && wanted !== 'off') return false
   const outlets = (subjectOf(status, subject.target)?.outlets ?? []).filter(({ level }) => (level ?? 0) === 0)
   return outlets.length > 0 && outlets.every(({ state }) => state === wanted)
 }
 
-/** Told steps stay; on a terminal the line below them says what is being waited for. */
+/** Printed steps stay; on a terminal the line below them says what is being waited for. */
 class View {
   readonly #cli: Cli
   readonly #paint: Paint
@@ -111,7 +111,9 @@ class View {
   away(): void {
     if (!this.#away) {
       this.clear()
-      this.#cli.terminal.err('The watchdog does not answer. Waiting for it: it carries the plan on when it is back.')
+      this.#cli.terminal.err(
+        'The watchdog is not responding. Waiting for it: it continues the operation when it is back.',
+      )
     }
     this.#away = true
   }
@@ -127,6 +129,6 @@ class View {
 
   lost(target: string): string {
     this.clear()
-    return `Nothing is being done about ${target} and no end of the order was told. Look with \`proxmox-watchdog status\`.`
+    return `No power operation is running for ${target}, and no result was reported. Check \`proxmox-watchdog status\`.`
   }
 }

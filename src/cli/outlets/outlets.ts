@@ -43,7 +43,7 @@ export type SwitchOptions = {
 
 type Times = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
 
-/** Says what will happen, asks, orders it, and tells each step until the end. */
+/** Says what will happen, asks, orders it, and prints each step until the end. */
 export async function switchOutlet(cli: Cli, wanted: Wanted, target: string, options: SwitchOptions): Promise<Exit> {
   const times = await timesOf(wanted, options)
   if (!times.ok) return fail(cli, times)
@@ -73,7 +73,7 @@ async function timesOf(wanted: Wanted, options: SwitchOptions): Promise<Reply<Ti
   const wrong = (sentence: string) => ({ ok: false as const, exit: 'usage' as const, sentence })
   if (wanted === 'off') {
     if ((options.for === undefined) === (options.untilReleased !== true)) {
-      return wrong('Say how long it stays off: --for 2h, or --until-released; one of the two.')
+      return wrong('Specify how long it stays off: either --for 2h or --until-released.')
     }
     if (options.for === undefined) return { ok: true, value: { untilMs: 'release' } }
     const lasting = await durationOf('--for', options.for)
@@ -122,13 +122,13 @@ function foretell(status: Status, subject: Subject, wanted: Wanted, times: Detai
   if (host !== undefined) {
     lines.push(`It feeds ${host.name} (${host.address}), which is ${host.verdict}.`)
     if (wanted !== 'on' && host.verdict === 'up')
-      lines.push(`${host.name} answers: everything that runs on it will be cut off.`)
+      lines.push(`${host.name} is responding: everything that runs on it will lose power.`)
   }
   for (const { sentence } of host?.mapping.doubts ?? []) lines.push(`WARNING: ${sentence} Follow the cable first.`)
   if (subject.outlets.some((outlet) => outlet.protected)) {
     lines.push(
       times.protected === true
-        ? 'It is protected, and is switched all the same.'
+        ? 'It is protected, but will be switched anyway.'
         : 'It is protected: this needs --protected.',
     )
   }
@@ -151,6 +151,6 @@ function actionOf(wanted: Wanted, { untilMs, holdMs }: Details): string {
     case 'cycle':
       return `It will be turned off, verified off, held off for ${holdMs === undefined ? 'the configured time' : span(holdMs)}, and turned on.`
     case 'verify':
-      return 'It will be turned off for a short while and on again, and the host must fall silent and come back with it.'
+      return 'It will be turned off for a short while and on again, and the host must stop responding and come back with it.'
   }
 }

@@ -42,11 +42,11 @@ describe('the end of an order', () => {
     expect(exitAfter(wanted, codes)).toBe(exit)
   })
 
-  it('learns its plan from the event that tells of it', () => {
+  it('learns its power operation from the event that announces it', () => {
     expect(exitAfter('cycle', ['cycle-planned', 'cycle-done'], undefined)).toBe('ok')
   })
 
-  it('is not that of another host or plan', () => {
+  it('is not that of another host or power operation', () => {
     const progress = new Progress(subject, 'cycle', 'plan-1')
     expect(progress.take(event('cycle-done', { host: 'pve2', operation: 'plan-2' }))).toBe(false)
     expect(progress.take(event('storm', { host: undefined, operation: undefined }))).toBe(false)

@@ -24,7 +24,7 @@ export function subjectOf(status: Status, name: string): Subject | undefined {
   return outlet === undefined ? undefined : { target, host: outlet.host, outlets: [outlet] }
 }
 
-/** Whether a plan is about the subject, however it names it. */
+/** Whether a power operation is about the subject, however it names it. */
 export function concerns(operation: Pick<Operation, 'target'>, subject: Subject): boolean {
   return isAbout(operation.target, subject)
 }
@@ -39,7 +39,7 @@ function isAbout(target: string | undefined, subject: Subject): boolean {
 
 export type Wanted = 'on' | 'off' | 'cycle' | 'verify'
 
-/** How a plan of each kind can end, by the event that tells it. */
+/** How a power operation of each kind can end, by the event that reports it. */
 const ENDS: Readonly<Record<Wanted, Readonly<Record<string, Exit>>>> = {
   cycle: { 'cycle-done': 'ok', 'cycle-failed': 'failed', 'cycle-abandoned': 'abandoned', 'switched-on': 'cutShort' },
   off: { 'outlets-off': 'ok', 'cycle-failed': 'failed', 'cycle-abandoned': 'abandoned', 'switched-on': 'cutShort' },
@@ -67,12 +67,12 @@ export class Progress {
     if (operation !== undefined) this.#operations.add(operation)
   }
 
-  /** A plan that the status shows for the subject is ours: one target has one plan. */
+  /** An operation that the status shows for the subject belongs to the order: a target has only one. */
   adopt(operation: string): void {
     this.#operations.add(operation)
   }
 
-  /** Whether the event belongs to the order, and so is worth telling. */
+  /** Whether the event belongs to the order, and so is worth printing. */
   take(event: Event): boolean {
     if (event.code === 'cycle-planned' && isAbout(event.host, this.#subject) && event.operation !== undefined) {
       this.#operations.add(event.operation)
@@ -82,7 +82,7 @@ export class Progress {
     if (!ours) return false
     if (event.code === 'mapping-suspect') this.#suspect = true
     const end = ENDS[this.#wanted][event.code]
-    // A fallback plans anew after a failure: the later end counts.
+    // A fallback starts again after a failure: the later end counts.
     if (end !== undefined) this.exit = this.#suspect && end !== 'ok' ? 'unproven' : end
     if (event.code === 'cycle-fallback' || event.code === 'cycle-planned') this.exit = undefined
     return true

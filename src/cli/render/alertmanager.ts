@@ -47,7 +47,7 @@ function counts(findings: readonly PlacedFinding[]): string {
     const count = findings.filter((found) => found.severity === severity).length
     return count === 0 ? [] : [`${count} ${severity}${count === 1 ? '' : 's'}`]
   })
-  return words.length === 0 ? 'no trap was found' : words.join(', ')
+  return words.length === 0 ? 'no problems found' : words.join(', ')
 }
 
 function waysWords(ways: readonly Way[]): string {
@@ -55,7 +55,7 @@ function waysWords(ways: readonly Way[]): string {
   return ways
     .map(({ receiver, tellsSomebody, everyMs }) => {
       if (receiver === '') return 'nobody'
-      const remark = tellsSomebody ? `again every ${span(everyMs)}` : 'which tells nobody'
+      const remark = tellsSomebody ? `again every ${span(everyMs)}` : 'which notifies nobody'
       return `${tame(receiver)} (${remark})`
     })
     .join(' and to ')

@@ -38,7 +38,7 @@ describe('what a person reads of alerts', () => {
         ),
     ],
     ['alerts-show', report(11)],
-    ['alerts-show-folded', report(12)],
+    ['alerts-show-inhibited', report(12)],
     ['alerts-show-acknowledged', report(9)],
     ['alerts-show-resolved', report(8)],
     ['alerts-show-notice', report(7)],
@@ -76,7 +76,7 @@ describe('what a person reads of alerts', () => {
     await expect(atEveryWidth(text)).toMatchFileSnapshot(golden(name))
   })
 
-  it('tells of each message what became of it', () => {
+  it('shows what became of each message', () => {
     const view = (over: Parameters<typeof delivery>[1]) => deliveryOf(delivery(1, over), NOON)
     const table = messagesTable(
       [
@@ -136,8 +136,8 @@ describe('what a person reads of alerts', () => {
       const { failingSinceMs: _, ...channel } = { failingSinceMs: 0, ...status.channels[0], channel: 'am', servers }
       return alertsBrief(briefOf({ ...status, channels: [{ ...channel, ...own } as never] }, NOON), paint)
     })
-    expect(briefs[0]).toContain('b:9093 of am has been away for 5m0s')
-    expect(briefs[1]).toContain('channel am has failed for 1h0m')
+    expect(briefs[0]).toContain('b:9093 of am has been unreachable for 5m0s')
+    expect(briefs[1]).toContain('channel am has been failing for 1h0m')
     expect(briefs[1]).not.toContain('b:9093')
   })
 

@@ -2,7 +2,7 @@ import type { Alert, AlertReport, Delivery, DrillLeg, Silence } from '../../api/
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, tame } from '../text/paint.ts'
-import { localTime, span, until } from '../text/span.ts'
+import { count, localTime, span, until } from '../text/span.ts'
 import { type Cell, table } from '../text/table.ts'
 
 const ALERT_STYLE: Readonly<Record<Alert['severity'], Style | undefined>> = {
@@ -48,10 +48,10 @@ function stateOf({ status, muted }: Alert): string {
   return status === 'firing' && muted !== undefined ? 'muted' : status
 }
 
-/** Why it is told to nobody (any more). */
+/** Why nobody is notified of it (any more). */
 export function remarks({ status, muted, acknowledged, started, ended }: Alert): string {
   const parts = [
-    muted === undefined ? '' : muted.by === 'silence' ? `silenced by ${muted.id}` : `folded into ${muted.id}`,
+    muted === undefined ? '' : muted.by === 'silence' ? `silenced by ${muted.id}` : `inhibited by ${muted.id}`,
     acknowledged === undefined ? '' : `acknowledged by ${acknowledged.by}`,
     status === 'resolved' && ended !== undefined ? `after ${span(started.agoMs - ended.agoMs)}` : '',
   ]
@@ -77,7 +77,7 @@ export function renderAlert(report: AlertReport, canvas: Canvas): string {
     titled('Labels', pairs(Object.entries(alert.labels)), canvas),
     titled('Annotations', pairs(others), canvas),
     titled('Further fields', extra === undefined ? [] : [tame(JSON.stringify(extra))], canvas),
-    titled('Story', storyOf(timeline, canvas), canvas),
+    titled('Timeline', storyOf(timeline, canvas), canvas),
     titled('Messages', deliveries.length === 0 ? [] : messagesTable(deliveries, inside), canvas),
   ]
   return sections
@@ -93,7 +93,7 @@ function head({ alert, inhibits }: AlertReport, { paint, columns }: Canvas): str
     annotations.description ?? '',
     muted === undefined ? '' : mutedSentence(muted),
     acknowledged === undefined ? '' : acknowledgedSentence(acknowledged),
-    inhibits === 0 ? '' : `${inhibits === 1 ? '1 other alert is' : `${inhibits} other alerts are`} folded into it.`,
+    inhibits === 0 ? '' : `It inhibits ${count(inhibits, 'other alert')}.`,
     link === undefined ? '' : `Source: ${link}`,
   ]
   return [
@@ -107,7 +107,7 @@ function head({ alert, inhibits }: AlertReport, { paint, columns }: Canvas): str
   ]
 }
 
-/** `critical, firing for 5m0s since 2025-03-01 11:55:00, told again in 4h0m` */
+/** `critical, firing for 5m0s since 2025-03-01 11:55:00, next reminder in 4h0m` */
 function stateSentence(alert: Alert): string {
   const { severity, status, source, started, ended } = alert
   const begun = localTime(started.at)
@@ -124,13 +124,13 @@ function stateSentence(alert: Alert): string {
 /** What is muted or taken care of says so in a sentence of its own. */
 function notificationOf({ notified, reminder, muted, acknowledged }: Alert): string[] {
   if (muted !== undefined || acknowledged !== undefined) return []
-  if (!notified) return ['told to nobody yet']
-  return reminder === undefined ? [] : [`told again ${until(reminder.inMs)}`]
+  if (!notified) return ['nobody notified yet']
+  return reminder === undefined ? [] : [`next reminder ${until(reminder.inMs)}`]
 }
 
 function mutedSentence({ by, id, since }: NonNullable<Alert['muted']>): string {
-  const why = by === 'silence' ? `silence ${id} holds` : `alert ${id}, into which it is folded, fires`
-  return `Told to nobody for ${span(since.agoMs)}: ${why}.`
+  const why = by === 'silence' ? `silence ${id} matches it` : `inhibited by alert ${id}`
+  return `Muted for ${span(since.agoMs)}: ${why}.`
 }
 
 function acknowledgedSentence({ by, since, comment }: NonNullable<Alert['acknowledged']>): string {
@@ -247,7 +247,7 @@ export function silencesTable(silences: readonly Silence[], canvas: Canvas): str
   return table(columns, rows, canvas)
 }
 
-const PROOFS = { accepted: 'its word', 'read-back': 'seen in it', returned: 'came back' } as const
+const PROOFS = { accepted: 'accepted', 'read-back': 'read back', returned: 'came back' } as const
 const MAX_SENTENCE = 120
 
 /** What came of a drill or a test on each channel: how fast, and by which proof. */

@@ -69,10 +69,10 @@ describe('a cluster on one screen', () => {
       ...{ quorate: true, votesPresent: 2, votesNeeded: 2, votesExpected: 3, survivesFailures: 0 },
       ...{ qdevice: 'none' as const, qdeviceVotes: 0 },
     }
-    expect(quorumWords(quorum, paint)).toBe('2 of 3 votes, 2 needed; survives NO more failure')
+    expect(quorumWords(quorum, paint)).toBe('2 of 3 votes, 2 needed; CANNOT survive another failure')
   })
 
-  it('takes nothing that it is told as a command to the terminal', () => {
+  it('takes nothing from a node as a command to the terminal', () => {
     const views = withGuests((row) => ({ ...row, name: 'x\u001b[2J\u202ey\nz', lock: '\u0007', tags: ['\u001b]0;a'] }))
     const odd = { ...views, ownName: '\u001b[31mlab' }
     const texts = [screen(odd), guestList(odd)].map((draw) => draw({ paint, columns: 0 }))

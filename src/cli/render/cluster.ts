@@ -32,8 +32,9 @@ function troubles({ troubles: all = [] }: Cluster, { paint, columns }: Canvas): 
 function headline(cluster: Cluster, { paint, columns }: Canvas): string {
   const { name, trusted, viewsAgree, nodes, quorum } = cluster
   if (nodes.length === 0) return paint('bold', tame(`Cluster ${name}`))
-  const standing = trusted ? paint('green', 'has quorum') : paint('red', 'NO QUORUM')
-  const alone = trusted && viewsAgree === null && nodes.length > 1 ? ' by the only view that there is' : ''
+  const lost = nodes.some(({ standing }) => standing === 'no-quorum') ? 'has NO QUORUM' : 'is NOT RESPONDING'
+  const standing = trusted ? paint('green', 'has quorum') : paint('red', lost)
+  const alone = trusted && viewsAgree === null && nodes.length > 1 ? ' according to the only node that responds' : ''
   const votes = quorum === undefined ? '' : `: ${quorumWords(quorum, paint)}`
   return wrap(`${paint('bold', tame(`Cluster ${name}`))} ${standing}${alone}${votes}`, columns, '  ')
 }
@@ -41,24 +42,26 @@ function headline(cluster: Cluster, { paint, columns }: Canvas): string {
 /** `3 of 3 votes, 2 needed; survives 1 more failure`. */
 export function quorumWords(quorum: Quorum, paint: Paint): string {
   const { votesPresent, votesExpected, votesNeeded, survivesFailures, qdevice, qdeviceVotes } = quorum
-  const ofQdevice = qdevice === 'connected' ? ` (${qdeviceVotes} by the QDevice)` : ''
+  const ofQdevice = qdevice === 'connected' ? ` (${qdeviceVotes} from the QDevice)` : ''
   const votes = `${votesPresent} of ${count(votesExpected, 'vote')}${ofQdevice}, ${votesNeeded} needed`
   const margin =
     survivesFailures === 0
-      ? paint('red', 'survives NO more failure')
+      ? paint('red', 'CANNOT survive another failure')
       : paint(votesPresent < votesExpected ? 'yellow' : 'green', `survives ${count(survivesFailures, 'more failure')}`)
   return `${votes}; ${margin}`
 }
 
-function facts({ quorum, ha, ceph, guests }: Cluster, { paint, columns }: Canvas): string[] {
+function facts({ quorum, ha, ceph, guests, troubles: listed }: Cluster, { paint, columns }: Canvas): string[] {
   const isOdd = quorum !== undefined && quorum.qdevice !== 'none' && quorum.qdevice !== 'connected'
   const lines: (readonly [string, string])[] = [
     ...(isOdd ? [['QDevice', qdeviceWords(quorum, paint)] as const] : []),
-    ['Guests', guestsLine(guests, paint)],
-    ...(ha === undefined ? [] : [['HA', haWords(ha, paint)] as const]),
-    ...(ceph === undefined ? [] : [['Ceph', cephWords(ceph, paint)] as const]),
+    ...(guests.total + guests.templates === 0 ? [] : [['Guests', guestsLine(guests, paint)] as const]),
+    ...(ha === undefined || isUnused(ha) ? [] : [['HA', haWords(ha, listed !== undefined, paint)] as const]),
+    ...(ceph === undefined || (ceph.health !== 'HEALTH_OK' && listed !== undefined)
+      ? []
+      : [['Ceph', cephWords(ceph, paint)] as const]),
   ]
-  const width = Math.max(...lines.map(([title]) => title.length))
+  const width = Math.max(0, ...lines.map(([title]) => title.length))
   const indent = ' '.repeat(width + 4)
   return lines.map(([title, words]) => wrap(`  ${title.padEnd(width)}  ${words}`, columns, indent))
 }
@@ -68,21 +71,27 @@ function qdeviceWords({ qdevice, qdeviceVotes, qdeviceWords: words }: Quorum, pa
   return `${paint('red', qdevice.toUpperCase())}, ${count(qdeviceVotes, 'vote')} missing${detail}`
 }
 
-function haWords({ armed, master, services }: Ha, paint: Paint): string {
-  // What is wrong with one stands on top.
-  const isWrong = (state: string) => state === 'error' || state === 'fence'
-  const odd = services.filter(({ state, requested }) => state !== (requested ?? 'started') && !isWrong(state))
+function isUnused({ armed, services }: Ha): boolean {
+  return services.length === 0 && (armed === 'standby' || armed === 'unknown')
+}
+
+/** Failed services are among the troubles on top, unless an older watchdog lists none. */
+function haWords({ armed, master, services }: Ha, troublesListed: boolean, paint: Paint): string {
+  const isOnTop = (state: string) => troublesListed && (state === 'error' || state === 'fence')
+  const odd = services.filter(({ state, requested }) => state !== (requested ?? 'started') && !isOnTop(state))
   const state =
     armed === 'unknown' ? [] : [armed === 'disarmed' || armed === 'disarming' ? paint('yellow', armed) : armed]
   const chief = master === undefined ? [] : [`master ${tame(master)}`]
   const all = services.length === 0 ? 'no services' : `${count(services.length, 'service')}`
   const wrong = odd.map(({ sid, node, state: is, requested }) => {
-    return paint('yellow', tame(`${sid} on ${node} is ${is}${requested === undefined ? '' : `, wanted ${requested}`}`))
+    return paint(
+      'yellow',
+      tame(`${sid} on ${node} is ${is}${requested === undefined ? '' : `, should be ${requested}`}`),
+    )
   })
   return [[...state, ...chief, all].join(', '), ...wrong].join('; ')
 }
 
-/** What is wrong with it stands on top. */
 function cephWords({ health }: NonNullable<Cluster['ceph']>, paint: Paint): string {
   return paint(health === 'HEALTH_OK' ? 'green' : health === 'HEALTH_WARN' ? 'yellow' : 'red', tame(health))
 }
@@ -127,7 +136,7 @@ const COLUMNS = [
   { title: 'REMARKS', prose: true },
 ] as const
 
-/** One line a node, those that are away on top: what the others see of it, and what it tells of itself. */
+/** One line a node, those that are away on top: what the others see of it, and what it reports about itself. */
 function nodeTable({ nodes }: Cluster, canvas: Canvas): string[] {
   const rank = ({ online }: ClusterNode) => (online === false ? 0 : online === null ? 1 : 2)
   const ordered = nodes.toSorted((a, b) => rank(a) - rank(b))
@@ -158,7 +167,7 @@ function stateOf({ online, inMaintenance }: ClusterNode): Cell {
 
 /** Nothing where all do, else who does and who does not. */
 function seenBy({ seenBy: seers, notSeenBy }: ClusterNode): Cell {
-  if (seers.length + notSeenBy.length === 0) return 'nobody was asked'
+  if (seers.length + notSeenBy.length === 0) return 'unknown'
   if (notSeenBy.length === 0) return ''
   return {
     text: seers.length === 0 ? 'none' : `${seers.join(', ')}; not by ${notSeenBy.join(', ')}`,
@@ -176,7 +185,7 @@ const VIEW_STYLE: Readonly<Record<ClusterNode['standing'], Style | undefined>> =
 function viewOf({ standing, viewAgeMs }: ClusterNode): Cell {
   if (standing === 'fresh') return ''
   const age = viewAgeMs === undefined ? '' : span(viewAgeMs)
-  const text = standing === 'silent' ? 'never read' : `${standing} ${age}`
+  const text = standing === 'silent' ? 'never read' : standing === 'no-quorum' ? 'no quorum' : `stale ${age}`
   return { text, style: VIEW_STYLE[standing] }
 }
 
@@ -188,7 +197,7 @@ function used(part: number | undefined, whole: number | undefined): Cell {
 function lrmOf({ lrm }: ClusterNode): Cell {
   if (lrm === undefined) return ''
   if (lrm.dead) return { text: `${lrm.state} (dead?)`, style: 'red' }
-  return lrm.watchdog === 'active' ? `${lrm.state}, watchdog` : lrm.state
+  return lrm.watchdog === 'active' ? `${lrm.state}, watchdog` : lrm.state === 'idle' ? '' : lrm.state
 }
 
 function remarks(node: ClusterNode): string[] {
@@ -245,7 +254,7 @@ function storageState(those: readonly ClusterStorage[]): Cell {
   if (missing.length > 0) {
     return { text: those.length === 1 ? 'INACTIVE' : `INACTIVE on ${missing.join(', ')}`, style: 'red' }
   }
-  return those.every(({ active }) => active === null) ? { text: 'unknown', style: 'yellow' } : 'active'
+  return those.every(({ active }) => active === null) ? { text: 'unknown', style: 'yellow' } : ''
 }
 
 function replicationTable({ replication }: Cluster, canvas: Canvas): string[] {
@@ -266,7 +275,10 @@ function replicationTable({ replication }: Cluster, canvas: Canvas): string[] {
       ? idle
       : failures === 0
         ? { text: 'ok', style: 'green' }
-        : { text: `${failures} failed in a row${error === undefined ? '' : `: ${error}`}`, style: 'red' },
+        : {
+            text: `${failures === 1 ? 'failed' : `failed ${failures} times in a row`}${error === undefined ? '' : `: ${error}`}`,
+            style: 'red',
+          },
   ])
   return table(columns, rows, canvas)
 }

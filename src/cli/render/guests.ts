@@ -54,13 +54,13 @@ function stateOf({ template, running, shouldRun }: Guest): Cell {
 function haOf({ haState, haRequested }: Guest): Cell {
   if (haState === undefined) return ''
   if (haRequested === undefined || haRequested === haState) return haState
-  return { text: `${haState}, wanted ${haRequested}`, style: haState === 'error' ? 'red' : 'yellow' }
+  return { text: `${haState}, should be ${haRequested}`, style: haState === 'error' ? 'red' : 'yellow' }
 }
 
 function remarks(guest: Guest): string[] {
   return [
     guest.lock === undefined ? '' : `locked: ${guest.lock}`,
-    guest.task === undefined ? '' : `${guest.task} runs`,
+    guest.task === undefined ? '' : `${guest.task} running`,
     guest.backedUp === false && !guest.template ? 'in no enabled backup job' : '',
   ].filter((text) => text !== '')
 }
@@ -102,7 +102,7 @@ export function renderGuests(
       : [
           paint(
             'red',
-            wrap(`Cluster ${cluster} has no quorum that is seen: this is only what was last known.`, columns, '  '),
+            wrap(`No node of cluster ${cluster} reports quorum. This is the last known state.`, columns, '  '),
           ),
         ]),
     ...(brief === undefined

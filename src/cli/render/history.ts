@@ -24,7 +24,7 @@ const TITLES: Readonly<Record<History['metric'], string>> = {
 /** Of how long one chart may be where nobody looks. */
 const WIDTH = 80
 
-/** What was asked, a chart for each line, the numbers, and what the data cannot tell. */
+/** What was asked, a chart for each line, the numbers, and what the data do not cover. */
 export function renderHistory(history: History, canvas: HistoryCanvas): string {
   const { paint } = canvas
   const columns = canvas.columns === 0 ? WIDTH : canvas.columns
@@ -56,9 +56,9 @@ export function shortTime(iso: string): string {
 }
 
 function resolutionWords({ resolutionS, cf, timeframe }: History): string {
-  if (resolutionS === null) return 'no two points'
+  if (resolutionS === null) return 'fewer than two data points'
   const what = cf === 'MAX' ? 'the highest value' : 'the average'
-  return `a point is ${what} of ${span(resolutionS * 1000).replace(/0s$/, '')} (Proxmox's data of ${timeframe === 'hour' ? 'an' : 'a'} ${timeframe})`
+  return `each point is ${what} of ${span(resolutionS * 1000).replace(/0s$/, '')} (Proxmox timeframe: ${timeframe})`
 }
 
 function numbers(history: History, line: HistoryLine, { atMs, paint }: HistoryCanvas): string {

@@ -8,8 +8,8 @@ import { findingLines } from './audit.ts'
 /** The watchdog of one node in words: who holds it, who feeds it, what is wanted of it, and the risk. */
 export function renderNodeWatchdog(status: NodeWatchdogStatusAnswer, canvas: Canvas): string {
   const { paint, columns } = canvas
-  const title = `${tame(status.node)} of ${tame(status.cluster)}`
-  const lines = [paint('bold', title) + (status.online === false ? paint('red', ' is away') : '')]
+  const title = `${tame(status.node)} in cluster ${tame(status.cluster)}`
+  const lines = [paint('bold', title) + (status.online === false ? paint('red', ' is offline') : '')]
   const add = (name: string, words: string) =>
     lines.push(wrap(`  ${name.padEnd(12)}${tame(words)}`, columns, ' '.repeat(14)))
   add('HA', haWords(status))
@@ -18,7 +18,7 @@ export function renderNodeWatchdog(status: NodeWatchdogStatusAnswer, canvas: Can
   for (const words of unitWords(status)) add('service', words)
   if (status.inside?.configuredModule !== undefined)
     add('configured', `WATCHDOG_MODULE=${status.inside.configuredModule}`)
-  if (status.request !== undefined) add('wanted', requestWords(status.request))
+  if (status.request !== undefined) add('requested', requestWords(status.request))
   for (const sentence of status.trouble) add('not seen', sentence)
   if (status.findings.length > 0) lines.push('')
   lines.push(...findingLines(status.findings, canvas))
@@ -31,14 +31,14 @@ function haWords({ armed, lrm, journal }: NodeWatchdogStatusAnswer): string {
       ? ''
       : `; its LRM is ${lrm.state}${lrm.watchdog === 'unknown' ? '' : `, watchdog ${lrm.watchdog}`}`
   const detail = journal?.crm === 'active' ? '; it was the manager and took the watchdog' : ''
-  return `${armed === 'unknown' ? 'whether it is armed is not told (before pve-ha-manager 5.1.3)' : armed}${local}${detail}`
+  return `${armed === 'unknown' ? 'unknown whether armed (before pve-ha-manager 5.1.3)' : armed}${local}${detail}`
 }
 
 function deviceWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
   if (inside === undefined) {
     if (journal === undefined) return 'not known'
     const driver = journal.driver === undefined ? '' : `, driver '${journal.driver}'`
-    return `watchdog-mux ${journal.mux === 'unknown' ? 'is not told of' : journal.mux}${driver} (by its journal)`
+    return `watchdog-mux ${journal.mux === 'unknown' ? 'state unknown' : journal.mux}${driver} (from its journal)`
   }
   const devices = inside.devices.map(({ name, identity, state, timeoutS, nowayout }) => {
     const facts = [
@@ -50,7 +50,7 @@ function deviceWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
     return `${name} (${facts.filter((each) => each !== undefined).join(', ')})`
   })
   const there = inside.deviceNode ? devices.join(', ') || '/dev/watchdog is there' : 'none'
-  if (!inside.root) return `${there}; who holds it is only shown to root`
+  if (!inside.root) return `${there}; only root can see who holds it`
   const holders = inside.holders.map(({ command, pid, device }) => `${command} (PID ${pid}) holds ${device}`)
   return `${there}; ${holders.length === 0 ? 'nobody holds it' : holders.join(', ')}`
 }
@@ -60,7 +60,7 @@ function clientWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
     return inside.marker ? 'connected: HA feeds it, and the node is reset when it stops' : 'none'
   if (journal === undefined) return 'not known'
   const active = journal.lrm === 'active' || journal.crm === 'active'
-  return active ? 'HA took the watchdog (by its journal)' : 'none is told of'
+  return active ? 'HA took the watchdog (from its journal)' : 'none in its journal'
 }
 
 function unitWords({ inside }: NodeWatchdogStatusAnswer): string[] {
@@ -75,8 +75,8 @@ function requestWords({
   settled,
   note,
 }: NonNullable<NodeWatchdogStatusAnswer['request']>): string {
-  const when = rearm === undefined ? (forGood ? 'for good' : '') : `armed again ${until(rearm.inMs)}`
-  const stand = settled ? 'reached' : 'not reached yet'
+  const when = rearm === undefined ? (forGood ? 'permanently' : '') : `armed again ${until(rearm.inMs)}`
+  const stand = settled ? 'done' : 'in progress'
   const words = [goal, when, `by ${by}`, stand].filter((each) => each !== '')
   return `${words.join(', ')}. ${note}`
 }

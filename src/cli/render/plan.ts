@@ -4,21 +4,22 @@ import type { Canvas } from '../text/canvas.ts'
 import { tame, VERDICT_STYLE } from '../text/paint.ts'
 import { localTime } from '../text/span.ts'
 
-const HEALTHY = 'Nothing: it is well.'
+/** It is up, and nothing lies ahead of it. */
+const isHealthy = ({ verdict, next }: HostPlan) => verdict === 'up' && next.sentence.startsWith('Nothing:')
 
 /** What would be done and why, host by host, then the next step as a whole. */
 export function renderPlan(plan: Plan, canvas: Canvas): string {
   const { paint } = canvas
   const time = localTime(new Date(plan.at.wallMs).toISOString())
-  const healthy = plan.hosts.filter(({ next }) => next.sentence === HEALTHY).map(({ host }) => host)
-  const lines = [paint('bold', `The situation of ${time}, mode ${plan.mode}`), '']
-  for (const host of plan.hosts) if (host.next.sentence !== HEALTHY) lines.push(...hostLines(host, canvas))
-  if (healthy.length > 0) lines.push(labelled(paint('green', 'well'), 'well     ', healthy.join(', '), canvas))
+  const healthy = plan.hosts.filter(isHealthy).map(({ host }) => host)
+  const lines = [paint('bold', `Situation at ${time}, mode ${plan.mode}`), '']
+  for (const host of plan.hosts) if (!isHealthy(host)) lines.push(...hostLines(host, canvas))
+  if (healthy.length > 0) lines.push(labelled(paint('green', 'healthy'), 'healthy  ', healthy.join(', '), canvas))
   lines.push('', paint('bold', 'The next step'))
-  if (plan.tells.length === 0 && plan.does.length === 0) lines.push('  Nothing is told and nothing is done.')
-  for (const { severity, sentence } of plan.tells) lines.push(indented('tells', `${severity}: ${sentence}`, canvas))
-  for (const sentence of plan.does) lines.push(indented('does', `${sentence}.`, canvas))
-  if (plan.againInMs !== undefined && plan.againInMs < 1000) lines.push('  Then it looks again at once.')
+  if (plan.tells.length === 0 && plan.does.length === 0) lines.push('  No events and no actions.')
+  for (const { severity, sentence } of plan.tells) lines.push(indented('event', `${severity}: ${sentence}`, canvas))
+  for (const sentence of plan.does) lines.push(indented('action', `${sentence}.`, canvas))
+  if (plan.againInMs !== undefined && plan.againInMs < 1000) lines.push('  The step after it follows immediately.')
   return lines.join('\n')
 }
 

@@ -19,10 +19,10 @@ export function outletRemarks(outlet: Outlet): string {
   const remarks = [
     outlet.protected ? 'protected' : '',
     outlet.overLimit ? `over its limit of ${outlet.maxWatts} W` : '',
-    outlet.offByUs ? 'off by us, will be turned on' : '',
+    outlet.offByUs ? 'turned off by the watchdog, will be turned on again' : '',
     outlet.deviceTimer === undefined ? '' : `its own timer turns it on ${until(outlet.deviceTimer.inMs)}`,
-    outlet.offOnPurpose === undefined ? '' : `off on order of ${outlet.offOnPurpose.by}`,
-    outlet.offByPersonSince === undefined ? '' : `off by a person for ${span(outlet.offByPersonSince.agoMs)}`,
+    outlet.offOnPurpose === undefined ? '' : `off at the request of ${outlet.offOnPurpose.by}`,
+    outlet.offByPersonSince === undefined ? '' : `turned off by hand ${span(outlet.offByPersonSince.agoMs)} ago`,
   ]
   return remarks.filter((remark) => remark !== '').join('; ')
 }
@@ -63,13 +63,13 @@ export function deviceLines(devices: readonly Device[], { paint, columns }: Canv
   return devices.map((device) => {
     const answers =
       device.reachable === null
-        ? paint('yellow', 'not asked yet')
+        ? paint('yellow', 'not checked yet')
         : device.reachable
-          ? paint('green', 'answers')
-          : paint('red', `does not answer${device.lastError === undefined ? '' : `: ${device.lastError.sentence}`}`)
+          ? paint('green', 'responding')
+          : paint('red', `not responding${device.lastError === undefined ? '' : `: ${device.lastError.sentence}`}`)
     const identity =
       device.identityOk === false
-        ? paint('red', `another device than the pinned one; \`devices accept ${device.name}\` if it was replaced`)
+        ? paint('red', `not the pinned device; run \`devices accept ${device.name}\` if it was replaced`)
         : device.pinned === undefined
           ? 'not pinned yet'
           : `${device.pinned.model} ${device.pinned.deviceId.slice(0, 8)}, pinned`
@@ -77,7 +77,7 @@ export function deviceLines(devices: readonly Device[], { paint, columns }: Canv
   })
 }
 
-const NOUN = { cycle: 'Power cycle', off: 'Turning off', on: 'Turning on' } as const
+const NOUN = { cycle: 'Power cycle of', off: 'Turning off', on: 'Turning on' } as const
 const STAGES = {
   cycle: ['checking', 'all-off', 'holding', 'all-on'],
   off: ['checking', 'all-off'],
@@ -85,9 +85,9 @@ const STAGES = {
 } as const
 const STAGE_NAMES = { checking: 'checking', 'all-off': 'turning off', holding: 'off', 'all-on': 'turning on' } as const
 
-/** A plan with its stages, what it waits for, and each of its outlets. */
+/** A power operation with its stages, what it waits for, and each of its outlets. */
 export function operationLines(operation: Operation, { paint, columns }: Canvas): string[] {
-  const head = `${NOUN[operation.kind]} of ${operation.target.replace(/^outlet:/, '')} by ${operation.purpose} (${operation.id}): ${operation.reason}`
+  const head = `${NOUN[operation.kind]} ${operation.target.replace(/^outlet:/, '')} by ${operation.purpose} (${operation.id}): ${operation.reason}`
   const lines = [paint('bold', tame(head)), `  ${stages(operation, paint)}`]
   if (operation.aborted !== undefined) lines.push(paint('yellow', `  ended early: ${operation.aborted.sentence}`))
   for (const leg of operation.legs) {
@@ -118,7 +118,7 @@ function stages(operation: Operation, paint: Paint): string {
 }
 
 function detail(operation: Operation, paint: Paint): string {
-  if (operation.barrier === 'stuck') return paint('red', ', which fails and is tried again')
+  if (operation.barrier === 'stuck') return paint('red', ' failed, retrying')
   const overdue = operation.mustBeOnBy !== undefined && operation.mustBeOnBy.inMs < -1000
   if (overdue) return paint('red', `, ${until(operation.mustBeOnBy?.inMs ?? 0)}`)
   if (operation.barrier !== 'holding' || operation.holdEnds === undefined || operation.kind === 'off') return ''
@@ -127,11 +127,11 @@ function detail(operation: Operation, paint: Paint): string {
 
 /** What is being waited for, in a few words, for a line that is drawn again and again. */
 export function operationBrief(operation: Operation): string {
-  if (operation.barrier === 'checking') return 'looking once more before anything is switched'
+  if (operation.barrier === 'checking') return 'checking once more before anything is switched'
   if (operation.barrier === 'all-off') return 'turning off'
   if (operation.barrier === 'holding')
     return operation.holdEnds === undefined ? 'off' : `off, on ${until(operation.holdEnds.inMs)}`
-  if (operation.barrier === 'stuck') return 'turning on fails and is tried again'
+  if (operation.barrier === 'stuck') return 'turning on failed, retrying'
   return 'turning on'
 }
 
@@ -149,5 +149,5 @@ function requestWords({ goal, purpose, by, ends, reason }: PowerRequest): string
   // Renewed all the while: its end says nothing.
   if (purpose === 'ups') return `${goal === 'hands-off' ? '' : `${goal} `}by the plan for power failures${because}`
   const what = goal === 'hands-off' ? (purpose === 'operator' ? 'paused' : purpose) : goal
-  return `${what} by ${by} ${ends === undefined ? 'until it is ended' : `for another ${span(ends.inMs)}`}${because}`
+  return `${what} by ${by} ${ends === undefined ? 'until further notice' : `for another ${span(ends.inMs)}`}${because}`
 }

@@ -5,17 +5,17 @@ import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { tame } from '../text/paint.ts'
 
-/** One cluster: each endpoint with what it told, each feature with what it lacks, and what to run. */
+/** One cluster: each endpoint with what it reported, each feature with what it lacks, and what to run. */
 export function renderProxmoxCheck(check: ClusterCheck, canvas: Canvas): string {
   const { paint, columns } = canvas
-  const word = check.ok ? paint('green', 'all is well') : paint('red', 'something is missing')
+  const word = check.ok ? paint('green', 'ok') : paint('red', 'something is missing')
   const lines = [`${paint('bold', `Cluster ${tame(check.cluster)}`)}: ${word}`]
   for (const endpoint of check.endpoints) lines.push(...endpointLines(endpoint, canvas))
-  if (check.endpoints.length === 0) lines.push('  No endpoint is configured: it cannot be asked.')
+  if (check.endpoints.length === 0) lines.push('  No endpoint is configured, so it cannot be checked.')
   if (check.features.length > 0) lines.push('', '  What its token may do:')
   for (const feature of check.features) lines.push(...featureLines(feature, canvas))
   if (check.mend.length > 0) {
-    lines.push('', wrap('  To mend it, run what this prints as root on a node of the cluster:', columns, '  '))
+    lines.push('', wrap('  To fix it, run the output of this command as root on a node of the cluster:', columns, '  '))
     for (const command of check.mend) lines.push(`    ${tame(command)}`)
   }
   return lines.join('\n')

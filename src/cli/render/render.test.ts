@@ -40,6 +40,8 @@ function daemonWith(state: State): FakeDaemon {
     sentence: 'Outlet strip/1 is off and is turned on when the hold ends.',
     at: ahead(7 * MINUTE),
   }
+  daemon.nextSteps.pve3 = { sentence: 'It is not power-cycled while this holds: cycle-limit, storm.' }
+  daemon.nextSteps.pve4 = { sentence: 'It is not power-cycled while this holds: wedged.' }
   return daemon
 }
 
@@ -80,7 +82,7 @@ function trouble(): State {
         ...hostNow('pve3', 'down', 400),
         refusals: [
           { code: 'cycle-limit', sentence: 'Five power cycles did not bring it back.' },
-          { code: 'storm', sentence: 'Two of four hosts of home are silent.' },
+          { code: 'storm', sentence: 'Two of four hosts of home are not responding.' },
         ],
       },
       pve4: hostNow('pve4', 'wedged', 0),
@@ -166,6 +168,17 @@ describe('what a person reads', () => {
     expect(explained({ pve1: record })).not.toContain('not proved')
   })
 
+  it('explain lists the guards of a healthy host only on request', () => {
+    const report = hostReportOf(daemonWith(calm()), 'pve1')!
+    expect(renderExplanation(report, bare)).not.toContain('Guards')
+    expect(renderExplanation(report, bare, true)).toMatch(/power cycle\n {2}host-alive: .*do not hold\n {2}storm: /s)
+  })
+
+  it('status names a host that is down even if an older watchdog lists no troubles', () => {
+    const old = { ...statusOf(daemonWith(cycling()), []), troubles: undefined }
+    expect(renderStatus(old, bare)).toMatch(/^pve2 is down\.\n/)
+  })
+
   it('outlets', async () => {
     const state = trouble()
     const text = (canvas: Canvas) =>
@@ -177,7 +190,7 @@ describe('what a person reads', () => {
     await expect(atEveryWidth(text)).toMatchFileSnapshot(golden('outlets'))
   })
 
-  it('says in its status that nobody is told, and nothing of alerts where there is no alert path', () => {
+  it('says in its status that nobody is notified, and nothing of alerts where there is no alert path', () => {
     expect(statusText(calm(), {})).toContain('Alerts: none; nobody is notified, since no channel is configured.')
     const daemon = daemonWith(calm())
     daemon.alerting = undefined

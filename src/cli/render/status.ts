@@ -35,11 +35,13 @@ export function renderStatus(status: Status, canvas: Canvas): string {
 
 /** How the site is: what is wrong with it, the worst first, or that nothing is. */
 function site(status: Status, { paint, columns }: Canvas): string[] {
-  const { troubles = [], hosts, round, selfIsolated } = status
+  const { hosts, round, selfIsolated, troubles = hostsNotUp(hosts) } = status
   const isolated =
     selfIsolated === undefined
       ? []
-      : [`No reference has answered for ${span(selfIsolated.agoMs)}: the trouble may be ours. No cycle begins.`]
+      : [
+          `No reference has responded for ${span(selfIsolated.agoMs)}: the watchdog itself may be cut off. Automatic power cycles are on hold.`,
+        ]
   const critical = troubles.filter(({ severity }) => severity === 'critical').map(({ sentence }) => sentence)
   const warnings = troubles.filter(({ severity }) => severity === 'warning').map(({ sentence }) => sentence)
   const all = [
@@ -52,16 +54,27 @@ function site(status: Status, { paint, columns }: Canvas): string[] {
   return all.length > MAX_TROUBLES ? [...shown, `and ${all.length - MAX_TROUBLES} more`] : shown
 }
 
+/** An older watchdog sends no `troubles`, which does not mean that there are none. */
+function hostsNotUp(hosts: readonly Host[]): NonNullable<Status['troubles']> {
+  return hosts
+    .filter(({ verdict }) => verdict !== 'up')
+    .map(({ name, verdict }) =>
+      verdict === 'unknown'
+        ? { severity: 'warning', sentence: `The state of ${name} is unknown.` }
+        : { severity: 'critical', sentence: `${name} is ${verdict}.` },
+    )
+}
+
 function healthySentence(hosts: readonly Host[], hasLooked: boolean): string {
   if (hosts.length === 0) return 'No host is watched.'
-  if (!hasLooked) return 'Nothing is known yet: the first round is under way.'
+  if (!hasLooked) return 'Nothing is known yet: the first round is in progress.'
   return hosts.length === 1 ? `${hosts[0]?.name} is up.` : `All ${hosts.length} hosts are up.`
 }
 
 /** How the watchdog is, and whether anybody hears of it. */
 function watchdog(status: Status, { paint, columns }: Canvas): string[] {
   const { round, health, version, started, mode } = status
-  const turn = round.started === undefined ? 'no round yet' : `round ${span(round.started.agoMs)} ago`
+  const turn = round.started === undefined ? 'no round yet' : `last round ${span(round.started.agoMs)} ago`
   const state = health.live
     ? health.ready
       ? paint('green', 'healthy')
@@ -70,9 +83,10 @@ function watchdog(status: Status, { paint, columns }: Canvas): string[] {
   const troubles = [
     ...health.reasons,
     ...status.storms.map(
-      ({ cluster, since }) => `Storm in ${cluster} for ${span(since.agoMs)}: too many hosts do not respond at once.`,
+      ({ cluster, since }) =>
+        `Storm in ${cluster} for ${span(since.agoMs)}: too many hosts stopped responding at the same time.`,
     ),
-    ...status.brokenProbes.map((probe) => `The probe ${probe} cannot work.`),
+    ...status.brokenProbes.map((probe) => `The ${probe} probe is broken.`),
   ]
   return [
     wrap(`Watchdog ${state}, mode ${mode}, ${turn}, up ${span(started.agoMs)} (${version})`, columns, '  '),
@@ -86,7 +100,7 @@ function dryRun({ mode, dryRunForced, configuration }: Status): string[] {
   if (mode === 'act') return []
   const where = configuration === 'environment' ? 'a configuration file' : configuration
   const why = dryRunForced === undefined ? `Set mode: act in ${where} to act.` : `${dryRunForced} \`resume\` ends this.`
-  return [`DRY RUN: no host is power-cycled, it is only reported. ${why}`]
+  return [`DRY RUN: power cycles are only reported, not carried out. ${why}`]
 }
 
 const COLUMNS = [
@@ -102,7 +116,7 @@ const COLUMNS = [
 ] as const
 
 function hosts(status: Status, canvas: Canvas): string[] {
-  if (status.hosts.length === 0) return ['No host is watched.']
+  if (status.hosts.length === 0) return []
   const severalClusters = new Set(status.hosts.map(({ cluster }) => cluster)).size > 1
   const remarksOf = new Map(status.hosts.map((host) => [host, remarks(host, canvas)]))
   const ordered = status.hosts.toSorted((a, b) => rankOf(a, remarksOf) - rankOf(b, remarksOf))
@@ -112,8 +126,8 @@ function hosts(status: Status, canvas: Canvas): string[] {
     host.address,
     { text: host.verdict, style: VERDICT_STYLE[host.verdict] },
     host.since === undefined ? '' : span(host.since.agoMs),
-    { text: String(host.failures), style: host.failures > 0 ? 'yellow' : undefined },
-    host.watchedOnly ? '' : { text: `${host.outage?.cycles ?? 0}/${host.maxCycles}`, style: cyclesStyle(host) },
+    host.failures === 0 ? '' : { text: String(host.failures), style: 'yellow' },
+    cycles(host),
     host.outlets.map((outlet) => `${outletName(outlet)} ${outlet.state}`).join(', '),
     power(host),
   ])
@@ -129,8 +143,11 @@ function rankOf(host: Host, remarksOf: ReadonlyMap<Host, readonly string[]>): nu
   return host.verdict === 'up' && isOdd ? 3 : ORDER[host.verdict]
 }
 
-function cyclesStyle(host: Host): Style | undefined {
-  return host.lockout === undefined ? ((host.outage?.cycles ?? 0) > 0 ? 'yellow' : undefined) : 'red'
+function cycles({ watchedOnly, outage, lockout, maxCycles }: Host): Cell {
+  if (watchedOnly || (outage === undefined && lockout === undefined)) return ''
+  const done = outage?.cycles ?? 0
+  const style: Style | undefined = done > 0 ? 'yellow' : undefined
+  return { text: `${done}/${maxCycles}`, style: lockout === undefined ? style : 'red' }
 }
 
 function power(host: Host): Cell {
@@ -140,7 +157,7 @@ function power(host: Host): Cell {
   return { text: watts(total), style: metered.some(({ overLimit }) => overLimit) ? 'red' : undefined }
 }
 
-/** Only what is worth attention: a host that is well has its one line. */
+/** Only what is worth attention: a healthy host has its one line. */
 function remarks(host: Host, { paint, columns }: Canvas): string[] {
   const healthy = host.verdict === 'up'
   const doubts = host.mapping.doubts ?? []
@@ -150,7 +167,7 @@ function remarks(host: Host, { paint, columns }: Canvas): string[] {
     sentence !== host.lockout?.sentence && !doubts.some((doubt) => doubt.code === code)
   const holds = host.holds.filter(isNews)
   const lines = [
-    ...(host.lockout === undefined ? [] : [`lockout: ${host.lockout.sentence}`]),
+    ...(host.lockout === undefined ? [] : [`locked out: ${host.lockout.sentence}`]),
     ...(host.mapping.suspect === undefined ? [] : [`mapping suspect: ${host.mapping.suspect.sentence}`]),
     ...(nameless?.detail === undefined ? [] : [`address: ${nameless.detail}`]),
     ...doubts.map(({ code, sentence }) => `${code}: ${sentence}`),
@@ -174,7 +191,7 @@ function references(status: Status, paint: Paint): string[] {
   const odd = status.references.filter(({ answers }) => answers !== true)
   const width = Math.max(0, ...odd.map(({ name }) => name.length))
   return odd.map(({ name, address, answers, probes }) => {
-    const state = answers === null ? paint('yellow', 'not asked yet') : paint('red', 'no reply')
+    const state = answers === null ? paint('yellow', 'not checked yet') : paint('red', 'no reply')
     const details = probes.map((each) => (each.detail === undefined ? each.name : `${each.name} ${each.detail}`))
     return `${name.padEnd(width)}  ${state}  ${address}  ${details.join(', ')}`
   })
@@ -245,9 +262,13 @@ function firing(brief: AlertingBrief): string {
 function deliveryTroubles({ channels, failing, away = [], queued, dead, drill }: AlertingBrief): string[] {
   return [
     ...(channels === 0 ? ['nobody is notified, since no channel is configured'] : []),
-    ...failing.map(({ channel, since }) => `channel ${channel} has failed for ${span(since.agoMs)}`),
-    ...away.map(({ channel, server, since }) => `${server} of ${channel} has been away for ${span(since.agoMs)}`),
-    ...(queued === 0 || failing.length === 0 ? [] : [`${count(queued, 'message')} ${queued === 1 ? 'waits' : 'wait'}`]),
+    ...failing.map(({ channel, since }) => `channel ${channel} has been failing for ${span(since.agoMs)}`),
+    ...away.map(
+      ({ channel, server, since }) => `${server} of ${channel} has been unreachable for ${span(since.agoMs)}`,
+    ),
+    ...(queued === 0 || failing.length === 0
+      ? []
+      : [`${count(queued, 'message')} ${queued === 1 ? 'is waiting' : 'are waiting'}`]),
     ...(dead === 0 ? [] : [`${count(dead, 'message')} never arrived (\`alerts dead\`)`]),
     ...(drill?.ok === false ? [`the last drill, ${span(drill.started.agoMs)} ago, FAILED`] : []),
   ]

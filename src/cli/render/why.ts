@@ -12,9 +12,9 @@ import { table } from '../text/table.ts'
 const MAX_EARLIER = 5
 
 const SOURCES: Readonly<Record<RebootVerdictReport['lines'][number]['source'], string>> = {
-  previous: 'the boot that ended',
+  previous: 'the previous boot',
   current: 'the next boot',
-  copy: 'our copy',
+  copy: 'the watchdog’s copy',
   netconsole: 'netconsole',
   peers: 'its peers',
   watchdog: 'the watchdog',
@@ -35,7 +35,7 @@ export function renderWhy({ cluster, node, host, reboots }: Reboots, boot: numbe
 
 /** The same of files, of which nobody knows when that was. */
 export function renderVerdict(node: string, verdict: RebootVerdictReport, canvas: Canvas): string {
-  const parts = [`${canvas.paint('bold', tame(node))}, by the files given`, ...verdictSections(verdict, canvas)]
+  const parts = [`${canvas.paint('bold', tame(node))}, from the given files`, ...verdictSections(verdict, canvas)]
   return wrapLines(parts.join('\n\n'), canvas.columns)
 }
 
@@ -84,7 +84,7 @@ function earlierSection(reboots: readonly Reboot[], canvas: Canvas): string[] {
   if (reboots.length === 0) return []
   const columns = [
     { title: 'BOOT', right: true },
-    { title: 'BEGAN' },
+    { title: 'STARTED' },
     { title: 'CAUSE' },
     { title: 'CONFIDENCE', spare: 1 },
   ]

@@ -10,7 +10,7 @@ export type Column = {
   readonly right?: boolean
   /** Sentences: they are broken where they stand, or stand below their row. */
   readonly prose?: boolean
-  /** Left out where there is no room, the highest first. What is coloured as trouble is then told below its row. */
+  /** Left out where there is no room, the highest first. What is coloured as trouble is then shown below its row. */
   readonly spare?: number
 }
 

@@ -30,7 +30,7 @@ function samples(text: string, name: string): Record<string, number> {
 const of = (text: string, name: string) => samples(text, `proxmox_watchdog_cluster_${name}`)
 
 describe('metrics of a healthy cluster', () => {
-  it('tell the margin', async () => {
+  it('show the margin', async () => {
     const text = await scrape(healthyViews())
     const single = (name: string) => of(text, name)['']
     expect(single('quorate')).toBe(1)
@@ -43,7 +43,7 @@ describe('metrics of a healthy cluster', () => {
     expect(of(text, 'losing_costs_quorum')).toEqual({ 'node="pve1"': 0, 'node="pve2"': 0, 'node="pve3"': 0 })
   })
 
-  it('tell of guests, storages, backups, replication and the nodes', async () => {
+  it('show guests, storages, backups, replication and the nodes', async () => {
     const text = await scrape(healthyViews())
     expect(of(text, 'guest_running')['guest="qemu/101",name="db1",node="pve2"']).toBe(1)
     expect(of(text, 'ha_service_state')['service="vm:100",node="pve1",state="error"']).toBe(1)
@@ -93,7 +93,7 @@ describe('metrics of a healthy cluster', () => {
     served.daemon.current = before
   })
 
-  it('tell what the calls cost', async () => {
+  it('show what the calls cost', async () => {
     const stat = { endpoint: 'https://10.99.0.1:8006', section: 'status', calls: 9, bytes: 1, lastDurationMs: 52 }
     const text = await scrape(healthyViews(), [{ ...stat, errors: { timeout: 2 } }])
     const labels = 'endpoint="https://10.99.0.1:8006",section="status"'

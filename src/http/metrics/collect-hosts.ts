@@ -39,8 +39,6 @@ function collectHost(host: HostPolicy, state: State, put: Put): void {
   }
 }
 
-/** Somebody knows why this host is silent, so that its silence is no news. */
-
 export function collectProbes(state: State, stats: readonly ProbeStat[], put: Put): void {
   const clusters = new Map(state.policy.hosts.map((host) => [host.name, host.cluster]))
   for (const stat of stats) {

@@ -30,7 +30,7 @@ describe('metrics of UPSes', () => {
     expect(samples(calm())).toEqual({})
   })
 
-  it('tell what a UPS runs on, and what its battery is for', () => {
+  it('show what a UPS runs on, and what its battery is for', () => {
     expect(samples(onBattery(calm()))).toMatchObject({
       'ups_heard{ups="rack"}': 1,
       'ups_heard_age_seconds{ups="rack"}': 1,
@@ -45,7 +45,7 @@ describe('metrics of UPSes', () => {
     })
   })
 
-  it('tell where the plan stands', () => {
+  it('show where the plan stands', () => {
     const found = samples(onBattery(calm()))
     expect(found).toMatchObject({
       'power_failure{phase="on-battery"}': 1,
@@ -84,7 +84,7 @@ describe('metrics of UPSes', () => {
   })
 })
 
-describe('what UPSes tell, as nut_exporter names it', () => {
+describe('what UPSes report, as nut_exporter names it', () => {
   const variables: Record<string, string> = {
     'battery.charge': '70',
     'battery.charge.low': '20',
@@ -125,7 +125,7 @@ describe('what UPSes tell, as nut_exporter names it', () => {
     expect(new Set(names).size).toBe(names.length)
   })
 
-  it('is silent of a UPS that is not heard, and where there is none', () => {
+  it('leaves out a UPS that is not responding, and is empty without one', () => {
     expect(nutText(unresponsive(onBattery(calm())), NOON, control)).toBe('')
     expect(nutText(calm(), NOON, control)).toBe('')
     expect(nutText(onBattery(calm()), NOON, undefined)).toBe('')

@@ -91,8 +91,8 @@ const PRIVATE: readonly string[] = ['serial', 'macaddr']
 const NO_NUMBER = /\.(?:serial|id|macaddr|firmware|date|part|productid|vendorid)(?:\.|$)/
 
 /**
- * What each UPS tells under the names and labels of nut_exporter (DRuggeri), so that its dashboards work: each variable
- * of NUT that is a number, `ups_status` by flag, and `device_info`. A UPS that is not heard is left out.
+ * What each UPS reports under the names and labels of nut_exporter (DRuggeri), so that its dashboards work: each variable
+ * of NUT that is a number, `ups_status` by flag, and `device_info`. A UPS that is not responding is left out.
  */
 export function nutText(state: State, now: At, control: UpsControl | undefined): string {
   if (control === undefined) return ''

@@ -23,7 +23,7 @@ export function collectWatchdog(daemon: Daemon, put: Put): void {
   put('process_resident_memory_bytes', {}, process.memoryUsage.rss())
 }
 
-/** Counts what is told from now on: the only numbers that the metrics keep themselves. */
+/** Counts events from now on: the only numbers that the metrics keep themselves. */
 export class EventCounters {
   readonly #events = new Map<string, number>()
   readonly #cycles = new Map<string, number>()

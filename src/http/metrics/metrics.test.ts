@@ -135,7 +135,7 @@ describe('metrics', () => {
     expect(text).toContain('proxmox_watchdog_mode_info{mode="act"} 1')
   })
 
-  it('count what is told, from 0', async () => {
+  it('count events, from 0', async () => {
     served.daemon.current = calm()
     expect(lines(await scrape(), 'host_power_cycles_total')[0]).toBe(
       'host_power_cycles_total{host="pve1",cluster="home"} 0',
@@ -158,7 +158,7 @@ describe('metrics', () => {
     expect(await scrape()).not.toContain('host="pve1"')
   })
 
-  it('tell a forced dry-run, whatever is configured', async () => {
+  it('show a forced dry-run, whatever is configured', async () => {
     served.daemon.current = calm({
       meta: { meta: { key: 'meta', epoch: 1, nextId: 1, forcedDryRun: 'The state was lost.' } },
     })
@@ -193,7 +193,7 @@ describe('metrics', () => {
     ])
   })
 
-  it('say how alerts are told', async () => {
+  it('say how alerts are delivered', async () => {
     alerting()
     const text = await scrape()
     expect(lines(text, 'alerts_firing')).toEqual([

@@ -29,7 +29,7 @@ export function createMetrics(daemon: Daemon): Metrics {
   }
 }
 
-/** Everything is read anew from one state, so a host that is gone leaves no series behind. */
+/** Everything is read afresh from one state, so a host that is gone leaves no series behind. */
 function textOf(daemon: Daemon, counters: EventCounters): string {
   const families = new Families()
   const { put } = families

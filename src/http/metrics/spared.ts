@@ -1,4 +1,4 @@
-/** A quicker one is made anew for everybody. */
+/** A quicker one is made afresh for everybody. */
 const NOTICEABLE_MS = 20
 /** So many times as long as it took to make, a text is given again. */
 const TIMES = 4

@@ -24,15 +24,15 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_quorum_margin: {
     type: 'gauge',
-    help: 'So many more nodes may fail, whichever they are, before quorum is lost. 0: the next one takes it.',
+    help: 'How many more nodes may fail, whichever they are, without losing quorum.',
     labels: cluster,
   },
-  proxmox_watchdog_cluster_votes_present: { type: 'gauge', help: 'Votes that are there.', labels: cluster },
+  proxmox_watchdog_cluster_votes_present: { type: 'gauge', help: 'Votes present.', labels: cluster },
   proxmox_watchdog_cluster_votes_needed: { type: 'gauge', help: 'Votes that quorum needs.', labels: cluster },
   proxmox_watchdog_cluster_votes_expected: { type: 'gauge', help: 'Votes that are configured.', labels: cluster },
   proxmox_watchdog_cluster_qdevice_up: {
     type: 'gauge',
-    help: 'Whether the QDevice is connected, on every node that tells; missing where there is none.',
+    help: 'Whether the QDevice is connected, on every node that reports it; missing where there is none.',
     labels: cluster,
   },
   proxmox_watchdog_cluster_views_agree: {
@@ -52,12 +52,12 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_losing_costs_quorum: {
     type: 'gauge',
-    help: 'Whether losing this node would cost quorum; missing for a node that is away.',
+    help: 'Whether losing this node would cost quorum; missing for an offline node.',
     labels: node,
   },
   proxmox_watchdog_cluster_ha_armed: {
     type: 'gauge',
-    help: 'Whether HA is armed; missing before 9.2, which does not tell.',
+    help: 'Whether HA is armed; missing before 9.2, which does not report it.',
     labels: cluster,
   },
   proxmox_watchdog_cluster_ha_service_state: {
@@ -67,12 +67,12 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_guest_running: {
     type: 'gauge',
-    help: 'Whether the guest runs; missing where nobody knows, such as on a node that is away.',
+    help: 'Whether the guest runs; missing if unknown, such as on an offline node.',
     labels: ['cluster', 'guest', 'name', 'node'],
   },
   proxmox_watchdog_cluster_storage_active: {
     type: 'gauge',
-    help: 'Whether the storage can be used on the node; missing where nobody knows.',
+    help: 'Whether the storage can be used on the node; missing if unknown.',
     labels: storage,
   },
   proxmox_watchdog_cluster_storage_used_ratio: {
@@ -82,7 +82,7 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_backup_age_seconds: {
     type: 'gauge',
-    help: 'How long ago the last backup of the guest came well, as far as the task lists tell; missing where they do not, and where its jobs are disabled.',
+    help: 'How long ago the last backup of the guest succeeded; missing if the task lists show none, and where its jobs are disabled.',
     labels: guest,
   },
   proxmox_watchdog_cluster_guest_backed_up: {
@@ -102,7 +102,7 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_replication_age_seconds: {
     type: 'gauge',
-    help: 'How long ago the replication job last came well; missing before the first time, and while it is disabled.',
+    help: 'How long ago the replication job last succeeded; missing before the first time, and while it is disabled.',
     labels: job,
   },
   proxmox_watchdog_cluster_updates_pending: {
@@ -122,7 +122,7 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the certificate of the node ends.',
+    help: 'When the certificate of the node expires.',
     labels: [...node, 'file'],
   },
   proxmox_watchdog_cluster_api_calls_total: {
@@ -147,15 +147,15 @@ const host = ['host', 'cluster'] as const
 
 /** What is known of UPSes and of the plan for power failures. Missing where no UPS is configured. */
 const UPS_METRICS = {
-  proxmox_watchdog_ups_heard: { type: 'gauge', help: 'Whether the UPS was heard lately.', labels: ups },
+  proxmox_watchdog_ups_heard: { type: 'gauge', help: 'Whether the UPS responded recently.', labels: ups },
   proxmox_watchdog_ups_heard_age_seconds: {
     type: 'gauge',
-    help: 'How long ago the UPS was last heard; missing where this process never heard it.',
+    help: 'How long ago the UPS last responded; missing if it has not since the start.',
     labels: ups,
   },
   proxmox_watchdog_ups_on_battery: {
     type: 'gauge',
-    help: 'Whether the UPS is on battery; missing where nobody knows. Last heard on battery and silent counts as on battery.',
+    help: 'Whether the UPS is on battery; missing if unknown. A UPS that stops responding on battery still counts as on battery.',
     labels: ups,
   },
   proxmox_watchdog_ups_on_battery_seconds: {
@@ -170,47 +170,47 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_ups_forced_shutdown: {
     type: 'gauge',
-    help: 'Whether the UPS has ordered a forced shutdown while we watched, until it was carried out.',
+    help: 'Whether the UPS has ordered a forced shutdown while the watchdog was running, until it was carried out.',
     labels: ups,
   },
   proxmox_watchdog_ups_test_failed: {
     type: 'gauge',
-    help: 'Whether the last self-test of the UPS did not end well; missing while it is not heard.',
+    help: 'Whether the last self-test of the UPS failed; missing while it is not responding.',
     labels: ups,
   },
   proxmox_watchdog_ups_login_refused: {
     type: 'gauge',
-    help: 'Whether upsd refuses our LOGIN, so that the primary does not wait for our hosts.',
+    help: 'Whether upsd refuses the LOGIN of the watchdog, so that the primary does not wait for its hosts.',
     labels: ups,
   },
   proxmox_watchdog_ups_budget_need_seconds: {
     type: 'gauge',
-    help: 'What it takes to bring down all that hangs on the UPS, by the measured times; missing where the plan shuts nothing down there.',
+    help: 'Time needed to shut down everything on the UPS, by the measured times; missing where the plan shuts nothing down there.',
     labels: ups,
   },
   proxmox_watchdog_ups_budget_margin_seconds: {
     type: 'gauge',
-    help: 'Runtime of the battery beyond that and what the plan keeps in hand; below 0 it is too small.',
+    help: 'Runtime of the battery beyond the shutdown time and the safety margin; below 0 it is too small.',
     labels: ups,
   },
   proxmox_watchdog_power_failure: {
     type: 'gauge',
-    help: 'Whether a power failure is in this phase of its plan: on-battery or returning.',
+    help: 'Whether a power failure is at this stage: on-battery or returning.',
     labels: ['phase'],
   },
   proxmox_watchdog_power_failure_seconds: {
     type: 'gauge',
-    help: 'How long the power failure has lasted that is not over; 0 where there is none.',
+    help: 'How long the current power failure has lasted; 0 where there is none.',
     labels: [],
   },
   proxmox_watchdog_power_failure_stage_begun: {
     type: 'gauge',
-    help: 'Whether the stage of the plan has begun in the power failure that is not over.',
+    help: 'Whether the stage of the plan has started in the current power failure.',
     labels: ['stage'],
   },
   proxmox_watchdog_power_failure_host_step: {
     type: 'gauge',
-    help: 'Where the host stands in the power failure that is not over: 1 for that step, 0 for the others.',
+    help: 'Where the host stands in the current power failure: 1 for that step, 0 for the others.',
     labels: [...host, 'step'],
   },
   proxmox_watchdog_power_failure_host_not_back: {
@@ -220,7 +220,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_power_failure_return_stuck: {
     type: 'gauge',
-    help: 'Whether the cluster is not back whole long after mains is.',
+    help: 'Whether the cluster has still not fully recovered long after mains returned.',
     labels: [],
   },
   proxmox_watchdog_power_plan_obstacles: {
@@ -283,7 +283,7 @@ export const METRICS = {
   },
   proxmox_watchdog_host_would_power_cycles_total: {
     type: 'counter',
-    help: 'Power cycles that mode dry-run told instead of doing.',
+    help: 'Power cycles that mode dry-run reported instead of carrying out.',
     labels: host,
   },
   proxmox_watchdog_host_lockout: {
@@ -308,18 +308,18 @@ export const METRICS = {
   },
   proxmox_watchdog_probe_success: {
     type: 'gauge',
-    help: 'Whether the last answer of the channel was life.',
+    help: 'Whether the probe got a reply the last time.',
     labels: probe,
   },
   proxmox_watchdog_probe_duration_seconds: {
     type: 'gauge',
-    help: 'How long the last answer of the channel took.',
+    help: 'How long the probe took the last time.',
     labels: probe,
   },
-  proxmox_watchdog_probe_attempts_total: { type: 'counter', help: 'Times that the channel was asked.', labels: probe },
+  proxmox_watchdog_probe_attempts_total: { type: 'counter', help: 'Times that the probe ran.', labels: probe },
   proxmox_watchdog_probe_failures_total: {
     type: 'counter',
-    help: 'Times that the channel was asked and stayed silent.',
+    help: 'Times that the probe got no reply.',
     labels: probe,
   },
   proxmox_watchdog_probe_broken_total: {
@@ -334,12 +334,12 @@ export const METRICS = {
   },
   proxmox_watchdog_self_isolated: {
     type: 'gauge',
-    help: 'Whether no reference target answers: the trouble may be that of the watchdog.',
+    help: 'Whether no reference target answers: the watchdog itself may be cut off.',
     labels: none,
   },
   proxmox_watchdog_storm: {
     type: 'gauge',
-    help: 'Whether too many hosts of the cluster are silent at once.',
+    help: 'Whether too many hosts of the cluster are not responding at the same time.',
     labels: ['cluster'],
   },
   proxmox_watchdog_outlet_on: {
@@ -365,7 +365,7 @@ export const METRICS = {
   },
   proxmox_watchdog_power_device_consecutive_failures: {
     type: 'gauge',
-    help: 'Failed looks at the power device in a row.',
+    help: 'Failed checks of the power device in a row.',
     labels: device,
   },
   proxmox_watchdog_power_device_error: {
@@ -381,13 +381,13 @@ export const METRICS = {
   proxmox_watchdog_power_operations: {
     formerly: 'proxmox_watchdog_plans',
     type: 'gauge',
-    help: 'Plans to switch a target that are under way, by the barrier that they stand at.',
+    help: 'Power operations in progress, by kind and barrier.',
     labels: ['kind', 'barrier'],
   },
   proxmox_watchdog_power_operation_outlets: {
     formerly: 'proxmox_watchdog_plan_outlets',
     type: 'gauge',
-    help: 'Outlets in plans that are under way, by their step.',
+    help: 'Outlets in running power operations, by their step.',
     labels: ['step'],
   },
   proxmox_watchdog_power_operation_on_overdue_seconds: {
@@ -398,7 +398,7 @@ export const METRICS = {
   },
   proxmox_watchdog_events_total: {
     type: 'counter',
-    help: 'Things told since the start, by code.',
+    help: 'Events since the start, by code.',
     labels: ['code', 'severity'],
   },
   proxmox_watchdog_loop_lag_seconds: { type: 'gauge', help: 'How late the last round started.', labels: none },
@@ -437,7 +437,7 @@ export const METRICS = {
   },
   proxmox_watchdog_channel_up: {
     type: 'gauge',
-    help: 'Whether the channel took the last message that it was given.',
+    help: 'Whether the channel accepted its last message.',
     labels: messenger,
   },
   proxmox_watchdog_channel_queue_length: {
@@ -452,12 +452,12 @@ export const METRICS = {
   },
   proxmox_watchdog_channel_dead_letters: {
     type: 'gauge',
-    help: 'Messages for the channel that were refused for good or have expired.',
+    help: 'Messages for the channel that were rejected permanently or have expired.',
     labels: messenger,
   },
   proxmox_watchdog_channel_last_delivered_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the channel last took a message; missing where it never did.',
+    help: 'When the channel last accepted a message; missing where it never did.',
     labels: messenger,
   },
   proxmox_watchdog_channel_deliveries_total: {
@@ -482,7 +482,7 @@ export const METRICS = {
   },
   proxmox_watchdog_drill_last_success_age_seconds: {
     type: 'gauge',
-    help: 'How long ago that was.',
+    help: 'Time since the last drill in which every leg worked.',
     labels: none,
   },
   proxmox_watchdog_drill_due_timestamp_seconds: {
@@ -502,7 +502,7 @@ export const METRICS = {
   },
   proxmox_watchdog_heartbeat_out_up: {
     type: 'gauge',
-    help: 'Whether the last heartbeat that was sent was taken; missing before the first.',
+    help: 'Whether the last heartbeat that was sent was accepted; missing before the first.',
     labels: ['heartbeat', 'type'],
   },
   proxmox_watchdog_heartbeat_out_last_timestamp_seconds: {
@@ -512,7 +512,7 @@ export const METRICS = {
   },
   proxmox_watchdog_heartbeat_in_state: {
     type: 'gauge',
-    help: 'How an expected sender is: 1 for the state that holds (waiting, well, ill, missing), 0 for the others.',
+    help: 'The state of an expected sender: 1 for the state that holds (waiting, well, ill, missing), 0 for the others.',
     labels: ['heartbeat', 'state'],
   },
   proxmox_watchdog_heartbeat_in_last_timestamp_seconds: {
@@ -527,17 +527,17 @@ export const METRICS = {
   },
   proxmox_watchdog_node_guests_not_started: {
     type: 'gauge',
-    help: 'Whether guests that are to start with the node have not run since it booted; missing where it never was so.',
+    help: 'Whether guests that are to start with the node have not run since it booted; missing if that never happened.',
     labels: node,
   },
   proxmox_watchdog_node_fence_countdown: {
     type: 'gauge',
-    help: 'Whether by its journal the node is about to be reset by its watchdog; missing where it never was so.',
+    help: 'Whether by its journal the node is about to be reset by its watchdog; missing if that never happened.',
     labels: node,
   },
   proxmox_watchdog_node_rebooted_unexpectedly: {
     type: 'gauge',
-    help: 'Whether the node has rebooted within the last hour and nobody wanted that; missing where it never did.',
+    help: 'Whether the node has rebooted unexpectedly within the last hour; missing where it never did.',
     labels: node,
   },
   ...CLUSTER_METRICS,

@@ -76,7 +76,7 @@ describe('/pve beside prometheus-pve-exporter', () => {
     }
   })
 
-  it('tells the numbers that were recorded', async () => {
+  it('shows the numbers that were recorded', async () => {
     const { series } = parsed(await scrape())
     expect(series.get('pve_up{id="cluster/lab"}')).toBe(1)
     expect(series.get('pve_up{id="qemu/100"}')).toBe(1)
@@ -96,7 +96,7 @@ describe('/pve beside prometheus-pve-exporter', () => {
     expect(series.get(`pve_replication_info{${job}}`)).toBe(1)
   })
 
-  it('leaves out a half where it is told to', async () => {
+  it('leaves out a half on request', async () => {
     const node = await scrape('?target=pve1&cluster=0&node=1')
     expect(node).toContain('pve_onboot_status{')
     expect(node).not.toContain('pve_up{')
@@ -129,12 +129,12 @@ describe('/pve beside prometheus-pve-exporter', () => {
 
   it('wants to know which of several clusters', async () => {
     served.daemon.watched = [cluster, new FakeCluster({ ...healthyViews(), cluster: 'other', ownName: 'attic' })]
-    expect(await scrape('', 400)).toContain('say which with ?target=')
+    expect(await scrape('', 400)).toContain('choose one with ?target=')
     expect(await scrape('?target=other')).toContain('pve_up{')
   })
 })
 
-describe('/pve when not all is well', () => {
+describe('/pve during failures', () => {
   it('says that a node is away and its guests do not run, and not what they used', async () => {
     cluster.known = nodeDownViews()
     const { series } = parsed(await scrape())

@@ -36,7 +36,7 @@ export function renderPve(scope: Scope, parts: Parts): string {
   return text.toString()
 }
 
-/** A node, guest or storage that is there and runs. What a node that is away was last said to run does not count. */
+/** A node, guest or storage that is there and runs. What an offline node was last said to run does not count. */
 function writeUp(status: ClusterStatus | undefined, rows: Rows | undefined, text: MetricText): void {
   text.family(
     'pve_up',
@@ -111,7 +111,7 @@ function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
   text.sample('pve_qdevice_info', labelText(labels), 1)
 }
 
-/** What only each node itself tells: settings of its guests, and replication from it. */
+/** What only each node itself reports: settings of its guests, and replication from it. */
 function writeNodes(nodes: readonly NodePart[], guestTypes: ReadonlyMap<number, string>, text: MetricText): void {
   text.family('pve_onboot_status', 'gauge', 'Whether a guest starts with its node.')
   for (const { node, guests = {} } of nodes) {
@@ -119,7 +119,7 @@ function writeNodes(nodes: readonly NodePart[], guestTypes: ReadonlyMap<number, 
       text.sample('pve_onboot_status', labelText({ id, node, type: id.split('/')[0] ?? '' }), onboot)
     }
   }
-  // A job is told by both of its ends.
+  // A job is reported by both of its ends.
   const jobs = new Map<string, Replication>()
   for (const { node, replication = [] } of nodes) {
     for (const job of replication) if (!jobs.has(job.id) || job.source === node) jobs.set(job.id, job)
@@ -129,7 +129,7 @@ function writeNodes(nodes: readonly NodePart[], guestTypes: ReadonlyMap<number, 
 
 const TIMES = [
   ['pve_replication_duration_seconds', 'durationS', 'How long the last replication took.'],
-  ['pve_replication_last_sync_timestamp_seconds', 'lastSyncS', 'When the job last came well; 0: never.'],
+  ['pve_replication_last_sync_timestamp_seconds', 'lastSyncS', 'When the job last succeeded; 0: never.'],
   ['pve_replication_last_try_timestamp_seconds', 'lastTryS', 'When the job last ran.'],
   ['pve_replication_next_sync_timestamp_seconds', 'nextSyncS', 'When the job runs next.'],
   ['pve_replication_failed_syncs', 'failures', 'Failed runs of the job in a row.'],

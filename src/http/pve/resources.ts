@@ -8,7 +8,7 @@ export type Rows = {
   readonly storages: readonly (StorageRow & { readonly labels: string; readonly alive: boolean })[]
 }
 
-/** `alive`: its node is there. Rows of a node that is away look as they did when it was last heard of. */
+/** `alive`: its node is there. Rows of an offline node look as they did when it was last heard of. */
 export function rowsOf({ guests, nodes, storages }: Resources): Rows {
   const away = new Set(nodes.filter(({ online }) => !online).map(({ node }) => node))
   const labelled = <T extends { readonly id: string; readonly node: string }>(row: T) => ({
@@ -23,7 +23,7 @@ export function rowsOf({ guests, nodes, storages }: Resources): Rows {
   }
 }
 
-/** What the rows of guests, nodes and storages tell of size, use, traffic and state. */
+/** What the rows of guests, nodes and storages say about size, use, traffic and state. */
 export function writeResources(rows: Rows, text: MetricText): void {
   writeSizes(rows, text)
   writeTraffic(rows, text)
@@ -34,7 +34,7 @@ export function writeResources(rows: Rows, text: MetricText): void {
 
 function writeSizes({ guests, nodes, storages }: Rows, text: MetricText): void {
   text.family('pve_disk_size_bytes', 'gauge', 'Size of a storage, of the root disk of a node, or of a guest.')
-  // What is not active tells no size.
+  // What is not active has no size.
   const sized = storages.filter(({ totalBytes, status }) => totalBytes > 0 || status === 'available')
   for (const row of guests) text.sample('pve_disk_size_bytes', row.labels, row.diskMaxBytes)
   for (const row of nodes) text.sample('pve_disk_size_bytes', row.labels, row.diskMaxBytes)
@@ -42,7 +42,7 @@ function writeSizes({ guests, nodes, storages }: Rows, text: MetricText): void {
   text.family(
     'pve_disk_usage_bytes',
     'gauge',
-    'Used part of it; 0 for a virtual machine, whose disk is its own affair.',
+    'Used part of it; 0 for a virtual machine, whose usage Proxmox does not see.',
   )
   for (const row of guests) if (row.alive) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
   for (const row of nodes) if (row.online) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
@@ -113,7 +113,7 @@ function writeInfo({ guests, storages }: Rows, text: MetricText): void {
   }
   text.family('pve_storage_info', 'gauge', 'A storage, as labels.')
   for (const { id, node, storage, pluginType, content } of storages) {
-    // Proxmox tells it in another order each time, which would be another series each time.
+    // Proxmox lists it in another order each time, which would be another series each time.
     const sorted = content.split(',').sort().join(',')
     text.sample('pve_storage_info', labelText({ content: sorted, id, node, plugintype: pluginType, storage }), 1)
   }
@@ -141,7 +141,7 @@ function stateLines(name: string, labels: string, states: readonly string[], is:
   if (known !== undefined) return known
   const start = `${name}${labels.slice(0, -1)}`
   const made = states.map((state) => `${start},state="${state}"} ${state === is ? 1 : 0}\n`).join('')
-  // Thousands of guests come and go before this is full; then it begins anew.
+  // Thousands of guests come and go before this is full; then it starts over.
   if (kept.size >= MAX_KEPT) kept.clear()
   kept.set(key, made)
   return made

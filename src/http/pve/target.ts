@@ -45,7 +45,11 @@ export function scopeOf(seen: readonly SeenCluster[], target: string | undefined
 function only(seen: readonly SeenCluster[]): FoundScope {
   const [first, second] = seen
   if (first === undefined || second !== undefined) {
-    return { ok: false, status: 400, sentence: `Several clusters are asked: say which with ?target=. ${known(seen)}` }
+    return {
+      ok: false,
+      status: 400,
+      sentence: `Several clusters are configured: choose one with ?target=. ${known(seen)}`,
+    }
   }
   return { ok: true, scope: clusterScope(sightOf(first)) }
 }
@@ -73,7 +77,7 @@ export type Scope = {
   readonly version?: ApiVersion
   readonly backups?: Backups
   readonly qdevice?: QDevice
-  /** What only the node itself tells, for each node that is asked for. */
+  /** What only the node itself reports, for each node that is asked for. */
   readonly nodes: readonly NodePart[]
   /** Each view that it was made of. */
   readonly views: readonly NodeView[]
@@ -95,7 +99,7 @@ function clusterScope(sight: Sight): Scope {
 
 /**
  * As the node itself sees it, and its own part. Where it cannot be asked, or an answer of its own is missing, the others
- * tell: a scrape of a dead node says that it is dead.
+ * fill in: a scrape of a dead node says that it is dead.
  */
 function nodeScope(sight: Sight, view: NodeView | undefined): Scope {
   const all = Object.values(sight.views.views)

@@ -16,6 +16,7 @@ import {
   silences,
 } from '../../api/alerts.ts'
 import { apiError } from '../../api/errors.ts'
+import { withBothNames } from '../../api/former-names.ts'
 import { ROUTES } from '../../api/routes.ts'
 import { health } from '../../api/status.ts'
 
@@ -35,10 +36,11 @@ const get = (path: string) => fetch(`${served.url}${path}`)
 const post = (path: string, body: object | string) =>
   call(served.socketPath, 'POST', path, typeof body === 'string' ? body : JSON.stringify(body))
 
-/** What the schema promises, and nothing that it would drop. */
+/** What the schema promises, and nothing that it would drop but former names. */
 function exactly<Schema extends z.ZodType>(schema: Schema, body: unknown): z.output<Schema> {
   const parsed = schema.parse(body)
-  expect(parsed).toEqual(body)
+  const [route = ''] = Object.entries(ROUTES).find(([, { answer }]) => Object.is(answer, schema)) ?? []
+  expect(withBothNames(route, parsed)).toEqual(body)
   return parsed
 }
 
@@ -74,7 +76,7 @@ describe('reading about alerts', () => {
     }
   })
 
-  it('tells an alert with all that happened to it', async () => {
+  it('shows an alert with all that happened to it', async () => {
     const report = alertReport.parse(await (await get('/api/v1/alerts/11')).json())
     expect(report).toMatchObject({
       alert: { name: 'HostDown', summary: 'pve2 is down', started: { agoMs: 300_000 } },
@@ -175,7 +177,7 @@ describe('changing something about alerts', () => {
     expect(alerting.asked).toEqual([asked])
   })
 
-  it('tells the legs of a drill', async () => {
+  it('shows the legs of a drill', async () => {
     const { body } = await post('/api/v1/alerting/drill', {})
     expect(drill.parse(body)).toMatchObject({ ok: false, legs: LEGS })
     alerting.legs = LEGS.slice(0, 1)

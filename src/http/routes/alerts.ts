@@ -52,7 +52,9 @@ function withAlerting<Answer extends Response | Promise<Response>>(
   { alerting }: Daemon,
   answer: (alerting: Alerting) => Answer,
 ): Answer | Response {
-  return alerting === undefined ? errorAnswer(context, 'unavailable', 'No alert path runs here.') : answer(alerting)
+  return alerting === undefined
+    ? errorAnswer(context, 'unavailable', 'Alerting is not running in this watchdog.')
+    : answer(alerting)
 }
 
 /** A number of a row; undefined for anything else. */
@@ -113,10 +115,10 @@ function changed(context: Context, answer: AlertAnswer): Response {
   return context.json(answer, answer.ok ? 200 : ROUTES.acknowledge.noWith)
 }
 
-/** A test of nothing would say that all is well. */
+/** A test of nothing would say that everything is healthy. */
 function whyNobody(alerting: Alerting, channel: string | undefined): string | undefined {
   const channels = configuredChannels(alerting.status())
-  if (channels.length === 0) return 'No channel is configured, so nobody can be told anything.'
+  if (channels.length === 0) return 'No channel is configured, so nobody can be notified.'
   if (channel === undefined || channels.some((each) => each.channel === channel)) return undefined
   return `No channel called ${channel} is configured; there are ${channels.map((each) => each.channel).join(', ')}.`
 }

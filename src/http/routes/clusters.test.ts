@@ -94,13 +94,13 @@ describe('GET /api/v1/clusters/:cluster/guests', () => {
   it('says which clusters there are', async () => {
     expect(await errorOf('/api/v1/clusters/attic/guests', 404)).toEqual({
       code: 'no-such-cluster',
-      sentence: 'No Proxmox cluster called attic is asked. There is home.',
+      sentence: 'No Proxmox cluster called attic is configured. There is home.',
     })
   })
 })
 
 describe('GET /api/v1/history', () => {
-  it('weighs the nodes of a cluster by their cores, and tells the resolution', async () => {
+  it('weighs the nodes of a cluster by their cores, and gives the resolution', async () => {
     const cores: Record<string, number> = { 'node/pve1': 2, 'node/pve2': 2, 'node/pve3': 4 }
     cluster.past = ({ target }) => ({
       ok: true,

@@ -43,12 +43,12 @@ function chosen(daemon: Daemon, name: string | undefined): SeenCluster | undefin
 function noSuchCluster(context: Context, daemon: Daemon, name: string | undefined): Response {
   const names = (daemon.clusters?.() ?? []).map(({ cluster }) => cluster)
   if (names.length === 0) {
-    return errorAnswer(context, 'no-such-cluster', 'No Proxmox cluster is configured: there is nobody to ask.')
+    return errorAnswer(context, 'no-such-cluster', 'No Proxmox cluster is configured.')
   }
   const there = `There ${names.length === 1 ? 'is' : 'are'} ${names.join(', ')}.`
   return name === undefined
-    ? errorAnswer(context, 'bad-request', `Several clusters are configured: say which. ${there}`)
-    : errorAnswer(context, 'no-such-cluster', `No Proxmox cluster called ${name} is asked. ${there}`)
+    ? errorAnswer(context, 'bad-request', `Several clusters are configured: choose one. ${there}`)
+    : errorAnswer(context, 'no-such-cluster', `No Proxmox cluster called ${name} is configured. ${there}`)
 }
 
 export function addRebootReading(app: Hono, daemon: Daemon): void {
@@ -56,7 +56,7 @@ export function addRebootReading(app: Hono, daemon: Daemon): void {
     const query = parse(rebootsQuery, context.req.query())
     if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
     if (daemon.reboots === undefined) {
-      const sentence = 'No Proxmox cluster is configured, so no node is asked why it rebooted.'
+      const sentence = 'No Proxmox cluster is configured, so reboots are not tracked.'
       return errorAnswer(context, 'unavailable', sentence)
     }
     const answer = await daemon.reboots(context.req.param('node') ?? '', query.value.boot)

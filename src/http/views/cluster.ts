@@ -5,7 +5,7 @@ import type { ReadError, Section } from '../../core/cluster/types.ts'
 import { clause, list } from '../../core/phrase.ts'
 import { maybe, wallPast } from './moments.ts'
 
-/** One cluster as the API shows it. What could not be read is missing, and told in `notRead`. */
+/** One cluster as the API shows it. What could not be read is missing, and listed in `notRead`. */
 export function clusterOf(model: ClusterModel): Cluster {
   const cluster = factsOf(model)
   return { ...cluster, troubles: clusterTroubles(cluster, model) }
@@ -99,7 +99,7 @@ function nodeOf(node: NodeModel, { agreement }: ClusterModel): ClusterNode {
   }
 }
 
-/** Undefined where the list could not be read: an empty one would say that all is well. */
+/** Undefined where the list could not be read: an empty one would say that everything is healthy. */
 export function updatesPending({ updates }: NodeModel): number | undefined {
   return updates === undefined || updates.value.pendingUnknown === true ? undefined : updates.value.pending.length
 }
@@ -218,11 +218,12 @@ export function worstFirst(all: readonly Trouble[]): Trouble[] {
 }
 
 function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'troubles'>): Trouble[] {
-  if (nodes.length === 0) return [warning(`Cluster ${name} has not answered yet.`)]
+  if (nodes.length === 0) return [warning(`Cluster ${name} has not responded yet.`)]
   if (!trusted) {
     const without = nodes.filter(({ standing }) => standing === 'no-quorum').map((node) => node.name)
-    if (without.length === 0) return [critical(`No node of cluster ${name} answers: what is shown of it is old.`)]
-    return [critical(`Cluster ${name} has no quorum by ${named(without)}: what is shown of it is old.`)]
+    if (without.length === 0)
+      return [critical(`No node of cluster ${name} is responding. This is its last known state.`)]
+    return [critical(`Cluster ${name} has no quorum according to ${named(without)}. This is its last known state.`)]
   }
   if (quorum === undefined) return []
   const { survivesFailures, qdevice, qdeviceVotes } = quorum
@@ -231,12 +232,12 @@ function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'trouble
   return [
     // A cluster of one node never survives its loss, which is no news.
     ...(survivesFailures === 0 && nodes.length > 1
-      ? [warning(`Cluster ${name} survives no further failure${whose}.`)]
+      ? [warning(`Cluster ${name} cannot survive another failure${whose}.`)]
       : []),
     ...(qdevice === 'failed'
       ? [
           warning(
-            `The QDevice of cluster ${name} is away: its ${qdeviceVotes === 1 ? 'vote is' : 'votes are'} missing.`,
+            `The QDevice of cluster ${name} is not connected: its ${qdeviceVotes === 1 ? 'vote is' : 'votes are'} missing.`,
           ),
         ]
       : []),
@@ -247,7 +248,9 @@ function nodeTroubles({ name, trusted, nodes }: Omit<Cluster, 'troubles'>): Trou
   if (!trusted) return []
   return nodes.flatMap(({ name: node, online, lrm }) => [
     ...(online === false ? [critical(`${node} is offline in cluster ${name}.`)] : []),
-    ...(online === true && lrm?.dead === true ? [warning(`${node}: its LRM of HA does not report any more.`)] : []),
+    ...(online === true && lrm?.dead === true
+      ? [warning(`${node}: its HA resource manager (LRM) has stopped reporting.`)]
+      : []),
   ])
 }
 
@@ -262,7 +265,7 @@ function serviceTroubles({ ha }: Omit<Cluster, 'troubles'>): Trouble[] {
   return (ha?.services ?? []).flatMap(({ sid, node, state, requested }) => {
     const wanted = requested === undefined ? '' : `, and should be ${requested}`
     return state === 'error' || state === 'fence'
-      ? [critical(`${sid} is in state ${state} of HA on ${node}${wanted}.`)]
+      ? [critical(`${sid} is in HA state ${state} on ${node}${wanted}.`)]
       : []
   })
 }
@@ -271,11 +274,11 @@ function guestTroubles({ guests }: ClusterModel): Trouble[] {
   const down = guests.filter((guest) => !guest.template && guest.running === false && shouldRun(guest) === true)
   if (down.length === 0) return []
   const names = down.map(({ id, name }) => (name === '' ? id : `${name} (${id})`))
-  return [critical(`${named(names)} ${down.length === 1 ? 'is' : 'are'} down and should run.`)]
+  return [critical(`${named(names)} ${down.length === 1 ? 'is' : 'are'} down but should be running.`)]
 }
 
 function storageTroubles({ storages }: Omit<Cluster, 'troubles'>): Trouble[] {
-  const groups = Map.groupBy(storages, ({ storage, node, shared }) => (shared ? storage : `${storage} of ${node}`))
+  const groups = Map.groupBy(storages, ({ storage, node, shared }) => (shared ? storage : `${storage} on ${node}`))
   return [...groups].flatMap(([name, those]) => {
     const away = those.filter(({ active }) => active === false).map(({ node }) => node)
     const ratio = Math.max(...those.map(({ usedBytes, totalBytes }) => (totalBytes > 0 ? usedBytes / totalBytes : 0)))

@@ -7,7 +7,7 @@ import { createMetrics } from '../metrics/metrics.ts'
 import { hostReportOf } from './hosts.ts'
 import { statusOf } from './status.ts'
 
-/** Hosts with a strip each; `read` counts what is looked at of them, since time on a busy machine tells nothing. */
+/** Hosts with a strip each; `read` counts what is looked at of them, since time on a busy machine proves nothing. */
 function siteOf(count: number) {
   let reads = 0
   const counted = <T extends object>(thing: T): T => {

@@ -31,7 +31,7 @@ export async function historyAnswer(
   const nowS = now.wallMs / 1000
   const toS = Math.min(query.to === undefined ? nowS : Date.parse(query.to) / 1000, nowS)
   const fromS = query.from === undefined ? toS - HOUR_S : Date.parse(query.from) / 1000
-  if (fromS >= toS) return { ok: false, code: 'bad-request', sentence: 'There is no history of the future.' }
+  if (fromS >= toS) return { ok: false, code: 'bad-request', sentence: 'The time range is in the future.' }
   const { timeframe, reaches } = timeframeFor(fromS, nowS)
   const members = await Promise.all(
     target.members.map(async ({ name, id }): Promise<Member> => {
@@ -65,7 +65,7 @@ function historyOf({ target, query, members, fromS, toS, timeframe, reaches, mod
   const inside = all.map((points) => within(points, fromS, toS, stepS ?? 0))
   const recipes = recipesFor(target.subject, query.metric) ?? []
   const lines = recipes.map((recipe) => lineOf(recipe, inside))
-  // What is asked of all that was kept tells whether the data begin later than the question.
+  // What is asked of all that was kept shows whether the data begin later than the question.
   const firstDataS = firstOf(recipes.map((recipe) => lineOf(recipe, all)))
   return {
     cluster: model.cluster,
@@ -179,7 +179,7 @@ export class HistoryQueue {
     // After a reload it is another one of the same name.
     if (known?.watch === watch && monoMs - known.atMs < GOOD_FOR_MS) return known.points
     if (this.#asked >= MAX_ASKED_AT_ONCE) {
-      const sentence = `${MAX_ASKED_AT_ONCE} questions about the past are under way, and no more are asked at once: try again in a moment.`
+      const sentence = `${MAX_ASKED_AT_ONCE} history queries are in progress, which is the limit: try again in a moment.`
       return Promise.resolve({ ok: false, code: 'aborted', sentence })
     }
     this.#asked += 1

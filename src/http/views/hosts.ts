@@ -93,7 +93,7 @@ const targetsIn = derived(
 
 /**
  * Whether anything lies ahead of a host. Explaining one asks every guard about every host of its cluster, which is too
- * much to do for thousands that are well.
+ * much to do for thousands that are healthy.
  */
 export function isHealthy(host: string, { state }: Look): boolean {
   const known = state.hostsNow[host]

@@ -6,7 +6,7 @@ const MAX_WALL_MS = 8.64e15
 
 export function isoOf(wallMs: number): string {
   const known = Number.isFinite(wallMs) ? Math.min(Math.max(wallMs, -MAX_WALL_MS), MAX_WALL_MS) : 0
-  // Years outside 0-9999 print with a sign, which no schema of ours takes.
+  // Years outside 0-9999 print with a sign, which the schemas reject.
   const text = new Date(known).toISOString()
   return /^\d{4}-/.test(text) ? text : '1970-01-01T00:00:00.000Z'
 }

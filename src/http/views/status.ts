@@ -123,12 +123,12 @@ function hostTroubles(hosts: readonly Host[], down: readonly string[], { state }
       : [
           {
             severity: 'critical' as const,
-            sentence: `${named(wedged)} ${is(wedged)} wedged: only the kernel answers.`,
+            sentence: `${named(wedged)} ${is(wedged)} wedged: only the kernel responds.`,
           },
         ]),
     ...(unknown.length === 0 || !hasLooked
       ? []
-      : [{ severity: 'warning' as const, sentence: `${named(unknown)}: whether up or down is not known.` }]),
+      : [{ severity: 'warning' as const, sentence: `The state of ${named(unknown)} is unknown.` }]),
   ]
 }
 
@@ -149,12 +149,10 @@ function powerTroubles({ state, now }: Look): Trouble[] {
   const isBack = outage?.stage === 'returning'
   return [
     ...onBattery,
-    ...(isBack
-      ? [{ severity: 'warning' as const, sentence: 'Mains is back, and the hosts are being brought back.' }]
-      : []),
+    ...(isBack ? [{ severity: 'warning' as const, sentence: 'Mains is back, and the hosts are being started.' }] : []),
     ...(unheard.length === 0
       ? []
-      : [{ severity: 'warning' as const, sentence: `${named(unheard)}: not known whether on mains or battery.` }]),
+      : [{ severity: 'warning' as const, sentence: `UPS ${named(unheard)}: unknown whether on mains or battery.` }]),
   ]
 }
 

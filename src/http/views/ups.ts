@@ -28,7 +28,7 @@ function unitOf(state: State, unit: UnitPolicy, now: At): UpsUnit {
     supply: supplyOf(state, unit, now),
     since: maybe(row?.since, (at) => pastOf(at, now)),
     heard,
-    why: heard ? undefined : (known?.reading.sentence ?? 'It has not been heard yet.'),
+    why: heard ? undefined : (known?.reading.sentence ?? 'It has not responded yet.'),
     status: [...status],
     chargePercent,
     runtimeMs,
