@@ -47,11 +47,11 @@ export function openNetconsole(settings: NetconsoleSettings, parts: NetconsolePa
 function why(code: string): string {
   switch (code) {
     case 'EADDRINUSE':
-      return 'something else listens there'
+      return 'the port is already in use'
     case 'EADDRNOTAVAIL':
       return 'this machine has no such address'
     case 'EACCES':
-      return 'this user may not (ports below 1024 need a privilege)'
+      return 'permission denied (ports below 1024 are privileged)'
     default:
       return code
   }
@@ -162,7 +162,7 @@ export class NetconsoleSink {
   }
 
   #failed(error: Error): void {
-    this.#parts.onFailure?.(`netconsole receives nothing any more: ${error.message}.`)
+    this.#parts.onFailure?.(`netconsole has stopped receiving: ${error.message}.`)
     void this.close()
   }
 }

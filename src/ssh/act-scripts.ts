@@ -58,7 +58,7 @@ echo done
 `,
   // Guests that are left are stopped by Proxmox itself on the way down.
   'shut-down': `${BEGIN}
-systemctl --no-block poweroff >/dev/null 2>&1 || refuse 'systemd does not take the order to power off'
+systemctl --no-block poweroff >/dev/null 2>&1 || refuse 'systemctl poweroff failed'
 echo done
 `,
 }

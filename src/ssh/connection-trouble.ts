@@ -5,18 +5,14 @@ const KNOWN: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
   [
     /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed/i,
     'host-key',
-    'shows another host key than the one that is known: if it was installed anew, remove its lines from the known hosts',
+    'presented a different host key. If it was reinstalled, remove its lines from the known hosts file',
   ],
   [
     /UNPROTECTED PRIVATE KEY|bad permissions/i,
     'unauthorized',
-    'was not asked: others may read the private key: chmod 600',
+    'cannot be logged in to: other users can read the private key file. Restrict it with chmod 600',
   ],
-  [
-    /Permission denied|Too many authentication failures|no mutual signature/i,
-    'unauthorized',
-    'does not accept our key',
-  ],
+  [/Permission denied|Too many authentication failures|no mutual signature/i, 'unauthorized', 'rejected the SSH key'],
   [
     /Connection refused|timed out|No route to host|Network is unreachable|Could not resolve|Connection (?:closed|reset)|Connection to .* closed/i,
     'unreachable',
@@ -33,6 +29,6 @@ export function connectionTrouble(place: string, words: string): ShellFailure {
       return { ok: false, code, sentence: `${place} ${sentence}${detail}.`, mayHaveHappened: code === 'unreachable' }
     }
   }
-  const sentence = `${place} cannot be asked by SSH${words === '' ? '' : `: ${words}`}.`
+  const sentence = `SSH to ${place} failed${words === '' ? '' : `: ${words}`}.`
   return { ok: false, code: 'failed', sentence, mayHaveHappened: true }
 }

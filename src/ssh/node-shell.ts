@@ -69,7 +69,7 @@ class Shell implements NodeShell {
   ): Promise<{ readonly ok: true; readonly stdout: string } | ShellFailure> {
     const address = this.#addressOf(node)
     if (address === undefined) {
-      const sentence = `No address is configured at which ${node} can be reached by SSH.`
+      const sentence = `No SSH address is configured for ${node}.`
       return { ok: false, code: 'not-configured', sentence, mayHaveHappened: false }
     }
     const trouble = keepKnownHosts(this.#settings.knownHostsFile)
@@ -94,28 +94,33 @@ function failureOf(node: string, address: string, outcome: ChildOutcome, timeout
   const place = `${node} (${address})`
   if (end.kind === 'not-started') {
     const code = end.code === 'ENOENT' ? 'not-installed' : end.code === 'ABORTED' ? 'aborted' : 'failed'
-    return { ok: false, code, sentence: `${place} was not looked at: ${end.sentence}.`, mayHaveHappened: false }
+    return { ok: false, code, sentence: `Cannot run SSH to ${place}: ${end.sentence}.`, mayHaveHappened: false }
   }
   if (outcome.aborted) {
-    return { ok: false, code: 'aborted', sentence: `${place} was not waited for.`, mayHaveHappened: true }
+    return { ok: false, code: 'aborted', sentence: `The SSH command on ${place} was cancelled.`, mayHaveHappened: true }
   }
   if (outcome.timedOut) {
-    const sentence = `${place} did not end what it was asked by SSH within ${spell(timeoutMs)}.`
+    const sentence = `The SSH command on ${place} did not finish within ${spell(timeoutMs)}.`
     return { ok: false, code: 'timeout', sentence, mayHaveHappened: true }
   }
   if (end.kind === 'exited' && end.exitCode === REFUSED) {
-    const why = /^refused (.{1,200})$/m.exec(stdout)?.[1] ?? 'it did not say why'
+    const why = /^refused (.{1,200})$/m.exec(stdout)?.[1] ?? 'no reason given'
     return { ok: false, code: 'refused', sentence: `${place} refused: ${plain(why)}.`, mayHaveHappened: false }
   }
   if (end.kind === 'exited' && end.exitCode === CONNECTION_FAILED) return connectionTrouble(place, plain(stderr))
-  const how = end.kind === 'exited' ? `with ${end.exitCode}` : end.kind === 'signalled' ? `by ${end.signal}` : 'never'
+  const how =
+    end.kind === 'exited'
+      ? `exited with status ${end.exitCode}`
+      : end.kind === 'signalled'
+        ? `was killed by ${end.signal}`
+        : 'did not exit'
   const words = plain(stderr)
-  const sentence = `What was asked of ${place} by SSH ended ${how}${words === '' ? '' : `: ${words}`}.`
+  const sentence = `The SSH command on ${place} ${how}${words === '' ? '' : `: ${words}`}.`
   return { ok: false, code: 'failed', sentence, mayHaveHappened: true }
 }
 
 function strange(node: string): ShellFailure {
-  const sentence = `What ${node} answered by SSH is not what the script prints: does its shell greet with words?`
+  const sentence = `Unexpected SSH output from ${node}. Check whether its login shell prints anything.`
   return { ok: false, code: 'malformed-answer', sentence, mayHaveHappened: true }
 }
 
@@ -126,7 +131,7 @@ function keepKnownHosts(file: string): string | undefined {
     return undefined
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
-    return `The folder of ${file}, in which known hosts are kept, cannot be made (${code}).`
+    return `Cannot create the directory of the known hosts file ${file} (${code}).`
   }
 }
 

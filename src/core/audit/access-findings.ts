@@ -16,23 +16,30 @@ function endpointFindings({ cluster, endpoints, model }: AuditedCluster): Findin
   const unchecked = endpoints.filter(({ trust }) => trust === 'nothing').map(({ url }) => url)
   const found: Finding[] = []
   if (endpoints.length === 0) {
-    found.push(finding('no-endpoint', `${cluster} has no endpoint.`, 'Give the address of each node.', about))
+    found.push(
+      finding('no-endpoint', `Cluster ${cluster} has no endpoint.`, 'Configure an endpoint for each node.', about),
+    )
   }
   if (endpoints.length === 1 && members.length > 1) {
-    const sentence = `${cluster} is asked at one endpoint only: ${endpoints[0]?.url}.`
-    found.push(finding('one-endpoint', sentence, 'Give the address of each node.', about))
+    const sentence = `Cluster ${cluster} has only one endpoint: ${endpoints[0]?.url}.`
+    found.push(finding('one-endpoint', sentence, 'Configure an endpoint for each node.', about))
   } else {
     for (const { name } of endpoints.length === 0 ? [] : unasked) {
-      const sentence = `${name} of ${cluster} has no endpoint that answers for it.`
+      const sentence = `${name} in cluster ${cluster} has no working endpoint of its own.`
       found.push(
         finding('node-without-endpoint', sentence, 'Add its address to the endpoints.', { cluster, node: name }),
       )
     }
   }
   if (unchecked.length > 0) {
-    const sentence = `The certificate of ${list(unchecked)} is not checked.`
+    const sentence = `Certificate verification is off for ${list(unchecked)}.`
     found.push(
-      finding('certificate-unchecked', sentence, 'proxmox-watchdog proxmox check shows the fingerprint to pin.', about),
+      finding(
+        'certificate-unchecked',
+        sentence,
+        'Pin the fingerprint that proxmox-watchdog proxmox check shows.',
+        about,
+      ),
     )
   }
   return found
@@ -50,16 +57,19 @@ function tokenFindings({ cluster, features, permissions, model }: AuditedCluster
   )
   const found: Finding[] = []
   if (lacking.length > 0) {
-    const sentence = `The token of ${cluster} lacks ${list(lacking)}.`
-    found.push(
-      finding('token-lacks', sentence, 'proxmox-watchdog proxmox role prints the commands that grant it.', about),
-    )
+    const sentence = `The token for cluster ${cluster} lacks ${list(lacking)}.`
+    found.push(finding('token-lacks', sentence, 'Run the commands that proxmox-watchdog proxmox role prints.', about))
   }
   if (more.length > 0) {
     const shown = more.length > 6 ? [...more.slice(0, 6), `${more.length - 6} more`] : more
-    const sentence = `The token of ${cluster} may do more than is needed: ${list(shown)}.`
+    const sentence = `The token for cluster ${cluster} has more privileges than it needs: ${list(shown)}.`
     found.push(
-      finding('token-too-strong', sentence, 'Make one with the commands of proxmox-watchdog proxmox role.', about),
+      finding(
+        'token-too-strong',
+        sentence,
+        'Create a new token with the commands that proxmox-watchdog proxmox role prints.',
+        about,
+      ),
     )
   }
   return found

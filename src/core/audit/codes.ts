@@ -6,43 +6,49 @@ type Row = { readonly severity: FindingSeverity; readonly why: string }
 export const AUDIT_CODES = {
   'fence-near': {
     severity: 'critical',
-    why: 'Its journal shows what comes before a reset by the watchdog, and nothing after it that takes it back.',
+    why: 'The journal shows that the node’s watchdog is about to reset it, and no sign of recovery since.',
   },
   'stale-marker': {
     severity: 'critical',
-    why: 'watchdog-mux ended while clients were connected: the device may still count, and watchdog-mux cannot start again.',
+    why: 'watchdog-mux exited with clients connected. The device may still be counting down, and watchdog-mux cannot start again.',
   },
-  'device-unfed': { severity: 'critical', why: 'A watchdog device that runs and is fed by nobody resets its machine.' },
+  'device-unfed': {
+    severity: 'critical',
+    why: 'A running watchdog device resets the machine unless a process feeds it.',
+  },
   'time-bomb': {
     severity: 'warning',
-    why: 'watchdog-mux opens the device at boot and keeps it open, HA or not: killed, stopped for seconds or starved, the node is reset with nobody having asked for it.',
+    why: 'watchdog-mux opens the device at boot and keeps it open, with or without HA. If it is killed, suspended or starved for ten seconds, the node resets.',
   },
   'self-fence-active': {
     severity: 'info',
-    why: 'That is what HA is for. It is worth knowing before a switch is restarted.',
+    why: 'This is normal with HA. Keep it in mind before you restart a network switch.',
   },
   softdog: {
     severity: 'info',
-    why: 'softdog is a timer of the kernel itself: a kernel that panics or hangs hard is not reset by it.',
+    why: 'softdog is a timer inside the kernel, so it stops when the kernel does.',
   },
   nowayout: {
     severity: 'info',
-    why: 'Such a device cannot be stopped: even an orderly end of watchdog-mux resets the node.',
+    why: 'Such a device cannot be stopped: even a clean exit of watchdog-mux resets the node.',
   },
   'mux-missing': {
     severity: 'warning',
-    why: 'HA starts no service on a node on which it cannot open the watchdog.',
+    why: 'HA starts no service on a node where it cannot open the watchdog.',
   },
-  'watchdog-unseen': { severity: 'info', why: 'What would reset a node cannot be told from outside.' },
-  'ha-disarmed': { severity: 'warning', why: 'While HA is disarmed nothing is recovered when a node dies.' },
-  'rearm-overdue': { severity: 'critical', why: 'HA should have been armed again: until then nothing is recovered.' },
+  'watchdog-unseen': {
+    severity: 'info',
+    why: 'Without the journal or SSH, the audit cannot check what would reset the node.',
+  },
+  'ha-disarmed': { severity: 'warning', why: 'While HA is disarmed, it recovers no guests when a node fails.' },
+  'rearm-overdue': { severity: 'critical', why: 'Until HA is armed again, it recovers no guests when a node fails.' },
   'quorum-lost': {
     severity: 'critical',
-    why: 'Without quorum nothing can be changed, and active HA nodes reset themselves.',
+    why: 'Without quorum nothing can be changed, and nodes with active HA reset themselves.',
   },
   'next-loss-fences': {
     severity: 'critical',
-    why: 'With quorum lost every node with active HA resets itself within about 80 s, and all its guests go with it.',
+    why: 'Without quorum, every node with active HA resets itself within about 80 s and takes its guests down.',
   },
   'next-loss-costs-quorum': {
     severity: 'warning',
@@ -50,59 +56,68 @@ export const AUDIT_CODES = {
   },
   'votes-missing': {
     severity: 'warning',
-    why: 'Votes that are configured and missing make the margin smaller than it looks.',
+    why: 'With votes missing, the cluster survives fewer failures.',
   },
   'ups-phase-fences': {
     severity: 'critical',
-    why: 'The nodes that are to go on would reset themselves in the middle of a power cut.',
+    why: 'The nodes that should keep running would reset themselves in the middle of a power failure.',
   },
-  'not-seen': { severity: 'warning', why: 'Guards that ask what the peers see hold every recovery back.' },
+  'not-seen': {
+    severity: 'warning',
+    why: 'The watchdog holds back power cycles until it knows what the other nodes see.',
+  },
   'runs-on-cluster': {
     severity: 'warning',
-    why: 'The watchdog dies with the node that carries it, cannot cut that node’s power, and may be moved or stopped with the rest.',
+    why: 'The watchdog fails with the node that it runs on, cannot power-cycle that node, and may be migrated or stopped like any guest.',
   },
   'power-device-on-cluster': {
     severity: 'critical',
-    why: 'When it is needed, what it runs on may be what has died.',
+    why: 'The power device may be down along with the node that needs a power cycle.',
   },
   'name-server-on-cluster': {
     severity: 'warning',
-    why: 'With it gone no name is resolved: strips, mail servers and chats given by name cannot be reached.',
+    why: 'Without a name server, the watchdog cannot reach power strips, mail servers or chat services by name.',
   },
-  'gateway-on-cluster': { severity: 'warning', why: 'With it gone nothing outside can be told anything.' },
-  'channel-on-cluster': { severity: 'warning', why: 'It may die with what it should tell of.' },
+  'gateway-on-cluster': { severity: 'warning', why: 'If the gateway fails, no notification leaves the local network.' },
+  'channel-on-cluster': { severity: 'warning', why: 'It may go down in the very failure that it should report.' },
   'all-channels-on-cluster': {
     severity: 'critical',
-    why: 'When the cluster dies nobody is told: every way to a person runs over it.',
+    why: 'If the cluster fails, nobody is notified.',
   },
-  'no-channel': { severity: 'critical', why: 'Whatever happens, no person is told.' },
-  'one-channel': { severity: 'warning', why: 'When it fails, that is noticed by nobody.' },
+  'no-channel': { severity: 'critical', why: 'Nobody is notified of any alert.' },
+  'one-channel': { severity: 'warning', why: 'If that channel fails, nobody is notified.' },
   'nobody-outside': {
     severity: 'warning',
-    why: 'When the watchdog or its network dies, nothing comes, which looks like a good day.',
+    why: 'If the watchdog or its network fails, alerts stop, and everything appears to be healthy.',
   },
-  'no-drill': { severity: 'warning', why: 'A channel that was not proved lately may have stopped working.' },
-  'drill-failed': { severity: 'critical', why: 'An alert may not have come through, either.' },
-  'no-endpoint': { severity: 'warning', why: 'The cluster is not asked at all.' },
+  'no-drill': { severity: 'warning', why: 'A channel that has not been tested recently may have stopped working.' },
+  'drill-failed': { severity: 'critical', why: 'Real alerts may not be delivered either.' },
+  'no-endpoint': { severity: 'warning', why: 'The cluster is not monitored.' },
   'one-endpoint': {
     severity: 'warning',
-    why: 'When that node dies the cluster is not seen at all, and recovery holds: peers-unknown.',
+    why: 'If that node fails, the watchdog cannot see the cluster and holds back power cycles (peers-unknown).',
   },
-  'node-without-endpoint': { severity: 'info', why: 'Its own view is never compared with those of the others.' },
+  'node-without-endpoint': {
+    severity: 'info',
+    why: 'Its view of the cluster cannot be compared with the views of the other nodes.',
+  },
   'certificate-unchecked': { severity: 'warning', why: 'The token is sent to whoever answers at that address.' },
-  'token-lacks': { severity: 'warning', why: 'What is configured cannot be done.' },
+  'token-lacks': { severity: 'warning', why: 'The features that need these privileges do not work.' },
   'token-too-strong': {
     severity: 'warning',
-    why: 'Whoever gets hold of the token can do with the cluster what the watchdog never needs.',
+    why: 'A leaked token could do more harm than necessary.',
   },
-  'fping-missing': { severity: 'info', why: 'ping asks one host at a time and is slow for many.' },
+  'fping-missing': {
+    severity: 'info',
+    why: 'The fallback, ping, probes one host at a time, which is slow with many hosts.',
+  },
   'state-on-tmpfs': {
     severity: 'critical',
-    why: 'With a restart of the machine it forgets which outlets it turned off, and everything that was to be told.',
+    why: 'After a reboot the watchdog would not know which outlets it turned off, and pending notifications would be lost.',
   },
   'image-unpinned': {
     severity: 'info',
-    why: 'The same name may be another program after the next pull.',
+    why: 'The same tag may point to a different version after the next pull.',
   },
 } as const satisfies Record<string, Row>
 export type AuditCode = keyof typeof AUDIT_CODES

@@ -15,7 +15,7 @@ export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): re
     finding(
       'rearm-overdue',
       `${row.node} should have been armed again ${spell(elapsedMs(row.since, model?.at ?? row.since))} ago: ${row.note}`,
-      'It is tried on and on; look at proxmox check, or run ha-manager crm-command arm-ha on a node.',
+      'The watchdog keeps retrying. See proxmox-watchdog proxmox check, or run ha-manager crm-command arm-ha on a node.',
       { cluster, node: row.node },
     ),
   )
@@ -25,19 +25,22 @@ export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): re
   const timed = ours.filter(({ rearmAt }) => rearmAt !== undefined)
   if (late.length > 0 && ours.length === 0) return found
   if (ours.length === 0) {
-    const sentence = `HA of ${cluster} is ${ha.armed}, and not by the watchdog: nobody arms it again by himself.`
+    const sentence = `HA is ${ha.armed} in cluster ${cluster}. The watchdog did not disarm it and will not arm it again.`
     return [
       ...found,
-      finding('ha-disarmed', sentence, 'proxmox-watchdog node-watchdog arm NODE, once that is over.', about),
+      finding('ha-disarmed', sentence, 'When the work is done, run proxmox-watchdog node-watchdog arm NODE.', about),
     ]
   }
   const who = list([...new Set(ours.map(({ by, node }) => `${by} (${node})`))])
   const left = timed.map(({ rearmAt }) => (rearmAt && model ? elapsedMs(model.at, rearmAt) : 0))
-  const until = ours.length > timed.length ? 'for good' : `for ${spell(Math.max(...left, 0))} more`
-  const sentence = `HA of ${cluster} is ${ha.armed} ${until}, by ${who}.`
+  const until = ours.length > timed.length ? 'permanently' : `for another ${spell(Math.max(...left, 0))}`
+  const sentence = `HA in cluster ${cluster} is ${ha.armed} ${until}, as requested by ${who}.`
   const severity = ours.length > timed.length ? ('warning' as const) : ('info' as const)
   return [
     ...found,
-    finding('ha-disarmed', sentence, 'proxmox-watchdog node-watchdog arm NODE ends it sooner.', { ...about, severity }),
+    finding('ha-disarmed', sentence, 'To arm it now, run proxmox-watchdog node-watchdog arm NODE.', {
+      ...about,
+      severity,
+    }),
   ]
 }

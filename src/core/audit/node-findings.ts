@@ -15,7 +15,10 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
     const troubles = [facts.journalTrouble, facts.insideTrouble].filter((each) => each !== undefined)
     const said = troubles.length > 0 ? ` ${troubles.join(' ')}` : ''
     const remedy = 'Grant Sys.Syslog on /nodes (proxmox check), and configure ssh for its cluster.'
-    return [...found, finding('watchdog-unseen', `What would reset ${node} is not known.${said}`, remedy, about)]
+    return [
+      ...found,
+      finding('watchdog-unseen', `The state of the watchdog device on ${node} is unknown.${said}`, remedy, about),
+    ]
   }
   if (fencesItself(facts) === true) {
     found.push(
@@ -38,14 +41,14 @@ type About = { readonly cluster: string; readonly node: string }
  */
 function heldOpen(facts: NodeFacts, client: boolean | undefined, services: boolean, about: About): Finding {
   const { node } = facts
-  const idle = services ? 'HA is idle on it now' : client === false ? 'HA does not use it' : 'no client of it is seen'
-  const use = client === true ? 'only the manager of HA uses it, which lets go when quorum is lost' : idle
+  const idle = services ? 'HA is idle there' : client === false ? 'HA does not use it' : 'no client was seen'
+  const use = client === true ? 'only the HA manager uses it (the manager releases it when quorum is lost)' : idle
   return finding(
     'time-bomb',
-    `watchdog-mux of ${node} holds ${deviceOf(facts)} open, and ${use}.`,
+    `watchdog-mux on ${node} holds ${deviceOf(facts)} open, and ${use}.`,
     services
       ? 'Never kill or stop watchdog-mux by hand.'
-      : `Where HA is not wanted: proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`,
+      : `If you do not use HA: proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`,
     services ? { ...about, severity: 'info' } : about,
   )
 }
@@ -61,7 +64,7 @@ function danger({ node, journal, inside }: NodeFacts, about: About): Finding[] {
           finding(
             'fence-near',
             journal.fence.sentence,
-            'Look at its network and its corosync at once; guests that must live are moved away now or not at all.',
+            'Check its network and corosync now. This is the last chance to move important guests off the node.',
             about,
           ),
         ]),
@@ -69,8 +72,8 @@ function danger({ node, journal, inside }: NodeFacts, about: About): Finding[] {
       ? [
           finding(
             'stale-marker',
-            `/run/watchdog-mux.active is there on ${node}, but watchdog-mux does not run.`,
-            'Move its guests away and restart it; start nothing that opens the watchdog.',
+            `/run/watchdog-mux.active exists on ${node}, but watchdog-mux is not running.`,
+            'Migrate its guests and reboot it. Do not start anything that opens the watchdog device.',
             about,
           ),
         ]
@@ -80,7 +83,7 @@ function danger({ node, journal, inside }: NodeFacts, about: About): Finding[] {
       : [
           finding(
             'device-unfed',
-            `${unfed.name} of ${node}${unfed.identity === undefined ? '' : ` (${unfed.identity})`} runs and nobody holds it.`,
+            `${unfed.name} on ${node}${unfed.identity === undefined ? '' : ` (${unfed.identity})`} is running, but no process is feeding it.`,
             'Expect a reset within its timeout; find out what opened it.',
             about,
           ),
@@ -93,8 +96,15 @@ function muxMissing({ node, inside, journal }: NodeFacts, services: boolean, abo
   const gone = unit === undefined ? journal?.mux === 'ended' : unit.pid === 0
   if (!gone || !services) return []
   const masked = /^masked/.test(unit?.enabled ?? '')
-  const sentence = `watchdog-mux of ${node} does not run${masked ? ' and is masked' : ''}, but HA manages services.`
-  return [finding('mux-missing', sentence, `proxmox-watchdog node-watchdog arm ${node}, or take it out of HA.`, about)]
+  const sentence = `watchdog-mux on ${node} is not running${masked ? ' and is masked' : ''}, but HA manages services.`
+  return [
+    finding(
+      'mux-missing',
+      sentence,
+      `Run proxmox-watchdog node-watchdog arm ${node}, or take the node out of HA.`,
+      about,
+    ),
+  ]
 }
 
 function device(facts: NodeFacts, held: boolean, about: About): Finding[] {
@@ -107,7 +117,7 @@ function device(facts: NodeFacts, held: boolean, about: About): Finding[] {
           finding(
             'nowayout',
             `The watchdog device of ${node} has nowayout set: once it is open it cannot be stopped.`,
-            'Never stop watchdog-mux on it without a reboot; take nowayout out of the options of its module.',
+            'Do not stop watchdog-mux there except for a reboot. Remove nowayout from the options of the kernel module.',
             about,
           ),
         ]

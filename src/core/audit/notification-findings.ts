@@ -11,30 +11,40 @@ export function tellingFindings(path: OwnPath): readonly Finding[] {
 
 function channels({ channels: names }: OwnPath): Finding[] {
   if (names.length === 0) {
-    return [finding('no-channel', 'No channel is configured.', 'Configure two of different kinds: docs/alerting.md.')]
+    return [
+      finding(
+        'no-channel',
+        'No channel is configured.',
+        'Configure two channels of different kinds; see docs/alerting.md.',
+      ),
+    ]
   }
   if (names.length > 1) return []
-  const sentence = `There is only one way to tell a person: ${names[0]}.`
-  return [finding('one-channel', sentence, 'Add a second of another kind, over another provider.')]
+  const sentence = `Only one channel is configured: ${names[0]}.`
+  return [finding('one-channel', sentence, 'Add a second channel of another kind, with another provider.')]
 }
 
 function outside({ heartbeats, relay }: OwnPath): Finding[] {
   if (heartbeats.length > 0 || relay) return []
-  const sentence = 'Nobody outside notices when the watchdog falls silent.'
+  const sentence = 'Nobody is notified if the watchdog itself fails.'
   return [
-    finding('nobody-outside', sentence, 'Configure a heartbeat to somebody outside, or a second watchdog as relay.'),
+    finding(
+      'nobody-outside',
+      sentence,
+      'Configure a heartbeat to an external service, or a second watchdog as a relay.',
+    ),
   ]
 }
 
 function drills({ drill, nowMs, channels: names }: OwnPath): Finding[] {
   if (drill === undefined || names.length === 0) return []
-  const remedy = 'proxmox-watchdog alerts drill proves every channel, and says which fails.'
+  const remedy = 'Run proxmox-watchdog alerts drill to test every channel.'
   if (drill.lastOk === false) return [finding('drill-failed', 'The last drill failed.', remedy)]
   if (drill.lastOkMs !== undefined && nowMs - drill.lastOkMs <= WEEK_MS) return []
   const sentence =
     drill.lastOkMs === undefined
-      ? 'No drill has proved the channels yet.'
-      : `The last drill that worked was ${spell(nowMs - drill.lastOkMs)} ago.`
+      ? 'No drill has tested the channels yet.'
+      : `The last successful drill was ${spell(nowMs - drill.lastOkMs)} ago.`
   return [finding('no-drill', sentence, remedy)]
 }
 
@@ -45,7 +55,7 @@ function machine({ fping, stateDirectory, stateOnTmpfs, image }: OwnPath): Findi
       ? [
           finding(
             'state-on-tmpfs',
-            `${stateDirectory} lies in memory: it does not survive a restart of this machine.`,
+            `${stateDirectory} is on tmpfs and does not survive a reboot of this machine.`,
             'Put stateDirectory on a disk.',
           ),
         ]
@@ -56,7 +66,7 @@ function machine({ fping, stateDirectory, stateOnTmpfs, image }: OwnPath): Findi
           finding(
             'image-unpinned',
             `The container image ${image.reference} is not pinned by its digest.`,
-            'Name it as image@sha256:...',
+            'Refer to it as image@sha256:...',
           ),
         ]),
   ]

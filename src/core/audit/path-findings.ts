@@ -32,21 +32,21 @@ function carriesUs(path: OwnPath, places: ReadonlyMap<string, Place>): Finding[]
   const place = path.ownAddresses.map((address) => places.get(bare(address))).find((each) => each !== undefined)
   if (place === undefined) return []
   const noticed = path.heartbeats.length > 0 || path.relay
-  const sentence = `The watchdog runs on the cluster that it guards: it is ${place.words}.`
+  const sentence = `The watchdog runs on the cluster that it monitors: on ${place.words}.`
   const remedy = noticed
-    ? 'Better a small machine of its own; the heartbeats tell when it dies.'
-    : 'Run it on a small machine of its own, or at least have somebody outside notice: heartbeats, or a second relay.'
+    ? 'Consider moving it to a small separate machine. Until then, its heartbeat or relay reports when it fails.'
+    : 'Move it to a small separate machine, or at least configure a heartbeat or a second watchdog as a relay.'
   const { cluster, node } = place
   return [finding('runs-on-cluster', sentence, remedy, { cluster, node, ...(noticed ? {} : { severity: 'critical' }) })]
 }
 
 const REMEDIES: Readonly<Record<Relied['what'], string>> = {
-  'power-device': 'Reach it by an address that needs nothing of the cluster.',
-  'name-server': 'Give a second name server outside the cluster, or addresses in place of names.',
-  gateway: 'Route the watchdog over a machine of its own.',
-  channel: 'Add a channel that does not run over the cluster.',
+  'power-device': 'Use an address that does not depend on the cluster.',
+  'name-server': 'Add a name server outside the cluster, or use IP addresses instead of names.',
+  gateway: 'Give the watchdog a gateway outside the cluster.',
+  channel: 'Add a channel that does not depend on the cluster.',
   relay: 'Move the other relay off the cluster.',
-  heartbeat: 'Send heartbeats to somebody outside.',
+  heartbeat: 'Send heartbeats to an external service.',
 }
 const WORDS: Readonly<Record<Relied['what'], string>> = {
   'power-device': 'The power device',
@@ -54,7 +54,7 @@ const WORDS: Readonly<Record<Relied['what'], string>> = {
   gateway: 'The default gateway',
   channel: 'The channel',
   relay: 'The other relay',
-  heartbeat: 'Who notices our silence,',
+  heartbeat: 'The heartbeat',
 }
 
 function reliedFindings(path: OwnPath, places: ReadonlyMap<string, Place>): Finding[] {
@@ -65,7 +65,7 @@ function reliedFindings(path: OwnPath, places: ReadonlyMap<string, Place>): Find
   const servers = path.relied.filter(({ what }) => what === 'name-server').length
   const findings = there.flatMap(({ relied, place }): Finding[] => {
     const { what, name } = relied
-    const sentence = `${WORDS[what]} ${name} is ${place.words} of ${place.cluster}.`
+    const sentence = `${WORDS[what]} ${name} depends on ${place.words} in cluster ${place.cluster}.`
     const about = { cluster: place.cluster, node: place.node }
     if (what === 'power-device') return [finding('power-device-on-cluster', sentence, REMEDIES[what], about)]
     if (what === 'gateway') return [finding('gateway-on-cluster', sentence, REMEDIES[what], about)]
@@ -81,6 +81,6 @@ function reliedFindings(path: OwnPath, places: ReadonlyMap<string, Place>): Find
   })
   const lost = there.filter(({ relied }) => relied.what === 'channel').map(({ relied }) => relied.name)
   if (path.channels.length === 0 || !path.channels.every((name) => lost.includes(name))) return findings
-  const sentence = `Every channel (${list(path.channels)}) runs over the cluster that is watched.`
+  const sentence = `Every channel (${list(path.channels)}) depends on the monitored cluster.`
   return [...findings, finding('all-channels-on-cluster', sentence, REMEDIES.channel)]
 }

@@ -4,7 +4,7 @@ import { finding } from './finding.ts'
 import { fencesItself } from './node-picture.ts'
 import type { AuditedCluster, Finding, NodeFacts, UpsStage } from './types.ts'
 
-const LOST_REMEDY = 'Bring nodes or the QDevice back; look at the network between them.'
+const LOST_REMEDY = 'Bring the missing nodes or the QDevice back online, and check the network between them.'
 
 /** Whether the next loss costs quorum, and what the rest would do then. */
 export function quorumFindings(audited: AuditedCluster): readonly Finding[] {
@@ -14,23 +14,25 @@ export function quorumFindings(audited: AuditedCluster): readonly Finding[] {
     if (endpoints.length === 0) return []
     const lost = Object.entries(model?.agreement.views ?? {}).filter(([, { standing }]) => standing === 'no-quorum')
     if (lost.length > 0) {
-      const told = `No node of ${cluster} has quorum, as ${list(lost.map(([node]) => node))} ${lost.length === 1 ? 'tells' : 'tell'}.`
-      return [finding('quorum-lost', told, LOST_REMEDY, about)]
+      const sentence = `Cluster ${cluster} has no quorum, according to ${list(lost.map(([node]) => node))}.`
+      return [finding('quorum-lost', sentence, LOST_REMEDY, about)]
     }
-    const sentence = `No fresh view with quorum tells how ${cluster} stands.`
-    return [finding('not-seen', sentence, 'proxmox-watchdog proxmox check says which endpoint fails, and why.', about)]
+    const sentence = `The state of cluster ${cluster} is unknown: no node with quorum has responded recently.`
+    return [
+      finding('not-seen', sentence, 'Run proxmox-watchdog proxmox check to see which endpoint fails, and why.', about),
+    ]
   }
   const { margin, nodes } = model
   if (margin === undefined) return []
   if (!margin.quorate) {
-    const sentence = `${cluster} has no quorum: ${margin.presentVotes} of ${margin.expectedVotes} votes, ${margin.neededVotes} are needed.`
+    const sentence = `Cluster ${cluster} has no quorum: it has ${margin.presentVotes} of ${margin.expectedVotes} votes and needs ${margin.neededVotes}.`
     return [finding('quorum-lost', sentence, LOST_REMEDY, about)]
   }
   const found: Finding[] = []
   if (margin.missingVotes > 0) {
-    const device = margin.qdevice === 'failed' ? ' Its QDevice does not answer.' : ''
-    const sentence = `${margin.missingVotes} of ${margin.expectedVotes} votes of ${cluster} are missing.${device}`
-    found.push(finding('votes-missing', sentence, 'Bring back what is away.', about))
+    const device = margin.qdevice === 'failed' ? ' Its QDevice is not responding.' : ''
+    const sentence = `Cluster ${cluster} is missing ${margin.missingVotes} of ${margin.expectedVotes} votes.${device}`
+    found.push(finding('votes-missing', sentence, 'Bring the missing nodes or the QDevice back online.', about))
   }
   if (margin.survivesFailures === 0 && nodes.length > 1) found.push(nextLoss(audited, about))
   return [...found, ...upsFindings(audited, audited.upsPhases ?? [])]
@@ -41,14 +43,19 @@ function nextLoss(audited: AuditedCluster, about: { readonly cluster: string }):
     .filter(([, costs]) => costs)
     .map(([node]) => node)
   const fencing = fencingNodes(audited)
-  const which = costly.length === 0 ? 'the next node' : costly.join(' or ')
-  const start = `The loss of ${which} costs ${audited.cluster} its quorum`
+  const which = costly.length === 0 ? 'one more node' : costly.join(' or ')
+  const start = `Cluster ${audited.cluster} loses quorum if ${which} fails`
   const remedy =
-    'Bring back what is away, or add a QDevice; before work on it disarm HA: node-watchdog disarm NODE --for 2h.'
+    'Restore any missing votes, or add a QDevice. Before maintenance, disarm HA: proxmox-watchdog node-watchdog disarm NODE --for 2h.'
   if (fencing.length === 0) {
-    return finding('next-loss-costs-quorum', `${start}; no node has active HA, so none resets itself.`, remedy, about)
+    return finding(
+      'next-loss-costs-quorum',
+      `${start}. No node has active HA, so none would reset itself.`,
+      remedy,
+      about,
+    )
   }
-  const rest = `${start}, and then what is left of ${list(fencing)} resets itself, since HA is active there.`
+  const rest = `${start}. Any remaining node with active HA (${list(fencing)}) would then reset itself.`
   return finding('next-loss-fences', rest, remedy, about)
 }
 
@@ -79,8 +86,8 @@ function upsFindings(audited: AuditedCluster, phases: readonly UpsStage[]): Find
     const rest = fencingNodes(audited).filter((node) => !stops.includes(node))
     if (rest.length === 0) return []
     const because = why === undefined ? '' : ` (${clause(why)})`
-    const sentence = `In the phase ${name} of the UPS ${list(stops)} ${stops.length === 1 ? 'is' : 'are'} stopped, which costs ${cluster} its quorum, and HA cannot be disarmed before${because}: ${list(rest)} would reset. That phase waits for the last one.`
-    const remedy = 'Let HA be disarmed: proxmox-watchdog proxmox check says what is missing.'
+    const sentence = `Power failure stage ${name} would reset ${list(rest)}: shutting down ${list(stops)} leaves cluster ${cluster} without quorum, and HA cannot be disarmed first${because}. This stage therefore waits for the last one.`
+    const remedy = 'Allow the watchdog to disarm HA: proxmox-watchdog proxmox check shows what is missing.'
     return [finding('ups-phase-fences', sentence, remedy, { cluster })]
   })
 }

@@ -11,7 +11,7 @@ export function softdogFindings({ cluster, nodes }: AuditedCluster): readonly Fi
   if (soft.length === 0) return []
   const names = list(soft.map(({ node }) => node))
   const remedy =
-    'That is what the outlets are for. A hardware watchdog is set with WATCHDOG_MODULE in /etc/default/pve-ha-manager.'
-  const sentence = `The watchdog of ${names} is softdog: it does not bring back a node whose kernel panics or hangs.`
+    'A power cycle recovers such a node. To use a hardware watchdog, set WATCHDOG_MODULE in /etc/default/pve-ha-manager.'
+  const sentence = `The watchdog device on ${names} is softdog, which cannot reset a node whose kernel panics or hangs.`
   return [finding('softdog', sentence, remedy, { cluster })]
 }

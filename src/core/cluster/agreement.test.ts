@@ -47,7 +47,7 @@ describe('where views differ', () => {
       'pve1 and pve2 see pve1 as a member, pve3 does not.',
       'pve1 and pve2 see pve2 as a member, pve3 does not.',
       'pve3 sees pve3 as a member, pve1 and pve2 do not.',
-      'pve1 and pve2 have quorum, pve3 has not.',
+      'pve1 and pve2 have quorum, pve3 does not.',
     ])
     // It decides nothing: the others agree on who is there.
     expect(agree(lab({ specs }), NOW).doubt).toBeUndefined()
@@ -70,9 +70,7 @@ describe('where views differ', () => {
   it('two parts with quorum that exclude each other are a split brain', () => {
     const specs = { pve1: { sees: ['pve1'], quorate: true }, pve2: { sees: ['pve2'], quorate: true } }
     const { splitBrain, doubt } = agree(lab({ nodes: ['pve1', 'pve2'], specs }), NOW)
-    expect(splitBrain).toBe(
-      'Two parts of the cluster both say that they have quorum and exclude each other: pve1 and pve2.',
-    )
+    expect(splitBrain).toBe('Split brain: nodes report quorum but do not see each other (pve1 and pve2).')
     expect(doubt).toBe(splitBrain)
   })
 

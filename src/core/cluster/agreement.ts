@@ -1,4 +1,3 @@
-import { list } from '../phrase.ts'
 import { type At, elapsedMs } from '../time.ts'
 import { type Difference, differencesOf, type Sight } from './differences.ts'
 import { isFresh, USUAL_POLL_MS } from './freshness.ts'
@@ -90,7 +89,7 @@ function splitOf(sights: readonly Sight[]): string | undefined {
   )
   if (apart.length === 0) return undefined
   const words = apart.map(([a, b]) => `${a.node} and ${b.node}`)
-  return `Two parts of the cluster both say that they have quorum and exclude each other: ${list(words)}.`
+  return `Split brain: nodes report quorum but do not see each other (${words.join('; ')}).`
 }
 
 function seesMember({ status }: Sight, node: string): boolean {

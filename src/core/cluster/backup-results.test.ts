@@ -35,7 +35,7 @@ describe('a guest whose backup failed', () => {
     expect(rest).toEqual([])
     expect(finding).toMatchObject({
       subject: 'home/qemu/100',
-      sentence: 'The last run of the backup of g100 (qemu/100) on pve1 failed: no space left',
+      sentence: 'The last backup of g100 (qemu/100) on pve1 failed: no space left',
     })
   })
 
@@ -95,7 +95,7 @@ describe('a job that did not come to its guests', () => {
     expect(rest).toEqual([])
     expect(finding).toMatchObject({
       subject: 'home/pve1',
-      sentence: "The last run of a backup job on pve1 failed: could not activate storage 'nas'",
+      sentence: "The last backup job on pve1 failed: could not activate storage 'nas'",
     })
   })
 

@@ -77,7 +77,7 @@ export function brokenBackups(
       meant.length > 0
         ? awaited.every(({ vmid }) => (byGuest.get(vmid)?.last.endS ?? 0) > endS)
         : runs.some((each) => each.node === node && each.endS > endS && !isBroken(each))
-    if (!isMadeUpFor) broken.set(node, { node, endS, status: run.status ?? 'it ended without a word' })
+    if (!isMadeUpFor) broken.set(node, { node, endS, status: run.status ?? 'no reason was logged' })
   }
   return [...broken.values()]
 }

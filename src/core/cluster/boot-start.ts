@@ -29,24 +29,26 @@ type Asked = Pick<GuestModel, 'id' | 'vmid' | 'node' | 'createdS'>
 export function judgeBootStart(guest: Asked, boot: NodeBoot, tasks: readonly Task[], isWhole = false): BootVerdict {
   const own = startOf(guest.node, boot, tasks)
   const sinceS = own?.startS ?? boot.bootedS
-  if (guest.createdS !== undefined && guest.createdS >= sinceS) return unwanted('it was made since')
+  if (guest.createdS !== undefined && guest.createdS >= sinceS) return unwanted('it was created after the boot')
   const about = tasks.filter((task) => isAbout(task, guest.vmid) && (task.endS ?? Number.POSITIVE_INFINITY) >= sinceS)
   const starts = about.filter((task) => isOfBoot(task, guest.node, own))
   const other = about.find((task) => !starts.includes(task) && !HARMLESS.has(task.type))
-  if (other !== undefined) return unwanted(`somebody has had it in hand since (${other.type})`)
+  if (other !== undefined) return unwanted(`another task has run on it since (${other.type})`)
   if (tasks.some(({ node, type, startS }) => node === guest.node && OF_ALL.has(type) && startS > sinceS)) {
-    return unwanted('somebody stopped all guests of its node since')
+    return unwanted('all guests on its node have been stopped since')
   }
   if (own?.log === 'unread') return { is: 'unread' }
   const told = own?.log?.guests[guest.vmid]
   if (told?.ok === false || starts.some((task) => !isRunning(task) && !endedOk(task))) return { is: 'missed' }
-  if (told !== undefined || starts.length > 0) return unwanted('its node has started it, and it was stopped since')
+  if (told !== undefined || starts.length > 0) return unwanted('its node started it, and it was stopped later')
   if (own !== undefined && own.log?.whole !== true) {
-    return unsure(`the log of what ${guest.node} started when it booted cannot be read`)
+    return unsure(`the startall log of ${guest.node} cannot be read`)
   }
-  if (own !== undefined && endedOk(own)) return unwanted('it was not there, or not to start, when its node booted')
+  if (own !== undefined && endedOk(own))
+    return unwanted('it was not on the node, or not set to start at boot, when the node booted')
   // The boot came to no more guests, such as for lost quorum, or started none: then it counts what was seen ever since.
-  if (!boot.steady.includes(guest.id)) return unwanted('it came to its node, or was set to start with it, since')
+  if (!boot.steady.includes(guest.id))
+    return unwanted('it was moved to its node, or set to start at boot, after the boot')
   const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isWhole || node !== guest.node)
   const cut = nodes.find((node) => !isListedSince(node, sinceS, tasks))
   return cut === undefined ? { is: 'missed' } : unsure(cutShort(cut))
@@ -89,7 +91,7 @@ export function whyNotWhole({ node }: Asked, boot: NodeBoot, tasks: readonly Tas
   return isWhole ? undefined : cutShort(node)
 }
 
-const cutShort = (node: string) => `the list of what ran on ${node} since then is cut short`
+const cutShort = (node: string) => `the task list of ${node} does not reach back to the boot`
 
 /** The node's own start of its guests: a later one is somebody's. */
 function startOf(node: string, { bootedS }: NodeBoot, tasks: readonly Task[]): Task | undefined {

@@ -49,7 +49,7 @@ function membership(sights: readonly Sight[], name: string): Weighed[] {
 function quorum(sights: readonly Sight[]): Weighed[] {
   const [has, hasNot] = apart(sights, 'quorum', ({ quorate }) => quorate)
   if (has.length === 0 || hasNot.length === 0) return []
-  const sentence = `${who(has)} ${has.length > 1 ? 'have' : 'has'} quorum, ${who(hasNot)} ${hasNot.length > 1 ? 'have' : 'has'} not.`
+  const sentence = `${who(has)} ${has.length > 1 ? 'have' : 'has'} quorum, ${who(hasNot)} ${doNot(hasNot)}.`
   return [{ about: 'quorum', sentence, isDoubt: false }]
 }
 

@@ -95,7 +95,7 @@ describe('HA at work', () => {
     const ha = { services: [service('vm:100', 'pve1', 'started')], master: { node: 'pve3', timestampS: 1 } }
     expect(peers({ specs: dead3, ha })).toMatchObject({
       fencedNodes: ['pve3'],
-      haBusy: 'HA is at work: its manager on pve3 is gone and no other has taken over.',
+      haBusy: 'HA is busy: its manager on pve3 is offline and no other has taken over.',
     })
   })
 
@@ -105,8 +105,8 @@ describe('HA at work', () => {
 
   it('what cannot be read holds, and a version without HA does not', () => {
     const old = { view: { ha: read(haStatus(['pve1']), 300) } }
-    expect(peers(old)?.haBusy).toBe('What HA is doing was last read 5 min ago.')
-    expect(peers({ view: { ha: undefined } })?.haBusy).toBe('What HA is doing is not known yet.')
+    expect(peers(old)?.haBusy).toBe('The HA status was last read 5 min ago.')
+    expect(peers({ view: { ha: undefined } })?.haBusy).toBe('The HA status has not been read yet.')
     const none = { ha: undefined, errors: { ha: { at: NOW, code: 'not-supported' as const, sentence: 'no' } } }
     expect(peers({ view: none })?.haBusy).toBeUndefined()
   })
@@ -117,7 +117,7 @@ describe('storage in trouble', () => {
 
   it('a shared one that is active nowhere holds, one that is active somewhere does not', () => {
     const gone = ['pve1', 'pve2', 'pve3'].map((node) => nfs(node, 'inactive'))
-    expect(peers({ storages: gone })?.storageTrouble).toBe('The shared storage nfs is active on no node.')
+    expect(peers({ storages: gone })?.storageTrouble).toBe('Shared storage nfs is inactive on every node.')
     expect(peers({ storages: [nfs('pve1', 'available'), nfs('pve2', 'inactive')] })?.storageTrouble).toBeUndefined()
   })
 
@@ -143,7 +143,7 @@ describe('tasks that must not be cut', () => {
   it('are told of the node on which they run', () => {
     const tasks = [task('vzdump', 'pve1', '100'), task('qmigrate', 'pve1', '101'), task('aptupdate', 'pve2')]
     expect(peers({ tasks })?.tasks).toEqual({
-      pve1: 'On pve1 tasks run that must not be cut: a backup (100) and a migration (101).',
+      pve1: 'pve1 is running tasks that must not be interrupted: a backup (100) and a migration (101).',
     })
   })
 

@@ -31,8 +31,8 @@ export function whyNotReplicated(
   inHands: readonly string[] = [],
 ): string | undefined {
   const busy = [source, target].find((node) => inHands.includes(node))
-  if (busy !== undefined) return `${busy} is in somebody’s hands.`
-  if (idle !== undefined) return `The replication ${id} is ${idle}.`
+  if (busy !== undefined) return `${busy} is in maintenance or was switched off on purpose.`
+  if (idle !== undefined) return `Replication job ${id} is ${idle}.`
   const away = nodes.find(({ name, inMaintenance }) => inMaintenance && (name === target || name === source))
   return away === undefined ? undefined : `${away.name} is in maintenance.`
 }

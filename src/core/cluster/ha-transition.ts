@@ -19,9 +19,9 @@ export function haTransition(model: ClusterModel): HaTransition {
   const { ha } = model
   // A version without it has no HA that could be disturbed.
   const missing = model.nodes.some(({ errors }) => errors.ha?.code === 'not-supported')
-  if (ha === undefined) return missing ? { fenced: [] } : { busy: 'What HA is doing is not known yet.', fenced: [] }
+  if (ha === undefined) return missing ? { fenced: [] } : { busy: 'The HA status has not been read yet.', fenced: [] }
   if (!ha.fresh) {
-    return { busy: `What HA is doing was last read ${spell(ha.ageMs)} ago.`, fenced: [] }
+    return { busy: `The HA status was last read ${spell(ha.ageMs)} ago.`, fenced: [] }
   }
   return transitionOf(ha.value, (node) => model.nodes.some(({ name, online }) => name === node && online === true))
 }
@@ -32,10 +32,12 @@ function transitionOf(ha: HaStatus, isOnline: (node: string) => boolean): HaTran
   const masterLost = ha.services.length > 0 && ha.master !== undefined && !isOnline(ha.master.node)
   const words = [
     ...moving.slice(0, 4).map(moves),
-    ...(moving.length > 4 ? [`${moving.length - 4} more services move`] : []),
+    ...(moving.length > 4
+      ? [`${moving.length - 4} more ${moving.length === 5 ? 'service is' : 'services are'} moving`]
+      : []),
     // Without services HA fences nobody.
-    ...(ha.services.length === 0 ? [] : lost.map((node) => `${node} is to be fenced or has fallen silent`)),
-    ...(masterLost ? [`its manager on ${ha.master?.node} is gone and no other has taken over`] : []),
+    ...(ha.services.length === 0 ? [] : lost.map((node) => `${node} is not responding or is about to be fenced`)),
+    ...(masterLost ? [`its manager on ${ha.master?.node} is offline and no other has taken over`] : []),
     ...(ha.armed === 'disarming' ? ['it is being disarmed'] : []),
   ]
   const from = [
@@ -44,11 +46,11 @@ function transitionOf(ha: HaStatus, isOnline: (node: string) => boolean): HaTran
     ...(masterLost ? [ha.master?.node ?? ''] : []),
   ]
   return {
-    busy: words.length === 0 ? undefined : `HA is at work: ${list(words)}.`,
+    busy: words.length === 0 ? undefined : `HA is busy: ${list(words)}.`,
     fenced: [...new Set(from)].filter((node) => !isOnline(node)).sort(),
   }
 }
 
 function moves({ sid, state, node }: HaService): string {
-  return state === 'fence' ? `${sid} waits for ${node} to be fenced` : `${sid} of ${node} is in ${state}`
+  return state === 'fence' ? `${sid} is waiting for ${node} to be fenced` : `${sid} on ${node} is in state ${state}`
 }

@@ -41,7 +41,7 @@ describe('what a boot has not started', () => {
   it('is started in start order, after the delays, each once', () => {
     const first = step(missed)
     expect(first.start && sayStarted(first.start)).toBe(
-      'g102 (qemu/102) is to start with its node and did not when pve1 booted: it is started now.',
+      'g102 (qemu/102) did not start when pve1 booted, although it is set to. The watchdog has started it.',
     )
     const waiting = step(missed, first.state, first.boots)
     expect(waiting.start).toBeUndefined()
@@ -243,8 +243,8 @@ describe('by what the node itself started when it booted', () => {
 
   it('is not sure where its log cannot be read, or the list of tasks is cut short', () => {
     const why = (told: ReturnType<typeof last>) => (told?.is === 'unsure' ? told.why : told?.is)
-    expect(why(last(spec([startall('unreadable')])))).toMatch(/^the log of what pve1 started .* cannot be read$/)
-    const cut = 'the list of what ran on pve1 since then is cut short'
+    expect(why(last(spec([startall('unreadable')])))).toMatch(/^the startall log of pve1 cannot be read$/)
+    const cut = 'the task list of pve1 does not reach back to the boot'
     expect(why(last(spec(other(25))))).toBe(cut)
     expect(why(last(spec(other(25)), { tasks: other(25) }))).toBe('missed')
     expect(why(last(spec([{ ...failed, past: true }, ...other(25)])))).toBe(cut)

@@ -92,7 +92,7 @@ export function judgeStart(
   { config, tasks }: GuestLook,
   model: ClusterModel,
 ): BootVerdict | { readonly is: 'locked' } {
-  if (!config.onboot) return { is: 'unwanted', why: 'it is not to start with its node any more' }
+  if (!config.onboot) return { is: 'unwanted', why: 'it is no longer set to start at boot' }
   if (config.lock !== undefined) return { is: 'locked' }
   const now = { ...guest, createdS: config.createdS }
   if (tasks === undefined) {
@@ -109,11 +109,11 @@ export function judgeStart(
 }
 
 export function sayStarted({ guest, node }: MissedStart): string {
-  return `${guestName(guest)} is to start with its node and did not when ${node} booted: it is started now.`
+  return `${guestName(guest)} did not start when ${node} booted, although it is set to. The watchdog has started it.`
 }
 
 export function sayLeft({ guest, node }: MissedStart, why: string): string {
-  return `${guestName(guest)} has not run since ${node} booted, and is left alone: ${why}.`
+  return `${guestName(guest)} has not run since ${node} booted. The watchdog is not starting it: ${why}.`
 }
 
 const OF_ALL = new Set(['startall', 'stopall', 'migrateall', 'bulkmigrate', 'suspendall'])

@@ -17,7 +17,7 @@ export function qdeviceTold<W extends QDeviceWord>(told: readonly W[]): W | unde
     // Where it was just set up or removed, some have not been asked since.
     const device = having.find((other) => saidAtOnce(dead, other, 'qdevice'))
     if (device === undefined) continue
-    return { ...dead, value: { ...device.value, state: 'failed', words: 'corosync-qdevice does not run there' } }
+    return { ...dead, value: { ...device.value, state: 'failed', words: 'corosync-qdevice is not running there' } }
   }
   return told.toSorted((a, b) => elapsedMs(a.at, b.at))[0]
 }

@@ -14,7 +14,7 @@ export function storageTrouble({ storages, ceph }: Pick<ClusterModel, 'storages'
   const gone = [...sharedOfGuests(storages)].filter(([, those]) => isGone(those)).map(([storage]) => storage)
   if (gone.length > 0) {
     const many = gone.length > 1
-    return `The shared ${many ? 'storages' : 'storage'} ${list(gone)} ${many ? 'are' : 'is'} active on no node.`
+    return `Shared ${many ? 'storages' : 'storage'} ${list(gone)} ${many ? 'are' : 'is'} inactive on every node.`
   }
   return ceph?.fresh === true ? cephTrouble(ceph.value) : undefined
 }

@@ -21,20 +21,20 @@ const MUST_NOT_BE_CUT: Readonly<Record<string, string>> = {
   bulkmigrate: 'a migration of several guests',
   qmclone: 'a clone',
   vzclone: 'a clone',
-  qmmove: 'a move of a disk',
-  move_volume: 'a move of a volume',
-  qmtemplate: 'the making of a template',
-  vztemplate: 'the making of a template',
-  resize: 'the resizing of a disk',
+  qmmove: 'a disk move',
+  move_volume: 'a volume move',
+  qmtemplate: 'the creation of a template',
+  vztemplate: 'the creation of a template',
+  resize: 'a disk resize',
   qmsnapshot: 'a snapshot',
   vzsnapshot: 'a snapshot',
   qmrollback: 'a rollback',
   vzrollback: 'a rollback',
   qmdelsnapshot: 'the removal of a snapshot',
   vzdelsnapshot: 'the removal of a snapshot',
-  imgcopy: 'the copying of an image',
-  clustercreate: 'the making of a cluster',
-  clusterjoin: 'the joining of a cluster',
+  imgcopy: 'an image copy',
+  clustercreate: 'the creation of a cluster',
+  clusterjoin: 'a cluster join',
   cephcreateosd: 'the creation of an OSD',
   cephdestroyosd: 'the removal of an OSD',
   zfscreate: 'the creation of a pool',
@@ -59,5 +59,5 @@ export function mustNotBeCut({ type }: Task): boolean {
 function sentence(node: string, tasks: readonly Task[]): string {
   const words = tasks.slice(0, 3).map(({ type, id }) => `${MUST_NOT_BE_CUT[type]}${id === '' ? '' : ` (${id})`}`)
   const more = tasks.length > 3 ? ` and ${tasks.length - 3} more` : ''
-  return `On ${node} ${tasks.length > 1 ? 'tasks run' : 'a task runs'} that must not be cut: ${more === '' ? list(words) : words.join(', ')}${more}.`
+  return `${node} is running ${tasks.length > 1 ? 'tasks' : 'a task'} that must not be interrupted: ${more === '' ? list(words) : words.join(', ')}${more}.`
 }

@@ -31,7 +31,7 @@ describe('the span that is shown', () => {
   })
 
   it.each([
-    [{ at: '15:00', to: 'now' }, /one or the other/],
+    [{ at: '15:00', to: 'now' }, /cannot be combined with/],
     [{ at: 'today 15:00' }, /future/],
     [{ to: '2999-01-01' }, /future/],
     [{ from: 'whenever' }, /^--from whenever: a time such as/],

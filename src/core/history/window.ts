@@ -17,7 +17,7 @@ const DAY_MS = 24 * HOUR_MS
  */
 export function windowOf({ at, from, to }: Asked, nowMs: number, calendar: Calendar): WindowAnswer {
   if (at !== undefined && (from !== undefined || to !== undefined)) {
-    return { ok: false, sentence: '--at is one point, --from and --to are a span: give one or the other.' }
+    return { ok: false, sentence: '--at cannot be combined with --from or --to.' }
   }
   const read = (option: string, text: string | undefined) => {
     const moment = text === undefined ? undefined : parseMoment(text, nowMs, calendar)
@@ -29,7 +29,7 @@ export function windowOf({ at, from, to }: Asked, nowMs: number, calendar: Calen
   for (const each of [point, begin, end]) if ('sentence' in each) return { ok: false, sentence: each.sentence }
   const moments = [point, begin, end].map((each) => ('moment' in each ? each.moment : undefined))
   if (moments.some((moment) => moment !== undefined && moment.wallMs > nowMs)) {
-    return { ok: false, sentence: 'There is no history of the future.' }
+    return { ok: false, sentence: 'That time is in the future.' }
   }
   const [around, first, last] = moments
   if (around !== undefined) return { ok: true, window: aroundPoint(around, nowMs, calendar) }

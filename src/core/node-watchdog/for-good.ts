@@ -16,7 +16,7 @@ export function stepForGood(row: DisarmRow, sight: Sight): Step {
   if (row.settledAt !== undefined) return { do: 'wait', sentence: row.note }
   if (elapsedMs(row.since, now) > PATIENCE_MS) {
     const why = inside?.ok === false ? inside.sentence : `It still has clients.`
-    const sentence = `watchdog-mux of ${row.node} could not be stopped in time: ${why} What was begun is undone.`
+    const sentence = `watchdog-mux on ${row.node} could not be stopped in time: ${why} The changes are being rolled back.`
     return { do: 'turn-back', code: 'not-released', sentence }
   }
   if (inside === undefined || elapsedMs(inside.at, now) > LOOK_LIMIT_MS) return { do: 'look' }
@@ -34,28 +34,29 @@ function stopIt(row: DisarmRow, sight: Sight, facts: InsideFacts): Step {
     return passes ? { do: 'wait', sentence: no.sentence } : { do: 'turn-back', ...no }
   }
   if (!row.haAsked && needsHa(sight)) return { do: 'disarm-ha' }
-  if (facts.marker) return { do: 'wait', sentence: `watchdog-mux of ${node} still has clients: it is not stopped.` }
-  if (!isMasked(facts)) return act('mask-mux', `watchdog-mux of ${node} is kept from coming back after a reboot.`)
-  return act('stop-mux', `watchdog-mux of ${node} has no client: it is stopped.`)
+  if (facts.marker)
+    return { do: 'wait', sentence: `watchdog-mux on ${node} still has clients. Waiting for them to disconnect.` }
+  if (!isMasked(facts)) return act('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
+  return act('stop-mux', `Stopping watchdog-mux on ${node}: it has no clients.`)
 }
 
 function seeItGone({ node }: DisarmRow, facts: InsideFacts): Step {
-  if (!isMasked(facts)) return act('mask-mux', `watchdog-mux of ${node} is kept from coming back after a reboot.`)
+  if (!isMasked(facts)) return act('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
   const [holder] = facts.holders
   if (holder !== undefined) {
-    const sentence = `watchdog-mux of ${node} is stopped, but ${holder.command} (PID ${holder.pid}) holds ${holder.device}.`
+    const sentence = `watchdog-mux on ${node} is stopped, but ${holder.command} (PID ${holder.pid}) holds ${holder.device}.`
     return { do: 'settle', sentence }
   }
   const running = facts.devices.find(({ state }) => state === 'active')
   if (running !== undefined) {
-    const sentence = `${running.name} of ${node} runs and nobody feeds it: the node is reset within its timeout.`
+    const sentence = `${running.name} on ${node} is running, but no process is feeding it. The node will reset when it times out.`
     return { do: 'wait', sentence }
   }
   if (facts.modules.some(({ name }) => name === 'softdog')) {
-    return act('unload-softdog', `The device of ${node} is closed; softdog is unloaded.`)
+    return act('unload-softdog', `Unloading softdog on ${node}: the device is closed.`)
   }
-  const kept = facts.deviceNode ? 'closed; its driver stays loaded, and it does not run' : 'closed and gone'
-  return { do: 'settle', sentence: `watchdog-mux of ${node} is stopped and masked, and the device is ${kept}.` }
+  const kept = facts.deviceNode ? 'closed and inactive; its driver stays loaded' : 'closed and gone'
+  return { do: 'settle', sentence: `watchdog-mux on ${node} is stopped and masked, and the device is ${kept}.` }
 }
 
 export function muxRuns({ units, holders }: InsideFacts): boolean {

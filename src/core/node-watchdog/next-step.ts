@@ -15,8 +15,8 @@ export function turned(row: DisarmRow, sight: Pick<Sight, 'now'>): DisarmRow {
   if (row.goal === 'armed' || row.rearmAt === undefined || !reached(row.rearmAt, sight.now)) return row
   const isLate = row.settledAt === undefined && !row.forGood
   const sentence = isLate
-    ? `The time for ${row.node} was over before HA had let go of every watchdog: work was never safe to begin. It is armed again.`
-    : 'Its time is over: it is armed again.'
+    ? `Do not start work on ${row.node}: the requested time ran out before HA had released every watchdog. It is being armed again.`
+    : 'The requested time is over. It is being armed again.'
   return armedAgain(row, sight, sentence)
 }
 
@@ -43,8 +43,8 @@ function stepToDisarmed(row: DisarmRow, sight: Sight): Step {
   const waiting = row.haAsked ? letGo(row, sight) : undefined
   if (waiting !== undefined) return waiting
   if (row.forGood) return stepForGood(row, sight)
-  const until = 'No node fences itself until then; HA neither starts nor moves anything.'
-  return { do: 'settle', sentence: `HA of ${row.cluster} is disarmed for the sake of ${node}. ${until}` }
+  const until = 'Until it is armed again, no node fences itself, and HA starts and moves no guests.'
+  return { do: 'settle', sentence: `HA in cluster ${row.cluster} is disarmed for work on ${node}. ${until}` }
 }
 
 /** What is still to be waited for until HA has let go; undefined once it has. */
@@ -52,7 +52,7 @@ function letGo(row: DisarmRow, sight: Sight): Step | undefined {
   if (row.settledAt !== undefined) return undefined
   if (sight.trusted && sight.armed === 'disarmed' && sight.holding.length === 0) return undefined
   if (elapsedMs(row.since, sight.now) > RELEASE_LIMIT_MS) {
-    const sentence = `HA of ${row.cluster} did not let go of the watchdogs: ${stand(sight)} It is armed again.`
+    const sentence = `HA in cluster ${row.cluster} did not release the watchdogs in time and is being armed again. ${stand(sight)}`
     return { do: 'turn-back', code: 'not-released', sentence }
   }
   const lost = sight.trusted && (sight.armed === 'armed' || sight.armed === 'standby')
@@ -65,7 +65,7 @@ export function mayAskAgain({ askedAt }: DisarmRow, { now }: Sight): boolean {
 }
 
 function stand({ trusted, armed, holding, busy }: Sight): string {
-  if (!trusted) return 'No fresh view with quorum tells how far it is.'
+  if (!trusted) return 'The HA status is unknown: no node with quorum has reported it recently.'
   if (armed !== 'disarmed') return `HA is ${armed}.${busy === undefined ? '' : ` ${busy}`}`
-  return `HA is disarmed, but ${list(holding)} still ${holding.length === 1 ? 'holds its' : 'hold their'} watchdog.`
+  return `HA is disarmed, but ${list(holding)} still ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}.`
 }

@@ -16,28 +16,30 @@ export function needsHa({ armed, services }: Sight): boolean {
 export function refusal(wish: Wish, sight: Sight): Refusal | undefined {
   const { node, cluster } = wish
   if (!sight.trusted) {
-    return no('not-trusted', `No fresh view with quorum tells how ${cluster} stands: nothing is disarmed blindly.`)
+    return no(
+      'not-trusted',
+      `Cannot disarm: no node with quorum has recently reported the status of cluster ${cluster}.`,
+    )
   }
-  if (!sight.known) return no('no-such-node', `${cluster} has no node called ${node}.`)
-  if (sight.busy !== undefined)
-    return no('ha-transition', `${sight.busy} Disarming waits for no such thing: try again.`)
+  if (!sight.known) return no('no-such-node', `Cluster ${cluster} has no node called ${node}.`)
+  if (sight.busy !== undefined) return no('ha-transition', `${sight.busy} Try again when HA has finished.`)
   if (sight.armed === 'unknown' && sight.services.length > 0) return tooOld(sight.services)
   if (wish.forGood) return refusalForGood(wish, sight)
   if (needsHa(sight) || sight.armed === 'disarmed') return undefined
   if (sight.holding.length > 0) return sight.armed === 'unknown' ? stillHeld(cluster, sight) : undefined
-  const sentence = `HA of ${cluster} manages nothing: no node fences itself, and there is nothing to disarm for a time.`
+  const sentence = `HA in cluster ${cluster} manages no services, so no node fences itself and there is nothing to disarm.`
   return no('nothing-to-disarm', sentence)
 }
 
 function refusalForGood(wish: Wish, sight: Sight): Refusal | undefined {
   const { node } = wish
   if (!sight.reached) {
-    return no('no-inside', `To stop watchdog-mux of ${node} for good it must be reached by SSH: configure ssh for it.`)
+    return no('no-inside', `Stopping watchdog-mux on ${node} permanently requires SSH. Configure ssh for its cluster.`)
   }
-  if (!sight.online) return no('node-away', `${node} is not there.`)
+  if (!sight.online) return no('node-away', `${node} is offline in cluster ${wish.cluster}.`)
   if (sight.costsQuorum !== false && !wish.acceptsQuorumLoss) {
-    const what = sight.costsQuorum ? 'its loss would cost quorum' : 'what its loss would cost is not known'
-    const sentence = `Should ${node} be reset by mistake, ${what}: nothing was touched. --accept-quorum-loss goes on all the same.`
+    const would = sight.costsQuorum ? 'would' : 'might'
+    const sentence = `The cluster ${would} lose quorum if ${node} were reset by accident. Nothing was changed. Use --accept-quorum-loss to proceed anyway.`
     return no('quorum-cost', sentence)
   }
   return sight.inside?.ok === true ? insideRefusal(node, sight.inside.facts) : undefined
@@ -45,10 +47,11 @@ function refusalForGood(wish: Wish, sight: Sight): Refusal | undefined {
 
 /** Why watchdog-mux is not stopped, by what the node looks like from inside. Connected clients are waited for. */
 export function insideRefusal(node: string, facts: InsideFacts): Refusal | undefined {
-  if (!facts.root) return no('not-root', `${node} is not asked as root, so that it is not seen who holds the device.`)
+  if (!facts.root)
+    return no('not-root', `The SSH user on ${node} is not root and cannot see which process holds the watchdog device.`)
   const foreign = facts.holders.find((holder) => !isMux(holder))
   if (foreign !== undefined) {
-    const sentence = `On ${node} ${foreign.command} (PID ${foreign.pid}) holds ${foreign.device}, too: it would go on.`
+    const sentence = `${foreign.command} (PID ${foreign.pid}) also holds ${foreign.device} on ${node}, so the device would keep running.`
     return no('device-held', sentence)
   }
   if (facts.holders.length === 0) return undefined
@@ -56,8 +59,8 @@ export function insideRefusal(node: string, facts: InsideFacts): Refusal | undef
   if (unstoppable.length > 0 || facts.devices.length === 0) {
     const sure = unstoppable.some(({ nowayout }) => nowayout === true)
     const sentence = sure
-      ? `The watchdog device of ${node} cannot be stopped once it runs (nowayout): ending watchdog-mux would reset it.`
-      : `Whether the watchdog device of ${node} can be stopped is not known: ending watchdog-mux might reset it.`
+      ? `The watchdog device of ${node} cannot be stopped once it runs (nowayout): stopping watchdog-mux would reset the node.`
+      : `It is unknown whether the watchdog device of ${node} can be stopped: stopping watchdog-mux might reset the node.`
     return no('nowayout', sentence)
   }
   return undefined
@@ -65,10 +68,10 @@ export function insideRefusal(node: string, facts: InsideFacts): Refusal | undef
 
 /** Nothing is managed any more, and nothing can hasten what is left. */
 function stillHeld(cluster: string, { holding }: Sight): Refusal {
-  const hold = holding.length === 1 ? 'holds its' : 'hold their'
+  const hold = holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'
   const sentence =
-    `HA of ${cluster} manages nothing any more, but ${list(holding)} still ${hold} watchdog: an LRM lets go after ` +
-    `${spell(LRM_IDLE_MS)} without a service. Until then the loss of quorum resets a node. Ask again before work begins.`
+    `HA in cluster ${cluster} no longer manages any service, but ${list(holding)} still ${hold}: an LRM releases it after ` +
+    `${spell(LRM_IDLE_MS)} without a service. Until then, losing quorum resets the node. Try again before you start work.`
   return no('not-released', sentence)
 }
 
@@ -76,9 +79,9 @@ function stillHeld(cluster: string, { holding }: Sight): Refusal {
 function tooOld(services: readonly string[]): Refusal {
   const commands = services.map((sid) => `ha-manager set ${sid} --state ignored`)
   const sentence =
-    'HA before pve-ha-manager 5.1.3 (Proxmox VE 9.2) cannot be disarmed by its API. Run on any node: ' +
-    `${commands.join('; ')}. Each LRM lets go about 10 min later, and says "watchdog closed (disabled)" in its journal. ` +
-    `To arm it again set ${services.length === 1 ? 'it' : list(services)} back to started.`
+    'HA before pve-ha-manager 5.1.3 (Proxmox VE 9.2) cannot be disarmed through the API. Run on any node: ' +
+    `${commands.join('; ')}. Each LRM releases its watchdog about 10 min later and logs "watchdog closed (disabled)". ` +
+    `To arm HA again, set ${list(services)} back to started.`
   return no('too-old', sentence)
 }
 

@@ -79,19 +79,19 @@ export type MuxAct = 'mask-mux' | 'stop-mux' | 'unload-softdog' | 'unmask-mux' |
 
 export const DISARM_REFUSALS = {
   'no-such-node': 'The cluster has no node of this name.',
-  'not-trusted': 'No fresh view with quorum tells how the cluster stands.',
+  'not-trusted': 'No node with quorum has recently reported the status of the cluster.',
   'ha-transition': 'HA is fencing, recovering or moving a service.',
-  'too-old': 'HA of this version cannot be disarmed by its API; the commands that do it are told.',
-  'no-inside': 'The node cannot be looked at from inside, without which its watchdog is not touched.',
-  'not-root': 'The user of SSH is not root, so that it is not seen who holds the device.',
-  'node-away': 'The node is not there.',
-  nowayout: 'The watchdog device cannot be stopped once it runs: ending watchdog-mux would reset the node.',
-  'device-held': 'Another process than watchdog-mux holds the watchdog device.',
-  'quorum-cost': 'If the node were reset by mistake, the rest would lose quorum.',
-  'not-released': 'HA did not let go of the watchdogs in time.',
-  'nothing-to-disarm': 'HA manages nothing, so that no node fences itself anyway.',
+  'too-old': 'This version of HA cannot be disarmed through the API; the refusal lists the commands to use instead.',
+  'no-inside': 'The node cannot be inspected over SSH, so its watchdog is left alone.',
+  'not-root': 'The SSH user is not root and cannot see which process holds the watchdog device.',
+  'node-away': 'The node is offline.',
+  nowayout: 'The watchdog device cannot be stopped once it runs: stopping watchdog-mux would reset the node.',
+  'device-held': 'A process other than watchdog-mux holds the watchdog device.',
+  'quorum-cost': 'If the node were reset by accident, the cluster would lose quorum.',
+  'not-released': 'HA did not release the watchdogs in time.',
+  'nothing-to-disarm': 'HA manages no services, so no node fences itself anyway.',
   'api-refused': 'Proxmox refused to disarm HA.',
-  'store-unavailable': 'What could not be remembered is not begun.',
+  'store-unavailable': 'Nothing was disarmed: the state database cannot be written.',
 } as const
 export type DisarmRefusal = keyof typeof DISARM_REFUSALS
 

@@ -9,11 +9,11 @@ const ACTIVE = at('pve-ha-lrm[144]', 'watchdog active')
 describe('the journal of a living node', () => {
   it('counts down to a fence, and says what is left', () => {
     expect(liveSigns('pve3', [LOST]).fence?.sentence).toBe(
-      'pve3: HA has lost its lock; unless it gets it back, the watchdog resets the node about a minute later.',
+      'pve3: HA has lost its lock. Unless it regains the lock, the node resets itself in about a minute.',
     )
     expect(liveSigns('pve3', [LOST, WARNED]).fence).toEqual({
       line: WARNED,
-      sentence: 'pve3: HA has not fed the watchdog for 50 s; unless that resumes, it resets the node in about 20 s.',
+      sentence: 'pve3: HA has not fed the watchdog for 50 s. Unless it resumes, the node resets itself in about 20 s.',
     })
     expect(liveSigns('pve3', [LOST]).fence?.ofActiveLrm).toBe(true)
     const expired = at('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')

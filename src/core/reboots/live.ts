@@ -65,11 +65,11 @@ function signOf(node: string, danger: Clue): FenceSign {
 function fenceSentence(node: string, { kind }: Clue): string {
   switch (kind) {
     case 'lock-lost':
-      return `${node}: HA has lost its lock; unless it gets it back, the watchdog resets the node about a minute later.`
+      return `${node}: HA has lost its lock. Unless it regains the lock, the node resets itself in about a minute.`
     case 'mux-warned':
-      return `${node}: HA has not fed the watchdog for 50 s; unless that resumes, it resets the node in about 20 s.`
+      return `${node}: HA has not fed the watchdog for 50 s. Unless it resumes, the node resets itself in about 20 s.`
     default:
-      return `${node}: watchdog-mux no longer feeds the device; it resets the node within seconds.`
+      return `${node}: watchdog-mux has stopped feeding the watchdog device. The node will reset within seconds.`
   }
 }
 

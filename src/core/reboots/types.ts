@@ -5,18 +5,18 @@ export const REBOOT_CAUSES = {
   'ha-client-died': 'An HA daemon died without closing the watchdog, and the watchdog reset it.',
   'watchdog-daemon-stopped': 'watchdog-mux was stopped or restarted while HA was active, and the watchdog reset it.',
   'watchdog-daemon-crashed': 'watchdog-mux died, and the watchdog reset it.',
-  'watchdog-reset': 'Its watchdog reset it; what it was starved by is not recorded.',
+  'watchdog-reset': 'Its watchdog reset it; the logs do not show why the watchdog was not fed.',
   'host-stall': 'It stalled (blocked tasks, lockups or I/O errors) until something reset it.',
-  'hardware-error': 'Its hardware failed: the next boot found the error on record.',
+  'hardware-error': 'Its hardware failed: the kernel logged the error at the next boot.',
   panic: 'Its kernel panicked.',
-  'power-loss': 'It lost its power.',
+  'power-loss': 'It lost power.',
   'hard-reset': 'It was reset by hand or by its management controller.',
   'own-cycle': 'proxmox-watchdog power-cycled it.',
   'clean-reboot': 'It was rebooted cleanly.',
   'clean-shutdown': 'It was shut down cleanly, and started again.',
   update: 'It was rebooted cleanly into a new kernel.',
-  'abrupt-undetermined': 'It ended abruptly, and nothing tells why.',
-  'cannot-tell': 'The record of the previous boot is missing or cut off.',
+  'abrupt-undetermined': 'It went down abruptly, and the logs do not show why.',
+  'cannot-tell': 'The cause is unknown: the journal of the previous boot is missing or incomplete.',
 } as const satisfies Record<string, string>
 export type RebootCause = keyof typeof REBOOT_CAUSES
 

@@ -35,7 +35,7 @@ export function corroborated({ also, previous, copy }: RebootEvidence): Finding 
   if (also.controller !== undefined) return told('hard-reset', 'certain', also.controller)
   const together = also.diedTogether ?? []
   if (together.length === 0) return undefined
-  return told('power-loss', 'probable', `Died in the same half minute: ${together.join(', ')}.`)
+  return told('power-loss', 'probable', `Went down within the same 30 s: ${together.join(', ')}.`)
 }
 
 /** What the next boot finds of the one before, it finds at its start: later it speaks of itself, or mounts a snapshot. */

@@ -149,7 +149,7 @@ describe('alerts', () => {
       labels: { cluster: 'home', guest: 'qemu/100', severity: 'critical' },
       annotations: {
         summary: 'qemu/100 of home is down and should run',
-        description: 'g100 (qemu/100) is stopped on pve2, and it is to start with its node.',
+        description: 'g100 (qemu/100) is stopped on pve2, although it is set to start at boot.',
         runbook_url: 'docs/runbook.md#pveguestdown',
       },
     })
@@ -254,7 +254,7 @@ describe('guests that a boot has not started', () => {
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
     expect(told.find(({ code }) => code === 'guest-start-failed')?.sentence).toBe(
-      'qemu/102 did not start when pve1 booted, and could not be started since: no such volume',
+      'qemu/102 did not start when pve1 booted, and the watchdog failed to start it: no such volume',
     )
   })
 

@@ -76,7 +76,7 @@ export class MissedGuests {
       return
     }
     const why = outcome.ok ? outcome.value.exitStatus : outcome.sentence
-    const failed = `${guest.id} did not start when ${node} booted, and could not be started since: ${why}`
+    const failed = `${guest.id} did not start when ${node} booted, and the watchdog failed to start it: ${why}`
     this.#feed({ kind: 'noted', code: 'guest-start-failed', sentence: failed })
   }
 }

@@ -54,7 +54,7 @@ export class ObservedAlerts {
     for (const { name, subject } of this.open()) {
       const cluster = subject.split('/')[0] ?? ''
       if (clusters.includes(cluster)) continue
-      const sentence = `The cluster ${cluster} is no longer watched.`
+      const sentence = `Cluster ${cluster} is no longer monitored.`
       this.#parts.feed({ kind: 'observed', name: name as keyof typeof CLUSTER_ALERTS, subject, holds: false, sentence })
     }
   }

@@ -104,7 +104,7 @@ describe('for a time', () => {
     await open().disarm({ ...TWO_HOURS, forMs: 300_000 })
     await pass(clock, 320_000)
     expect(told.map((each) => each.split(':')[0])).toEqual(['begun', 'trouble', 'armed'])
-    expect(told[1]).toMatch(/before HA had let go/)
+    expect(told[1]).toMatch(/before HA had released/)
     expect(ha.armed).toBe('armed')
   })
 
@@ -145,7 +145,7 @@ describe('for a time', () => {
     await pass(clock, 20_000)
     ha.fails = Array(20).fill({ ok: false, code: 'no-quorum', sentence: 'pve1 has no quorum.' })
     await pass(clock, 400_000)
-    expect(late.get('pve1')).toContain('pve1 is to be armed again and is not yet')
+    expect(late.get('pve1')).toContain('pve1 should be armed again by now, but is not')
     await pass(clock, 600_000)
     expect(ha.armed).toBe('armed')
     expect(late.get('pve1')).toBeUndefined()

@@ -107,7 +107,7 @@ export class DisarmService implements NodeWatchdogs {
     if (refused !== undefined) return { ok: refused.code === 'nothing-to-disarm', ...refused }
     if (!this.#store.put(wish)) return no('store-unavailable', DISARM_REFUSALS['store-unavailable'])
     this.#run(wish, inside)
-    const until = request.forMs === undefined ? 'for good' : `for ${spell(request.forMs)}`
+    const until = request.forMs === undefined ? 'permanently' : `for ${spell(request.forMs)}`
     const sentence = `The watchdog of ${request.node} is being disarmed ${until}.`
     this.#parts.told(wish, sentence, 'begun')
     return { ok: true, code: 'disarming', sentence }
@@ -137,14 +137,18 @@ export class DisarmService implements NodeWatchdogs {
     const inside = await this.#lookInside(cluster, node)
     const now = this.#clock.now()
     const { trusted, armed } = sightOf(judgeCluster(watch.views(), now), { node, now, reached: false, others: [] })
-    if (!trusted) return no('not-trusted', `No fresh view with quorum tells how ${cluster} stands: try again.`)
+    if (!trusted)
+      return no(
+        'not-trusted',
+        `Cannot arm: no node with quorum has recently reported the status of cluster ${cluster}. Try again.`,
+      )
     const haAsked = armed === 'disarmed' || armed === 'disarming'
     const muxTouched = inside?.ok === true && (isMasked(inside.facts) || !muxRuns(inside.facts))
     if (!haAsked && !muxTouched) {
       return {
         ok: true,
         code: 'nothing-to-arm',
-        sentence: `${node} is as it should be: HA of ${cluster} is not disarmed.`,
+        sentence: `Nothing to arm on ${node}: HA in cluster ${cluster} is not disarmed.`,
       }
     }
     const rest = { forGood: muxTouched, mode: 'freeze', acceptsQuorumLoss: false, note: '' } as const
@@ -236,7 +240,7 @@ export class DisarmService implements NodeWatchdogs {
     const names = has.map((each) => each.cluster).join(', ')
     return {
       ok: false,
-      answer: no('no-such-node', `Several clusters have a node called ${node}: say which of ${names}.`),
+      answer: no('no-such-node', `Several clusters have a node called ${node}. Specify one of: ${names}.`),
     }
   }
 

@@ -141,8 +141,13 @@ export class DisarmRun {
 
   /** On disk before it is asked: whatever happens then, its deadline is known. */
   async #disarmHa(row: DisarmRow, sight: Sight): Promise<void> {
-    const asked = { ...row, haAsked: true, askedAt: this.#parts.clock.now(), note: 'HA is asked to let go.' }
-    if (!this.#keep(asked)) return this.#turnBack(row, 'It cannot be remembered, so it is not begun.')
+    const asked = {
+      ...row,
+      haAsked: true,
+      askedAt: this.#parts.clock.now(),
+      note: 'Asking HA to release the watchdogs.',
+    }
+    if (!this.#keep(asked)) return this.#turnBack(row, 'Disarming was cancelled: the state database cannot be written.')
     this.#say(asked.note)
     if (sight.trusted && sight.armed === 'disarmed') return
     const outcome = await this.#parts.watch()?.disarmHa(row.mode, this.#closing.signal)
@@ -154,17 +159,18 @@ export class DisarmRun {
   }
 
   async #armHa(row: DisarmRow): Promise<void> {
-    this.#keep({ ...row, askedAt: this.#parts.clock.now(), note: 'HA is asked to arm itself again.' })
-    this.#say('HA is asked to arm itself again.')
+    this.#keep({ ...row, askedAt: this.#parts.clock.now(), note: 'Arming HA again.' })
+    this.#say('Arming HA again.')
     const watch = this.#parts.watch()
-    if (watch === undefined) return this.#say(`No cluster called ${row.cluster} is configured any more.`)
+    if (watch === undefined) return this.#say(`Cluster ${row.cluster} is no longer configured.`)
     const outcome = await watch.armHa(this.#closing.signal)
     if (!outcome.ok) this.#say(outcome.sentence)
   }
 
   async #act(step: Extract<Step, { readonly do: 'act' }>, row: DisarmRow): Promise<void> {
     const kept = this.#keep({ ...row, muxTouched: true, note: step.sentence })
-    if (!kept && row.goal === 'disarmed') return this.#turnBack(row, 'It cannot be remembered, so it is not begun.')
+    if (!kept && row.goal === 'disarmed')
+      return this.#turnBack(row, 'Disarming was cancelled: the state database cannot be written.')
     this.#say(step.sentence)
     const shell = this.#parts.shell()
     const outcome = await shell?.act(row.node, step.act, this.#closing.signal)
@@ -184,7 +190,7 @@ export class DisarmRun {
 
   async #forget(row: DisarmRow, sentence: string): Promise<void> {
     if (!this.#parts.store.remove(row)) {
-      this.#say(`${sentence} That could not be written down; it is tried again.`)
+      this.#say(`${sentence} Saving this to the state database failed; retrying.`)
       return this.#sleep(row)
     }
     this.#row = undefined
@@ -197,7 +203,7 @@ export class DisarmRun {
   async #lookInside(node: string): Promise<Inside> {
     const looked = await this.#parts.shell()?.look(node, this.#closing.signal)
     const at = this.#parts.clock.now()
-    if (looked === undefined) return { ok: false, at, sentence: `${node} is not reached by SSH any more.` }
+    if (looked === undefined) return { ok: false, at, sentence: `SSH is no longer configured for ${node}.` }
     return looked.ok ? { ok: true, at, facts: looked.facts } : { ok: false, at, sentence: looked.sentence }
   }
 
@@ -218,7 +224,7 @@ export class DisarmRun {
   #watchLateness(row: DisarmRow, sentence: string, now: At): void {
     if (row.goal !== 'armed' || elapsedMs(row.since, now) < LATE_MS) return
     this.#late = true
-    this.#parts.late(row, `${row.node} is to be armed again and is not yet: ${sentence}`)
+    this.#parts.late(row, `The watchdog of ${row.node} should be armed again by now, but is not. ${sentence}`)
   }
 
   /** What is settled sleeps until its deadline; nothing needs to be looked at before. */

@@ -26,14 +26,14 @@ export class FenceSigns {
   }
 
   start(): void {
-    this.#telling.fence(this.#node, this.#host(), false, `${this.#node.node}: no sign of a fence was seen yet.`)
+    this.#telling.fence(this.#node, this.#host(), false, `${this.#node.node}: no sign of fencing so far.`)
   }
 
   /** `lrmHolds`: whether its LRM holds a watchdog, as far as that is known. */
   take({ fence, fenceOver, muxAnew, stop }: LiveSigns, lrmHolds?: boolean): void {
     if (muxAnew === true) this.#isCertain = false
     if (fence !== undefined && !(fence.ofActiveLrm === true && lrmHolds === false)) this.#begin(fence)
-    else if (fenceOver === true && !this.#isCertain) this.#end(`${this.#node.node}: HA feeds its watchdog again.`)
+    else if (fenceOver === true && !this.#isCertain) this.#end(`${this.#node.node}: HA is feeding its watchdog again.`)
     if (stop === undefined || stop.kind === this.#stop) return
     this.#stop = stop.kind
     this.#telling.cleanStop(this.#node, this.#host(), stop.kind, this.#clock.now())

@@ -56,7 +56,7 @@ async function boundariesOf(
     if (outcome.ok) return outcome.value
     const isFinal = outcome.code === 'forbidden' || outcome.code === 'not-supported'
     if (isFinal || elapsedMs(since, clock.now()) >= patienceMs) {
-      log?.('warn', `The journal of ${node} tells nothing about its reboot: ${outcome.sentence}`)
+      log?.('warn', `Cannot read the journal of ${node} to find out why it rebooted: ${outcome.sentence}`)
       return undefined
     }
     await clock.sleep(RETRY_MS, signal)

@@ -90,7 +90,7 @@ export class JournalFollower {
   #tellOnce(code: string, sentence: string): void {
     if (code === this.#told) return
     this.#told = code
-    this.#parts.log?.('warn', `The journal of ${this.#node.node} is not kept: ${sentence}`)
+    this.#parts.log?.('warn', `Cannot copy the journal of ${this.#node.node}: ${sentence}`)
   }
 
   #take(part: JournalPart): void {

@@ -42,8 +42,8 @@ describe('a node that lives', () => {
     bench.pve1.say('pve-ha-lrm[144]', "successfully acquired lock 'ha_agent_pve1_lock'")
     await bench.pass(20_000)
     expect(bench.said.filter((line) => line.startsWith('fence pve1'))).toEqual([
-      'fence pve1 false: pve1: no sign of a fence was seen yet.',
-      'fence pve1 true: pve1: watchdog-mux no longer feeds the device; it resets the node within seconds.',
+      'fence pve1 false: pve1: no sign of fencing so far.',
+      'fence pve1 true: pve1: watchdog-mux has stopped feeding the watchdog device. The node will reset within seconds.',
     ])
   })
 
@@ -147,7 +147,7 @@ describe('a question', () => {
       clusters: [bench.cluster, other].map((watch) => ({ watch, journals: true, hostOf: () => undefined })),
     })
     expect(await both.reboots('pve1')).toMatchObject({
-      sentence: 'There are several nodes called pve1: say home/pve1 or away/pve1.',
+      sentence: 'There are several nodes called pve1: specify home/pve1 or away/pve1.',
     })
     expect(await both.reboots('away/pve1')).toMatchObject({ ok: true, cluster: 'away' })
   })

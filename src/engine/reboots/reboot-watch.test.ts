@@ -231,7 +231,7 @@ describe('a restart of ours', () => {
     bench.watching()
     await bench.pass(MINUTE)
     expect(bench.said.filter((line) => line.startsWith('remembered'))).toEqual([
-      expect.stringMatching(/^remembered pve1: pve1: It ended abruptly/),
+      expect.stringMatching(/^remembered pve1: pve1: It went down abruptly/),
     ])
   })
 })

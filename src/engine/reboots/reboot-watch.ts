@@ -71,7 +71,7 @@ export class RebootWatch {
     if (only !== undefined && found.length === 1) return only
     if (found.length > 1) {
       const paths = found.map(({ key }) => `${key.cluster}/${key.node}`).join(' or ')
-      return `There are several nodes called ${name}: say ${paths}.`
+      return `There are several nodes called ${name}: specify ${paths}.`
     }
     if (fates.length === 0) return 'No node of a Proxmox cluster has been seen yet.'
     return `No node of a Proxmox cluster is called ${name}. Seen so far: ${fates.map(({ key }) => key.node).join(', ')}.`
@@ -127,6 +127,6 @@ function noSuchBoot(node: string, known: number, answers: boolean): RebootsAnswe
       ? `Only ${known} reboot${known === 1 ? '' : 's'} of ${node} ${known === 1 ? 'is' : 'are'} known.`
       : answers
         ? `No reboot of ${node} is known yet.`
-        : `No reboot of ${node} is known, and it does not answer: its journal cannot be asked.`
+        : `No reboot of ${node} is known. It is not responding, so its journal cannot be read.`
   return { ok: false, code: 'no-such-boot', sentence }
 }

@@ -12,7 +12,9 @@ export function actOnSite(world: World, action: SiteAction): ActResult {
     case 'isolate-watcher':
     case 'rejoin-watcher':
       world.watcherIsolated = action.kind === 'isolate-watcher'
-      return done(world.watcherIsolated ? 'the watcher sees nobody' : 'the watcher is back on the network')
+      return done(
+        world.watcherIsolated ? 'the watchdog is cut off from the network' : 'the watchdog is back on the network',
+      )
     case 'mains-off':
     case 'mains-on':
       return turnMains(world, action.kind === 'mains-on')

@@ -42,7 +42,7 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
     ],
   },
   agent: {
-    means: 'addresses of guests from their agent, such as that of the guest that carries the watchdog',
+    means: 'addresses of guests from their agent, to find the guest that runs the watchdog',
     needs: [
       { path: '/vms', anyOf: ['VM.GuestAgent.Audit', 'VM.GuestAgent.Unrestricted'], below: true, from: 9 },
       { path: '/vms', anyOf: ['VM.Monitor'], below: true, until: 9 },
@@ -53,7 +53,7 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
     needs: [{ path: '/nodes', anyOf: ['Sys.Syslog'], below: true }],
   },
   updates: {
-    means: 'the list of pending updates, which Proxmox shows to nobody without it',
+    means: 'the list of pending updates, which Proxmox shows only with Sys.Modify',
     needs: [{ path: '/nodes', anyOf: ['Sys.Modify'], below: true }],
   },
   'start-missed': {
@@ -76,7 +76,7 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
     ],
   },
   'ceph-flags': {
-    means: 'setting the flags of Ceph before its nodes are shut down',
+    means: 'setting Ceph flags before the nodes are shut down',
     needs: [{ path: '/', anyOf: ['Sys.Modify'], below: false }],
   },
 }

@@ -30,7 +30,7 @@ export function roleCommands(wish: RoleRequest): readonly string[] {
   const who = `--users ${user}${token === undefined ? '' : ` --tokens '${user}!${token}'`}`
   return [
     `# For: ${wish.features.map((feature) => `${feature} (${FEATURES[feature].means})`).join('; ')}.`,
-    `# Run as root on one node of the cluster, with Proxmox VE ${major}. Run again, it mends what is there.`,
+    `# Run as root on one node of the cluster, with Proxmox VE ${major}. Running it again updates what exists.`,
     '',
     ...roles.flatMap(({ name, privileges, why }) => {
       const role = `${name} --privs "${privileges.join(',')}"`
@@ -44,7 +44,7 @@ export function roleCommands(wish: RoleRequest): readonly string[] {
       ({ name, path, propagate }) => `pveum acl modify ${path} ${who} --roles ${name} --propagate ${propagate ? 1 : 0}`,
     ),
     '',
-    '# What it has now:',
+    '# Show the resulting permissions:',
     token === undefined ? `pveum user permissions ${user}` : `pveum user token permissions ${user} ${token}`,
   ]
 }
@@ -54,7 +54,7 @@ function userCommands({ user, token }: RoleRequest): readonly string[] {
   const add = `pveum user token list ${user} >/dev/null 2>&1 || pveum user add ${user} --comment "proxmox-watchdog"`
   if (token === undefined) return ['# The user. Give it a password with: pveum passwd.', add]
   return [
-    '# A user that cannot log in, and a token whose privileges are its own. Its secret is shown only when it is made.',
+    '# A user that cannot log in, and a token with separate privileges. Its secret is shown only once.',
     add,
     `pveum user token list ${user} --output-format json | grep -q '"tokenid" *: *"${token}"' ||`,
     `  pveum user token add ${user} ${token} --privsep 1 --comment "proxmox-watchdog"`,
@@ -75,23 +75,23 @@ function rolesFor({ features, major }: RoleRequest): readonly Role[] {
     const all = [...new Set(privileges)].sort()
     if (all.length > 0) roles.push({ name: `ProxmoxWatchdog${name}`, path, privileges: all, propagate, why })
   }
-  add('View', '/', audits, true, 'To look at everything.')
+  add('View', '/', audits, true, 'Read-only access to everything.')
   for (const [name, path, why] of BRANCHES) {
     const more = at(path).filter((each) => !isAudit(each))
     if (more.length > 0) add(name, path, [...at(path), ...more], true, why)
   }
   const above = at('/').filter((each) => !isAudit(each))
-  add('Ha', '/', above, false, 'HA alone, not the consoles of the nodes below: not propagated.')
+  add('Ha', '/', above, false, 'For HA only. Not propagated, so it gives no access to the consoles of the nodes.')
   return roles
 }
 
 const BRANCHES = [
-  ['Nodes', '/nodes', 'On the nodes. It takes the place of what they inherit, so it holds that, too.'],
-  ['Guests', '/vms', 'On the guests. It takes the place of what they inherit, so it holds that, too.'],
+  ['Nodes', '/nodes', 'On the nodes. It replaces the inherited role, so it repeats its privileges.'],
+  ['Guests', '/vms', 'On the guests. It replaces the inherited role, so it repeats its privileges.'],
   [
     'Storages',
     '/storage',
-    'To run replication at once. Before 9 that takes the right to remove storages: without this line it waits for its schedule.',
+    'To run replication at once. Before Proxmox VE 9 this privilege also allows removing storages. Without it, replication waits for its schedule.',
   ],
 ] as const
 

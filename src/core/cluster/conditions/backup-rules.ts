@@ -14,17 +14,17 @@ const backupFailed: Rule = {
   name: 'PveBackupFailed',
   holding({ model }) {
     if (!model.trusted) return []
-    const unread = 'The log of a later backup is still to be read.'
+    const unread = 'The log of a later backup has not been read yet.'
     const guests = model.guests.flatMap((guest): Held[] => {
       const { id, lastBackup } = guest
       if (lastBackup === undefined || lastBackup.ok || !isRepeated(guest, model)) return []
       const { node, endS, status } = lastBackup
-      const sentence = `The last run of the backup of ${guestName(guest)} on ${node} failed: ${status || 'it ended without a word'}`
+      const sentence = `The last backup of ${guestName(guest)} on ${node} failed: ${status || 'no reason was logged'}`
       return [{ subject: id, sentence, rests: isBackupUnread(model.tasks, endS) ? unread : undefined }]
     })
     const nodes = model.brokenBackups.map(({ node, endS, status }) => ({
       subject: node,
-      sentence: `The last run of a backup job on ${node} failed: ${status}`,
+      sentence: `The last backup job on ${node} failed: ${status}`,
       rests: isBackupUnread(model.tasks, endS, node) ? unread : undefined,
     }))
     return [...guests, ...nodes]
@@ -40,7 +40,7 @@ const backupFailed: Rule = {
     if (guest === undefined) return model.sections.resources?.fresh === true
     return guest.lastBackup !== undefined || guest.backupJob === 'disabled'
   },
-  over: (subject) => `The last backup of ${subject} came well, or no job makes it any more.`,
+  over: (subject) => `The last backup of ${subject} succeeded, or no backup job covers it any more.`,
 }
 
 /** Of a guest whose jobs were all disabled nobody expects a backup. */
@@ -57,15 +57,16 @@ const notBackedUp: Rule = {
     if (without.length === 0) return []
     // Where nothing is backed up at all that is one thing to tell, and not one for each guest.
     if (!backups.value.jobs.some(({ enabled }) => enabled)) {
-      return [{ subject: '', sentence: 'There is no backup job that is enabled: no guest is backed up.' }]
+      return [{ subject: '', sentence: 'No backup job is enabled, so no guest is backed up.' }]
     }
     return without.map((guest) => ({
       subject: guest.id,
-      sentence: `${guestName(guest)} is in no backup job${guest.backupJob === 'disabled' ? ' that is enabled' : ''}.`,
+      sentence: `${guestName(guest)} is not in any ${guest.backupJob === 'disabled' ? 'enabled ' : ''}backup job.`,
     }))
   },
   isKnown: ({ model: { backups, trusted } }) => trusted && backups?.fresh === true,
-  over: (guest) => (guest === '' ? 'There is a backup job.' : `${guest} is backed up, or is gone.`),
+  over: (guest) =>
+    guest === '' ? 'A backup job is enabled.' : `${guest} is now in a backup job, or no longer needs one.`,
 }
 
 /** Those that are to run at all. */
@@ -85,11 +86,11 @@ const replicationFailed: Rule = {
       .filter(({ failures, error }) => failures > 0 || error !== undefined)
       .map((job) => ({
         subject: job.id,
-        sentence: `The replication ${job.id} of guest ${job.guest} from ${job.source} to ${job.target} fails${job.error === undefined ? '.' : `: ${job.error}`}`,
+        sentence: `Replication job ${job.id} of guest ${job.guest} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
         rests: whyNotReplicated(job, scene.model, scene.clues.inHands) ?? waitsForBoot(job, scene),
       })),
   isKnown: knowsJob,
-  over: (job) => `The replication ${job} came well, or is no longer to run.`,
+  over: (job) => `Replication job ${job} succeeded, or was disabled or removed.`,
 }
 
 /** A node that is down or boots in good order takes no copy, and what failed meanwhile is tried again within minutes. */
@@ -120,16 +121,16 @@ const replicationStale: Rule = {
       })
       .map((job) => ({
         subject: job.id,
-        sentence: `The replication ${job.id} of guest ${job.guest} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it never came well' : 'the copy there is older than three of its intervals'}.`,
+        sentence: `Replication job ${job.id} of guest ${job.guest} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
         rests:
           whyNotReplicated(job, scene.model, scene.clues.inHands) ??
           waitsForBoot(job, scene) ??
           (scene.model.guests.find(({ vmid }) => vmid === job.guest)?.task === undefined
             ? undefined
-            : 'A task runs on the guest.'),
+            : 'A task is running on the guest.'),
       })),
   isKnown: knowsJob,
-  over: (job) => `The replication ${job} has come well again, or is no longer to run.`,
+  over: (job) => `Replication job ${job} is up to date again, or was disabled or removed.`,
 }
 
 export const backupRules: readonly Rule[] = [backupFailed, notBackedUp, replicationFailed, replicationStale]

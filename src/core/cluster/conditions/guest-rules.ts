@@ -20,7 +20,7 @@ const guestDown: Rule = {
     if (guest === undefined || isSilenced(guest) || guest.template || guest.running === true) return true
     return guest.running === false && (shouldRun(guest) === false || sleeps(guest) || isYetToStart(guest, scene))
   },
-  over: (guest) => `${guest} runs, or is not meant to.`,
+  over: (guest) => `${guest} is running, or is no longer expected to run.`,
 }
 
 /** Somebody has hibernated it: Proxmox does that to none by itself. */
@@ -35,19 +35,19 @@ function isYetToStart(guest: GuestModel, { boots }: Scene): boolean {
 }
 
 function down(guest: GuestModel): string {
-  const why = isManagedByHa(guest) ? 'HA is to keep it started' : 'it is to start with its node'
+  const why = isManagedByHa(guest) ? 'HA should keep it running' : 'it is set to start at boot'
   const locked = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
-  return `${guestName(guest)} is stopped on ${guest.node}, and ${why}.${locked}`
+  return `${guestName(guest)} is stopped on ${guest.node}, although ${why}.${locked}`
 }
 
 /** Its own noise: a task that stops or moves it, a node that is going down or coming up, or that is in somebody's hands. */
 function rests({ node, task, ha }: GuestModel, { model, boots, stops, clues }: Scene): string | undefined {
-  if (task !== undefined) return `${task.type} runs on it.`
-  if (clues.inHands?.includes(node) === true) return `${node} is in somebody’s hands.`
+  if (task !== undefined) return `A ${task.type} task is running on it.`
+  if (clues.inHands?.includes(node) === true) return `${node} is in maintenance or was switched off on purpose.`
   if (model.nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)) return `${node} is in maintenance.`
-  if (stops[node] !== undefined) return `${node} is going down.`
+  if (stops[node] !== undefined) return `${node} is shutting down.`
   if (boots[node]?.settled === false) return `${node} is starting its guests.`
-  return ha !== undefined && MOVING.has(ha.state) ? `HA has it in ${ha.state}.` : undefined
+  return ha !== undefined && MOVING.has(ha.state) ? `Its HA state is ${ha.state}.` : undefined
 }
 
 const MOVING = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
@@ -60,10 +60,10 @@ const maintenanceTagStale: Rule = {
       .filter(({ tags, template }) => tags.includes('maintenance') && !template)
       .map((guest) => ({
         subject: guest.id,
-        sentence: `${guestName(guest)} has the tag maintenance: nobody is told when it is down. Take the tag away when you are done.`,
+        sentence: `${guestName(guest)} still has the maintenance tag, so no alert fires if it goes down. Remove the tag when you are done.`,
       })),
   isKnown: knowsGuests,
-  over: (guest) => `${guest} no longer has the tag maintenance.`,
+  over: (guest) => `${guest} no longer has the maintenance tag.`,
 }
 
 const notStarted: Rule = {
@@ -80,7 +80,7 @@ const notStarted: Rule = {
       return [
         {
           subject: name,
-          sentence: `${name} has booted, and did not start ${more === '' ? list(names) : names.join(', ')}${more}.`,
+          sentence: `${name} booted but did not start ${more === '' ? list(names) : names.join(', ')}${more}.`,
           rests: busy ? `${name} is in maintenance.` : undefined,
         },
       ]
@@ -95,7 +95,7 @@ const notStarted: Rule = {
       onIt.every(({ running, onboot }) => running !== undefined && onboot !== undefined)
     )
   },
-  over: (node) => `The guests that are to start with ${node} run, or are not meant to.`,
+  over: (node) => `The guests that start at boot on ${node} are running, or are no longer expected to run.`,
 }
 
 /** A guest that sleeps on disk is locked for as long as it does. */
@@ -108,10 +108,10 @@ const lockStuck: Rule = {
       .filter(({ lock, task }) => lock !== undefined && !NO_TASK_NEEDED.has(lock) && task === undefined)
       .map((guest) => ({
         subject: guest.id,
-        sentence: `${guestName(guest)} on ${guest.node} is locked (${guest.lock}), and no task runs on it. When nothing else works on it: ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
+        sentence: `${guestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
       })),
   isKnown: (scene) => knowsGuests(scene) && scene.model.sections.tasks?.fresh === true,
-  over: (guest) => `${guest} is not locked any more, or a task runs on it.`,
+  over: (guest) => `${guest} is no longer locked, or a task is running on it.`,
 }
 
 export const guestRules: readonly Rule[] = [guestDown, maintenanceTagStale, notStarted, lockStuck]

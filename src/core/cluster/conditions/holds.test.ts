@@ -297,8 +297,10 @@ describe('sentences', () => {
       'pve3 has lost quorum: it sees no other node. The others have quorum. If HA is active on it, its watchdog resets it.',
     )
     expect(said.PveNodeOffline).toBe(
-      'pve3 is no member of the cluster by the view of pve1. It still answers, but has no quorum. The cluster survives the loss of 0 more.',
+      'pve3 is offline in cluster home, according to pve1. It still responds, but has no quorum. The cluster may lose quorum if one more node fails.',
     )
-    expect(said.PveMarginZero).toBe('The loss of one more node takes quorum: 2 of 3 votes are there, 2 are needed.')
+    expect(said.PveMarginZero).toBe(
+      'Cluster home loses quorum if one more node fails: it has 2 of 3 votes and needs 2.',
+    )
   })
 })

@@ -158,7 +158,7 @@ describe('what is over', () => {
         name: 'PveBackupFailed',
         subject: 'home/qemu/100',
         holds: false,
-        sentence: 'The last backup of qemu/100 came well, or no job makes it any more.',
+        sentence: 'The last backup of qemu/100 succeeded, or no backup job covers it any more.',
       },
     ])
   })

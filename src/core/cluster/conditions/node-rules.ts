@@ -1,3 +1,4 @@
+import type { RebootVerdict } from '../../reboots/types.ts'
 import { elapsedMs } from '../../time.ts'
 import { SHUT_DOWN_MS } from '../clean-stops.ts'
 import type { NodeModel } from '../model-types.ts'
@@ -14,25 +15,30 @@ const nodeOffline: Rule = {
       .map((node): Held => ({ subject: node.name, sentence: offline(node, scene), rests: awayOnPurpose(node, scene) }))
   },
   isKnown: byBelievedView,
-  over: (node) => `${node} is a member of the cluster again, or was taken out of it.`,
+  over: (node) => `${node} is online again, or was removed from the cluster.`,
 }
 
 function offline({ name, standing }: NodeModel, { model, stops }: Scene): string {
   const { agreement, margin } = model
-  const left = margin === undefined ? '' : ` The cluster survives the loss of ${margin.survivesFailures} more.`
+  const left = margin === undefined ? '' : ` ${marginLeft(margin.survivesFailures)}`
   const how = stops[name]?.kind === 'shut-down' ? ' It was shut down cleanly.' : ''
-  const says = standing === 'no-quorum' ? ' It still answers, but has no quorum.' : ''
-  return `${name} is no member of the cluster by the view of ${agreement.believed}.${how}${says}${left}`
+  const says = standing === 'no-quorum' ? ' It still responds, but has no quorum.' : ''
+  return `${name} is offline in cluster ${model.cluster}, according to ${agreement.believed}.${how}${says}${left}`
+}
+
+function marginLeft(failures: number): string {
+  if (failures === 0) return 'The cluster may lose quorum if one more node fails.'
+  return `The cluster can lose ${failures} more ${failures === 1 ? 'node' : 'nodes'} and keep quorum.`
 }
 
 export function awayOnPurpose({ name, inMaintenance }: NodeModel, { model, stops, clues }: Scene): string | undefined {
-  if (clues.inHands?.includes(name) === true) return `${name} is in somebody’s hands.`
+  if (clues.inHands?.includes(name) === true) return `${name} is in maintenance or was switched off on purpose.`
   if (inMaintenance) return `${name} is in maintenance mode in Proxmox.`
   const stop = stops[name]
   if (stop === undefined) return undefined
   const isReboot = stop.kind === 'rebooting'
   if (elapsedMs(stop.at, model.at) > (isReboot ? REBOOT_MS : SHUT_DOWN_MS)) return undefined
-  return isReboot ? `${name} is being rebooted.` : `${name} was shut down in good order.`
+  return isReboot ? `${name} is being rebooted.` : `${name} was shut down cleanly.`
 }
 
 /** As told: a service by its number, so that the alert is about the guest. */
@@ -48,10 +54,10 @@ const haError: Rule = {
       .filter(({ state }) => state === 'error')
       .map(({ sid, node }) => ({
         subject: guestOf(sid),
-        sentence: `HA has given up on ${sid} on ${node}: once the cause is mended, set it to disabled and then to started.`,
+        sentence: `HA has given up on ${sid} on ${node} (state error). Fix the cause, then set its HA state to disabled and back to started.`,
       })),
   isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
-  over: (guest) => `${guest} is in error no longer.`,
+  over: (guest) => `${guest} is no longer in the HA state error.`,
 }
 
 const haFence: Rule = {
@@ -63,7 +69,8 @@ const haFence: Rule = {
     const fenced = services.filter(({ state }) => state === 'fence').map(({ node }) => node)
     return [...new Set([...nodes, ...fenced])].map((node) => {
       const count = services.filter((service) => service.node === node && service.state === 'fence').length
-      const wait = count === 0 ? '' : `; ${count === 1 ? 'one service waits' : `${count} services wait`} for it`
+      const wait =
+        count === 0 ? '' : `; ${count === 1 ? 'one service is' : `${count} services are`} waiting to be recovered`
       return { subject: node, sentence: `HA is fencing ${node}${wait}.` }
     })
   },
@@ -82,7 +89,7 @@ const fenceCountdown: Rule = {
       .map(([subject, { sentence }]) => ({ subject, sentence })),
   // Where nobody passes it in somebody else says how it stands.
   isKnown: ({ clues }) => clues.fences !== undefined,
-  over: (node) => `${node} is no longer about to be reset, or has been.`,
+  over: (node) => `The fence countdown on ${node} is over: the node recovered or was reset.`,
 }
 
 /** How long a reboot is news. */
@@ -97,13 +104,19 @@ const nodeRebooted: Rule = {
       .filter(([, { at, verdict }]) => elapsedMs(at, model.at) <= NEWS_MS && !WANTED.has(verdict.cause))
       .map(([node, { at, verdict }]) => ({
         subject: node,
-        sentence: `${node} has rebooted and nobody asked for it. ${verdict.sentence} (${verdict.confidence}) More: proxmox-watchdog why ${node}.`,
+        sentence: rebooted(node, verdict),
         episode: String(at.wallMs),
       })),
   // Right after a start of ours nothing is known yet of what was judged before it.
   isKnown: ({ clues, model }, node) =>
     clues.reboots?.[node] !== undefined || (model.trusted && model.nodes.every(({ name }) => name !== node)),
-  over: (node) => `The reboot of ${node} is an hour ago.`,
+  over: (node) => `The unexpected reboot of ${node} is no longer recent.`,
+}
+
+/** A verdict's sentence begins with the node's name, and says itself when it is not certain. */
+function rebooted(node: string, { sentence }: RebootVerdict): string {
+  const cause = sentence.replace(`${node}: `, '')
+  return `${node} rebooted unexpectedly. ${cause} For details, run proxmox-watchdog why ${node}.`
 }
 
 export const nodeRules: readonly Rule[] = [nodeOffline, haError, haFence, fenceCountdown, nodeRebooted]

@@ -17,7 +17,7 @@ const quorumLost: Rule = {
       return [
         {
           subject: CLUSTER,
-          sentence: `No node that answers has quorum (${who}): nothing can be changed or started, and HA fences nodes.`,
+          sentence: `Cluster ${model.cluster} has no quorum, according to ${who}. Nothing can be changed or started, and nodes with active HA reset themselves.`,
           rests: without.every(({ node }) => hasJustBooted(model, node)) ? 'The nodes have just booted.' : undefined,
         },
       ]
@@ -33,7 +33,7 @@ const quorumLost: Rule = {
       ? model.trusted
       : model.agreement.views[subject]?.standing === 'fresh' || (model.trusted && isAway(model, subject)),
   over: (subject) =>
-    subject === CLUSTER ? 'The cluster has quorum again.' : `${subject} has quorum again, or is gone.`,
+    subject === CLUSTER ? 'The cluster has quorum again.' : `${subject} has quorum again, or is offline.`,
 }
 
 /** Its API answers before corosync has found the others. */
@@ -51,7 +51,7 @@ function seeing(node: string, sees: readonly string[]): string {
 function fate({ nodes }: ClusterModel, node: string): string {
   const active = nodes.find(({ name }) => name === node)?.lrm?.watchdog === 'active'
   return active
-    ? 'HA is active on it: unless it comes back within a minute, its watchdog resets it.'
+    ? 'HA is active on it: unless it regains quorum within a minute, its watchdog resets it.'
     : 'The others have quorum. If HA is active on it, its watchdog resets it.'
 }
 
@@ -68,18 +68,18 @@ const marginZero: Rule = {
     // A single node has nothing to lose but itself, and two alone never have more: that is no news, and `audit` says it.
     if (margin === undefined || nodes.length < 2 || margin.survivesFailures > 0 || isAllOfTwo(margin, nodes)) return []
     const away = nodes.filter(({ online }) => online === false)
-    const votes = `${margin.presentVotes} of ${margin.expectedVotes} votes are there, ${margin.neededVotes} are needed`
+    const votes = `it has ${margin.presentVotes} of ${margin.expectedVotes} votes and needs ${margin.neededVotes}`
     return [
       {
         subject: CLUSTER,
-        sentence: `The loss of one more node takes quorum: ${votes}.`,
+        sentence: `Cluster ${scene.model.cluster} loses quorum if one more node fails: ${votes}.`,
         // Who reboots a node after the other knows it.
         rests: away.length === 0 ? undefined : allOnPurpose(away, scene),
       },
     ]
   },
   isKnown: byBelievedView,
-  over: () => 'The cluster can lose a node again and keep quorum, or has all the votes that it can have.',
+  over: () => 'The cluster can survive a node failure again, or all its votes are present.',
 }
 
 function isAllOfTwo({ qdevice, missingVotes }: QuorumMargin, nodes: readonly NodeModel[]): boolean {
@@ -99,12 +99,12 @@ const qdeviceDown: Rule = {
     return [
       {
         subject: CLUSTER,
-        sentence: `${qdevice.node} has no connection to the QDevice${host === undefined ? '' : ` at ${host}`}: ${firstWords(words)}. Its vote is missing, although the cluster is still quorate.`,
+        sentence: `${qdevice.node} has no connection to the QDevice${host === undefined ? '' : ` at ${host}`}: ${firstWords(words)}. Its vote is missing, but the cluster still has quorum.`,
       },
     ]
   },
   isKnown: ({ model: { qdevice, trusted } }) => trusted && qdevice?.fresh === true && qdevice.value.state !== 'unknown',
-  over: () => 'The QDevice votes again, or is no longer configured.',
+  over: () => 'The QDevice is connected again, or is no longer configured.',
 }
 
 /** Without the time of its last poll, which always changes. */
@@ -114,15 +114,20 @@ function firstWords(words: string): string {
 
 const votesMissing: Rule = {
   name: 'PveVotesMissing',
-  holding({ model: { margin, nodes } }) {
+  holding({ model: { cluster, margin, nodes } }) {
     if (margin === undefined || margin.missingVotes <= 0) return []
     const away = nodes.filter(({ online }) => online === false).map(({ name }) => name)
     const whose = [...away, ...(margin.qdevice === 'failed' ? ['the QDevice'] : [])]
-    const of = whose.length === 0 ? '' : `: of ${list(whose)}`
-    return [{ subject: CLUSTER, sentence: `${margin.missingVotes} of ${margin.expectedVotes} votes are missing${of}.` }]
+    const of = whose.length === 0 ? '' : ` (${list(whose)})`
+    return [
+      {
+        subject: CLUSTER,
+        sentence: `Cluster ${cluster} is missing ${margin.missingVotes} of ${margin.expectedVotes} votes${of}.`,
+      },
+    ]
   },
   isKnown: byBelievedView,
-  over: () => 'All votes are there.',
+  over: () => 'All votes are present.',
 }
 
 const viewsDisagree: Rule = {
@@ -141,7 +146,7 @@ const viewsDisagree: Rule = {
     ]
   },
   isKnown: ({ model }) => model.trusted,
-  over: () => 'The views of the nodes agree.',
+  over: () => 'The nodes agree on the state of the cluster again.',
 }
 
 /** Since the start some node has answered, or one could not be asked: before that nothing is known. */
@@ -158,7 +163,10 @@ const viewStale: Rule = {
     )
     if (!fresh) {
       return [
-        { subject: CLUSTER, sentence: 'No node tells its view of the cluster: whatever depends on it is held back.' },
+        {
+          subject: CLUSTER,
+          sentence: `No node of cluster ${model.cluster} reports its status. Everything that depends on it, such as power cycles, is held back.`,
+        },
       ]
     }
     return model.nodes
@@ -167,14 +175,16 @@ const viewStale: Rule = {
         const onPurpose = stops[node.name] !== undefined || clues.inHands?.includes(node.name) === true
         return {
           subject: node.name,
-          sentence: `${node.name} is a member of the cluster, but does not tell its own view${whySilent(node, model)}`,
-          rests: onPurpose ? `${node.name} is going down on purpose.` : undefined,
+          sentence: `${node.name} is online in cluster ${model.cluster}, but its API does not report its status${whySilent(node, model)}`,
+          rests: onPurpose ? `${node.name} is being shut down on purpose.` : undefined,
         }
       })
   },
   isKnown: ({ model }, subject) => (subject === CLUSTER ? isAsked(model) : model.trusted),
   over: (subject) =>
-    subject === CLUSTER ? 'A node tells its view again.' : `${subject} tells its view again, or is away.`,
+    subject === CLUSTER
+      ? 'The cluster reports its status again.'
+      : `${subject} reports its status again, or is offline.`,
 }
 
 /** It has an endpoint, and that says nothing. A node without one is not asked. */

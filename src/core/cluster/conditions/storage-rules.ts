@@ -15,7 +15,7 @@ function ofSubject({ storages }: ClusterModel, subject: string): readonly Storag
 }
 
 const where = ({ storage, node, shared }: StorageModel) =>
-  shared ? `The shared storage ${storage}` : `The storage ${storage} of ${node}`
+  shared ? `Shared storage ${storage}` : `Storage ${storage} on ${node}`
 
 const storageFull: Rule = {
   name: 'PveStorageFull',
@@ -43,8 +43,8 @@ const storageInactive: Rule = {
       const everywhere = each.shared && ofSubject(model, each.storage).every(({ active }) => active !== true)
       const subject = everywhere ? each.storage : `${each.node}/${each.storage}`
       const sentence = everywhere
-        ? `The shared storage ${each.storage} is active on no node that tells.`
-        : `The storage ${each.storage} is not active on ${each.node}.`
+        ? `Shared storage ${each.storage} is inactive on every responding node.`
+        : `Storage ${each.storage} is inactive on ${each.node}.`
       const those = everywhere ? ofSubject(model, each.storage) : [each]
       held.set(subject, { subject, sentence, rests: resting(each, those, scene) })
     }
@@ -65,7 +65,7 @@ function resting(
 ): string | undefined {
   const isOnTheWay = (name: string): boolean =>
     stops[name] !== undefined || (nodes.find((each) => each.name === name)?.uptimeS ?? COMES_UP_S) < COMES_UP_S
-  if (those.every((each) => isOnTheWay(each.node))) return `${node} goes down, or has just booted.`
+  if (those.every((each) => isOnTheWay(each.node))) return `${node} is shutting down or has just booted.`
   if (shared) return undefined
   const isInHands = clues.inHands?.includes(node) === true
   return isInHands || nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)

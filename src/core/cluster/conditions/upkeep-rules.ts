@@ -26,7 +26,7 @@ const rebootRequired: Rule = {
   holding: ({ model }) =>
     ofNodes(model.nodes, ({ name, updates, rebootRequired: needed }) =>
       needed === true && updates?.fresh === true
-        ? `${name} runs the kernel ${updates.value.runningKernel}, and ${updates.value.newestKernel} is installed: it takes effect with a reboot.`
+        ? `${name} needs a reboot: it runs kernel ${updates.value.runningKernel}, but ${updates.value.newestKernel} is installed.`
         : undefined,
     ),
   isKnown: knows('updates'),
@@ -40,11 +40,11 @@ const updatesPending: Rule = {
       if (updates?.fresh !== true || updates.value.pendingUnknown === true || updates.value.pending.length === 0)
         return undefined
       const { pending } = updates.value
-      return `${pending.length === 1 ? 'One package' : `${pending.length} packages`} of ${name} can be updated.`
+      return `${name} has ${pending.length} pending ${pending.length === 1 ? 'update' : 'updates'}.`
     }),
   isKnown: (scene, subject) =>
     knows('updates')(scene, subject) && nodeOf(scene.model, subject)?.updates?.value.pendingUnknown !== true,
-  over: (node) => `No package of ${node} waits for an update.`,
+  over: (node) => `${node} has no pending updates.`,
 }
 
 /** Clocks are told in whole seconds, and calls take a while. */
@@ -60,7 +60,7 @@ const timeSkew: Rule = {
     return ofNodes(told, ({ name, clockOffsetS = 0 }) => {
       const off = clockOffsetS - middle
       if (Math.abs(off) <= SKEW_S) return undefined
-      return `The clock of ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${SKEW_S} s: is its time service running?`
+      return `The clock of ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${SKEW_S} s. Check its time service (chrony).`
     })
   },
   isKnown: ({ model }, subject) => {
@@ -89,11 +89,13 @@ const certificateExpiring: Rule = {
         ({ notAfterS }) => notAfterS - nowS < EXPIRING_S,
       )
       if (soon.length === 0) return undefined
-      const ended = soon.some(({ notAfterS }) => notAfterS <= nowS)
-      return `${list(soon.map(({ file }) => file))} of ${name} ${ended ? 'has ended' : 'ends within 12 days'}: renew it (pvecm updatecerts, or ACME).`
+      const files = soon.map(
+        ({ file, notAfterS }) => `${file} ${notAfterS <= nowS ? 'has expired' : 'expires within 12 days'}`,
+      )
+      return `On ${name}, certificate ${list(files)}. Renew with pvecm updatecerts or ACME.`
     }),
   isKnown: knows('certificates'),
-  over: (node) => `The certificates of ${node} are good for longer.`,
+  over: (node) => `The certificates of ${node} are no longer about to expire.`,
 }
 
 /** What does not pass by itself: somebody has to change something. */
@@ -113,12 +115,15 @@ const apiUnreadable: Rule = {
   holding({ model }) {
     const endpoints = Object.entries(model.unreached)
       .filter(([, { code }]) => OURS.has(code))
-      .map(([endpoint, { sentence }]) => ({ subject: endpoint, sentence: `${endpoint} gives no view: ${sentence}` }))
+      .map(([endpoint, { sentence }]) => ({
+        subject: endpoint,
+        sentence: `Cannot read the cluster status from ${endpoint}: ${sentence}`,
+      }))
     const nodes = ofNodes(model.nodes, ({ name, errors }) => {
       const refused = Object.entries(errors).filter(([, { code }]) => OURS.has(code))
       if (refused.length === 0) return undefined
       const [, first] = refused[0] as (typeof refused)[number]
-      return `${name} does not let us read ${list(refused.map(([section]) => section))}: ${first.sentence} \`proxmox-watchdog proxmox check\` says what is missing.`
+      return `Cannot read ${list(refused.map(([section]) => section))} from ${name}: ${first.sentence} \`proxmox-watchdog proxmox check\` shows what is missing.`
     })
     return [...endpoints, ...nodes]
   },
@@ -128,7 +133,7 @@ const apiUnreadable: Rule = {
     // One that cannot be reached refuses nothing, and permits nothing.
     return node.standing === 'fresh' || node.standing === 'no-quorum'
   },
-  over: (subject) => `${subject} lets us read everything that is asked for.`,
+  over: (subject) => `The API of ${subject} can be read again.`,
 }
 
 export const upkeepRules: readonly Rule[] = [

@@ -40,7 +40,7 @@ function fill(world: World, action: Extract<ClusterAction, { storage: string }>)
     const storage = storages.find(({ name }) => name === action.storage)
     if (storage === undefined) continue
     storage.full = action.kind === 'storage-full'
-    return done(`storage ${storage.name} is ${storage.full ? '97 % full' : 'as it was'}`)
+    return done(`storage ${storage.name} is ${storage.full ? '97 % full' : 'back to normal'}`)
   }
   return refused('no-such-storage', `there is no storage ${action.storage} in the lab`)
 }
@@ -67,5 +67,5 @@ function backUp(world: World, cluster: Cluster, fails: boolean): ActResult {
     const lines = backupLines(guests, fails)
     addTask(world, cluster, { node: node.name, type: 'vzdump', id, forMs: 0, endsAs, lines })
   }
-  return done(`the backup of ${cluster.name} has ${fails ? 'failed' : 'run well'}`)
+  return done(`the backup of ${cluster.name} has ${fails ? 'failed' : 'succeeded'}`)
 }

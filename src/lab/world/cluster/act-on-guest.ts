@@ -37,7 +37,7 @@ export function actOnGuest(world: World, action: OnGuest): ActResult {
 }
 
 export function stopGuest(world: World, cluster: Cluster, guest: Guest): ActResult {
-  if (!guest.running) return refused('not-possible-now', `${guest.id} does not run`)
+  if (!guest.running) return refused('not-possible-now', `${guest.id} is not running`)
   guest.running = false
   guest.startsAtMs = undefined
   guest.sinceMs = world.nowMs
@@ -47,7 +47,7 @@ export function stopGuest(world: World, cluster: Cluster, guest: Guest): ActResu
 
 export function startGuest(world: World, cluster: Cluster, guest: Guest): ActResult {
   const node = cluster.nodes.find(({ name }) => name === guest.node)
-  if (!takesGuests(node)) return refused('not-possible-now', `${guest.node} does not run, or is stopping`)
+  if (!takesGuests(node)) return refused('not-possible-now', `${guest.node} is down or shutting down`)
   if (guest.running) return refused('not-possible-now', `${guest.id} runs already`)
   const trouble = startTrouble(world, cluster, node, guest)
   if (trouble !== undefined) return refused('not-possible-now', trouble)
@@ -67,7 +67,7 @@ function backUp(world: World, cluster: Cluster, guest: Guest, forMs: number): Ac
 function migrate(world: World, cluster: Cluster, guest: Guest, to: string): ActResult {
   const target = cluster.nodes.find(({ name }) => name === to)
   const source = cluster.nodes.find(({ name }) => name === guest.node)
-  if (target === undefined) return refused('no-such-host', `${to} is no node of ${cluster.name}`)
+  if (target === undefined) return refused('no-such-host', `${to} is not a node of ${cluster.name}`)
   if (source === target || !takesGuests(source) || !takesGuests(target) || guest.lock !== undefined) {
     return refused('not-possible-now', `${guest.id} cannot be migrated to ${to} now`)
   }

@@ -9,7 +9,8 @@ type OnNode = Extract<ClusterAction, { host: string }>
 
 export function actOnNode(world: World, action: OnNode): ActResult {
   const found = findNode(world, action.host)
-  if (found === undefined) return refused('no-such-host', `${action.host} is no node of a Proxmox cluster in the lab`)
+  if (found === undefined)
+    return refused('no-such-host', `${action.host} is not a node of a Proxmox cluster in the lab`)
   const { cluster, node } = found
   switch (action.kind) {
     case 'partition':
@@ -50,7 +51,7 @@ function partition(cluster: Cluster, node: Node, cut: boolean): ActResult {
 
 function oneWay(cluster: Cluster, node: Node, from: string, cut: boolean): ActResult {
   if (!cluster.nodes.some(({ name }) => name === from && name !== node.name)) {
-    return refused('no-such-host', `${from} is no other node of ${cluster.name}`)
+    return refused('no-such-host', `${from} is not another node of ${cluster.name}`)
   }
   setLink(cluster, `${from}>${node.name}`, cut)
   return done(`${node.name} ${cut ? 'no longer hears' : 'hears'} ${from}`)
@@ -62,14 +63,15 @@ function setLink(cluster: Cluster, link: string, cut: boolean): void {
 }
 
 function stopMux(world: World, cluster: Cluster, node: Node): ActResult {
-  if (!node.running || node.muxStopped) return refused('not-possible-now', `${node.name} runs no watchdog-mux`)
+  if (!node.running || node.muxStopped)
+    return refused('not-possible-now', `watchdog-mux is not running on ${node.name}`)
   const client = node.lrm.state === 'active' || node.lrm.state === 'lost_agent_lock'
   say(world, cluster, node, 'watchdog-mux', 'got terminate request')
   say(world, cluster, node, 'watchdog-mux', client ? 'exit watchdog-mux with active connections' : 'clean exit')
   sync(world, node)
-  if (!client) return done(`watchdog-mux of ${node.name} has ended; the device is closed`)
+  if (!client) return done(`watchdog-mux on ${node.name} has exited; the device is closed`)
   node.muxStopped = true
   node.lrm.starvedSinceMs = world.nowMs
   node.lrm.fenceWords = 0
-  return done(`watchdog-mux of ${node.name} was stopped; its device resets it in 10 s`)
+  return done(`watchdog-mux on ${node.name} was stopped; the device resets the node in 10 s`)
 }

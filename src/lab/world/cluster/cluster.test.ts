@@ -218,7 +218,7 @@ describe('high availability', () => {
     expect(node(world, 'pve4').stopping).toBe('shutdown')
     expect(act(world, { kind: 'migrate', guest: '102', to: 'pve4' })).toMatchObject({ code: 'not-possible-now' })
     expect(act(world, { kind: 'guest-start', guest: '104' })).toMatchObject({
-      sentence: 'pve4 does not run, or is stopping',
+      sentence: 'pve4 is down or shutting down',
     })
     pass(world, 12 * S)
     expect(service(world, 'vm:100')).toMatchObject({ state: 'started', node: 'pve1' })

@@ -67,7 +67,7 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     tellBoot(world, cluster, node, bornMs)
   }
   if (cluster.standalone && nodes.length !== 1)
-    throw new RangeError(`${spec.name} is in no cluster, and has more nodes`)
+    throw new RangeError(`${spec.name} is standalone, but has several nodes`)
   for (const guest of guests) mustHaveNode(cluster, guest.node, guest.name)
   settle(cluster, bornMs)
   return cluster
@@ -91,7 +91,7 @@ function settle(cluster: Cluster, bornMs: number): void {
 
 function mustHaveNode(cluster: Cluster, name: string, guest: string): void {
   if (!cluster.nodes.some((node) => node.name === name)) {
-    throw new RangeError(`${guest} is on ${name}, which is no node of ${cluster.name}`)
+    throw new RangeError(`${guest} is on ${name}, which is not a node of ${cluster.name}`)
   }
 }
 

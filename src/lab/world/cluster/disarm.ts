@@ -8,21 +8,21 @@ export function disarmHa(world: World, cluster: Cluster, mode: 'freeze' | 'ignor
   if (!cluster.disarmsHa) {
     return refused('not-possible-now', `HA of Proxmox ${cluster.version} cannot be disarmed`)
   }
-  if (ha.armed !== 'armed') return refused('not-possible-now', `HA of ${cluster.name} is ${ha.armed}`)
+  if (ha.armed !== 'armed') return refused('not-possible-now', `HA in cluster ${cluster.name} is ${ha.armed}`)
   ha.armed = ha.services.length === 0 ? 'disarmed' : 'disarming'
   ha.mode = mode
   ha.armedSinceMs = world.nowMs
-  return done(`HA of ${cluster.name} is being disarmed (${mode})`)
+  return done(`HA in cluster ${cluster.name} is being disarmed (${mode})`)
 }
 
 export function armHa(world: World, cluster: Cluster): ActResult {
   const { ha } = cluster
-  if (ha.armed === 'armed') return refused('not-possible-now', `HA of ${cluster.name} is armed`)
+  if (ha.armed === 'armed') return refused('not-possible-now', `HA in cluster ${cluster.name} is armed`)
   ha.armed = 'armed'
   ha.mode = undefined
   ha.armedSinceMs = world.nowMs
   for (const service of ha.services) {
     if (service.state === 'ignored' && service.requested !== 'ignored') service.state = service.requested
   }
-  return done(`HA of ${cluster.name} is armed`)
+  return done(`HA in cluster ${cluster.name} is armed`)
 }

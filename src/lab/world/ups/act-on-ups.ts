@@ -4,8 +4,8 @@ import { hasMains, reckonEnd, settle } from './battery.ts'
 import { emptyBattery, followSupply } from './supply.ts'
 
 const FAULTS = {
-  'ups-silent': { fault: 'silent', words: 'nothing answers for' },
-  'ups-stale': { fault: 'stale', words: 'the driver stands still of' },
+  'ups-silent': { fault: 'silent', words: 'upsd is not responding for' },
+  'ups-stale': { fault: 'stale', words: 'the driver reports stale data for' },
   'ups-driver-gone': { fault: 'driver-gone', words: 'there is no driver for' },
 } as const
 
@@ -24,10 +24,10 @@ export function actOnUps(world: World, ups: Ups, action: UpsAction): ActResult {
       ups.fault = 'none'
       ups.fsd = false
       ups.says = {}
-      return done(`${ups.name} is heard again`)
+      return done(`${ups.name} is responding again`)
     case 'ups-says':
       ups.says = { ...ups.says, ...action.variables }
-      return done(`${ups.name} says what it is told to say`)
+      return done(`${ups.name} reports the given values`)
     case 'ups-fsd':
       ups.fsd = true
       return done(`${ups.name} orders a forced shutdown`)
@@ -51,7 +51,7 @@ function turnInput(world: World, ups: Ups, on: boolean): ActResult {
 
 function setBattery(world: World, ups: Ups, percent: number): ActResult {
   if (!(percent >= 0 && percent <= 100)) {
-    return refused('not-possible-now', `a charge from 0 to 100 percent is meant, not ${percent}`)
+    return refused('not-possible-now', `a charge from 0 to 100 percent is expected, not ${percent}`)
   }
   settle(world, ups)
   ups.chargeWattMs = (ups.capacityWattMs * percent) / 100
@@ -66,20 +66,20 @@ function command(world: World, ups: Ups, name: UpsCommand): ActResult {
       return done(`the beeper of ${ups.name} is ${ups.beeper ? 'on' : 'off'}`)
     case 'load.off':
       emptyLoad(world, ups)
-      return done(`${ups.name} has cut what hangs behind it`)
+      return done(`${ups.name} has turned its load off`)
     case 'load.on':
-      if (ups.output) return done(`${ups.name} feeds what hangs behind it`)
+      if (ups.output) return done(`${ups.name} is powering its load`)
       if (!hasMains(world, ups)) return refused('not-possible-now', `${ups.name} has no mains`)
       settle(world, ups)
       ups.output = true
       followSupply(world, 'mains')
-      return done(`${ups.name} feeds what hangs behind it again`)
+      return done(`${ups.name} is powering its load again`)
     case 'test.battery.start.quick':
       ups.testedAtMs = world.nowMs
-      return done(`${ups.name} tests its battery`)
+      return done(`${ups.name} is testing its battery`)
     case 'test.battery.stop':
       delete ups.testedAtMs
-      return done(`${ups.name} tests its battery no more`)
+      return done(`${ups.name} has stopped its battery test`)
   }
 }
 
