@@ -14,7 +14,7 @@ export type HostServer = {
   stop(): Promise<void>
 }
 
-/** Serves a request to `/api2/`; `answers` tells whether the host may still speak. */
+/** Serves a request to `/api2/`; `answers` says whether the host may still speak. */
 export type ServeApi = (request: IncomingMessage, response: ServerResponse, answers: () => boolean) => Promise<void>
 
 export async function serveHost(

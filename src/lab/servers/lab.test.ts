@@ -60,7 +60,7 @@ test('hosts answer as Proxmox hosts do, with a certificate that can be trusted',
   expect(hostOf(lab, 'nas').address).toBe(`${NETWORK}.10`)
 })
 
-test('a hung host is silent on every port while the others answer; healed, it answers', async () => {
+test('a hung host does not respond on every port while the others answer; healed, it answers', async () => {
   const lab = await start()
   expect(await lab.act({ kind: 'hang', host: 'pve1' })).toMatchObject({ ok: true })
   const heard = await Promise.all([
@@ -104,7 +104,7 @@ test('a keep-alive connection to a host that hangs is not answered any more', as
   expect(socket.closed).toBe(false)
 })
 
-test('cut network, isolation and a failed gateway are silent in the same way', async () => {
+test('cut network, isolation and a failed gateway give no reply in the same way', async () => {
   const lab = await start()
   const gateway = () => {
     const { address, port } = lab.state().gateway
@@ -150,7 +150,7 @@ test('what cannot be done is said; until gives up in time', async () => {
   expect(() => lab.strip('other')).toThrow(RangeError)
 })
 
-test('bad options and ports in use are told, with everything closed again', async () => {
+test('bad options and ports in use are reported, with everything closed again', async () => {
   await expect(start({ network: '192.168.1' })).rejects.toMatchObject({ code: 'bad-options' })
   await expect(start({ timeScale: 0 })).rejects.toMatchObject({ code: 'bad-options' })
   await expect(start({ addresses: { pve1: '10.0.0.1' } })).rejects.toMatchObject({ code: 'bad-options' })

@@ -157,7 +157,7 @@ export class Lab {
   #noteFault(error: unknown): void {
     if (!(error instanceof LabFault)) throw error
     process.emitWarning(error.message)
-    // A few are enough to tell that the sockets do not follow.
+    // A few are enough to show that the sockets do not follow.
     if (this.#faults.length < 10) this.#faults.push(error)
   }
 }

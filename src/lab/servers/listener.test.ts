@@ -59,7 +59,7 @@ async function ask(port: number, waitMs = 300): Promise<string> {
   return heard
 }
 
-test('it answers, accepts, falls silent and closes, in any order', async () => {
+test('it answers, accepts, stops responding and closes, in any order', async () => {
   const listener = await start()
   const { port } = listener
   expect(await ask(port)).toBe('hello')
@@ -115,7 +115,7 @@ test('changes that overtake each other end in the last one wanted', async () => 
   expect(children()).toHaveLength(1)
 })
 
-test('an address in use is told as such', async () => {
+test('an address in use is reported as such', async () => {
   const other = createServer().listen(0, ADDRESS)
   await once(other, 'listening')
   open.push({ stop: () => new Promise((resolve) => other.close(() => resolve())) })

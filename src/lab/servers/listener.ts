@@ -41,7 +41,7 @@ export class Listener {
     return this.#port
   }
 
-  /** Whether it speaks now. Ask again before each answer: an established connection goes silent with the rest. */
+  /** Whether it speaks now. Ask again before each answer: an established connection stops responding with the rest. */
   answers(): boolean {
     return this.#mode === 'answering'
   }

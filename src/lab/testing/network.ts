@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 
 /** No server of a lab and no daemon listens there. */
-const CLAIM = { host: 254, port: 8001 }
+const RESERVATION = { host: 254, port: 8001 }
 
 let next = process.pid
 /**
@@ -13,14 +13,14 @@ export async function claimNetwork(): Promise<string> {
   for (;;) {
     next += 1
     const network = `127.${128 + (Math.floor(next / 256) % 127)}.${next % 256}`
-    if (await hasClaimed(network)) return network
+    if (await hasReserved(network)) return network
   }
 }
 
-async function hasClaimed(network: string): Promise<boolean> {
-  const request = createServer().unref().listen(CLAIM.port, `${network}.${CLAIM.host}`)
+async function hasReserved(network: string): Promise<boolean> {
+  const server = createServer().unref().listen(RESERVATION.port, `${network}.${RESERVATION.host}`)
   try {
-    await once(request, 'listening')
+    await once(server, 'listening')
     return true
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false

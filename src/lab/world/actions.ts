@@ -79,7 +79,7 @@ export type ActRefusal =
   | 'no-such-storage'
   | 'not-possible-now'
 
-/** `sentence` tells a person what happened, or why nothing did. */
+/** `sentence` says what happened, or why nothing did. */
 export type ActResult = Result<{ sentence: string }, CodedFailure<ActRefusal>>
 
 export const done = (sentence: string): ActResult => ({ ok: true, sentence })

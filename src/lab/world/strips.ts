@@ -74,7 +74,7 @@ export function fireTimer(world: World, outlet: Outlet, timer: Outlet['timer']):
   setRelay(world, outlet, timer.on, 'timer')
 }
 
-/** The strip restarts: its memory is lost and it is silent for a while. */
+/** The strip restarts: its memory is lost and it does not respond for a while. */
 export function restartStrip(world: World, strip: Strip): void {
   strip.boots += 1
   strip.rebooting = true

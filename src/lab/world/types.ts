@@ -73,7 +73,7 @@ export type Host = {
   epoch: number
 }
 
-/** What upsd tells of a UPS: all, nothing new, that its driver is gone, or nothing at all. */
+/** What upsd reports about a UPS: all, nothing new, that its driver is gone, or nothing at all. */
 export type UpsFault = 'none' | 'stale' | 'driver-gone' | 'silent'
 
 export type Ups = {

@@ -36,7 +36,7 @@ const dual: WorldSpec = {
   hosts: [{ name: 'pve1', supplies: ['a', 'b'].map((strip) => ({ strip, outlet: 0 })) }],
 }
 
-test('a hung host is recovered by OFF and ON, and the record tells it', () => {
+test('a hung host is recovered by OFF and ON, and the record shows it', () => {
   const world = createWorld(homeLab())
   does(world, { kind: 'hang', host: 'pve1' })
   expect(look(world, host(world), 'icmp')).toEqual({ says: 'silence', proves: 'none' })
@@ -186,7 +186,7 @@ test('the timer in the device: one rule an outlet, cleared by hand, by firing it
   expect(armTimer(world, target, 1000, false)).toEqual({ ok: false, code: 'not-supported' })
 })
 
-test('a strip that restarts forgets its timers, is silent for a while, and may come back with outlets off', () => {
+test('a strip that restarts forgets its timers, does not respond for a while, and may come back with outlets off', () => {
   const world = createWorld(homeLab())
   const strip = findStrip(world, 'strip')!
   armTimer(world, outlet(world, 0), 60_000, true)

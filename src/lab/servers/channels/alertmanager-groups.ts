@@ -24,7 +24,7 @@ export const ROUTE: RouteTimes = {
   repeatIntervalMs: 14_400_000,
 }
 
-/** What people are told: one notification, with every alert of its group. */
+/** What people receive: one notification, with every alert of its group. */
 export type Notified = {
   readonly atMs: number
   readonly firing: readonly HeldAlert[]
@@ -64,7 +64,7 @@ export class AlertmanagerGroups {
         : known
     this.#groups.set(key, group)
     group.alerts.set(alert.fingerprint, alert)
-    // One that has waited for longer already is told at once.
+    // One that has waited for longer already is reported at once.
     if (!group.hasFlushed && alert.startsMs + groupWaitMs < nowMs) group.nextMs = nowMs
   }
 
@@ -109,7 +109,7 @@ export class AlertmanagerGroups {
     resolved: readonly HeldAlert[],
     atMs: number,
   ): boolean {
-    // Nobody is told of the end of what nobody was told of.
+    // An alert that was never sent is not sent as resolved.
     if (entry === undefined) return firing.length > 0
     if (!firing.every(({ fingerprint }) => entry.firing.has(fingerprint))) return true
     if (firing.length === 0) return entry.firing.size > 0

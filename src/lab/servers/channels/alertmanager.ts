@@ -12,7 +12,7 @@ const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/
  * As much of an Alertmanager 0.25 as somebody needs who pushes alerts: `POST` and `GET /api/v2/alerts`, `/-/healthy` and
  * `/-/ready`. As strict as it: what does not fit the schema refuses the whole call with 400 or 422; an alert that is
  * wrong in itself is left out with 400, and the others are taken. And as forgetful: an alert is over at its end if nobody
- * pushes it again, a restart loses all of them, and of what was over before it was told nobody is told.
+ * pushes it again, a restart loses all of them, and what resolves before it was sent is never sent.
  */
 export class AlertmanagerManners implements ChannelManners {
   readonly name = 'alertmanager'
@@ -28,7 +28,7 @@ export class AlertmanagerManners implements ChannelManners {
     this.#groups = new AlertmanagerGroups({ ...ROUTE, ...route })
   }
 
-  /** What people were told so far. */
+  /** What people have received so far. */
   get notified(): readonly Notified[] {
     this.#groups.advance(this.#now())
     return this.#groups.notified

@@ -77,7 +77,7 @@ export class DiscordManners implements ChannelManners {
   }
 
   /**
-   * As Discord does it with a thread that was silent for a while: nothing in it can be changed until somebody posts there
+   * As Discord does it with a thread that was inactive for a while: nothing in it can be changed until somebody posts there
    * (topics/threads and resources/webhook of its documentation).
    */
   archive(thread: string): void {

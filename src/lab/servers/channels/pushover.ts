@@ -117,8 +117,8 @@ function formIn({ headers, text }: ChannelRequest): PushoverMessage {
 
 function* faultsOf(form: PushoverMessage): Generator<{ readonly name: string; readonly says: string }> {
   if ((form.message ?? '').trim() === '') yield { name: 'message', says: 'message cannot be blank' }
-  for (const [name, most] of Object.entries(MAX_CHARACTERS)) {
-    if ([...(form[name] ?? '')].length > most) yield { name, says: `${name} is longer than ${most} characters` }
+  for (const [name, max] of Object.entries(MAX_CHARACTERS)) {
+    if ([...(form[name] ?? '')].length > max) yield { name, says: `${name} is longer than ${max} characters` }
   }
   if (!/^(?:-[12]|[012])$/.test(form.priority ?? '0')) yield { name: 'priority', says: 'priority is invalid' }
   if (form.priority === '2') {

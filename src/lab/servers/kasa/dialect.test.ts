@@ -93,7 +93,7 @@ describe('the dialect', () => {
     expect(await count('add_rule', rule)).toEqual({ count_down: { err_code: -1, err_msg: 'module not support' } })
   })
 
-  test('unknown words are told as such', async () => {
+  test('unknown words are reported as such', async () => {
     const lab = await start()
     const client = await shaken(lab)
     expect(await client.query({ schedule: { get_rules: {} } })).toEqual({

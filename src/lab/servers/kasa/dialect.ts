@@ -4,7 +4,7 @@ import { answerMeter } from './emeter.ts'
 import { type Bench, type Child, isObject, NO_MODULE, type Reply } from './reply.ts'
 import { answerSystem } from './system.ts'
 
-/** The JSON dialect of the HS300, as told by its requests and answers in the field. */
+/** The JSON dialect of the HS300, as seen in its requests and answers in the field. */
 export function answerRequest(bench: Bench, request: Record<string, unknown>): Reply {
   const child = childOf(bench, request.context)
   const reply: Reply = {}

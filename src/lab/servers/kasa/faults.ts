@@ -1,4 +1,4 @@
-/** How the device misbehaves until told otherwise. */
+/** How the device misbehaves until set otherwise. */
 export type StripFaults = {
   /** Some firmware forgets the session after every request. */
   sessionDiesAfterOneRequest: boolean

@@ -51,9 +51,9 @@ describe('mishaps', () => {
     lab.strip('strip').plan({ kind: 'garbage-answer', count: 1, garbage })
     const client = await shaken(lab)
     const sent = client.send(relay(0, 0), {}, 300)
-    const told = await failure(sent)
-    if (garbage === 'not-http') expect(told).toMatch(/^HPE_/)
-    else expect(told).toBe(outcome)
+    const result = await failure(sent)
+    if (garbage === 'not-http') expect(result).toMatch(/^HPE_/)
+    else expect(result).toBe(outcome)
     expect(isOn(lab, 0)).toBe(false)
     if (outcome !== 'answered') return
     const { body } = await sent

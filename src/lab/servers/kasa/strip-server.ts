@@ -20,7 +20,7 @@ export type StripOptions = {
   readonly credentials: Credentials
 }
 
-/** A six-outlet strip on real sockets that forgives nothing and can be told to misbehave. */
+/** A six-outlet strip on real sockets that forgives nothing and can be asked to misbehave. */
 export class StripServer {
   readonly name: string
   readonly address: string

@@ -4,7 +4,7 @@ import { Agent, type IncomingHttpHeaders, request } from 'node:http'
 import { connect, type Socket } from 'node:net'
 
 /*
- * Clients for the tests of the emulator only. They share no code with it, so that one mistake cannot hide in both.
+ * Clients for the tests of the emulator only. They share no code with it, so that one bug cannot hide in both.
  */
 
 const digest = (name: string, ...parts: (string | Buffer)[]) =>
@@ -27,7 +27,7 @@ export function post(
 ): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     const asked = request(url, { method: 'POST', agent, headers: { 'Content-Length': body.length, ...headers } })
-    // `setTimeout` of the request starts only at the connection, which a silent device never makes.
+    // `setTimeout` of the request starts only at the connection, which an unresponsive device never makes.
     const late = () => asked.destroy(new TooLate())
     const timer = setTimeout(late, timeoutMs)
     asked.on('close', () => clearTimeout(timer))

@@ -1,6 +1,6 @@
 import type { Garbage } from './faults.ts'
 
-/** Well encrypted nonsense. */
+/** Correctly encrypted nonsense. */
 export function wireGarbage(garbage: Extract<Garbage, 'not-json' | 'not-an-object'>): string {
   return garbage === 'not-json' ? '{"system":{"get_sysinfo":' : '"ok"'
 }

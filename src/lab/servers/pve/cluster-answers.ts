@@ -17,7 +17,7 @@ export function managerVersion({ version: which }: Call): string {
   return `pve-manager/${full}/${repoid}`
 }
 
-/** No votes are told here, and with the QDevice lost it says `quorate: 1` all the same. */
+/** No votes are reported here, and with the QDevice lost it says `quorate: 1` all the same. */
 export const clusterStatus: Answer = ({ world, cluster, node, faults }) => {
   const { members, quorate } = viewOf(world, cluster, node)
   const name = faults.ownName ?? cluster.ownName

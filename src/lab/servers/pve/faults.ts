@@ -18,7 +18,7 @@ export type PveFaults = {
   readonly journalPadding: number
   /** It says and does what another release does. */
   readonly version: ProxmoxVersion | undefined
-  /** It tells that it belongs to another cluster. */
+  /** It reports that it belongs to another cluster. */
   readonly ownName: string | undefined
 }
 

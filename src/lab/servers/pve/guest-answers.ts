@@ -10,7 +10,7 @@ import { Refusal } from './refusal.ts'
 
 const PRESSURES = ['cpusome', 'cpufull', 'iosome', 'iofull', 'memorysome', 'memoryfull'] as const
 
-/** A guest in `/cluster/resources`: of one that nobody tells of any more only what is configured is left. */
+/** A guest in `/cluster/resources`: of one that nobody reports any more only what is configured is left. */
 export function guestRow(call: Call, view: GuestView, services: readonly ServiceView[]): Record<string, unknown> {
   const { guest, status } = view
   const service = services.find((one) => one.guest === guest.id)
@@ -172,7 +172,7 @@ export const guestConfig = (type: 'qemu' | 'lxc'): Answer => {
   }
 }
 
-/** What the guest's agent tells of its addresses, where there is one that answers. */
+/** What the guest's agent reports about its addresses, where there is one that answers. */
 export const agentInterfaces: Answer = (call) => {
   const view = guestHere(call, 'qemu')
   const { guest } = view

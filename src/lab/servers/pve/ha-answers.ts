@@ -28,7 +28,7 @@ export const haCurrent: Answer = (call) => {
     const status = `${seen.master} (${ageWords(call, seen.masterStampMs)}, ${wall.words(seen.masterStampMs)})${disarm}`
     items.push({ id: 'master', type: 'master', node: seen.master, status, timestamp: wall.s(seen.masterStampMs) })
   }
-  if (tellsFencing(call)) items.push(fencing(call))
+  if (reportsFencing(call)) items.push(fencing(call))
   if (cluster.ha.services.length > 0) {
     for (const other of cluster.nodes) items.push(lrmItem(call, other.name, seen.lrms[other.name]))
   }
@@ -36,13 +36,13 @@ export const haCurrent: Answer = (call) => {
   return items
 }
 
-/** pve-ha-manager 5.1.3 tells it with the call that disarms. */
-function tellsFencing(call: Call): boolean {
+/** pve-ha-manager 5.1.3 reports it with the call that disarms. */
+function reportsFencing(call: Call): boolean {
   return isNine(call) && call.cluster.disarmsHa
 }
 
 /**
- * What is `ignored` is no service of the manager any more, once that has seen it: then only its configuration is told.
+ * What is `ignored` is not a service of the manager any more, once that has seen it: then only its configuration is reported.
  * While HA is disarmed with `ignore` the manager keeps its states, and only the words change.
  */
 function serviceItem(call: Call, { sid, node, state, requested }: ServiceView) {
@@ -64,7 +64,7 @@ function serviceItem(call: Call, { sid, node, state, requested }: ServiceView) {
   }
 }
 
-/** What a machine's watchdog is held by is told in words only, and not always rightly. */
+/** What a machine's watchdog is held by is reported in words only, and not always rightly. */
 function lrmItem(call: Call, name: string, lrm: LrmView | undefined) {
   const { wall } = call
   const stampMs = lrm?.stampMs ?? 0
@@ -76,12 +76,12 @@ function lrmItem(call: Call, name: string, lrm: LrmView | undefined) {
   const words = age === 'active' ? lives || `${mode} mode` : isKept ? `${mode} mode` : age
   const holds = age === 'active' && (state === 'active' || state === 'maintenance')
   const watchdog = holds ? 'active' : mode === 'disarm' ? 'released' : 'standby'
-  const told = tellsFencing(call) ? `${words}, watchdog ${watchdog}` : words
+  const shown = reportsFencing(call) ? `${words}, watchdog ${watchdog}` : words
   return {
     id: `lrm:${name}`,
     type: 'lrm',
     node: name,
-    status: `${name} (${told}, ${wall.words(stampMs)})`,
+    status: `${name} (${shown}, ${wall.words(stampMs)})`,
     timestamp: wall.s(stampMs),
   }
 }
@@ -176,7 +176,7 @@ export const haGroups: Answer = (call) => {
 
 export const disarm: Answer = (call) => {
   const { world, cluster, node, parameters, delays } = call
-  if (!tellsFencing(call)) throw new Refusal(501, "Method 'POST /cluster/ha/status/disarm-ha' not implemented")
+  if (!reportsFencing(call)) throw new Refusal(501, "Method 'POST /cluster/ha/status/disarm-ha' not implemented")
   if (!node.quorate) throw noQuorum(delays.lockMs)
   // The call only leaves word for the manager, which makes nothing of it where HA is disarmed already.
   disarmHa(world, cluster, parameters['resource-mode'] === 'ignore' ? 'ignore' : 'freeze')
@@ -185,7 +185,7 @@ export const disarm: Answer = (call) => {
 
 export const arm: Answer = (call) => {
   const { world, cluster, node, delays } = call
-  if (!tellsFencing(call)) throw new Refusal(501, "Method 'POST /cluster/ha/status/arm-ha' not implemented")
+  if (!reportsFencing(call)) throw new Refusal(501, "Method 'POST /cluster/ha/status/arm-ha' not implemented")
   if (!node.quorate) throw noQuorum(delays.lockMs)
   armHa(world, cluster)
   return null

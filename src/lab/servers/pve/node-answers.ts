@@ -59,7 +59,7 @@ export const nodeStorage: Answer = (call) => {
 
 export const storageStatus: Answer = (call) => storageHere(call, call.parameters.storage ?? '')
 
-/** One that is not active tells no sizes. */
+/** One that is not active reports no sizes. */
 function storageHere({ world, cluster, node }: Call, name: string) {
   const storage = cluster.storages.find((one) => one.name === name)
   if (storage === undefined) throw new Refusal(500, `storage '${name}' does not exist`)
@@ -192,7 +192,7 @@ export const time: Answer = ({ wall, world, node }) => {
 
 const NO_CEPH = 'binary not installed: /usr/bin/ceph-mon'
 
-/** Flags are a warning of its health; `pause` is told as the two that it is. */
+/** Flags are a warning of its health; `pause` is reported as the two that it is. */
 export const ceph: Answer = ({ cluster: { cephFlags } }) => {
   if (cephFlags === undefined) throw new Refusal(500, NO_CEPH)
   if (cephFlags.size === 0) return { health: { status: 'HEALTH_OK', checks: {} } }

@@ -1,4 +1,4 @@
-/** Path to privileges, as `GET /access/permissions` tells them; a grant on `/` reaches everything below it. */
+/** Path to privileges, as `GET /access/permissions` reports them; a grant on `/` reaches everything below it. */
 export type Grants = Readonly<Record<string, readonly string[]>>
 
 export type ApiUser = { readonly password?: string; readonly grants: Grants }
@@ -32,13 +32,13 @@ export type PveOptions = {
   readonly delays?: Partial<PveDelays>
   /** The wall clock at the lab's begin, in milliseconds since 1970; default `Date.now()`. */
   readonly wallStartMs?: () => number
-  /** Lab milliseconds in one of the nodes' wall clock; default the lab's time scale: nodes tell the hour of everybody else. */
+  /** Lab milliseconds in one of the nodes' wall clock; default the lab's time scale: nodes keep the real time. */
   readonly wallScale?: number
 }
 
 /** Real milliseconds that Proxmox takes over what fails. */
 export type PveDelays = {
-  /** Before a wrong password or token is told. */
+  /** Before a wrong password or token is reported. */
   readonly refusedLoginMs: number
   /** Before a peer counts as unreachable (595). */
   readonly unreachableMs: number

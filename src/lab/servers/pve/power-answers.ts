@@ -16,7 +16,7 @@ function begin(call: Call, type: string, id: string, forMs: number, endsAs = 'OK
   return upidOf(call, task)
 }
 
-/** Answers null, and no UPID: what came of it nobody tells. */
+/** Answers null, and no UPID: the outcome is not reported. */
 export const nodePower: Answer = ({ world, node, parameters }) => {
   const kind = parameters.command === 'reboot' ? 'reboot' : 'shutdown'
   return new Afterwards(null, () => act(world, { kind, host: node.name }))
@@ -45,7 +45,7 @@ export const startGuest = (type: 'qemu' | 'lxc'): Answer => {
 }
 
 /**
- * Of a guest that HA manages the task only asks HA for it, and ends well at once (`hastop` in PVE/API2/Qemu.pm). One that
+ * Of a guest that HA manages the task only asks HA for it, and succeeds at once (`hastop` in PVE/API2/Qemu.pm). One that
  * is locked is left alone, whatever `forceStop` says.
  */
 export const stopGuest = (type: 'qemu' | 'lxc', how: 'shutdown' | 'stop'): Answer => {

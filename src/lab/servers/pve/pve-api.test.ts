@@ -152,7 +152,7 @@ describe('what is asked', () => {
 })
 
 describe('what a cluster in trouble answers', () => {
-  test('a node that is cut off tells its own view, old rows, and refuses writes', async () => {
+  test('a node that is cut off reports its own view, old rows, and refuses writes', async () => {
     const lab = await start({ qdevice: undefined } as unknown as Partial<ClusterSpec>, {}, { timeScale: TIME_SCALE })
     await lab.act({ kind: 'partition', host: 'pve4' })
     expect(await lab.until((state) => !state.clusters[0]!.nodes[3]!.quorate, 10_000)).toBe(true)
@@ -214,7 +214,7 @@ describe('what a cluster in trouble answers', () => {
   })
 })
 
-test('what somebody switched off is still told, or not, as Proxmox does', async () => {
+test('what somebody switched off is still reported, or not, as Proxmox does', async () => {
   const lab = await start({
     replications: [{ id: '102-0', target: 'pve3', disabled: true }],
     backupJobs: [{ id: 'old', schedule: '02:00', storage: 'nas', vmids: [100], enabled: false }],
@@ -318,7 +318,7 @@ describe('what is done', () => {
   })
 })
 
-test('a node whose clock is off tells its own time', async () => {
+test('a node whose clock is off reports its own time', async () => {
   const lab = await start({}, { wallStartMs: () => 1_795_200_000_000 }, { realMs: () => 0 })
   await lab.act({ kind: 'clock-skew', host: 'pve2', skewMs: 90_000 })
   const [right, wrong] = [await askNode(lab, 'pve1', '/version'), await askNode(lab, 'pve2', '/version')]
@@ -359,7 +359,7 @@ describe('what may be wrong with it', () => {
     expect(api.calls().at(-1)).toEqual({ node: 'pve2', verb: 'GET', path: '/version', status: 200 })
   })
 
-  test('a silent or slow node says nothing, and holds nobody up when the lab ends', async () => {
+  test('an unresponsive or slow node says nothing, and holds nobody up when the lab ends', async () => {
     const lab = await start()
     lab.proxmox().setFaults('pve1', { answers: 'silent' })
     lab.proxmox().setFaults('pve2', { slowMs: 20_000 })

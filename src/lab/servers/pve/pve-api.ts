@@ -175,7 +175,7 @@ export class PveApi {
   }
 }
 
-/** Before 9 whatever a guest's agent tells needs VM.Monitor. */
+/** Before 9 whatever a guest's agent reports needs VM.Monitor. */
 function permissionOf({ path, method }: Route, version: string) {
   return path.includes('/agent/') && !version.startsWith('9')
     ? ['perm', '/vms/{vmid}', ['VM.Monitor']]

@@ -3,7 +3,7 @@ export class Refusal extends Error {
   override name = 'Refusal'
   readonly status: number
   readonly errors: Readonly<Record<string, string>> | undefined
-  /** Real milliseconds before it is told. */
+  /** Real milliseconds before it is reported. */
   readonly afterMs: number
 
   constructor(status: number, text: string, more: { errors?: Record<string, string>; afterMs?: number } = {}) {

@@ -5,7 +5,7 @@ import type { Answer, Call } from './call.ts'
 import { flag, nodeRow } from './cluster-answers.ts'
 import { guestRow } from './guest-answers.ts'
 
-/** Rows of everything, and of what the caller may see. An isolated node goes on telling what it last heard. */
+/** Rows of everything, and of what the caller may see. An isolated node goes on reporting what it last heard. */
 export const resources: Answer = (call) => {
   const { type } = call.parameters
   const wants = (kind: string) => type === undefined || type === kind

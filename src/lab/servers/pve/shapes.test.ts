@@ -102,7 +102,7 @@ function isTable(at: string, name: string): boolean {
   return (name === 'access_permissions' && at.startsWith('/data')) || tables.some((table) => at.endsWith(`/${table}`))
 }
 
-/** Told of single rows only: after a failure, of a token's task, of a guest with tags. */
+/** Present in single rows only: after a failure, of a token's task, of a guest with tags. */
 const ABSENT = new Set(['failed_nodes', 'tokenid', 'tags', 'hastate', 'pid', 'running'])
 
 /** A row has a twin among ours that lacks nothing; else the differences to the nearest. */

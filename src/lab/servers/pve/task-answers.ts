@@ -18,7 +18,7 @@ function pstart(task: Task): number {
   return 300_000 + task.serial
 }
 
-/** Each node tells those that run, and the newest of the others, so many in all (pve-common, PVE/RESTEnvironment.pm). */
+/** Each node reports those that run, and the newest of the others, so many in all (pve-common, PVE/RESTEnvironment.pm). */
 const LISTED = 25
 
 function listed({ cluster }: Call): readonly Task[] {
@@ -30,7 +30,7 @@ function listed({ cluster }: Call): readonly Task[] {
   })
 }
 
-/** Of all nodes, as far as this one was told; what ran when a peer went still runs in its eyes. */
+/** Of all nodes, as far as this one has heard; what ran when a peer went still runs in its eyes. */
 export const clusterTasks: Answer = (call) => {
   const { node: viewer } = call
   return listed(call).flatMap((task) => {

@@ -18,7 +18,7 @@ export const updates: Answer = ({ node }) => {
 
 const INSTALLED = ['proxmox-ve', 'pve-manager', 'corosync', 'libknet1', 'pve-ha-manager', 'pve-cluster'] as const
 
-/** What is installed; the running kernel is told with the package of the release, the newest one has its own row. */
+/** What is installed; the running kernel is reported with the package of the release, the newest one has its own row. */
 export const versions: Answer = ({ node, version }) => {
   const row = (name: string, installed: string) => ({
     Package: name,

@@ -1,7 +1,7 @@
 import type { ClusterNode } from '../../world/index.ts'
 
 /**
- * The wall clock of the lab's nodes. A lab whose time runs faster still tells the hour of everybody else: what it calls
+ * The wall clock of the lab's nodes. A lab whose time runs faster still keeps the real time: what it calls
  * a minute is over sooner, and so its times are squeezed.
  */
 export class Wall {

@@ -88,7 +88,7 @@ function latin1(text: string): string {
   return text.replace(/[^\x20-\x7e]/g, ' ').slice(0, 300)
 }
 
-/** Something that is no answer of Proxmox, where that is wished. */
+/** Something that is not an answer of Proxmox, where that is requested. */
 export function garble(response: ServerResponse, kind: PveFaults['answers'], reply: Reply): void {
   const json = { 'Content-Type': 'application/json;charset=UTF-8' }
   if (kind === 'html') {

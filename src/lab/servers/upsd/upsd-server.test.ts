@@ -79,7 +79,7 @@ async function known(): Promise<Client> {
   return one
 }
 
-test('it lists its UPS, and what that tells', async () => {
+test('it lists its UPS, and what that reports', async () => {
   const upsd = await begin()
   expect(await upsd.list('LIST UPS')).toEqual(['BEGIN LIST UPS', 'UPS ups "The UPS of the lab"', 'END LIST UPS'])
   expect(await upsd.ask('GET VAR ups ups.status')).toBe('VAR ups ups.status "OL"')

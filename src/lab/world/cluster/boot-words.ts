@@ -3,7 +3,7 @@ import { presentBoot, say } from './journal.ts'
 import type { Cluster, Node } from './types.ts'
 
 /** What a node writes while it starts. `sinceMs`: when its kernel began. */
-export function tellBoot(world: World, cluster: Cluster, node: Node, sinceMs: number): void {
+export function logBoot(world: World, cluster: Cluster, node: Node, sinceMs: number): void {
   const report = (who: string, text: string, afterMs: number) => say(world, cluster, node, who, text, sinceMs + afterMs)
   const kernel = (text: string, afterMs = 0) => report('kernel', text, afterMs)
   kernel(`Linux version ${node.runningKernel} (build@proxmox) #1 SMP PREEMPT_DYNAMIC PMX`)
@@ -35,8 +35,8 @@ export function tellBoot(world: World, cluster: Cluster, node: Node, sinceMs: nu
   report('pve-ha-lrm', 'status change startup => wait_for_agent_lock', 7_610)
 }
 
-/** What a node writes when it is stopped in good order. */
-export function tellStop(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
+/** What a node writes when it is stopped cleanly. */
+export function logStop(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
   const report = (who: string, text: string) => say(world, cluster, node, who, text)
   report('systemd-logind', reboots ? 'System is rebooting.' : 'System is powering down.')
   report('pve-ha-lrm', `got shutdown request with shutdown policy '${cluster.shutdownPolicy}'`)
@@ -46,7 +46,7 @@ export function tellStop(world: World, cluster: Cluster, node: Node, reboots: bo
 }
 
 /** Its last words: after these the disk is quiet. */
-export function tellEnd(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
+export function logEnd(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
   const report = (who: string, text: string) => say(world, cluster, node, who, text)
   report('watchdog-mux', 'got terminate request')
   report('watchdog-mux', 'clean exit')

@@ -63,7 +63,7 @@ describe('membership and quorum', () => {
     expect(view(world, 'pve3').quorate).toBe(true)
   })
 
-  test('one that is stopped in good order stops its guests first, and is then gone at once', () => {
+  test('one that is stopped cleanly stops its guests first, and is then gone at once', () => {
     const world = lab()
     does(world, { kind: 'shutdown', host: 'pve3' })
     expect(guest(world, 'lxc/103').running).toBe(false)
@@ -127,7 +127,7 @@ describe('high availability', () => {
     // The LRM there was idle: it first takes its lock.
     pass(world, 10 * S)
     expect(guest(world, 'qemu/101')).toMatchObject({ node: 'pve3', running: true })
-    const told = words(world, 'pve2')
+    const logged = words(world, 'pve2')
     for (const said of [
       'corosync[70]:   [QUORUM] This node is within the non-primary component and will NOT provide any services.',
       'pmxcfs[74]: [status] notice: node lost quorum',
@@ -137,7 +137,7 @@ describe('high availability', () => {
       'watchdog-mux[134]: exit watchdog-mux with active connections',
       'kernel: watchdog: watchdog0: watchdog did not stop!',
     ]) {
-      expect(told).toContain(said)
+      expect(logged).toContain(said)
     }
     expect(words(world, 'pve1')).toContain("pve-ha-crm[143]: fencing: acknowledged - got agent lock for node 'pve2'")
   })
@@ -337,7 +337,7 @@ describe('guests, storages and jobs', () => {
     expect(guest(world, 'qemu/102').running).toBe(true)
   })
 
-  test('a backup locks its guest while it runs; backups fail when told so', () => {
+  test('a backup locks its guest while it runs; backups fail when set to', () => {
     const world = lab()
     does(world, { kind: 'backup-start', guest: '102', forMs: 20 * S })
     expect(guest(world, 'qemu/102').lock).toBe('backup')

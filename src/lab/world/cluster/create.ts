@@ -1,6 +1,6 @@
 import { findHost } from '../find.ts'
 import type { World } from '../types.ts'
-import { tellBoot } from './boot-words.ts'
+import { logBoot } from './boot-words.ts'
 import { beginBoot } from './journal.ts'
 import { hears, peerOf } from './membership.ts'
 import { neededVotes, presentVotes } from './quorum.ts'
@@ -58,13 +58,18 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     const guest = guests.find(({ vmid }) => `${vmid}` === job.id.split('-')[0])
     if (guest === undefined) throw new RangeError(`replication ${job.id} is of a guest that the lab does not have`)
     const everyMs = job.everyMs ?? 900_000
-    const well = { failing: false, wellSinceMs: bornMs, brokenSinceMs: undefined, lastSyncMs: world.nowMs - 300_000 }
-    cluster.replications.push({ ...job, guest: guest.id, everyMs, ...well })
+    const healthy = {
+      failing: false,
+      healthySinceMs: bornMs,
+      brokenSinceMs: undefined,
+      lastSyncMs: world.nowMs - 300_000,
+    }
+    cluster.replications.push({ ...job, guest: guest.id, everyMs, ...healthy })
   }
   for (const node of nodes) {
     if (!node.running) continue
     beginBoot(cluster, node, bornMs)
-    tellBoot(world, cluster, node, bornMs)
+    logBoot(world, cluster, node, bornMs)
   }
   if (cluster.standalone && nodes.length !== 1)
     throw new RangeError(`${spec.name} is standalone, but has several nodes`)
@@ -185,7 +190,7 @@ function createHa(world: World, spec: ClusterSpec, nodes: readonly Node[], guest
     services,
     master: services.length === 0 ? undefined : nodes.find(({ running }) => running)?.name,
     masterStampMs: world.nowMs,
-    masterWell: true,
+    masterHealthy: true,
     masterReleased: false,
     nodeStates: Object.fromEntries(nodes.map(({ name }) => [name, 'online' as const])),
     unknownSinceMs: {},

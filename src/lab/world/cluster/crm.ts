@@ -25,11 +25,11 @@ function followMaster(world: World, cluster: Cluster): Node | undefined {
   const present = cluster.nodes.find(({ name }) => name === ha.master)
   if (present?.running === true && present.quorate && !present.muxStopped) {
     ha.masterReleased = false
-    ha.masterWell = true
+    ha.masterHealthy = true
     return present
   }
-  if (ha.masterWell) ha.masterStampMs = world.nowMs
-  ha.masterWell = false
+  if (ha.masterHealthy) ha.masterStampMs = world.nowMs
+  ha.masterHealthy = false
   const freeMs = ha.masterStampMs + (ha.masterReleased ? CRM_ROUND_MS : MANAGER_LOCK_MS)
   if (ha.master !== undefined && world.nowMs < freeMs) {
     stepAt(world, cluster, freeMs)
@@ -41,7 +41,7 @@ function followMaster(world: World, cluster: Cluster): Node | undefined {
   say(world, cluster, next, 'pve-ha-crm', 'watchdog active')
   say(world, cluster, next, 'pve-ha-crm', 'status change slave => master')
   ha.master = next.name
-  ha.masterWell = true
+  ha.masterHealthy = true
   ha.masterReleased = false
   cluster.changed = true
   return next
@@ -52,13 +52,13 @@ function followNode(world: World, cluster: Cluster, master: Node, node: Node): v
   const state = ha.nodeStates[node.name] ?? 'online'
   const online = node === master || master.peers[node.name]?.member === true
   if (state === 'fence') return fence(world, cluster, master, node)
-  const wish = node.maintenance || node.lrm.mode === 'maintenance' ? 'maintenance' : 'online'
+  const wanted = node.maintenance || node.lrm.mode === 'maintenance' ? 'maintenance' : 'online'
   if (online) {
-    if (state !== wish) setNode(world, cluster, master, node, wish)
+    if (state !== wanted) setNode(world, cluster, master, node, wanted)
     return
   }
   // It is neither missed nor fenced until it is back and says otherwise.
-  if (state === 'maintenance' && wish === 'maintenance') return
+  if (state === 'maintenance' && wanted === 'maintenance') return
   if (state !== 'unknown') return setNode(world, cluster, master, node, 'unknown')
   const theirs = ha.services.filter((service) => service.node === node.name && mayMove(service))
   if (theirs.length === 0 || ha.armed !== 'armed') return

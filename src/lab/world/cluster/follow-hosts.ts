@@ -1,5 +1,5 @@
 import type { HostState, World } from '../types.ts'
-import { tellBoot, tellEnd, tellStop } from './boot-words.ts'
+import { logBoot, logEnd, logStop } from './boot-words.ts'
 import { beginBoot, endBoot, presentBoot, say, sync } from './journal.ts'
 import { closeWatchdog } from './lrm.ts'
 import { stepAt } from './touch.ts'
@@ -7,7 +7,7 @@ import type { BootEnd, Cluster, Node } from './types.ts'
 
 /** How long after its kernel the daemons of a node run: what is left of the boot of its host. */
 const MIN_BOOT_MS = 10_000
-/** Of a stop in good order: from its begin until it leaves the cluster, at most three quarters of it. */
+/** Of a clean stop: from its start until it leaves the cluster, at most three quarters of it. */
 const GUESTS_STOP_MS = 15_000
 
 /** A node lives and dies with its host: boots, clean stops and sudden ends become its own. */
@@ -42,8 +42,8 @@ function follow(world: World, cluster: Cluster, node: Node, before: HostState, n
       return beginStop(world, cluster, node)
     case 'hung':
     case 'wedged':
-      // A boot that ends hung has nothing that could fall silent.
-      return fallSilent(world, node, now)
+      // A boot that ends hung has nothing that could stop responding.
+      return stopResponding(world, node, now)
     case 'booting':
     case 'standby':
     case 'off':
@@ -55,7 +55,7 @@ function start(world: World, cluster: Cluster, node: Node): void {
   const { host } = node
   const startMs = world.nowMs - Math.max(MIN_BOOT_MS, host.bootMs - host.kernelMs)
   beginBoot(cluster, node, startMs)
-  tellBoot(world, cluster, node, startMs)
+  logBoot(world, cluster, node, startMs)
   node.bootedMs = startMs
   node.leftCleanly = false
   node.muxStopped = false
@@ -78,8 +78,8 @@ function run(world: World, node: Node): void {
   for (const peer of Object.values(node.peers)) Object.assign(peer, { heard: false, member: false })
 }
 
-/** Nothing of it answers any more; its guests stand still with it, and no line tells it. */
-function fallSilent(world: World, node: Node, state: 'hung' | 'wedged'): void {
+/** Nothing of it answers any more; its guests stand still with it, and no line shows it. */
+function stopResponding(world: World, node: Node, state: 'hung' | 'wedged'): void {
   node.stopping = undefined
   if (!node.running) return
   goes(world, node)
@@ -97,7 +97,7 @@ function goes(world: World, node: Node): void {
 function beginStop(world: World, cluster: Cluster, node: Node): void {
   const reboots = node.host.bootAfterShutdown
   if (!node.running) return
-  tellStop(world, cluster, node, reboots)
+  logStop(world, cluster, node, reboots)
   node.stopping = reboots ? 'restart' : 'shutdown'
   const migrates = cluster.shutdownPolicy === 'migrate'
   if (node.quorate) node.lrm.mode = migrates ? 'maintenance' : node.stopping
@@ -141,7 +141,7 @@ function end(world: World, cluster: Cluster, node: Node, before: HostState, boot
   const stopped: BootEnd = boots ? 'clean-reboot' : 'clean-shutdown'
   if (presentBoot(node)?.endMs === undefined) {
     if (clean) {
-      tellEnd(world, cluster, node, boots)
+      logEnd(world, cluster, node, boots)
       sync(world, node)
     }
     endBoot(world, node, !clean)

@@ -133,11 +133,11 @@ function followWatchdog(world: World, cluster: Cluster, node: Node): void {
     if (world.nowMs < atMs) return stepAt(world, cluster, atMs)
     lrm.fenceWords += 1
     if (lrm.fenceWords === waits.length) return reset(world, cluster, node)
-    if (node.running) tellFence(world, cluster, node, lrm.fenceWords)
+    if (node.running) logFence(world, cluster, node, lrm.fenceWords)
   }
 }
 
-function tellFence(world: World, cluster: Cluster, node: Node, word: number): void {
+function logFence(world: World, cluster: Cluster, node: Node, word: number): void {
   const old = cluster.version !== '9.2'
   const client = old ? 'client' : `client (PID ${LRM_PID})`
   const mux = (text: string) => say(world, cluster, node, 'watchdog-mux', text)

@@ -3,7 +3,7 @@ import { say } from './journal.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, Node, Peer } from './types.ts'
 
-/** corosync 3 with the timings of Proxmox: a silent node is gone after about 7 s, one that is back joins after 3 s. */
+/** corosync 3 with the timings of Proxmox: an unresponsive node is gone after about 7 s, one that is back joins after 3 s. */
 export const LEAVE_MS = 7_000
 export const JOIN_MS = 3_000
 
@@ -37,7 +37,7 @@ export function followMembership(world: World, cluster: Cluster): void {
       const flipped = followPeer(world, cluster, node, peer)
       if (flipped) (peerOf(node, peer.name).member ? joined : left).push(peer)
     }
-    if (joined.length + left.length > 0) tellMembership(world, cluster, node, joined, left)
+    if (joined.length + left.length > 0) logMembership(world, cluster, node, joined, left)
   }
 }
 
@@ -65,7 +65,7 @@ function followPeer(world: World, cluster: Cluster, node: Node, peer: Node): boo
   return true
 }
 
-function tellMembership(
+function logMembership(
   world: World,
   cluster: Cluster,
   node: Node,
@@ -92,6 +92,6 @@ function tellMembership(
     ...(left.length === 0 ? [] : [`left: ${ids(left)}`]),
   ]
   report(`  [TOTEM ] A new membership (${node.id}.${cluster.ring.toString(16)}) was formed. Members ${moves.join(' ')}`)
-  const silent = left.filter(({ leftCleanly }) => !leftCleanly)
-  if (silent.length > 0) report(`  [TOTEM ] Failed to receive the leave message. failed: ${ids(silent)}`)
+  const failed = left.filter(({ leftCleanly }) => !leftCleanly)
+  if (failed.length > 0) report(`  [TOTEM ] Failed to receive the leave message. failed: ${ids(failed)}`)
 }

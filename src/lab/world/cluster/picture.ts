@@ -14,8 +14,8 @@ export function masterStampMs(world: World, cluster: Cluster): number {
   return master?.running === true && master.quorate ? latest(world, 700) : cluster.ha.masterStampMs
 }
 
-function latest(world: World, phaseMs: number): number {
-  return world.nowMs - ((world.nowMs + phaseMs) % STAMP_MS)
+function latest(world: World, offsetMs: number): number {
+  return world.nowMs - ((world.nowMs + offsetMs) % STAMP_MS)
 }
 
 /** What the cluster file system holds now. */

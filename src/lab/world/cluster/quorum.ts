@@ -52,7 +52,7 @@ export function followQuorum(world: World, cluster: Cluster): void {
     node.quorumSinceMs = world.nowMs
     cluster.changed = true
     if (quorate) node.picture = undefined
-    if (node.running) tellQuorum(world, cluster, node)
+    if (node.running) logQuorum(world, cluster, node)
   }
 }
 
@@ -61,7 +61,7 @@ function loseQuorum(world: World, cluster: Cluster, node: Node): void {
   node.lrm.stampMs = world.nowMs
 }
 
-function tellQuorum(world: World, cluster: Cluster, node: Node): void {
+function logQuorum(world: World, cluster: Cluster, node: Node): void {
   const component = node.quorate ? 'primary component and will provide service.' : 'non-primary component and will NOT'
   const rest = node.quorate ? '' : ' provide any services.'
   const members = membersOf(cluster, node)
@@ -81,11 +81,11 @@ function tellQuorum(world: World, cluster: Cluster, node: Node): void {
   }
   pmxcfs('[dcdb] crit: received write while not quorate - trigger resync')
   pmxcfs('[dcdb] crit: leaving CPG group')
-  if (cluster.ha.master === node.name && cluster.ha.services.length > 0) tellManagerLost(world, cluster, node)
+  if (cluster.ha.master === node.name && cluster.ha.services.length > 0) logManagerLost(world, cluster, node)
 }
 
 /** It gives up its watchdog with the lock: of the node nothing is reset by that. Words of pve-ha-manager 5.2. */
-function tellManagerLost(world: World, cluster: Cluster, node: Node): void {
+function logManagerLost(world: World, cluster: Cluster, node: Node): void {
   const crm = (text: string) => say(world, cluster, node, 'pve-ha-crm', text)
   crm("lost lock 'ha_manager_lock - cfs lock update failed - Permission denied")
   crm('status change master => lost_manager_lock')

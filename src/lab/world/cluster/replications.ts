@@ -1,15 +1,15 @@
 import type { World } from '../types.ts'
 import type { Cluster, Replication } from './types.ts'
 
-/** A job is well while its source runs with quorum and sees its target. Its runs are worked out from that. */
+/** A job is healthy while its source runs with quorum and sees its target. Its runs are worked out from that. */
 export function followReplications(world: World, cluster: Cluster): void {
   for (const job of cluster.replications) {
     if (job.disabled === true) continue
-    const well = isHealthy(cluster, job)
-    if (well === (job.brokenSinceMs === undefined)) continue
-    if (well) {
+    const healthy = isHealthy(cluster, job)
+    if (healthy === (job.brokenSinceMs === undefined)) continue
+    if (healthy) {
       job.brokenSinceMs = undefined
-      job.wellSinceMs = world.nowMs
+      job.healthySinceMs = world.nowMs
     } else {
       job.lastSyncMs = runsOf(world, job).lastSyncMs
       job.brokenSinceMs = world.nowMs
@@ -31,7 +31,7 @@ export function runsOf(world: World, job: Replication) {
     return { lastSyncMs: job.lastSyncMs, lastTryMs: job.lastSyncMs, nextSyncMs: job.lastSyncMs + everyMs, failures: 0 }
   }
   if (job.brokenSinceMs === undefined) {
-    const lastSyncMs = Math.max(job.lastSyncMs, lastRunMs >= job.wellSinceMs ? lastRunMs : Number.NEGATIVE_INFINITY)
+    const lastSyncMs = Math.max(job.lastSyncMs, lastRunMs >= job.healthySinceMs ? lastRunMs : Number.NEGATIVE_INFINITY)
     return { lastSyncMs, lastTryMs: lastSyncMs, nextSyncMs: lastRunMs + everyMs, failures: 0 }
   }
   const failures = Math.max(0, Math.floor((world.nowMs - job.brokenSinceMs) / everyMs) + (job.failing ? 1 : 0))

@@ -89,11 +89,11 @@ export type ClusterSpec = {
   readonly name: string
   /** As corosync calls it; default `lab`. */
   readonly ownName?: string
-  /** Its only node is in no cluster at all: nothing tells of one. */
+  /** Its only node is in no cluster at all: the API shows none. */
   readonly standalone?: boolean
   /** Default `9.2`. */
   readonly version?: ProxmoxVersion
-  /** Its pve-ha-manager is 5.1.3 or later: HA can be disarmed, and tells whether it is. Default: with 9.2. */
+  /** Its pve-ha-manager is 5.1.3 or later: HA can be disarmed, and says whether it is. Default: with 9.2. */
   readonly disarmsHa?: boolean
   /** Default: every host of the cluster, one vote each. */
   readonly nodes?: readonly NodeSpec[]

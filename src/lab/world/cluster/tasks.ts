@@ -15,22 +15,22 @@ export type TaskRequest = {
   readonly lines?: readonly string[]
 }
 
-export function addTask(world: World, cluster: Cluster, wish: TaskRequest): Task {
+export function addTask(world: World, cluster: Cluster, request: TaskRequest): Task {
   cluster.taskCount += 1
-  const ended = wish.forMs === 0
-  const endsAs = wish.endsAs ?? 'OK'
+  const ended = request.forMs === 0
+  const endsAs = request.endsAs ?? 'OK'
   const task: Task = {
-    node: wish.node,
-    type: wish.type,
-    id: wish.id,
-    user: wish.user ?? 'root@pam',
+    node: request.node,
+    type: request.type,
+    id: request.id,
+    user: request.user ?? 'root@pam',
     startMs: world.nowMs,
     serial: cluster.taskCount,
     endMs: ended ? world.nowMs : undefined,
     status: ended ? endsAs : undefined,
-    endsAtMs: world.nowMs + wish.forMs,
+    endsAtMs: world.nowMs + request.forMs,
     endsAs,
-    lines: [...(wish.lines ?? [])],
+    lines: [...(request.lines ?? [])],
   }
   cluster.tasks.push(task)
   if (cluster.tasks.length > MAX_TASKS) cluster.tasks.shift()

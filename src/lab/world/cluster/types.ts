@@ -8,7 +8,7 @@ export type Peer = {
   heardSinceMs: number
   /** Whether it counts it as a member: some seconds behind what it hears. */
   member: boolean
-  /** When it last counted it as a member, and what then ran on it: what it goes on telling. */
+  /** When it last counted it as a member, and what then ran on it: what it goes on reporting. */
   lostMs: number
   ranWhenLost: readonly string[]
 }
@@ -18,7 +18,7 @@ export type LrmState = 'wait_for_agent_lock' | 'active' | 'lost_agent_lock' | 'm
 export type LrmMode = 'active' | 'restart' | 'shutdown' | 'maintenance'
 export type Lrm = {
   state: LrmState
-  /** As it was written last: that stands until it runs anew. */
+  /** As it was written last: that stands until it runs again. */
   mode: LrmMode
   sinceMs: number
   /** Since when it could be active and is not, or has nothing to do and still is. */
@@ -53,7 +53,7 @@ export type Boot = {
 /** How the present or last boot of a node came to its end. */
 export type BootEnd = 'clean-reboot' | 'clean-shutdown' | 'abrupt'
 
-/** What the cluster file system held when a node lost quorum: it goes on telling this. */
+/** What the cluster file system held when a node lost quorum: it goes on reporting this. */
 export type Picture = {
   readonly atMs: number
   readonly guestNodes: Readonly<Record<string, string>>
@@ -80,7 +80,7 @@ export type Node = {
   hostState: HostState
   hostEpoch: number
   bootedMs: number
-  /** It is being stopped in good order: it stops its guests, and is still a member. */
+  /** It is being stopped cleanly: it stops its guests, and is still a member. */
   stopping: 'restart' | 'shutdown' | undefined
   /** It said goodbye before it went. */
   leftCleanly: boolean
@@ -162,9 +162,9 @@ export type NodeState = 'online' | 'unknown' | 'fence' | 'maintenance'
 export type Ha = {
   readonly services: Service[]
   master: string | undefined
-  /** The manager lock was last renewed then, where the master is not well any more. */
+  /** The manager lock was last renewed then, where the master is not healthy any more. */
   masterStampMs: number
-  masterWell: boolean
+  masterHealthy: boolean
   /** It was given back, so that nobody waits for it. */
   masterReleased: boolean
   readonly nodeStates: Record<string, NodeState>
@@ -202,12 +202,12 @@ export type Task = {
   readonly lines: string[]
 }
 
-/** A job of replication. When it ran is worked out from how long it has been well. */
+/** A job of replication. When it ran is worked out from how long it has been healthy. */
 export type Replication = ReplicationSpec & {
   readonly guest: string
   readonly everyMs: number
   failing: boolean
-  wellSinceMs: number
+  healthySinceMs: number
   brokenSinceMs: number | undefined
   lastSyncMs: number
 }

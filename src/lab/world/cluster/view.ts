@@ -48,7 +48,7 @@ export function guestSeenBy(world: World, viewer: Node, guest: Guest): GuestView
   const node = viewer.picture?.guestNodes[guest.id] ?? guest.node
   const peer = node === viewer.name ? undefined : viewer.peers[node]
   if (node === viewer.name || peer?.member === true) {
-    // What it ran may have moved away while it could not be told.
+    // What it ran may have moved away while it could not be reached.
     const runs = guest.running && guest.node === node
     return { guest, node, status: runs ? 'running' : 'stopped', asOfMs: world.nowMs }
   }

@@ -19,7 +19,7 @@ export type UpsView = {
   readonly testing: boolean
 }
 
-/** What the UPS tells of itself. */
+/** What the UPS reports about itself. */
 export function readUps(world: World, ups: Ups): UpsView {
   const charge = chargeOf(world, ups)
   const chargePercent = (charge / ups.capacityWattMs) * 100

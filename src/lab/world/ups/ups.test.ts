@@ -162,7 +162,7 @@ test('one UPS may lose its mains alone, and each has its own low charge', () => 
   expect(state(world, 'lamp')).toBe('up')
   advanceTo(world, 30 * MINUTE)
   expect(['web', 'db'].map((name) => state(world, name))).toEqual(['off', 'up'])
-  // Mains of the site does not mend the breaker in front of this one.
+  // Mains of the site does not reset the breaker in front of this one.
   does(world, { kind: 'mains-off' })
   does(world, { kind: 'mains-on' })
   expect(state(world, 'web')).toBe('off')
