@@ -31,7 +31,7 @@ export class Fragments {
       parts: [],
     }
     this.#assemblies.set(header.sequence, assembly)
-    // Another message under the same number: the kernel has started anew.
+    // Another message under the same number: the kernel has restarted.
     if (assembly.body.length !== total) return [...given, ...this.#end(header.sequence), textOf(header, body)]
     body.copy(assembly.body, offset)
     assembly.parts.push([offset, offset + body.length])

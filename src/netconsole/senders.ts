@@ -35,7 +35,7 @@ export class Senders {
     this.#index()
   }
 
-  /** Asks for the addresses of all names anew. */
+  /** Asks for the addresses of all names again. */
   async resolve(): Promise<void> {
     const names = [...new Set(this.#hosts.map(({ address }) => address).filter((address) => isIP(address) === 0))]
     const found = await Promise.all(names.map(async (name) => [name, await this.#lookup(name)] as const))

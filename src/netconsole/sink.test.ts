@@ -6,10 +6,10 @@ import type { NetconsoleLine } from './settings.ts'
 import { type NetconsoleParts, type NetconsoleSink, openNetconsole } from './sink.ts'
 
 let sender: Socket
-let told: [string, NetconsoleLine][]
+let received: [string, NetconsoleLine][]
 let sinks: NetconsoleSink[]
 beforeEach(async () => {
-  told = []
+  received = []
   sinks = []
   sender = createSocket('udp4')
   await new Promise<void>((resolve) => sender.bind(0, '127.0.0.1', resolve))
@@ -24,7 +24,7 @@ const PVE1 = { name: 'pve1', address: '127.0.0.1' }
 async function open(hosts = [PVE1], parts: Partial<NetconsoleParts> = {}): Promise<NetconsoleSink> {
   const opening = await openNetconsole(
     { listen: '127.0.0.1', port: 0, hosts },
-    { wallMs: () => 1_700_000_000_000, onLine: (host, line) => told.push([host, line]), ...parts },
+    { wallMs: () => 1_700_000_000_000, onLine: (host, line) => received.push([host, line]), ...parts },
   )
   if (!opening.ok) throw new Error(opening.sentence)
   sinks.push(opening.sink)
@@ -40,12 +40,12 @@ async function until(holds: () => boolean): Promise<void> {
 }
 
 describe('the sink', () => {
-  it('keeps what a known host says, in both forms, and tells each line once', async () => {
+  it('keeps what a known host says, in both forms, and reports each line once', async () => {
     const sink = await open()
     await send(sink, '[ 5401.200000] Kernel panic - not syncing: Fatal exception\n')
     await send(sink, '2,471,28773688,-;softdog: Initiating system reboot\n')
-    await until(() => told.length === 2)
-    expect(told.map(([host, { text }]) => [host, text])).toEqual([
+    await until(() => received.length === 2)
+    expect(received.map(([host, { text }]) => [host, text])).toEqual([
       ['pve1', '[ 5401.200000] Kernel panic - not syncing: Fatal exception'],
       ['pve1', '[   28.773688] softdog: Initiating system reboot'],
     ])
@@ -64,8 +64,8 @@ describe('the sink', () => {
     await send(sink, '6,416,1758426,-,ncfrag=0/31;the first chunk,')
     await send(sink, '6,417,1758427,-,ncfrag=0/31;another that never')
     await send(sink, '6,416,1758426,-,ncfrag=16/31; the 2nd chunk.')
-    await until(() => told.length === 2)
-    expect(told.map(([, { text }]) => text)).toEqual([
+    await until(() => received.length === 2)
+    expect(received.map(([, { text }]) => text)).toEqual([
       '[    1.758426] the first chunk, the 2nd chunk.',
       '[    1.758427] another that never [...]',
     ])
@@ -76,17 +76,17 @@ describe('the sink', () => {
     for (let each = 0; each < 3; each += 1) await send(sink, '2,471,28773688,-;softdog: Initiating system reboot\n')
     await until(() => sink.stats().unknown === 3)
     expect(sink.stats()).toEqual({ hosts: {}, unknown: 3, unknownSenders: ['127.0.0.1'] })
-    expect(told).toEqual([])
+    expect(received).toEqual([])
     await sink.use([PVE1])
     await send(sink, 'x')
-    await until(() => told.length === 1)
+    await until(() => received.length === 1)
   })
 
   it('knows hosts by name as well', async () => {
     const sink = await open([{ name: 'pve1', address: 'pve1.example' }], { lookup: async () => ['127.0.0.1'] })
     await sink.use([{ name: 'pve1', address: 'pve1.example' }])
     await send(sink, 'x')
-    await until(() => told.length === 1)
+    await until(() => received.length === 1)
   })
 
   it('says why it cannot listen, and leaves nothing', async () => {
@@ -109,13 +109,13 @@ describe('the sink', () => {
     })
   })
 
-  it('tells what was not whole when it is closed', async () => {
+  it('reports what was not whole when it is closed', async () => {
     const sink = await open()
     await send(sink, '6,416,1758426,-,ncfrag=0/31;the first chunk,')
     await send(sink, 'mark')
-    await until(() => told.length === 1)
+    await until(() => received.length === 1)
     await sink.close()
-    expect(told[1]?.[1].text).toBe('[    1.758426] the first chunk, [...]')
+    expect(received[1]?.[1].text).toBe('[    1.758426] the first chunk, [...]')
   })
 })
 
@@ -141,7 +141,7 @@ describe('the lines of one host', () => {
 })
 
 describe('who speaks', () => {
-  it('is found by address, also as a socket for both protocols tells it', async () => {
+  it('is found by address, also as a socket for both protocols reports it', async () => {
     const found: Record<string, string[]> = { 'pve2.example': ['192.0.2.2', '2001:db8::2'] }
     const senders = new Senders(
       [

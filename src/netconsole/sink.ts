@@ -10,7 +10,7 @@ import type { KnownHost, NetconsoleLine, NetconsoleSettings, NetconsoleStats } f
 export type NetconsoleParts = {
   /** By the wall clock, milliseconds. */
   readonly wallMs: () => number
-  /** Told of each line once. Must not throw. */
+  /** Called once for each line. Must not throw. */
   readonly onLine?: (host: string, line: NetconsoleLine) => void
   /** The socket failed after it was opened: nothing is received any more. */
   readonly onFailure?: (sentence: string) => void

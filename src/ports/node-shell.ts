@@ -1,5 +1,5 @@
 import type { InsideFacts } from '../core/node-watchdog/inside.ts'
-import type { Failure } from '../core/result.ts'
+import type { Failure, Result } from '../core/result.ts'
 
 /**
  * `host-key`: another machine answers than the one that was known. `not-configured`: the node has no address to be
@@ -32,6 +32,6 @@ export interface NodeShell {
   readonly cluster: string
   /** Whether the node can be looked at from inside at all. */
   reaches(node: string): boolean
-  look(node: string, signal?: AbortSignal): Promise<{ readonly ok: true; readonly facts: InsideFacts } | ShellFailure>
-  act(node: string, act: NodeAct, signal?: AbortSignal): Promise<{ readonly ok: true } | ShellFailure>
+  look(node: string, signal?: AbortSignal): Promise<Result<{ facts: InsideFacts }, ShellFailure>>
+  act(node: string, act: NodeAct, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
 }

@@ -39,7 +39,7 @@ export interface NodeWatchdogs {
   /** Looks now: takes seconds. Undefined for a node that no cluster has. */
   status(name: NodeName): Promise<NodeWatchdogStatus | undefined>
   work(name: NodeName): NodeWatchdogWork | undefined
-  /** Answers once it is begun or refused; `work` tells how it goes on. */
+  /** Answers once it is begun or refused; `work` shows how it goes on. */
   disarm(request: DisarmRequest): Promise<NodeWatchdogAnswer>
   arm(name: NodeName & { readonly by: string }): Promise<NodeWatchdogAnswer>
 }

@@ -4,7 +4,7 @@ import type { JudgedReboot } from './journal-tails.ts'
 /** One reboot of a node: `boot` counts back from the newest, which is -1. */
 export type KnownReboot = JudgedReboot & { readonly boot: number }
 
-/** What is known of the reboots of one node, newest first; or why that is not to be had. */
+/** What is known of the reboots of one node, newest first; or why that is not available. */
 export type RebootsAnswer = Result<
   {
     cluster: string

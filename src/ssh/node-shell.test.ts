@@ -27,7 +27,7 @@ const shell = (timeoutMs = 20_000) => createNodeShell('home', settings(), { prog
 const fails = (words: string, code = 255) => node.program('ssh', `cat >/dev/null; echo '${words}' >&2; exit ${code}`)
 
 describe('a look', () => {
-  test('tells who holds the device, of which module, and who is a client', async () => {
+  test('reports who holds the device, of which module, and who is a client', async () => {
     expect(await shell().look('pve1')).toEqual({
       ok: true,
       facts: {
@@ -50,7 +50,7 @@ describe('a look', () => {
     expect(await shell().look('pve1')).toMatchObject({
       facts: { marker: true, configuredModule: 'ipmi_watchdog' },
     })
-    expect(node.told).toEqual([])
+    expect(node.commands).toEqual([])
   })
 
   // A reader of a pipe without a writer, and the other way round, waits for ever: only an open would wait here.
@@ -91,12 +91,12 @@ describe('what is done on a node', () => {
     node.put('proc/1/fd/x', '')
     symlinkSync(join(node.root, 'dev/watchdog'), join(node.root, 'proc/1/fd/9'))
     expect(await shell().act('pve1', 'stop-mux')).toMatchObject({ code: 'refused' })
-    expect(node.told).toEqual([])
+    expect(node.commands).toEqual([])
     execFileSync('rm', [join(node.root, 'proc/1/fd/9')])
     expect(await shell().act('pve1', 'stop-mux')).toEqual({ ok: true })
-    expect(node.told).toEqual(['systemctl stop watchdog-mux.service'])
+    expect(node.commands).toEqual(['systemctl stop watchdog-mux.service'])
     expect(await shell().act('pve1', 'stop-mux')).toEqual({ ok: true })
-    expect(node.told).toHaveLength(1)
+    expect(node.commands).toHaveLength(1)
   })
 
   test('unloads softdog only once nobody holds the device', async () => {
@@ -124,7 +124,7 @@ describe('what is done on a node', () => {
     node.clients(false)
     expect(await shell().act('pve1', 'unmask-mux')).toEqual({ ok: true })
     expect(await shell().act('pve1', 'start-mux')).toEqual({ ok: true })
-    expect(node.told.slice(-2)).toEqual([
+    expect(node.commands.slice(-2)).toEqual([
       'systemctl unmask watchdog-mux.service',
       'systemctl start watchdog-mux.service',
     ])
@@ -133,7 +133,7 @@ describe('what is done on a node', () => {
   test('needs root', async () => {
     node.program('id', 'echo 1000')
     for (const act of NODE_ACTS) expect(await shell().act('pve1', act)).toMatchObject({ code: 'refused' })
-    expect(node.told).toEqual([])
+    expect(node.commands).toEqual([])
   })
 })
 

@@ -2,11 +2,11 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { parseInside } from '../core/node-watchdog/inside.ts'
 import { spell } from '../core/phrase.ts'
-import type { NodeAct, NodeShell, ShellFailure } from '../ports/node-shell.ts'
+import type { Result } from '../core/result.ts'
+import type { NodeAct, NodeShell, ShellFailure, ShellFailureCode } from '../ports/node-shell.ts'
 import { type ChildOutcome, runChild } from '../process/run-child.ts'
 import { ACT_SCRIPTS } from './act-scripts.ts'
 import { isAddress, sshArguments } from './arguments.ts'
-import { connectionTrouble } from './connection-trouble.ts'
 import { LOOK_SCRIPT } from './look-script.ts'
 import type { SshSettings } from './settings.ts'
 
@@ -66,7 +66,7 @@ class Shell implements NodeShell {
     script: string,
     limitMs: number,
     signal: AbortSignal | undefined,
-  ): Promise<{ readonly ok: true; readonly stdout: string } | ShellFailure> {
+  ): Promise<Result<{ stdout: string }, ShellFailure>> {
     const address = this.#addressOf(node)
     if (address === undefined) {
       const sentence = `No SSH address is configured for ${node}.`
@@ -124,7 +124,7 @@ function strange(node: string): ShellFailure {
   return { ok: false, code: 'malformed-answer', sentence, mayHaveHappened: true }
 }
 
-/** ssh does not make the folder, and would take an unknown host anew each time. */
+/** ssh does not make the folder, and would take an unknown host again each time. */
 function keepKnownHosts(file: string): string | undefined {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
@@ -142,4 +142,37 @@ function plain(text: string): string {
     .trim()
     .replace(/\.$/, '')
     .slice(-300)
+}
+
+/** Words of OpenSSH 8 to 10 on standard error, with LC_ALL=C. */
+const KNOWN: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
+  [
+    /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed/i,
+    'host-key',
+    'presented a different host key. If it was reinstalled, remove its lines from the known hosts file',
+  ],
+  [
+    /UNPROTECTED PRIVATE KEY|bad permissions/i,
+    'unauthorized',
+    'cannot be logged in to: other users can read the private key file. Restrict it with chmod 600',
+  ],
+  [/Permission denied|Too many authentication failures|no mutual signature/i, 'unauthorized', 'rejected the SSH key'],
+  [
+    /Connection refused|timed out|No route to host|Network is unreachable|Could not resolve|Connection (?:closed|reset)|Connection to .* closed/i,
+    'unreachable',
+    'cannot be reached by SSH',
+  ],
+]
+
+/** ssh ends with 255 for all that is its own. `place`: the node with its address. */
+function connectionTrouble(place: string, words: string): ShellFailure {
+  for (const [pattern, code, sentence] of KNOWN) {
+    // A connection may also break in the middle of what was asked.
+    if (pattern.test(words)) {
+      const detail = code === 'unreachable' && words !== '' ? ` (${words})` : ''
+      return { ok: false, code, sentence: `${place} ${sentence}${detail}.`, mayHaveHappened: code === 'unreachable' }
+    }
+  }
+  const sentence = `SSH to ${place} failed${words === '' ? '' : `: ${words}`}.`
+  return { ok: false, code: 'failed', sentence, mayHaveHappened: true }
 }

@@ -1,6 +1,6 @@
 import { edit, type Mutant } from './mutant.ts'
 
-/** Mistakes in how the words of a cluster's nodes are judged. */
+/** Bugs in how the words of a cluster's nodes are judged. */
 export const CLUSTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'the word of a node without quorum is taken',

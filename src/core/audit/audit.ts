@@ -1,10 +1,9 @@
 import { accessFindings } from './access-findings.ts'
 import { disarmFindings } from './disarm-findings.ts'
-import { nodeFindings } from './node-findings.ts'
-import { tellingFindings } from './notification-findings.ts'
+import { nodeFindings, softdogFindings } from './node-findings.ts'
+import { notificationFindings } from './notification-findings.ts'
 import { pathFindings } from './path-findings.ts'
 import { quorumFindings } from './quorum-findings.ts'
-import { softdogFindings } from './softdog-findings.ts'
 import type { AuditInput, Finding, FindingSeverity } from './types.ts'
 
 const ORDER = ['critical', 'warning', 'info'] as const
@@ -20,7 +19,7 @@ export function audit(input: AuditInput): readonly Finding[] {
       ...disarmFindings(cluster),
     ]),
     ...pathFindings(input),
-    ...tellingFindings(path),
+    ...notificationFindings(path),
     ...clusters.flatMap(accessFindings),
   ]
   return found.toSorted((a, b) => ORDER.indexOf(a.severity) - ORDER.indexOf(b.severity))

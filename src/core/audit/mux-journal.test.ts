@@ -10,7 +10,7 @@ const ACTIVE = [
 ]
 
 describe('what the journal says of the watchdog', () => {
-  it('tells the driver, the options of softdog, who is a client, and that HA closed it', () => {
+  it('reports the driver, the options of softdog, who is a client, and that HA closed it', () => {
     const softdog = at(0, 'kernel: softdog: initialized. soft_noboot=0 soft_margin=60 sec soft_panic=0 (nowayout=0)')
     expect(muxJournal('pve3', [softdog, START, ...ACTIVE])).toEqual({
       mux: 'running',
@@ -24,7 +24,7 @@ describe('what the journal says of the watchdog', () => {
     expect(closed).toMatchObject({ mux: 'running', lrm: 'closed' })
   })
 
-  it('tells that it ended, that a fence is near, and nothing where nothing is told', () => {
+  it('reports that it ended, that a fence is near, and nothing where nothing is reported', () => {
     expect(
       muxJournal('pve3', [
         START,

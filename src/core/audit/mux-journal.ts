@@ -1,20 +1,20 @@
 import { parseLine } from '../reboots/journal-line.ts'
 import { type LiveSigns, liveSigns } from '../reboots/live.ts'
 
-/** What a node's journal says of its watchdog since it booted. `unknown`: the lines that are there do not tell. */
+/** What a node's journal says of its watchdog since it booted. `unknown`: the lines that are there do not say. */
 export type MuxJournal = {
   readonly mux: 'running' | 'ended' | 'unknown'
   /** `Software Watchdog` is softdog; anything else is hardware. */
   readonly driver?: string
   readonly lrm: 'active' | 'closed' | 'unknown'
   readonly crm: 'active' | 'closed' | 'unknown'
-  /** PIDs that were added as clients, newest last; that one left is only told by itself. */
+  /** PIDs that were added as clients, newest last; that one left is only reported by itself. */
   readonly clients: readonly number[]
   readonly softdog?: { readonly marginS?: number; readonly nowayout?: boolean; readonly noboot?: boolean }
   readonly fence?: NonNullable<LiveSigns['fence']>
 }
 
-/** Lines of one boot, in their order; there may be a gap between its begin and its end. */
+/** Lines of one boot, in their order; there may be a gap between its start and its end. */
 export function muxJournal(node: string, lines: readonly string[]): MuxJournal {
   let mux: MuxJournal['mux'] = 'unknown'
   let driver: string | undefined
@@ -57,9 +57,9 @@ export function muxJournal(node: string, lines: readonly string[]): MuxJournal {
 
 /** `softdog: initialized. soft_noboot=0 soft_margin=60 sec soft_panic=0 (nowayout=0)` */
 function softdogOf(message: string): MuxJournal['softdog'] {
-  const told = /^softdog: initialized\. (.*)$/.exec(message)?.[1]
-  if (told === undefined) return undefined
-  const value = (name: string) => new RegExp(`\\b${name}=(\\d+)`).exec(told)?.[1]
+  const options = /^softdog: initialized\. (.*)$/.exec(message)?.[1]
+  if (options === undefined) return undefined
+  const value = (name: string) => new RegExp(`\\b${name}=(\\d+)`).exec(options)?.[1]
   const margin = value('soft_margin')
   const nowayout = value('nowayout')
   const noboot = value('soft_noboot')

@@ -1,8 +1,9 @@
+import { list } from '../phrase.ts'
 import { finding } from './finding.ts'
-import { deviceOf, fencesItself, holdsDevice, isClient } from './node-picture.ts'
+import { deviceOf, fencesItself, holdsDevice, isClient, softDevice } from './node-picture.ts'
 import type { AuditedCluster, Finding, NodeFacts } from './types.ts'
 
-/** What would reset one node now, and what could by mistake. */
+/** What would reset one node now, and what could by accident. */
 export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFacts): readonly Finding[] {
   const { node, online } = facts
   if (online === false) return []
@@ -123,4 +124,17 @@ function device(facts: NodeFacts, held: boolean, about: About): Finding[] {
         ]
       : []),
   ]
+}
+
+/** The same on most clusters, so it is said once. */
+export function softdogFindings({ cluster, nodes }: AuditedCluster): readonly Finding[] {
+  const soft = nodes.filter(
+    (facts) => facts.online !== false && holdsDevice(facts) === true && softDevice(facts) === true,
+  )
+  if (soft.length === 0) return []
+  const names = list(soft.map(({ node }) => node))
+  const remedy =
+    'A power cycle recovers such a node. To use a hardware watchdog, set WATCHDOG_MODULE in /etc/default/pve-ha-manager.'
+  const sentence = `The watchdog device on ${names} is softdog, which cannot reset a node whose kernel panics or hangs.`
+  return [finding('softdog', sentence, remedy, { cluster })]
 }

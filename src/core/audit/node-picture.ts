@@ -1,6 +1,6 @@
 import type { NodeFacts } from './types.ts'
 
-/** Whether watchdog-mux holds a device open; undefined where nobody tells. What is seen from inside counts most. */
+/** Whether watchdog-mux holds a device open; undefined where nobody reports it. What is seen from inside counts most. */
 export function holdsDevice({ inside, journal }: NodeFacts): boolean | undefined {
   if (inside?.root === true) return inside.holders.length > 0
   const unit = inside?.units['watchdog-mux']
@@ -25,7 +25,7 @@ export function isClient(facts: NodeFacts): boolean | undefined {
   if (inside !== undefined) return inside.marker && (inside.units['watchdog-mux']?.pid ?? 0) > 0
   if (lrm?.watchdog === 'active' || lrm?.state === 'active') return true
   if (journal !== undefined && (journal.lrm === 'active' || journal.crm === 'active')) return true
-  // The manager is a client, too, as long as there are services; that of an old version is not told of.
+  // The manager is a client, too, as long as there are services; that of an old version is not reported.
   return isLrmAtRest(facts) && (!master || journal?.crm === 'closed') ? false : undefined
 }
 

@@ -4,8 +4,8 @@ import type { Finding, OwnPath } from './types.ts'
 
 const WEEK_MS = 7 * 86_400_000
 
-/** Whether a person would hear of it, and whether anybody would notice our own silence. */
-export function tellingFindings(path: OwnPath): readonly Finding[] {
+/** Whether a person would hear of it, and whether anybody would notice a failure of the watchdog. */
+export function notificationFindings(path: OwnPath): readonly Finding[] {
   return [...channels(path), ...outside(path), ...drills(path), ...machine(path)]
 }
 

@@ -10,7 +10,7 @@ export function pathFindings({ clusters, path }: AuditInput): readonly Finding[]
   return [...carriesUs(path, places), ...reliedFindings(path, places)]
 }
 
-/** Whose every address is, in short form: guests by what they told, nodes by what corosync knows. */
+/** Whose every address is, in short form: guests by what they reported, nodes by what corosync knows. */
 function placesOf({ cluster, model }: AuditedCluster): ReadonlyMap<string, Place> {
   const guests = (model?.guests ?? []).flatMap(({ addresses, vmid, name, node }) =>
     addresses.map((address): [string, Place] => [
@@ -32,7 +32,7 @@ function carriesUs(path: OwnPath, places: ReadonlyMap<string, Place>): Finding[]
   const place = path.ownAddresses.map((address) => places.get(bare(address))).find((each) => each !== undefined)
   if (place === undefined) return []
   const noticed = path.heartbeats.length > 0 || path.relay
-  const sentence = `The watchdog runs on the cluster that it monitors: on ${place.words}.`
+  const sentence = `The watchdog runs on ${place.words}, inside the cluster that it monitors.`
   const remedy = noticed
     ? 'Consider moving it to a small separate machine. Until then, its heartbeat or relay reports when it fails.'
     : 'Move it to a small separate machine, or at least configure a heartbeat or a second watchdog as a relay.'

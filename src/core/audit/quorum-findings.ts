@@ -66,12 +66,12 @@ function fencingNodes({ nodes, model }: AuditedCluster): readonly string[] {
   return nodes.filter((facts) => facts.online !== false && fences(facts)).map(({ node }) => node)
 }
 
-function upsFindings(audited: AuditedCluster, phases: readonly UpsStage[]): Finding[] {
+function upsFindings(audited: AuditedCluster, stages: readonly UpsStage[]): Finding[] {
   const { cluster, model } = audited
   const view = model?.agreement.believed
   const members = model?.nodes ?? []
   if (view === undefined) return []
-  return phases.flatMap(({ name, stops, disarmsHa, why }): Finding[] => {
+  return stages.flatMap(({ name, stops, disarmsHa, why }): Finding[] => {
     const status = {
       quorate: true,
       members: members.map((each) => ({
@@ -86,7 +86,7 @@ function upsFindings(audited: AuditedCluster, phases: readonly UpsStage[]): Find
     const rest = fencingNodes(audited).filter((node) => !stops.includes(node))
     if (rest.length === 0) return []
     const because = why === undefined ? '' : ` (${clause(why)})`
-    const sentence = `Power failure stage ${name} would reset ${list(rest)}: shutting down ${list(stops)} leaves cluster ${cluster} without quorum, and HA cannot be disarmed first${because}. This stage therefore waits for the last one.`
+    const sentence = `Stage "${name}" of the power failure plan would reset ${list(rest)}: shutting down ${list(stops)} leaves cluster ${cluster} without quorum, and HA cannot be disarmed first${because}. This stage therefore waits for the last one.`
     const remedy = 'Allow the watchdog to disarm HA: proxmox-watchdog proxmox check shows what is missing.'
     return [finding('ups-phase-fences', sentence, remedy, { cluster })]
   })

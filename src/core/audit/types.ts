@@ -40,7 +40,7 @@ export type AuditedEndpoint = {
   readonly trust: 'fingerprint' | 'ca' | 'system' | 'nothing'
 }
 
-/** What is stopped by the end of a phase of the plan for power failures, and whether HA can be disarmed before. */
+/** What is stopped by the end of a stage of the plan for power failures, and whether HA can be disarmed before. */
 export type UpsStage = {
   readonly name: string
   readonly stops: readonly string[]
@@ -68,13 +68,13 @@ export type Relied = {
   readonly addresses: readonly string[]
 }
 
-/** What our own alarm hangs on. What is only known to the running watchdog is missing without it. */
+/** What our own alerting depends on. What is only known to the running watchdog is missing without it. */
 export type OwnPath = {
   readonly nowMs: number
   readonly ownAddresses: readonly string[]
   readonly relied: readonly Relied[]
   readonly channels: readonly string[]
-  /** Those outside who notice when we fall silent. */
+  /** Those outside who notice when the watchdog fails. */
   readonly heartbeats: readonly string[]
   readonly relay: boolean
   readonly drill?: { readonly lastMs?: number; readonly lastOk?: boolean; readonly lastOkMs?: number }

@@ -18,7 +18,7 @@ describe('the believed view', () => {
 
   it('is none where all are old, or none has quorum', () => {
     expect(
-      agree(lab({ specs: { pve1: { ageS: 61 }, pve2: { ageS: 70 }, pve3: { silent: true } } }), NOW).believed,
+      agree(lab({ specs: { pve1: { ageS: 61 }, pve2: { ageS: 70 }, pve3: { noReply: true } } }), NOW).believed,
     ).toBeUndefined()
     const alone = Object.fromEntries(names.slice(0, 3).map((node) => [node, { sees: [node] }]))
     expect(agree(lab({ specs: alone }), NOW)).toMatchObject({ believed: undefined, splitBrain: undefined })
@@ -55,7 +55,7 @@ describe('where views differ', () => {
 
   it('a node without quorum that sees one that is gone puts that in doubt', () => {
     const most = { sees: ['pve1', 'pve2', 'pve3'] }
-    const specs = { pve1: most, pve2: most, pve3: most, pve4: { silent: true }, pve5: { sees: ['pve4', 'pve5'] } }
+    const specs = { pve1: most, pve2: most, pve3: most, pve4: { noReply: true }, pve5: { sees: ['pve4', 'pve5'] } }
     expect(agree(lab({ nodes: names, specs }), NOW).doubt).toBe(
       'pve5 sees pve4 as a member, pve1, pve2 and pve3 do not.',
     )
@@ -90,7 +90,7 @@ describe('where views differ', () => {
       ['pve1', 'pve2'],
       ['pve1', 'pve2', 'pve3'],
     ]
-    const gone = { silent: true }
+    const gone = { noReply: true }
     expect(sentences({ pve1: now(2, both, 2), pve2: now(14, all), pve3: gone })).toEqual([])
     expect(sentences({ pve1: now(10, both, 40), pve2: now(4, all), pve3: gone })).toEqual([
       'pve2 sees pve3 as a member, pve1 does not.',
@@ -108,7 +108,7 @@ describe('for any views', () => {
     quorate: fc.boolean(),
     ageS: fc.integer({ min: 0, max: 120 }),
     configVersion: fc.integer({ min: 3, max: 4 }),
-    silent: fc.boolean(),
+    noReply: fc.boolean(),
   })
   const specs = fc
     .tuple(spec, spec, spec, spec, spec)
@@ -129,7 +129,7 @@ describe('for any views', () => {
       fc.property(specs, (each) => {
         const { believed } = agree(lab({ nodes: names, specs: each }), NOW)
         if (believed === undefined) return
-        expect(each[believed]).toMatchObject({ quorate: true, silent: false })
+        expect(each[believed]).toMatchObject({ quorate: true, noReply: false })
         expect(each[believed]?.ageS).toBeLessThanOrEqual(60)
       }),
     )
@@ -139,7 +139,7 @@ describe('for any views', () => {
     fc.assert(
       fc.property(specs, (each) => {
         const voters = Object.fromEntries(
-          Object.entries(each).map(([name, one]) => [name, one.quorate ? one : { ...one, silent: true }]),
+          Object.entries(each).map(([name, one]) => [name, one.quorate ? one : { ...one, noReply: true }]),
         )
         expect(agree(lab({ nodes: names, specs: each }), NOW).believed).toBe(
           agree(lab({ nodes: names, specs: voters }), NOW).believed,

@@ -17,8 +17,8 @@ export type BrokenBackup = { readonly node: string; readonly endS: number; reado
 export type BackupsByGuest = ReadonlyMap<number, { readonly last: GuestBackup; readonly goodS?: number }>
 
 /**
- * What the runs tell of each guest. The backups of a node wait for each other (vzdump has one lock a node), so that the one
- * that ended last counts. A run whose log is still to be read tells nothing yet.
+ * What the runs report about each guest. The backups of a node wait for each other (vzdump has one lock a node), so that the one
+ * that ended last counts. A run whose log is still to be read says nothing yet.
  */
 export function backupsByGuest(tasks: readonly Task[]): BackupsByGuest {
   const found = new Map<number, { readonly last: GuestBackup; readonly goodS?: number }>()
@@ -42,8 +42,8 @@ function runsOf(tasks: readonly Task[]): readonly Run[] {
 
 function backupsOf(run: Run): readonly (readonly [number, GuestBackup])[] {
   const { id, log, node, endS, status = '' } = run
-  const told = Object.entries(log?.guests ?? {})
-  const outcomes = told.length > 0 || id === '' ? told : [[id, { ok: endedOk(run), why: undefined }] as const]
+  const logged = Object.entries(log?.guests ?? {})
+  const outcomes = logged.length > 0 || id === '' ? logged : [[id, { ok: endedOk(run), why: undefined }] as const]
   return outcomes.map(([vmid, { ok, why = status }]) => [Number(vmid), { endS, node, ok, status: ok ? 'OK' : why }])
 }
 
@@ -92,7 +92,7 @@ function isBroken(run: Run): boolean {
   return run.id === '' && run.status !== 'job errors' && run.log?.unreached?.length !== 0
 }
 
-/** A run that has ended later, and whose log is still to be read: it may tell something else. */
+/** A run that has ended later, and whose log is still to be read: it may report something else. */
 export function isBackupUnread(tasks: readonly Task[], sinceS = 0, node?: string): boolean {
   return tasks.some(
     (task) =>
@@ -116,7 +116,7 @@ const NO_ALERT = 'no-alert'
 
 /**
  * Whether somebody would miss the backup of a guest that is in no job: not of a template, from which only others are made,
- * nor where a job that takes all leaves it out by name, or a tag says that nobody is to be told.
+ * nor where a job that takes all leaves it out by name, or a tag says that nobody is to be notified.
  */
 export function isBackupExpected({ template, tags, vmid }: GuestRow, backups?: Backups): boolean {
   const isLeftOut = backups?.jobs.some(({ enabled, exclude }) => enabled && exclude?.includes(vmid) === true) === true
@@ -124,8 +124,8 @@ export function isBackupExpected({ template, tags, vmid }: GuestRow, backups?: B
 }
 
 /**
- * As Proxmox chooses them (pve-manager, PVE/VZDump.pm, get_included_guests). The pool of a guest is told only to those who
- * may see the pool (PVE/API2/Cluster.pm): one that is told without may be in any.
+ * As Proxmox chooses them (pve-manager, PVE/VZDump.pm, get_included_guests). The pool of a guest is reported only to those who
+ * may see the pool (PVE/API2/Cluster.pm): one that is reported without may be in any.
  */
 function covers({ vmids, exclude = [], pool, node }: Backups['jobs'][number], guest: GuestRow): boolean {
   if (node !== undefined && node !== guest.node) return false

@@ -3,7 +3,7 @@ import type { Agreement } from './agreement.ts'
 import { isFresh, USUAL_POLL_MS } from './freshness.ts'
 import type { ClusterViews, NodeView, Read, Section } from './types.ts'
 
-/** A reading that may be believed about the whole cluster, and the node that told it. */
+/** A reading that may be believed about the whole cluster, and the node that reported it. */
 export type Believed<T> = {
   readonly node: string
   readonly at: At
@@ -27,14 +27,14 @@ export type Asked = {
 
 /**
  * The newest reading of what is the same on every node. A node without quorum is not heard: what it says of others may
- * be long past. One that fell silent is, for as long as its reading is about now.
+ * be long past. One that stopped responding is, for as long as its reading is about now.
  */
 export function believe<F extends Field>(asked: Asked, field: F): Believed<Value<F>> | undefined {
   let best: Believed<Value<F>> | undefined
   for (const view of Object.values(asked.views.views)) {
     if (asked.agreement.views[view.node]?.quorate !== true) continue
-    const told = believeOf(asked, view, field)
-    if (told !== undefined && (best === undefined || told.ageMs < best.ageMs)) best = told
+    const reading = believeOf(asked, view, field)
+    if (reading !== undefined && (best === undefined || reading.ageMs < best.ageMs)) best = reading
   }
   return best
 }

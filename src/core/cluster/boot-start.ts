@@ -3,7 +3,7 @@ import type { GuestModel } from './model-types.ts'
 import { endedOk, isAbout, isRunning } from './tasks.ts'
 import type { Task } from './types.ts'
 
-/** `missed`: the boot was to start it and did not. `unread`: the log that tells it is still to be read. */
+/** `missed`: the boot was to start it and did not. `unread`: the log that shows it is still to be read. */
 export type BootVerdict =
   | { readonly is: 'missed' }
   | { readonly is: 'unread' }
@@ -12,7 +12,7 @@ export type BootVerdict =
 
 /** By so much the clocks of nodes, and ours, may differ. */
 const DRIFT_S = 60
-/** A node tells its tasks that run and the newest that ended, 25 in all (pve-common, PVE/RESTEnvironment.pm). */
+/** A node reports its tasks that run and the newest that ended, 25 in all (pve-common, PVE/RESTEnvironment.pm). */
 const LISTED = 25
 /** Somebody looks at it, or it is backed up, which leaves a stopped guest as it was. */
 const HARMLESS = new Set(['vzdump', 'vncproxy', 'spiceproxy'])
@@ -38,9 +38,9 @@ export function judgeBootStart(guest: Asked, boot: NodeBoot, tasks: readonly Tas
     return unwanted('all guests on its node have been stopped since')
   }
   if (own?.log === 'unread') return { is: 'unread' }
-  const told = own?.log?.guests[guest.vmid]
-  if (told?.ok === false || starts.some((task) => !isRunning(task) && !endedOk(task))) return { is: 'missed' }
-  if (told !== undefined || starts.length > 0) return unwanted('its node started it, and it was stopped later')
+  const logged = own?.log?.guests[guest.vmid]
+  if (logged?.ok === false || starts.some((task) => !isRunning(task) && !endedOk(task))) return { is: 'missed' }
+  if (logged !== undefined || starts.length > 0) return unwanted('its node started it, and it was stopped later')
   if (own !== undefined && own.log?.whole !== true) {
     return unsure(`the startall log of ${guest.node} cannot be read`)
   }
@@ -84,7 +84,7 @@ export function isMadeSince(guest: Asked, boot: NodeBoot, tasks: readonly Task[]
   return own.log.guests[guest.vmid] === undefined && isListedSince(guest.node, bootS, tasks)
 }
 
-/** Why the list of tasks does not tell everything that happened on the guest's node since it booted. */
+/** Why the list of tasks does not show everything that happened on the guest's node since it booted. */
 export function whyNotWhole({ node }: Asked, boot: NodeBoot, tasks: readonly Task[]): string | undefined {
   const own = startOf(node, boot, tasks)
   const isWhole = own === undefined ? isListedSince(node, boot.bootedS, tasks) : own.past !== true

@@ -75,7 +75,7 @@ export function waitsForFirstStart({ id }: GuestModel, { steady, inUse }: NodeBo
   return !steady.includes(id) && !inUse.includes(id)
 }
 
-/** What tasks tell of guests that were there when the node was first seen is kept: they leave the list. */
+/** What tasks report about guests that were there when the node was first seen is kept: they leave the list. */
 function withoutNew(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
   const isNew = (guest: GuestModel) =>
     guest.node === name && guest.running === false && !boot.inUse.includes(guest.id) && isMadeSince(guest, boot, tasks)
@@ -124,7 +124,7 @@ function steadyOf(before: readonly string[] | undefined, node: string, { guests 
   return before === undefined ? fitting : before.filter((id) => fitting.includes(id))
 }
 
-/** Kept for the boot, so that one whose row was gone for a moment is no new guest. */
+/** Kept for the boot, so that one whose row was gone for a moment is not a new guest. */
 function inUseOf(
   known: NodeBoot | undefined,
   node: string,

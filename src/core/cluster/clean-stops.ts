@@ -5,7 +5,7 @@ import { isRunning } from './tasks.ts'
 export type CleanStop = {
   readonly kind: 'rebooting' | 'shut-down'
   readonly at: At
-  /** Its peers heard its goodbye, which tells no reboot from a shutdown: any other sign knows better. */
+  /** Its peers heard its goodbye, which is the same for a reboot and a shutdown: any other sign knows better. */
   readonly isGuess?: true
 }
 /** By node. Signs that a node is about to go down because somebody wants it to, remembered until it is back. */
@@ -44,12 +44,14 @@ export function goneCleanly(signs: StopSigns): Readonly<Record<string, CleanStop
   return Object.fromEntries(gone.map(([node, { kind, at }]) => [node, { kind, at }]))
 }
 
-/** What journals tell goes before signs; a guess comes after them. */
+/** What journals report goes before signs; a guess comes after them. */
 export function allStops<S extends CleanStop = CleanStop>(
   signs: Readonly<Record<string, S>>,
-  told: Readonly<Record<string, NoInfer<S>>>,
+  fromJournals: Readonly<Record<string, NoInfer<S>>>,
 ): Readonly<Record<string, S>> {
-  const sure = Object.entries(told).filter(([node, { isGuess }]) => isGuess !== true || signs[node] === undefined)
+  const sure = Object.entries(fromJournals).filter(
+    ([node, { isGuess }]) => isGuess !== true || signs[node] === undefined,
+  )
   return { ...signs, ...Object.fromEntries(sure) }
 }
 

@@ -10,15 +10,17 @@ const peers = (spec: LabSpec = {}, own: readonly string[] = [], beside = {}) =>
   peersView(lab(spec), hosts, own, NOW, beside)
 
 const without3 = { sees: ['pve1', 'pve2'] }
-const dead3 = { pve1: without3, pve2: without3, pve3: { silent: true } }
+const dead3 = { pve1: without3, pve2: without3, pve3: { noReply: true } }
 const service = (sid: string, node: string, state: string): HaService => ({ sid, node, state, requestState: 'started' })
 
-describe('what the guards are told', () => {
-  it('is nothing until a node has told its view', () => {
-    expect(peers({ specs: { pve1: { silent: true }, pve2: { silent: true }, pve3: { silent: true } } })).toBeUndefined()
+describe('what the guards are fed', () => {
+  it('is nothing until a node has reported its view', () => {
+    expect(
+      peers({ specs: { pve1: { noReply: true }, pve2: { noReply: true }, pve3: { noReply: true } } }),
+    ).toBeUndefined()
   })
 
-  it('is that all is well', () => {
+  it('is that all is healthy', () => {
     const word = (...seenBy: string[]) => ({ at: ago(5), quorate: true, seenBy })
     expect(peers()).toEqual({
       at: ago(5),
@@ -37,7 +39,7 @@ describe('what the guards are told', () => {
     })
   })
 
-  it('is that a dead node is no member and costs nothing, while each of the others would cost quorum', () => {
+  it('is that a dead node is not a member and costs nothing, while each of the others would cost quorum', () => {
     expect(peers({ specs: dead3 })).toMatchObject({
       quorate: true,
       nodes: ['pve1', 'pve2', 'pve3'],
@@ -48,7 +50,7 @@ describe('what the guards are told', () => {
   })
 
   it('is no member at all where no node has quorum', () => {
-    const alone = { pve1: { sees: ['pve1'] }, pve2: { silent: true }, pve3: { sees: ['pve3'], ageS: 2 } }
+    const alone = { pve1: { sees: ['pve1'] }, pve2: { noReply: true }, pve3: { sees: ['pve3'], ageS: 2 } }
     expect(peers({ specs: alone })).toMatchObject({ quorate: false, members: [], at: ago(2), costsQuorum: [] })
   })
 
@@ -68,7 +70,7 @@ describe('what the guards are told', () => {
 })
 
 describe('HA at work', () => {
-  it.each(['fence', 'recovery', 'migrate', 'relocate'])('a service in %s is told', (state) => {
+  it.each(['fence', 'recovery', 'migrate', 'relocate'])('a service in %s is reported', (state) => {
     expect(peers({ ha: { services: [service('vm:100', 'pve2', state)] } })?.haBusy).toContain('vm:100')
   })
 
@@ -91,7 +93,7 @@ describe('HA at work', () => {
     expect(peers({ ha: { services: [service('vm:100', 'pve3', 'recovery')] } })?.fencedNodes).toEqual([])
   })
 
-  it('a dead master that nobody has replaced is told, and is the fenced one', () => {
+  it('a dead master that nobody has replaced is reported, and is the fenced one', () => {
     const ha = { services: [service('vm:100', 'pve1', 'started')], master: { node: 'pve3', timestampS: 1 } }
     expect(peers({ specs: dead3, ha })).toMatchObject({
       fencedNodes: ['pve3'],
@@ -99,7 +101,7 @@ describe('HA at work', () => {
     })
   })
 
-  it('a silent node without any service is no work for HA', () => {
+  it('an unresponsive node without any service is no work for HA', () => {
     expect(peers({ specs: dead3, ha: { nodeStates: { pve3: 'unknown' } } })?.haBusy).toBeUndefined()
   })
 
@@ -140,7 +142,7 @@ describe('storage in trouble', () => {
 })
 
 describe('tasks that must not be cut', () => {
-  it('are told of the node on which they run', () => {
+  it('are reported for the node on which they run', () => {
     const tasks = [task('vzdump', 'pve1', '100'), task('qmigrate', 'pve1', '101'), task('aptupdate', 'pve2')]
     expect(peers({ tasks })?.tasks).toEqual({
       pve1: 'pve1 is running tasks that must not be interrupted: a backup (100) and a migration (101).',
@@ -162,7 +164,7 @@ describe('tasks that must not be cut', () => {
 })
 
 describe('the rest', () => {
-  it('maintenance is told by the manager or by the node’s own resource manager', () => {
+  it('maintenance is reported by the manager or by the node’s own resource manager', () => {
     expect(peers({ ha: { nodeStates: { pve2: 'maintenance' } } })?.inMaintenance).toEqual(['pve2'])
     expect(peers({ ha: { lrms: [lrm('pve3', 'maintenance mode')] } })?.inMaintenance).toEqual(['pve3'])
   })
@@ -198,7 +200,7 @@ describe('the rest', () => {
 describe('what the other nodes say of one', () => {
   const two = ['pve1', 'pve2']
   const votes = read(two.map((node, index) => ({ node, nodeId: index + 1, votes: 1 })))
-  const dead = { nodes: two, specs: { pve1: { sees: ['pve1'] }, pve2: { silent: true } } }
+  const dead = { nodes: two, specs: { pve1: { sees: ['pve1'] }, pve2: { noReply: true } } }
 
   it('is never its own word, however fresh that is', () => {
     const specs = { pve1: { sees: ['pve1'], ageS: 3 }, pve2: { sees: two, quorate: true, ageS: 9 } }
@@ -232,7 +234,7 @@ describe('for any views', () => {
     sees: fc.subarray(names),
     quorate: fc.boolean(),
     ageS: fc.integer({ min: 0, max: 120 }),
-    silent: fc.boolean(),
+    noReply: fc.boolean(),
   })
   const specs = fc.tuple(spec, spec, spec).map(([a, b, c]) => ({ pve1: a, pve2: b, pve3: c }))
 
@@ -240,12 +242,12 @@ describe('for any views', () => {
     fc.assert(
       fc.property(specs, (each) => {
         const views = lab({ specs: each })
-        const told = peersView(views, hosts, [], NOW)
+        const result = peersView(views, hosts, [], NOW)
         const { believed } = judgeCluster(views, NOW).agreement
         const seen = believed === undefined ? [] : (each[believed as 'pve1']?.sees ?? [])
-        for (const member of told?.members ?? []) expect(seen).toContain(member)
-        for (const host of told?.costsQuorum ?? []) expect(told?.members).toContain(host)
-        for (const host of told?.fencedNodes ?? []) expect(told?.members).not.toContain(host)
+        for (const member of result?.members ?? []) expect(seen).toContain(member)
+        for (const host of result?.costsQuorum ?? []) expect(result?.members).toContain(host)
+        for (const host of result?.fencedNodes ?? []) expect(result?.members).not.toContain(host)
       }),
     )
   })

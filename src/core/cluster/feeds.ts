@@ -17,7 +17,7 @@ export type ClusterHost = { readonly name: string; readonly address: string }
 export type PeersBeside = { readonly cleanStops?: Readonly<Record<string, CleanStop>>; readonly pollMs?: number }
 export type PeersSources = PeersBeside & { readonly views: ClusterViews }
 
-/** What the guards ask for; undefined until a node has told its view. */
+/** What the guards ask for; undefined until a node has reported its view. */
 export function peersView(
   views: ClusterViews,
   hosts: readonly ClusterHost[],
@@ -68,11 +68,11 @@ export function peersOf(
 }
 
 function bootsOf(nodes: readonly NodeModel[]): NonNullable<PeersView['boots']> {
-  const told = nodes.flatMap(({ name, own }) => {
+  const reported = nodes.flatMap(({ name, own }) => {
     if (own === undefined) return []
     return [[name, { at: later(own.at, -own.value.uptimeS * 1000), readAt: own.at }] as const]
   })
-  return Object.fromEntries(told)
+  return Object.fromEntries(reported)
 }
 
 /** A node that is there has not stopped, or is back. */
@@ -82,8 +82,8 @@ function cleanStopsOfGone(stops: Readonly<Record<string, CleanStop>>, nodes: rea
 }
 
 function lastAt(views: readonly { readonly at?: At; readonly ageMs?: number }[]): At | undefined {
-  const told = views.filter(({ at }) => at !== undefined)
-  return told.sort((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]?.at
+  const reported = views.filter(({ at }) => at !== undefined)
+  return reported.sort((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]?.at
 }
 
 /** By name, else by the address that the cluster knows it by. */

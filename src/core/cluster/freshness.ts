@@ -10,7 +10,7 @@ export const VIEW_LIMIT_MS = 60_000
 const MINUTE = 60_000
 const HOUR = 60 * MINUTE
 
-/** So many readings may be missed before what a section told is no longer about now. */
+/** So many readings may be missed before what a section reported is no longer about now. */
 const LIMITS: Readonly<Record<Section, { readonly polls: number } | { readonly ms: number }>> = {
   status: { polls: 4 },
   resources: { polls: 4 },

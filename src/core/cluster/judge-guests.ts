@@ -76,13 +76,13 @@ function runningOf({ status, node }: GuestRow, { resources, isOnline }: GuestSou
   return status === 'unknown' ? undefined : true
 }
 
-/** The newest that any node told of a guest: a guest may have moved since. */
+/** The newest that any node reported about a guest: a guest may have moved since. */
 function settingsOf(asked: Asked): ReadonlyMap<string, { readonly config: GuestConfig; readonly ageMs: number }> {
   const newest = new Map<string, { readonly config: GuestConfig; readonly ageMs: number }>()
   for (const view of Object.values(asked.views.views)) {
-    const told = believeOf(asked, view, 'guests')
-    if (told === undefined) continue
-    const { ageMs, value } = told
+    const reading = believeOf(asked, view, 'guests')
+    if (reading === undefined) continue
+    const { ageMs, value } = reading
     for (const id in value) {
       const config = value[id]
       const known = newest.get(id)

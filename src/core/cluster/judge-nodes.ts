@@ -43,7 +43,7 @@ function judgeNode(name: string, sources: NodeSources): NodeModel {
   const view = asked.views.views[name]
   const judged = asked.agreement.views[name]
   const member = believed?.members.find((each) => each.name === name) ?? lastMember(asked, name)
-  // A node that the believed view does not list at all is no member of the cluster any more.
+  // A node that the believed view does not list at all is not a member of the cluster any more.
   const online = believed?.members.some((each) => each.name === name && each.online)
   const row = online === true ? resources?.value.nodes.find(({ node }) => node === name) : undefined
   const lrm = ha?.value.lrms.find(({ node }) => node === name)
@@ -85,7 +85,7 @@ function presence(name: string, { views, agreement }: Asked): boolean | undefine
   return own.status.value.members.length === 1 ? false : undefined
 }
 
-/** Where it cannot be told whose wish it is, it counts as a person's. */
+/** Where it is unknown who requested it, it counts as a person's. */
 function inMaintenance(name: string, ha: HaStatus | undefined, isThere: boolean | undefined): boolean {
   if (ha === undefined) return false
   const { maintenanceWanted } = ha
@@ -94,7 +94,7 @@ function inMaintenance(name: string, ha: HaStatus | undefined, isThere: boolean 
 }
 
 /**
- * An LRM writes what its node is stopped for before it goes, and that stands until it runs anew (pve-ha-manager,
+ * An LRM writes what its node is stopped for before it goes, and that stands until it runs again (pve-ha-manager,
  * PVE/HA/LRM.pm, `shutdown_request`). It is not sure: with some policies a reboot is a plain stop for it, and it is in
  * restart mode as well when only its own package is updated. Journals know better. Maintenance that nobody asked for is
  * the way into a reboot or a shutdown: it is taken for the one that holds for a boot's time only.

@@ -8,18 +8,18 @@ export type StorageSources = {
   readonly isOnline: (node: string) => boolean
 }
 
-/** Each storage of each node, by the node's own word where it was told lately, else by the rows of the others. */
+/** Each storage of each node, by the node's own word where it was reported lately, else by the rows of the others. */
 export function judgeStorages(sources: StorageSources): readonly StorageModel[] {
   const found = new Map<string, StorageModel>()
   for (const row of sources.resources?.value.storages ?? []) {
     found.set(`${row.node}/${row.storage}`, ofRow(row, sources))
   }
   for (const view of Object.values(sources.asked.views.views)) {
-    const told = believeOf(sources.asked, view, 'storage')
-    if (told?.fresh !== true || !sources.isOnline(view.node)) continue
-    for (const status of told.value) {
+    const reading = believeOf(sources.asked, view, 'storage')
+    if (reading?.fresh !== true || !sources.isOnline(view.node)) continue
+    for (const status of reading.value) {
       const key = `${view.node}/${status.storage}`
-      if (status.enabled) found.set(key, ofStatus(view.node, status, told.ageMs, found.get(key)))
+      if (status.enabled) found.set(key, ofStatus(view.node, status, reading.ageMs, found.get(key)))
       else found.delete(key)
     }
   }
@@ -43,7 +43,7 @@ function ofRow(row: StorageRow, { resources, isOnline }: StorageSources): Storag
   }
 }
 
-/** The size of a storage that is not active is told as 0: then the one that was last known stays. */
+/** The size of a storage that is not active is reported as 0: then the one that was last known stays. */
 function ofStatus(node: string, status: StorageStatus, ageMs: number, row: StorageModel | undefined): StorageModel {
   const { storage, type, content, shared, active, totalBytes } = status
   const sized = totalBytes > 0 || row === undefined ? status : row

@@ -9,7 +9,7 @@ export type QuorumMargin = {
   /** So many more nodes may fail, whichever they are, before quorum is lost. 0: the next one takes it. */
   readonly survivesFailures: number
   readonly qdevice: QDevice['state']
-  /** Votes of the QDevice, present or not. Derived from its algorithm: the API does not tell them. */
+  /** Votes of the QDevice, present or not. Derived from its algorithm: the API does not report them. */
   readonly qdeviceVotes: number
   /** Votes that are configured and missing: of nodes that are away, and of a QDevice that does not answer. */
   readonly missingVotes: number
@@ -19,7 +19,7 @@ export type QuorumMargin = {
 
 /**
  * `votes` are those of corosync.conf; where they cannot be read each member counts one, as Proxmox sets it up. With its
- * QDevice lost a cluster still says that it is quorate: the margin is what tells.
+ * QDevice lost a cluster still says that it is quorate: only the margin shows it.
  */
 export function quorumMargin(
   status: ClusterStatus,

@@ -64,7 +64,7 @@ describe('what a boot has not started', () => {
     expect(started(rebooted, first.state, first.boots, later(NOW, 1000))).toBe('qemu/102')
   })
 
-  it('is known by the uptime where the boot cannot be told', () => {
+  it('is known by the uptime where the boot cannot be determined', () => {
     const then = later(NOW, 2_000_000)
     const own = (uptimeS: number, now = NOW): LabSpec => {
       return { ...missed, specs: { pve1: { view: { own: read(nodeStatus({ uptimeS, bootId: undefined }), 5, now) } } } }
@@ -102,7 +102,7 @@ describe('what a boot has not started', () => {
     ['after a boot that was not watched', { specs: booted(9000) }],
     ['in maintenance', { ha: { lrms: [lrm('pve1', 'maintenance mode')] } }],
     ['with a storage that is not active', { storages: [storage('pve1', 'local', { status: 'inactive' })] }],
-    ['with a storage that nobody tells of', { storages: [] }],
+    ['with a storage that nobody reports', { storages: [] }],
     ['with old words on HA', { view: { ha: read(haStatus(['pve1']), 300) } }],
     ['with old words on tasks', { view: { tasks: read([], 900) } }],
   ])('is not started %s', (_, spec) => {
@@ -121,7 +121,7 @@ describe('what a boot has not started', () => {
       'that HA manages',
       alone({}, { ha: { services: [{ sid: 'vm:103', node: 'pve1', state: 'stopped', requestState: 'stopped' }] } }),
     ],
-    ['that HA’s row tells of', alone({ haState: 'stopped' })],
+    ['that HA’s row reports', alone({ haState: 'stopped' })],
     ['that need not start with its node', alone({}, { configs: { 'qemu/103': config({ onboot: false }) } })],
     ['of which that is not known', alone({}, { configs: {} })],
     [
@@ -242,7 +242,7 @@ describe('by what the node itself started when it booted', () => {
   })
 
   it('is not sure where its log cannot be read, or the list of tasks is cut short', () => {
-    const why = (told: ReturnType<typeof last>) => (told?.is === 'unsure' ? told.why : told?.is)
+    const why = (result: ReturnType<typeof last>) => (result?.is === 'unsure' ? result.why : result?.is)
     expect(why(last(spec([startall('unreadable')])))).toMatch(/^the startall log of pve1 cannot be read$/)
     const cut = 'the task list of pve1 does not reach back to the boot'
     expect(why(last(spec(other(25))))).toBe(cut)

@@ -29,11 +29,11 @@ export type ClusterModel = {
   /** When it was judged. */
   readonly at: At
   readonly agreement: Agreement
-  /** A fresh view with quorum tells. Otherwise rows are only what was last known. */
+  /** There is a fresh view with quorum. Otherwise rows are only what was last known. */
   readonly trusted: boolean
   /** Of the believed view. */
   readonly margin?: QuorumMargin
-  /** Of each node; missing where nobody tells, and each then counts one. */
+  /** Of each node; missing where nobody reports it, and each then counts one. */
   readonly votes?: readonly NodeVotes[]
   readonly qdevice?: Believed<QDevice>
   readonly ha?: Believed<HaStatus>
@@ -58,7 +58,7 @@ export type NodeModel = {
   readonly name: string
   readonly nodeId?: number
   readonly ip?: string
-  /** By the believed view; undefined where none tells. */
+  /** By the believed view; undefined where there is none. */
   readonly online?: boolean
   /** What its own view is worth; `silent` where it has no endpoint, too. */
   readonly standing: Standing
@@ -77,7 +77,7 @@ export type NodeModel = {
    * that nobody else could see, whether it answers itself. Undefined where nobody knows.
    */
   readonly isThere?: boolean
-  /** By the last word of its LRM it is being stopped in good order, or was. */
+  /** By the last word of its LRM it is being stopped cleanly, or was. */
   readonly stopping?: 'rebooting' | 'shut-down'
   /** Only while it is online. */
   readonly row?: NodeRow
@@ -110,7 +110,7 @@ export type GuestModel = {
    * say `running` long after they stopped.
    */
   readonly running?: boolean
-  /** As it was last told. */
+  /** As it was last reported. */
   readonly row: GuestRow
   readonly ageMs: number
   /** As HA has it: its state and what was asked of it; undefined where HA does not manage it. */
@@ -130,7 +130,7 @@ export type GuestModel = {
   /** What runs on it now. */
   readonly task?: Task
   readonly lastBackup?: GuestBackup
-  /** The end of the last one that came well, seconds. */
+  /** The end of the last one that succeeded, seconds. */
   readonly lastGoodBackupS?: number
   /** Whether a backup job that is enabled covers it. */
   readonly backedUp?: boolean

@@ -16,7 +16,7 @@ import type { ClusterViews, NodeView, Read } from './types.ts'
 
 const model = (spec: LabSpec = {}) => judgeCluster(lab(spec), NOW)
 const without3 = { sees: ['pve1', 'pve2'] }
-const dead3 = { pve1: without3, pve2: without3, pve3: { silent: true } }
+const dead3 = { pve1: without3, pve2: without3, pve3: { noReply: true } }
 const cutOff3 = { pve1: without3, pve2: without3, pve3: { sees: ['pve3'] } }
 const node = (spec: LabSpec, name: string) => model(spec).nodes.find((each) => each.name === name)
 const running = (spec: LabSpec) => model(spec).guests.map((each) => each.running)
@@ -56,7 +56,7 @@ describe('rows that are stale', () => {
 })
 
 describe('the model', () => {
-  it('merges what rows, settings and HA tell of a guest', () => {
+  it('merges what rows, settings and HA report about a guest', () => {
     const ha = { services: [{ sid: 'vm:100', node: 'pve1', state: 'started', requestState: 'started' }] }
     const configs = {
       'qemu/100': config({
@@ -69,8 +69,8 @@ describe('the model', () => {
       }),
     }
     const dump = task('vzdump', 'pve2', '100', { endS: 50, status: 'WARNINGS: 1' })
-    const [told] = model({ guests: [guest(100, 'pve1', { tags: ['web'] })], configs, ha, tasks: [dump] }).guests
-    expect(told).toMatchObject({
+    const [result] = model({ guests: [guest(100, 'pve1', { tags: ['web'] })], configs, ha, tasks: [dump] }).guests
+    expect(result).toMatchObject({
       id: 'qemu/100',
       running: true,
       tags: ['web'],
@@ -87,7 +87,7 @@ describe('the model', () => {
     })
   })
 
-  it('tells of each node what its loss costs, its clock, and the age of its words', () => {
+  it('reports for each node what its loss costs, its clock, and the age of its words', () => {
     const specs = {
       ...dead3,
       pve2: { ...without3, view: { own: read(nodeStatus({ clockS: 103.5, clockOursS: 100 })) } },
@@ -113,9 +113,9 @@ describe('the model', () => {
   it('takes a node without a QDevice, while another has one, for a dead daemon', () => {
     const one = { state: 'connected' as const, words: 'Connected', algorithm: 'Fifty-Fifty split', host: 'qnetd' }
     const dead = { pve2: { view: { qdevice: read({ state: 'none' as const, words: 'none' }, 1) } } }
-    const told = model({ nodes: ['pve1', 'pve2'], specs: dead, view: { qdevice: read(one) } })
-    expect(told.qdevice).toMatchObject({ node: 'pve2', value: { state: 'failed', host: 'qnetd' } })
-    expect(told.margin).toMatchObject({ qdevice: 'failed', expectedVotes: 3, presentVotes: 2, survivesFailures: 0 })
+    const result = model({ nodes: ['pve1', 'pve2'], specs: dead, view: { qdevice: read(one) } })
+    expect(result.qdevice).toMatchObject({ node: 'pve2', value: { state: 'failed', host: 'qnetd' } })
+    expect(result.margin).toMatchObject({ qdevice: 'failed', expectedVotes: 3, presentVotes: 2, survivesFailures: 0 })
   })
 
   it('takes a QDevice that was just removed for removed, although not every node was asked since', () => {
@@ -130,7 +130,7 @@ describe('the model', () => {
     expect(model({ specs: later, view: { qdevice: still } }).qdevice?.value.state).toBe('failed')
   })
 
-  it('takes the node’s own word on its storages, and the others’ where it tells none', () => {
+  it('takes the node’s own word on its storages, and the others’ where it reports none', () => {
     const own = {
       storage: 'nfs',
       type: 'nfs',
@@ -181,7 +181,7 @@ describe('a clean stop', () => {
     expect(signs({}, before, late)).toEqual({})
   })
 
-  it('is told of one that is gone by what its LRM wrote last, however late that is seen', () => {
+  it('is reported for one that is gone by what its LRM wrote last, however late that is seen', () => {
     const wrote = (mode: string, wanted: string[] = []) =>
       signs({ specs: dead3, ha: { lrms: [{ ...lrm('pve3', 'idle', true), mode }], maintenanceWanted: wanted } })
     expect(wrote('shutdown')).toEqual({ pve3: { kind: 'shut-down', at: NOW, gone: true } })
@@ -244,9 +244,9 @@ describe('the recorded cluster', () => {
   }
 
   it('has a margin of two with its QDevice, and each guest where it runs', () => {
-    const told = judgeCluster(recorded('healthy'), NOW)
-    expect(told.margin).toMatchObject({ expectedVotes: 5, neededVotes: 3, presentVotes: 5, survivesFailures: 2 })
-    expect(told.guests.map(({ id, node: where, running: runs, ha }) => [id, where, runs, ha?.state])).toEqual([
+    const result = judgeCluster(recorded('healthy'), NOW)
+    expect(result.margin).toMatchObject({ expectedVotes: 5, neededVotes: 3, presentVotes: 5, survivesFailures: 2 })
+    expect(result.guests.map(({ id, node: where, running: runs, ha }) => [id, where, runs, ha?.state])).toEqual([
       ['qemu/100', 'pve1', true, 'error'],
       ['qemu/101', 'pve2', true, undefined],
       ['qemu/102', 'pve1', true, undefined],
@@ -255,9 +255,9 @@ describe('the recorded cluster', () => {
   })
 
   it('without a node has a smaller margin, and that node is away although HA calls it online', () => {
-    const told = judgeCluster(recorded('nodedown'), NOW)
-    expect(told.margin).toMatchObject({ presentVotes: 4, survivesFailures: 1 })
-    expect(told.nodes.map(({ name, online }) => [name, online])).toEqual([
+    const result = judgeCluster(recorded('nodedown'), NOW)
+    expect(result.margin).toMatchObject({ presentVotes: 4, survivesFailures: 1 })
+    expect(result.nodes.map(({ name, online }) => [name, online])).toEqual([
       ['pve1', true],
       ['pve2', true],
       ['pve3', false],

@@ -52,42 +52,42 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_M
   }
 }
 
-/** Of the nodes with quorum, each for itself; else as it was last told. */
+/** Of the nodes with quorum, each for itself; else as it was last reported. */
 function qdeviceOf(asked: Asked): Believed<QDevice> | undefined {
-  const told = Object.values(asked.views.views)
+  const reported = Object.values(asked.views.views)
     .filter(({ node }) => asked.agreement.views[node]?.standing === 'fresh')
     .flatMap((view) => believeOf(asked, view, 'qdevice') ?? [])
     .filter(({ fresh }) => fresh)
-  return qdeviceTold(told) ?? believe(asked, 'qdevice')
+  return qdeviceTold(reported) ?? believe(asked, 'qdevice')
 }
 
 /** Of those that answer now: of one with quorum, else of one without, whose cluster file system stands still. */
 function lastHaOf(asked: Asked): HaStatus | undefined {
-  const told = (wanted: Standing) =>
+  const reported = (wanted: Standing) =>
     Object.values(asked.views.views)
       .filter(({ node, errors }) => asked.agreement.views[node]?.standing === wanted && errors.status === undefined)
       .flatMap((view) => believeOf(asked, view, 'ha') ?? [])
       .filter(({ fresh }) => fresh)
       .sort((a, b) => a.ageMs - b.ageMs)[0]
-  return (told('fresh') ?? told('no-quorum'))?.value
+  return (reported('fresh') ?? reported('no-quorum'))?.value
 }
 
-/** Where no node has quorum, what was last told is shown, and said to be no more than that. */
+/** Where no node has quorum, what was last reported is shown, and said to be no more than that. */
 function lastResort<F extends Field>(asked: Asked, field: F): Believed<Value<F>> | undefined {
-  const told = Object.values(asked.views.views).flatMap((view) => believeOf(asked, view, field) ?? [])
-  return told.sort((a, b) => a.ageMs - b.ageMs)[0]
+  const reported = Object.values(asked.views.views).flatMap((view) => believeOf(asked, view, field) ?? [])
+  return reported.sort((a, b) => a.ageMs - b.ageMs)[0]
 }
 
-/** Each node tells the jobs whose source it is; after a migration another one does, and the newest word counts. */
+/** Each node reports the jobs whose source it is; after a migration another one does, and the newest word counts. */
 function replicationOf(asked: Asked): readonly ReplicationModel[] {
   const jobs = new Map<string, ReplicationModel>()
   for (const view of Object.values(asked.views.views)) {
-    const told = believeOf(asked, view, 'replication')
-    if (told === undefined) continue
-    for (const job of told.value) {
+    const reported = believeOf(asked, view, 'replication')
+    if (reported === undefined) continue
+    for (const job of reported.value) {
       const known = jobs.get(job.id)
-      if (known === undefined || told.ageMs < known.ageMs) {
-        jobs.set(job.id, { ...job, ageMs: told.ageMs, fresh: told.fresh })
+      if (known === undefined || reported.ageMs < known.ageMs) {
+        jobs.set(job.id, { ...job, ageMs: reported.ageMs, fresh: reported.fresh })
       }
     }
   }
@@ -96,9 +96,9 @@ function replicationOf(asked: Asked): readonly ReplicationModel[] {
 
 function sectionsOf(asked: Asked): ClusterModel['sections'] {
   const states = SECTIONS.flatMap((section: Section) => {
-    const told = believe(asked, section === 'node' ? 'own' : section)
+    const reported = believe(asked, section === 'node' ? 'own' : section)
     const state: SectionState =
-      told === undefined ? { fresh: false } : { node: told.node, ageMs: told.ageMs, fresh: told.fresh }
+      reported === undefined ? { fresh: false } : { node: reported.node, ageMs: reported.ageMs, fresh: reported.fresh }
     return [[section, state] as const]
   })
   return Object.fromEntries(states)

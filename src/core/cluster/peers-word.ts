@@ -24,7 +24,7 @@ export function wordOn(
   const isLost = quorate.length === 0 && heard.length > 0
   const rivals = isLost ? elsewhere(node, heard, model, views, hostOf, stopped) : undefined
   return {
-    ...(newest?.at === undefined ? {} : { at: newest.at }),
+    at: newest?.at,
     quorate: quorate.length > 0,
     seenBy: heard.filter(({ sees }) => sees.includes(node)).map((view) => view.node),
     elsewhere: rivals,
@@ -74,7 +74,7 @@ function elsewhere(
   return { neededVotes, hosts, awayBefore, others }
 }
 
-/** A version that cannot tell has told all that it can. */
+/** A version that does not support it counts as read. */
 function isRead(view: NodeView, section: 'votes' | 'qdevice'): boolean {
   return view[section] !== undefined || view.errors[section]?.code === 'not-supported'
 }

@@ -9,15 +9,15 @@ export type QDeviceWord = Read<QDevice> & { readonly node: string }
  * device daemon of its own. A node whose daemon does not run answers as if there was no QDevice (pve-cluster 9.1.6,
  * PVE/API2/ClusterConfig.pm: `{}` without its socket): that is true only where no other node has one.
  */
-export function qdeviceTold<W extends QDeviceWord>(told: readonly W[]): W | undefined {
-  const failed = told.find(({ value }) => value.state === 'failed')
+export function qdeviceTold<W extends QDeviceWord>(readings: readonly W[]): W | undefined {
+  const failed = readings.find(({ value }) => value.state === 'failed')
   if (failed !== undefined) return failed
-  const having = told.filter(({ value }) => value.state !== 'none')
-  for (const dead of told.filter(({ value }) => value.state === 'none')) {
+  const having = readings.filter(({ value }) => value.state !== 'none')
+  for (const dead of readings.filter(({ value }) => value.state === 'none')) {
     // Where it was just set up or removed, some have not been asked since.
     const device = having.find((other) => saidAtOnce(dead, other, 'qdevice'))
     if (device === undefined) continue
     return { ...dead, value: { ...device.value, state: 'failed', words: 'corosync-qdevice is not running there' } }
   }
-  return told.toSorted((a, b) => elapsedMs(a.at, b.at))[0]
+  return readings.toSorted((a, b) => elapsedMs(a.at, b.at))[0]
 }

@@ -31,7 +31,7 @@ export function readAgain<T>(section: Section, before: Read<T> | undefined, read
   return { ...read, since: { [WATCHED]: before.since?.[WATCHED] ?? before.at, ...Object.fromEntries(since) } }
 }
 
-/** So far apart nodes may notice the same change, and tell it. */
+/** So far apart nodes may notice the same change, and report it. */
 const SETTLE_MS = 5_000
 
 type Dated = Pick<Read<unknown>, 'at' | 'since'>

@@ -40,8 +40,8 @@ export function holdsGuests({ content }: StorageModel): boolean {
   return /(?:^|,)\s*(?:images|rootdir)\s*(?:,|$)/.test(content)
 }
 
-/** Of those nodes that tell at all. */
+/** Of those nodes that report at all. */
 function isGone(those: readonly StorageModel[]): boolean {
-  const told = those.filter(({ active }) => active !== undefined)
-  return told.length > 0 && told.every(({ active }) => active === false)
+  const reported = those.filter(({ active }) => active !== undefined)
+  return reported.length > 0 && reported.every(({ active }) => active === false)
 }

@@ -2,7 +2,7 @@ import { type Asked, believe, believeOf } from './believed.ts'
 import type { Task } from './types.ts'
 
 /**
- * All tasks that are known, newest first. What a node that is away was last known to run tells nothing: its tasks are
+ * All tasks that are known, newest first. What a node that is away was last known to run says nothing: its tasks are
  * left out unless it says itself, lately, that they run.
  */
 export function tasksOf(asked: Asked, isOnline: (node: string) => boolean): readonly Task[] {
@@ -11,9 +11,9 @@ export function tasksOf(asked: Asked, isOnline: (node: string) => boolean): read
     if (task.endS !== undefined || isOnline(task.node)) byId.set(task.upid, task)
   }
   for (const view of Object.values(asked.views.views)) {
-    const told = believeOf(asked, view, 'tasks')
-    if (told?.fresh !== true) continue
-    for (const task of told.value) {
+    const reading = believeOf(asked, view, 'tasks')
+    if (reading?.fresh !== true) continue
+    for (const task of reading.value) {
       const known = byId.get(task.upid)
       // Whoever runs it knows best, except that what has ended once does not run again.
       const isNews = task.node === view.node && known?.endS === undefined

@@ -83,7 +83,7 @@ export type NodeView = {
 export type ClusterViews = {
   /** Our name for it, as hosts carry it in the configuration. */
   readonly cluster: string
-  /** Its own name, once any view told it. */
+  /** Its own name, once any view reported it. */
   readonly ownName?: string
   readonly views: Readonly<Record<string, NodeView>>
   /** Endpoints that gave no view yet, with why. */
@@ -135,14 +135,14 @@ export type HaStatus = {
 export type Lrm = {
   readonly node: string
   readonly timestampS: number
-  /** active, idle, maintenance, wait_for_agent_lock, lost_agent_lock ... as told. */
+  /** active, idle, maintenance, wait_for_agent_lock, lost_agent_lock ... as reported. */
   readonly state: string
   /** `old timestamp - dead?` was said of it. */
   readonly dead: boolean
   /** Whether it holds the watchdog of its node: `active` resets the node a minute after quorum is lost. */
   readonly watchdog: 'active' | 'standby' | 'unknown'
   readonly words: string
-  /** What it was there for when it last wrote: active, restart, shutdown, maintenance, disarm. Stands until it runs anew. */
+  /** What it was there for when it last wrote: active, restart, shutdown, maintenance, disarm. Stands until it runs again. */
   readonly mode?: string
 }
 export type HaService = {
@@ -226,13 +226,13 @@ export type Task = {
   readonly past?: true
 }
 
-/** What the log of a task tells of guests. */
+/** What the log of a task reports about guests. */
 export type TaskLog = {
   /** False where it could not be read, or not to its end. */
   readonly whole: boolean
   /** What came of each guest that it names, by number. */
   readonly guests: Readonly<Record<string, { readonly ok: boolean; readonly why?: string }>>
-  /** Guests of the node that a backup job was told to back up and did not come to; missing where it names none. */
+  /** Guests of the node that a backup job was asked to back up and did not come to; missing where it names none. */
   readonly unreached?: readonly string[]
   /** How it ended, by its last line. */
   readonly end?: string
@@ -307,7 +307,7 @@ export type Updates = {
     readonly to: string
     readonly origin?: string
   }[]
-  /** The list could not be read, which needs Sys.Modify: `pending` is empty and tells nothing. */
+  /** The list could not be read, which needs Sys.Modify: `pending` is empty and says nothing. */
   readonly pendingUnknown?: boolean
   readonly runningKernel?: string
   /** The newest kernel that is installed; minding a pin is the caller's. */
@@ -332,7 +332,7 @@ export type GuestConfig = {
   readonly watchdog?: string
   /** The storages of its disks, where they were read. */
   readonly storages?: readonly string[]
-  /** Addresses that its configuration or its agent told. */
+  /** Addresses that its configuration or its agent reported. */
   readonly addresses: readonly string[]
   /** When it was made, as far as that is written down: not for containers. */
   readonly createdS?: number

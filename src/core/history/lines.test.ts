@@ -79,7 +79,7 @@ describe('recorded answers', () => {
 describe('points', () => {
   const points = [60, 120, 180, 300, 360].map((timeS) => ({ timeS, value: timeS }))
 
-  it('tell their own resolution, also with some missing', () => {
+  it('report their own resolution, also with some missing', () => {
     expect(resolutionS(points)).toBe(60)
     expect(resolutionS(points.slice(0, 1))).toBeUndefined()
   })

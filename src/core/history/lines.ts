@@ -10,21 +10,21 @@ export type Summary = { readonly min: number; readonly avg: number; readonly max
  * counts for nothing then: the mean is that of the others.
  */
 export function lineOf(recipe: LineRecipe, members: readonly (readonly Point[])[]): Line {
-  const sums = new Map<number, { value: number; of: number; told: boolean }>()
+  const sums = new Map<number, { value: number; of: number; recorded: boolean }>()
   for (const { timeS, values } of members.flat()) {
-    const sum = sums.get(timeS) ?? { value: 0, of: 0, told: false }
+    const sum = sums.get(timeS) ?? { value: 0, of: 0, recorded: false }
     sums.set(timeS, sum)
     const value = recipe.value(values)
     const of = recipe.of === undefined ? 1 : recipe.of(values)
     if (value === undefined || of === undefined || of <= 0) continue
     sum.value += value
     sum.of += of
-    sum.told = true
+    sum.recorded = true
   }
   const samples = [...sums]
     .sort(([a], [b]) => a - b)
-    .map(([timeS, { value, of, told }]): Sample => {
-      if (!told) return { timeS }
+    .map(([timeS, { value, of, recorded }]): Sample => {
+      if (!recorded) return { timeS }
       return { timeS, value: recipe.of === undefined ? value : value / of }
     })
   return { name: recipe.name, unit: recipe.unit, samples }
@@ -78,9 +78,9 @@ export function summaryOf(samples: readonly Sample[]): Summary | undefined {
   if (values.length === 0) return undefined
   const total = values.reduce((sum, value) => sum + value, 0)
   return {
-    min: values.reduce((least, value) => Math.min(least, value)),
+    min: values.reduce((min, value) => Math.min(min, value)),
     avg: total / values.length,
-    max: values.reduce((most, value) => Math.max(most, value)),
+    max: values.reduce((max, value) => Math.max(max, value)),
   }
 }
 

@@ -23,7 +23,7 @@ const share = (name: string, part: string, whole: string): LineRecipe => ({
   value: plain(part),
   of: plain(whole),
 })
-/** What is told for each core or each machine alike, weighted by the cores. */
+/** What is reported for each core or each machine alike, weighted by the cores. */
 const byCores = (name: string, unit: HistoryUnit, key: string): LineRecipe => ({
   name,
   unit,

@@ -1,6 +1,6 @@
 /**
  * The spans that Proxmox keeps, the finest first. Each reaches at least so far back; how fine it is differs by version
- * (`day`: 30 min until 8, 1 min from 9) and is told by the points themselves.
+ * (`day`: 30 min until 8, 1 min from 9) and follows from the points themselves.
  */
 export const TIMEFRAMES = [
   ['hour', 3_600],

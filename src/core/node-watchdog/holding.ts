@@ -8,7 +8,7 @@ import type { ClusterModel } from '../cluster/model-types.ts'
 export const LRM_IDLE_MS = 640_000
 
 /** An LRM that wrote nothing for as long as this, on a node that lives on, held nothing: it would have been reset. */
-const SILENT_S = 600
+const STALE_LRM_S = 600
 
 /** Nodes that are there and whose LRM holds the watchdog, or may: without quorum they reset themselves. */
 export function holdingNodes({ ha, nodes }: Pick<ClusterModel, 'ha' | 'nodes'>): readonly string[] {
@@ -17,7 +17,7 @@ export function holdingNodes({ ha, nodes }: Pick<ClusterModel, 'ha' | 'nodes'>):
   return lrms
     .filter(({ node, watchdog, timestampS }) => {
       const isThere = nodes.some(({ name, online }) => name === node && online === true)
-      return isThere && watchdog !== 'standby' && newestS - timestampS < SILENT_S
+      return isThere && watchdog !== 'standby' && newestS - timestampS < STALE_LRM_S
     })
     .map(({ node }) => node)
 }

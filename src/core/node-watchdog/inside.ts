@@ -19,7 +19,7 @@ export type InsideFacts = {
 
 export type Holder = { readonly device: string; readonly pid: number; readonly command: string }
 
-/** Of /sys/class/watchdog; what is not told is missing. ipmi_watchdog is not there at all. */
+/** Of /sys/class/watchdog; what is not reported is missing. ipmi_watchdog is not there at all. */
 export type WatchdogDevice = {
   readonly name: string
   readonly identity?: string
@@ -43,11 +43,11 @@ export function parseInside(text: string): InsideFacts | undefined {
   const start = lines.indexOf(INSIDE_HEAD)
   const end = lines.indexOf(INSIDE_END, start)
   if (start < 0 || end < 0) return undefined
-  const told = lines.slice(start + 1, end).map((line) => {
+  const entries = lines.slice(start + 1, end).map((line) => {
     const [key = '', ...words] = line.split(' ')
     return { key, words }
   })
-  const of = (key: string) => told.filter((each) => each.key === key).map(({ words }) => words)
+  const of = (key: string) => entries.filter((each) => each.key === key).map(({ words }) => words)
   const one = (key: string) => of(key)[0]?.join(' ')
   return {
     root: one('uid') === '0',
@@ -68,11 +68,11 @@ export function parseInside(text: string): InsideFacts | undefined {
   }
 }
 
-function devicesOf(told: readonly (readonly string[])[]): WatchdogDevice[] {
-  const names = [...new Set(told.map(([name = '']) => name))]
+function devicesOf(entries: readonly (readonly string[])[]): WatchdogDevice[] {
+  const names = [...new Set(entries.map(([name = '']) => name))]
   return names.map((name) => {
     const value = (field: string) =>
-      told
+      entries
         .find(([device, each]) => device === name && each === field)
         ?.slice(2)
         .join(' ')

@@ -27,7 +27,7 @@ const TABLE: readonly [string, DisarmRow, Sight, Step['do'] | string][] = [
   ['HA never lets go', row({ haAsked: true }), sight({ armed: 'disarming', ...after(901_000) }), 'turn-back'],
   ['it stays as it is', row({ haAsked: true, settledAt: NOW }), sight(released), 'wait'],
   ['nothing is begun without quorum', row(), sight({ trusted: false }), 'turn-back not-trusted'],
-  ['nothing while HA moves', row(), sight({ busy: 'HA is at work.' }), 'turn-back ha-transition'],
+  ['nothing while HA moves', row(), sight({ busy: 'HA is busy.' }), 'turn-back ha-transition'],
   ['an old HA', row(), sight({ armed: 'unknown' }), 'turn-back too-old'],
   ['nothing to disarm', row(), sight({ armed: 'standby', services: [], holding: [] }), 'turn-back nothing-to-disarm'],
   ['without services an LRM still holds', row(), sight({ armed: 'standby', services: [] }), 'disarm-ha'],
@@ -77,7 +77,7 @@ const TABLE: readonly [string, DisarmRow, Sight, Step['do'] | string][] = [
     sight(looked(inside({ devices: [{ name: 'watchdog0', state: 'active', nowayout: true }] }))),
     'turn-back nowayout',
   ],
-  ['for good: a device that is not told of', good(), sight(looked(inside({ devices: [] }))), 'turn-back nowayout'],
+  ['for good: a device that is not reported', good(), sight(looked(inside({ devices: [] }))), 'turn-back nowayout'],
   [
     'for good: held by another',
     good(),
@@ -161,7 +161,7 @@ const anySight = fc.record(
     now: at,
     trusted: fc.boolean(),
     armed: fc.constantFrom('armed', 'standby', 'disarming', 'disarmed', 'unknown'),
-    busy: fc.constant('HA is at work.'),
+    busy: fc.constant('HA is busy.'),
     services: fc.constantFrom([], ['vm:100']),
     holding: fc.constantFrom([], ['pve2']),
     known: fc.boolean(),
@@ -209,7 +209,7 @@ const nearly = fc
     const changed = one<Partial<DisarmRow>>(some, otherRow, 0)
     const within = one(inside({ units: masked(77) }), otherFacts as ReturnType<typeof inside>, 16)
     const seen = one({ ...READY.sight, ...looked(within) }, { busy: undefined, ...otherSight } as Sight, 4)
-    return [{ ...READY.row, ...changed }, picks.includes(15) ? { ...seen, busy: 'HA is at work.' } : seen] as const
+    return [{ ...READY.row, ...changed }, picks.includes(15) ? { ...seen, busy: 'HA is busy.' } : seen] as const
   })
 
 const RUNS = { numRuns: 3_000 }
@@ -243,7 +243,7 @@ describe('whatever was seen', () => {
     expect(stops).toBeGreaterThan(1_000)
   })
 
-  it('HA is told to let go only with quorum, at rest, and for a row that says until when', () => {
+  it('HA is asked to let go only with quorum, at rest, and for a row that says until when', () => {
     fc.assert(
       fc.property(anyRow, anySight, (given, seen) => {
         if (nextStep(given, seen).do !== 'disarm-ha') return

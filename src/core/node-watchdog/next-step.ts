@@ -1,8 +1,7 @@
 import { list } from '../phrase.ts'
 import { elapsedMs, reached } from '../time.ts'
-import { stepForGood } from './for-good.ts'
+import { act, isMasked, LOOK_LIMIT_MS, muxRuns, stepForGood } from './for-good.ts'
 import { needsHa, refusal } from './refuse.ts'
-import { stepToArmed } from './to-armed.ts'
 import type { DisarmRow, Sight, Step } from './types.ts'
 
 /** For HA to let go; then everything is armed again. */
@@ -68,4 +67,43 @@ function stand({ trusted, armed, holding, busy }: Sight): string {
   if (!trusted) return 'The HA status is unknown: no node with quorum has reported it recently.'
   if (armed !== 'disarmed') return `HA is ${armed}.${busy === undefined ? '' : ` ${busy}`}`
   return `HA is disarmed, but ${list(holding)} still ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}.`
+}
+
+/** First the node's own watchdog, so that HA finds it; then HA. It is never given up. */
+function stepToArmed(row: DisarmRow, sight: Sight): Step {
+  if (row.muxTouched) {
+    const step = muxBack(row, sight)
+    if (step !== undefined) return step
+  }
+  return row.haAsked ? haBack(row, sight) : done(row, 'Its watchdog is back in its previous state.')
+}
+
+function muxBack({ node }: DisarmRow, { inside, now }: Sight): Step | undefined {
+  if (inside === undefined || elapsedMs(inside.at, now) > LOOK_LIMIT_MS) return { do: 'look' }
+  if (!inside.ok) return { do: 'wait', sentence: inside.sentence }
+  const { facts } = inside
+  if (isMasked(facts)) return act('unmask-mux', `Unmasking watchdog-mux on ${node}.`)
+  if (muxRuns(facts)) return undefined
+  if (facts.marker) {
+    const sentence = `A stale /run/watchdog-mux.active keeps watchdog-mux on ${node} from starting. Reboot the node.`
+    return { do: 'wait', sentence }
+  }
+  return act('start-mux', `Starting watchdog-mux on ${node}.`)
+}
+
+function haBack(row: DisarmRow, sight: Sight): Step {
+  const { cluster } = row
+  if (sight.others.length > 0) {
+    return done(row, `HA in cluster ${cluster} stays disarmed for work on ${list(sight.others)}.`)
+  }
+  if (sight.trusted && (sight.armed === 'armed' || sight.armed === 'standby')) {
+    return done(row, `HA in cluster ${cluster} is armed again.`)
+  }
+  if (mayAskAgain(row, sight)) return { do: 'arm-ha' }
+  const stands = sight.trusted ? `its state is ${sight.armed}` : 'no node with quorum has reported its state recently'
+  return { do: 'wait', sentence: `Waiting for HA in cluster ${cluster} to be armed; ${stands}.` }
+}
+
+function done({ node }: DisarmRow, sentence: string): Step {
+  return { do: 'forget', sentence: `${node}: ${sentence}` }
 }

@@ -5,16 +5,16 @@ import { isMux } from './inside.ts'
 import type { DisarmRefusal, DisarmRow, Sight } from './types.ts'
 
 export type Refusal = { readonly code: DisarmRefusal; readonly sentence: string }
-type Wish = Pick<DisarmRow, 'cluster' | 'node' | 'forGood' | 'acceptsQuorumLoss'>
+type Request = Pick<DisarmRow, 'cluster' | 'node' | 'forGood' | 'acceptsQuorumLoss'>
 
-/** HA has to be told to let go: somebody may be fenced for it. */
+/** HA has to be asked to let go: somebody may be fenced for it. */
 export function needsHa({ armed, services }: Sight): boolean {
   return armed === 'armed' || armed === 'disarming' || services.length > 0
 }
 
 /** Why disarming does not begin, or does not go on where nothing was written yet. */
-export function refusal(wish: Wish, sight: Sight): Refusal | undefined {
-  const { node, cluster } = wish
+export function refusal(request: Request, sight: Sight): Refusal | undefined {
+  const { node, cluster } = request
   if (!sight.trusted) {
     return no(
       'not-trusted',
@@ -24,20 +24,20 @@ export function refusal(wish: Wish, sight: Sight): Refusal | undefined {
   if (!sight.known) return no('no-such-node', `Cluster ${cluster} has no node called ${node}.`)
   if (sight.busy !== undefined) return no('ha-transition', `${sight.busy} Try again when HA has finished.`)
   if (sight.armed === 'unknown' && sight.services.length > 0) return tooOld(sight.services)
-  if (wish.forGood) return refusalForGood(wish, sight)
+  if (request.forGood) return refusalForGood(request, sight)
   if (needsHa(sight) || sight.armed === 'disarmed') return undefined
   if (sight.holding.length > 0) return sight.armed === 'unknown' ? stillHeld(cluster, sight) : undefined
   const sentence = `HA in cluster ${cluster} manages no services, so no node fences itself and there is nothing to disarm.`
   return no('nothing-to-disarm', sentence)
 }
 
-function refusalForGood(wish: Wish, sight: Sight): Refusal | undefined {
-  const { node } = wish
+function refusalForGood(request: Request, sight: Sight): Refusal | undefined {
+  const { node } = request
   if (!sight.reached) {
     return no('no-inside', `Stopping watchdog-mux on ${node} permanently requires SSH. Configure ssh for its cluster.`)
   }
-  if (!sight.online) return no('node-away', `${node} is offline in cluster ${wish.cluster}.`)
-  if (sight.costsQuorum !== false && !wish.acceptsQuorumLoss) {
+  if (!sight.online) return no('node-away', `${node} is offline in cluster ${request.cluster}.`)
+  if (sight.costsQuorum !== false && !request.acceptsQuorumLoss) {
     const would = sight.costsQuorum ? 'would' : 'might'
     const sentence = `The cluster ${would} lose quorum if ${node} were reset by accident. Nothing was changed. Use --accept-quorum-loss to proceed anyway.`
     return no('quorum-cost', sentence)

@@ -1,3 +1,4 @@
+import { isRecord } from '../json.ts'
 import type { At } from '../time.ts'
 import { later } from '../time.ts'
 import type { DisarmRow } from './types.ts'
@@ -15,9 +16,8 @@ export function adopted(row: DisarmRow, now: At): DisarmRow {
 }
 
 /** From disk: another version may have left another form, or somebody else something else. */
-export function isDisarmRow(value: unknown): value is DisarmRow {
-  if (typeof value !== 'object' || value === null) return false
-  const row = value as Partial<Record<keyof DisarmRow, unknown>>
+export function isDisarmRow(row: unknown): row is DisarmRow {
+  if (!isRecord(row)) return false
   const timed = isAt(row.rearmAt) && typeof row.forMs === 'number'
   return (
     typeof row.cluster === 'string' &&
@@ -35,7 +35,7 @@ export function isDisarmRow(value: unknown): value is DisarmRow {
 }
 
 function isAt(value: unknown): value is At {
-  if (typeof value !== 'object' || value === null) return false
-  const { wallMs, bootId, monoMs } = value as Partial<Record<keyof At, unknown>>
+  if (!isRecord(value)) return false
+  const { wallMs, bootId, monoMs } = value
   return typeof wallMs === 'number' && typeof bootId === 'string' && typeof monoMs === 'number'
 }

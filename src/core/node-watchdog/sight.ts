@@ -15,7 +15,7 @@ export type SightParts = {
 /** What the judged cluster says of arming and disarming one of its nodes. */
 export function sightOf(model: ClusterModel | undefined, parts: SightParts): Sight {
   const { node, now, reached, others, inside } = parts
-  const rest = { now, reached, others, ...(inside === undefined ? {} : { inside }) }
+  const rest = { now, reached, others, inside }
   if (model === undefined) return { ...BLIND, ...rest }
   const ha = model.ha?.fresh === true ? model.ha.value : undefined
   const here = model.nodes.find(({ name }) => name === node)
@@ -34,7 +34,7 @@ export function sightOf(model: ClusterModel | undefined, parts: SightParts): Sig
     known: here !== undefined,
     online: online.includes(node),
     busy: moving,
-    ...(cost === undefined ? {} : { costsQuorum: cost }),
+    costsQuorum: cost,
   }
 }
 

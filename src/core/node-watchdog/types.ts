@@ -21,7 +21,7 @@ export type DisarmRow = {
   readonly rearmAt?: At
   /** That the node's reset could cost quorum is accepted. */
   readonly acceptsQuorumLoss: boolean
-  /** HA was, or was about to be, told to let go. */
+  /** HA was, or was about to be, asked to let go. */
   readonly haAsked: boolean
   /** watchdog-mux was, or was about to be, masked or stopped. */
   readonly muxTouched: boolean
@@ -38,7 +38,7 @@ export type DisarmRow = {
 /** What was last seen that decides the next step. */
 export type Sight = {
   readonly now: At
-  /** A fresh view with quorum tells. */
+  /** There is a fresh view with quorum. */
   readonly trusted: boolean
   /** `unknown`: before 9.2, or not read. */
   readonly armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown'
@@ -46,7 +46,7 @@ export type Sight = {
   readonly busy?: string
   /** HA resources that are managed: not `ignored`. */
   readonly services: readonly string[]
-  /** Nodes that are there and whose LRM still holds the watchdog, or does not tell. */
+  /** Nodes that are there and whose LRM still holds the watchdog, or may. */
   readonly holding: readonly string[]
   /** The node is a member. */
   readonly known: boolean

@@ -4,7 +4,7 @@ export type BootSight = {
   readonly uptimeS: number
 }
 
-/** Uptime is told in whole seconds, and calls take a while. */
+/** Uptime is reported in whole seconds, and calls take a while. */
 const SLACK_S = 10
 /** A virtual machine that stood still has less uptime than time has passed, and is no other boot for that. */
 const FALLEN_BEHIND_S = 60

@@ -43,7 +43,7 @@ describe('the border between two boots', () => {
     expect(splitBoots([...before, ...after])).toEqual([before, after])
   })
 
-  it('is where the time since the start goes back, in a log whose begin was cut off', () => {
+  it('is where the time since the start goes back, in a log whose start was cut off', () => {
     const before = [at('02:15:00', 'kernel: [86451.220011] usb 1-1: new device')]
     const after = [at('02:17:00', 'kernel: [   14.000001] vmbr0: port 1 entered forwarding state')]
     expect(splitBoots([...before, ...after])).toEqual([before, after])

@@ -13,7 +13,7 @@ const OUT_OF_ORDER_S = 10
 /** rsyslog hears the programs of a new boot before it has read the kernel's first words, */
 const BEFORE_FIRST_WORDS_MS = 2_000
 /** and between two boots nobody says anything while the machine starts. */
-const SILENCE_MS = 3_000
+const BOOT_GAP_MS = 3_000
 
 /** Lines of several boots in a row, oldest first, as one list a boot. None is empty. */
 export function splitBoots(lines: readonly string[]): readonly (readonly string[])[] {
@@ -63,30 +63,30 @@ function earlyLines(boot: string[], first: string): string[] {
     const beforeMs = line === undefined ? 0 : betweenMs(line, begin)
     if (beforeMs > BEFORE_FIRST_WORDS_MS || line?.identifier === KERNEL) {
       const next = parseLine(boot[index + 1] ?? '')
-      const isSilent = line !== undefined && next !== undefined && betweenMs(line, next) >= SILENCE_MS
-      return isSilent ? boot.splice(boot.length - early) : []
+      const isGap = line !== undefined && next !== undefined && betweenMs(line, next) >= BOOT_GAP_MS
+      return isGap ? boot.splice(boot.length - early) : []
     }
     early += 1
   }
   return []
 }
 
-/** Of one boot, at its begin and at its end. */
+/** Of one boot, at its start and at its end. */
 const MAX_LINES = 4_000
 /** Of HA and quorum, from days before the end: whether a watchdog was open says one of them. */
 const MAX_OLD_CLUES = 2_000
 const MAY_BE_OLD_CLUE = /corosync|pmxcfs|pve-cluster|pve-ha-|watchdog-mux/
 const MAX_CHARACTERS = 4_096
 
-/** The newest boots of a record that may be larger than the memory: the begin, the clues and the end of each. */
+/** The newest boots of a record that may be larger than the memory: the start, the clues and the end of each. */
 export class NewestBoots {
   readonly #borders = new Borders()
-  readonly #most: number
+  readonly #max: number
   #boots: KeptBoot[] = []
   #newest = new KeptBoot([])
 
-  constructor(most = 2) {
-    this.#most = most
+  constructor(max = 2) {
+    this.#max = max
   }
 
   take(whole: string): void {
@@ -94,8 +94,8 @@ export class NewestBoots {
     const border = this.#borders.look(text)
     if (border !== 'none') {
       const early = border === 'before-it' ? earlyLines(this.#newest.end, text) : []
-      // What a login says before the journal begins is no boot.
-      if (this.#newest.isReadable) this.#boots = [...this.#boots, this.#newest].slice(1 - this.#most)
+      // What a login says before the journal begins is not a boot.
+      if (this.#newest.isReadable) this.#boots = [...this.#boots, this.#newest].slice(1 - this.#max)
       this.#newest = new KeptBoot(early)
     }
     if (border !== 'it') this.#newest.take(text)

@@ -1,8 +1,16 @@
+import { cluesIn, last } from './clues.ts'
 import { JOURNAL_RULES, watchdogWasOpen } from './journal-rules.ts'
 import { type BootEnd, oneRecord } from './one-record.ts'
-import type { Finding, ProofLine, RebootCause, RebootEvidence, RebootVerdict } from './types.ts'
+import {
+  type Confidence,
+  type Finding,
+  type ProofLine,
+  REBOOT_CAUSES,
+  type RebootCause,
+  type RebootEvidence,
+  type RebootVerdict,
+} from './types.ts'
 import { corroborated, fencedByPeers, foundByNextBoot, fromNetconsole, hardwareFailed } from './witnesses.ts'
-import { missingEvidence, sentenceFor } from './words.ts'
 
 /**
  * Why a node rebooted, from what is recorded. Pure. It never says more than the record does: several causes leave the
@@ -16,7 +24,7 @@ export function classifyReboot(given: RebootEvidence): RebootVerdict {
   const best = findings.find(({ confidence }) => confidence === 'certain') ?? findings[0]
   const own = evidence.also.ownCycle
   if (own !== undefined) {
-    const line: ProofLine = { source: 'watchdog', text: `${own.intent}: ${own.reason}` }
+    const line: ProofLine = { source: 'watchdog', text: `${own.operation}: ${own.reason}` }
     const finding: Finding = { cause: 'own-cycle', confidence: 'certain', lines: [line, ...(best?.lines ?? [])] }
     return verdict(evidence, finding, best === undefined || isOfPower(best) ? {} : { before: best.cause })
   }
@@ -38,7 +46,7 @@ function findingsOf(evidence: RebootEvidence, end: BootEnd | undefined): readonl
   return heard?.cause === 'watchdog-reset' ? all.map((finding) => confirmed(finding, heard)) : all
 }
 
-/** The journal tells what starved the watchdog, the kernel that it fired: together that is certain. */
+/** The journal shows what starved the watchdog, the kernel that it fired: together that is certain. */
 function confirmed(finding: Finding, heard: Finding): Finding {
   const starved = finding.cause === 'quorum-loss-fence' || finding.cause === 'ha-client-expired'
   if (!starved || finding.confidence === 'certain' || heard.confidence !== 'certain') return finding
@@ -94,4 +102,49 @@ function verdict(
     sentence: sentenceFor(evidence.node, finding, more),
     missing: missingEvidence(evidence, finding),
   }
+}
+
+/** What people read: what happened, and how sure that is. */
+function sentenceFor(
+  node: string,
+  { cause, confidence }: Finding,
+  { before, couldBe = [] }: { readonly before?: RebootCause; readonly couldBe?: readonly RebootCause[] },
+): string {
+  const what = `${node}: ${REBOOT_CAUSES[cause]}`
+  // Where nothing shows why, the sentence says so itself.
+  const sure = isUnknown(cause) ? '' : HOW_SURE[confidence]
+  const earlier = before === undefined ? '' : ` Before that: ${REBOOT_CAUSES[before]}`
+  const choices = couldBe.length === 0 ? '' : ` Possible causes: ${couldBe.map(named).join(', ')}.`
+  return `${what}${sure}${earlier}${choices}`
+}
+
+const HOW_SURE: Readonly<Record<Confidence, string>> = {
+  certain: '',
+  probable: ' This is probable, but not certain.',
+  possible: ' This is only a guess.',
+}
+
+const isUnknown = (cause: RebootCause) => cause === 'abrupt-undetermined' || cause === 'cannot-tell'
+
+/** `power-loss` as `power loss`. */
+const named = (cause: RebootCause) => cause.replaceAll('-', ' ')
+
+/** What was not available, and would have shown more. Nothing where the cause is certain. */
+function missingEvidence(evidence: RebootEvidence, { cause, confidence }: Finding): string[] {
+  if (confidence === 'certain') return []
+  const { previous, copy, current, also } = evidence
+  const missing: string[] = []
+  if (previous === undefined || previous.lines.length === 0)
+    missing.push('the journal of the previous boot (is it persistent? does the token have Sys.Syslog?)')
+  else if (previous.endMissing) missing.push('the end of the previous boot’s journal')
+  if (copy === undefined) missing.push('the watchdog’s copy of the journal’s last lines')
+  if (also.netconsole === undefined) missing.push('netconsole, which sends the kernel’s last messages off the machine')
+  if (last(cluesIn(current?.lines ?? []), 'pstore') !== undefined)
+    missing.push('the kernel messages that pstore saved in /var/lib/systemd/pstore on the node')
+  if (!isUnknown(cause)) return missing
+  if (current === undefined) missing.push('the start of the current boot’s journal')
+  if (also.haActive === undefined) missing.push('whether HA was active on it')
+  if (also.upsLost === undefined && also.outletOff === undefined) missing.push('a record of its UPS or outlet')
+  if (also.controller === undefined) missing.push('the event log of its management controller')
+  return missing
 }

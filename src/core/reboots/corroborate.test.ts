@@ -7,7 +7,7 @@ import { isExpected, severityOf } from './weight.ts'
 const MINUTE = 60_000
 const DIED = 1_000 * MINUTE
 const window = { fromMs: DIED, untilMs: DIED + 10 * MINUTE }
-const told = (code: Event['code'], afterMs: number, about: Partial<Event> = {}): Event => ({
+const event = (code: Event['code'], afterMs: number, about: Partial<Event> = {}): Event => ({
   code,
   severity: 'info',
   at: { wallMs: DIED + afterMs, bootId: 'boot', monoMs: 0 },
@@ -17,23 +17,23 @@ const told = (code: Event['code'], afterMs: number, about: Partial<Event> = {}):
 
 describe('our own history of a reboot', () => {
   it('knows a cycle of ours, of this host and in these minutes only', () => {
-    const cycle = told('cycle-begun', 4 * MINUTE, { host: 'pve1', intent: 'plan-7' })
+    const cycle = event('cycle-begun', 4 * MINUTE, { host: 'pve1', intent: 'plan-7' })
     expect(corroborate('pve1', window, [cycle])).toEqual({
-      ownCycle: { intent: 'plan-7', reason: 'cycle-begun of pve1' },
+      ownCycle: { operation: 'plan-7', reason: 'cycle-begun of pve1' },
     })
     expect(corroborate('pve2', window, [cycle])).toEqual({})
-    expect(corroborate('pve1', window, [told('cycle-begun', -10 * MINUTE, { host: 'pve1' })])).toEqual({})
-    expect(corroborate('pve1', window, [told('cycle-begun', 20 * MINUTE, { host: 'pve1' })])).toEqual({})
-    expect(corroborate('pve1', window, [told('cycle-would-begin', MINUTE, { host: 'pve1' })])).toEqual({})
+    expect(corroborate('pve1', window, [event('cycle-begun', -10 * MINUTE, { host: 'pve1' })])).toEqual({})
+    expect(corroborate('pve1', window, [event('cycle-begun', 20 * MINUTE, { host: 'pve1' })])).toEqual({})
+    expect(corroborate('pve1', window, [event('cycle-would-begin', MINUTE, { host: 'pve1' })])).toEqual({})
   })
 
   it('knows an outlet that somebody turned off', () => {
-    const off = told('person-switched-off', -MINUTE, { host: 'pve1', outlet: 'strip/1' })
+    const off = event('person-switched-off', -MINUTE, { host: 'pve1', outlet: 'strip/1' })
     expect(corroborate('pve1', window, [off])).toEqual({ outletOff: 'person-switched-off of pve1' })
   })
 
   it('knows who died in the same half minute', () => {
-    const down = (host: string, afterMs: number) => told('host-down', afterMs, { host })
+    const down = (host: string, afterMs: number) => event('host-down', afterMs, { host })
     const events = [
       down('pve2', MINUTE),
       down('pve1', MINUTE + 20_000),
@@ -45,7 +45,7 @@ describe('our own history of a reboot', () => {
   })
 })
 
-describe('how loud a reboot is told', () => {
+describe('the severity of a reboot', () => {
   it('follows its cause', () => {
     const causes = Object.keys(REBOOT_CAUSES) as RebootCause[]
     const of = (severity: string) => causes.filter((cause) => severityOf({ cause }) === severity)

@@ -6,7 +6,7 @@ import type { Corroboration } from './types.ts'
 export type RebootWindow = {
   /** Its last sign of life, or the last line of its journal. */
   readonly fromMs: number
-  /** The begin of the present boot. */
+  /** The start of the present boot. */
   readonly untilMs: number
 }
 
@@ -36,7 +36,7 @@ export function corroborate(
   const off = near.findLast((event) => event.host === host && OTHERS.includes(event.code))
   const together = diedTogether(host, near)
   return {
-    ...(own === undefined ? {} : { ownCycle: { intent: own.intent ?? own.code, reason: own.sentence } }),
+    ...(own === undefined ? {} : { ownCycle: { operation: own.intent ?? own.code, reason: own.sentence } }),
     outletOff: off?.sentence,
     ...(together.length === 0 ? {} : { diedTogether: together }),
   }

@@ -25,7 +25,7 @@ describe('a member that leaves', () => {
     expect(departuresIn([both], [])).toEqual({ left: [], joined: [3], pending: [2, 4] })
   })
 
-  it('is told by corosync alone', () => {
+  it('is reported by corosync alone', () => {
     expect(departuresIn([said('[TOTEM ] A new membership (1.15) was formed. Members left: 2', 'app[1]')], [])).toEqual({
       left: [],
       joined: [],

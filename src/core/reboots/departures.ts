@@ -1,11 +1,11 @@
 import { parseLine } from './journal-line.ts'
 
-/** Members of the cluster by their numbers, as one node's corosync tells of them. */
+/** Members of the cluster by their numbers, as one node's corosync reports them. */
 export type Departures = {
-  /** They said goodbye, as in a stop in good order, and were not back by the next look. */
+  /** They said goodbye, as in a clean stop, and were not back by the next look. */
   readonly left: readonly number[]
   readonly joined: readonly number[]
-  /** Left, and it is not told yet whether with a goodbye: to be handed in with the next lines. */
+  /** Left, and it is not reported yet whether with a goodbye: to be handed in with the next lines. */
   readonly pending: readonly number[]
 }
 
@@ -15,7 +15,7 @@ const FORMED =
 /** Of those that are gone without a goodbye: dead, or cut off. */
 const FAILED = /^\s*\[TOTEM \] Failed to receive the leave message\. failed:((?: \d+)+)/
 
-/** Reads what corosync said since the last look. A node that stops in good order says goodbye; one that dies does not. */
+/** Reads what corosync said since the last look. A node that stops cleanly says goodbye; one that dies does not. */
 export function departuresIn(lines: readonly string[], before: readonly number[]): Departures {
   const gone = new Set<number>()
   const joined = new Set<number>()

@@ -2,7 +2,7 @@ import { monthOf } from './months.ts'
 
 /**
  * One journal line in its parts. `identifier` is who said it, such as `watchdog-mux`. `timeMs` is good for differences
- * within one record only: the short form tells no year.
+ * within one record only: the short form has no year.
  */
 export type JournalLine = {
   readonly text: string
@@ -14,7 +14,7 @@ export type JournalLine = {
   readonly pid?: number
   /** Without the kernel's own time. */
   readonly message: string
-  /** Seconds since the machine started, where the line tells them. */
+  /** Seconds since the machine started, where the line reports them. */
   readonly uptimeS?: number
 }
 
@@ -37,7 +37,7 @@ const LEVEL = /^(?:<\d{1,3}>|[a-z]+\d? *:[a-z]+ *: ?)(?=\[)/
 
 /** Host and speaker. Only journalctl --no-hostname leaves the host out. */
 const SAYER = /^(?:(\S*[^\s:\]]) )?([^\s:[]+)(?:\[(\d+)\])?: ?/
-/** Behind an uptime only these tell a journal from the kernel's own words, which may begin like a host and a speaker. */
+/** Behind an uptime only these distinguish a journal from the kernel's own words, which may begin like a host and a speaker. */
 const SAYER_IN_JOURNAL = /^(?:(\S*[^\s:\]]) )?(kernel|[^\s:[]+(?=\[\d+\]: ))(?:\[(\d+)\])?: ?/
 /** syslog keeps the kernel's own time in front of its words. */
 const OWN_TIME = /^\[ *(\d+)\.\d+\](?:\[ *[TC]\d+\])? ?/
@@ -48,7 +48,7 @@ const KERNEL = 'kernel'
 
 type Stamp = { readonly timeMs: number; readonly length: number; readonly uptimeS?: number; readonly ofDmesg?: true }
 
-/** Undefined for what is no line of a journal or of a system log: `-- Boot ... --`, a blank one, a login's greeting. */
+/** Undefined for what is not a line of a journal or of a system log: `-- Boot ... --`, a blank one, a login's greeting. */
 export function parseLine(text: string): JournalLine | undefined {
   const level = LEVEL.exec(text)?.[0].length ?? 0
   const stamp = stampOf(level === 0 ? text : text.slice(level))
@@ -67,7 +67,7 @@ export function parseLine(text: string): JournalLine | undefined {
   return {
     text,
     timeMs,
-    ...(host === undefined ? {} : { host }),
+    host,
     identifier: speakerOf(identifier),
     ...(pid === undefined ? {} : { pid: Number(pid) }),
     message: own === null ? message : message.slice(own[0].length),
@@ -123,7 +123,7 @@ function stampInBrackets(text: string): Stamp | undefined {
 
 const numbers = (found: RegExpExecArray, from: number) => found.slice(from, from + 6).map(Number)
 
-/** What a terminal was told to do: colours, links, moves; also as `less`, `cat -v` and rsyslog spell the escape. */
+/** What a terminal was asked to do: colours, links, moves; also as `less`, `cat -v` and rsyslog spell the escape. */
 const COMMANDS = /(?:\p{Cc}|\^\[|ESC|#033)\[[\d;:?]*[A-Za-z]|\p{Cc}\][^\p{Cc}]*\p{Cc}\\?|\p{Cc}(?:\(B|[=>])/gu
 const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\ufeff]+/gu
 
@@ -152,7 +152,7 @@ export function lastLine(lines: readonly string[]): JournalLine | undefined {
   return undefined
 }
 
-/** A year of the short form, which tells none. */
+/** A year of the short form, which has none. */
 const YEAR_MS = 366 * 86_400_000
 const HALF_A_YEAR_MS = YEAR_MS / 2
 

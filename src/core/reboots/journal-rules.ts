@@ -6,7 +6,7 @@ import type { Confidence, Finding, ProofLine, RebootEvidence } from './types.ts'
 
 /** A client that was warned of and lived on is no cause: the device fires ten seconds after an expiry. */
 const FENCE_WITHIN_MS = 90_000
-/** The warning is a second's notice of ten; a record that goes on for longer tells of a client that came back. */
+/** The warning is a second's notice of ten; a record that goes on for longer shows a client that came back. */
 const WARNED_WITHIN_MS = 15_000
 /** From the loss of quorum to the reset by an active watchdog: at most some 86 s, and the last 30 s may never be synced. */
 const QUORUM_TO_RESET_MS = 120_000
@@ -19,7 +19,7 @@ export const JOURNAL_RULES: readonly ((end: BootEnd, evidence: RebootEvidence) =
   clean,
   wordsOfTheKernel,
   fence,
-  silentFence,
+  unloggedFence,
   stall,
 ]
 
@@ -33,7 +33,7 @@ function clean(end: BootEnd, { current, also }: RebootEvidence): Finding | undef
   const stopped = atTheVeryEnd(end, last(end.clues, 'journal-stopped'))
   const target = last(end.clues, 'rebooting', 'powering-off')
   const stands = target !== undefined && (end.beforeEndMs(target) ?? Infinity) < FENCE_WITHIN_MS
-  // rsyslog is stopped long before systemd reaches its target: a syslog ends with that, and the wish for a reboot.
+  // rsyslog is stopped long before systemd reaches its target: a syslog ends with that, and the request for a reboot.
   const syslog = atTheVeryEnd(end, last(end.clues, 'syslog-stopped'))
   const isInOrder = stands && (target.line.identifier === 'systemd' || syslog !== undefined)
   if (stopped === undefined && !isInOrder) return undefined
@@ -71,7 +71,7 @@ function wordsOfTheKernel(end: BootEnd): Finding | undefined {
 /** What watchdog-mux said at the very end. */
 function fence(end: BootEnd): Finding | undefined {
   const { clues } = end
-  // A mux that was started anew has nothing to do with what the one before it said.
+  // A mux that was restarted has nothing to do with what the one before it said.
   const since = last(clues, 'mux-started')?.index ?? -1
   const recent = clues.filter((clue) => clue.index > since && (end.beforeEndMs(clue) ?? Infinity) < FENCE_WITHIN_MS)
   const quorum = lostQuorum(end)
@@ -121,7 +121,7 @@ function lostQuorum({ clues }: BootEnd): Clue | undefined {
 }
 
 /** An older watchdog-mux syncs no word of an expiry: quorum lost a minute before, with HA active, is all that is left. */
-function silentFence(end: BootEnd, { also }: RebootEvidence): Finding | undefined {
+function unloggedFence(end: BootEnd, { also }: RebootEvidence): Finding | undefined {
   const quorum = lostQuorum(end)
   if (quorum === undefined || (end.beforeEndMs(quorum) ?? Infinity) > QUORUM_TO_RESET_MS) return undefined
   if (!watchdogWasOpen(end) && also.haActive !== true) return undefined

@@ -20,7 +20,7 @@ describe('the journal of a living node', () => {
     expect(liveSigns('pve3', [WARNED, expired]).fence?.sentence).toContain('within seconds')
   })
 
-  it('ends the count down where HA is well again', () => {
+  it('ends the count down where HA is healthy again', () => {
     expect(liveSigns('pve3', [WARNED, ACTIVE])).toEqual({ fenceOver: true })
     expect(liveSigns('pve3', [ACTIVE, WARNED]).fence).toBeDefined()
     expect(liveSigns('pve3', [at('sshd[1]', 'Invalid user client (PID 144) watchdog is about to expire')])).toEqual({})
@@ -38,7 +38,7 @@ describe('the journal of a living node', () => {
     expect(liveSigns('pve1', [LOST, ...lost, crm('watchdog closed (disabled)')]).fence?.line).toBe(LOST)
   })
 
-  it('takes a lock that is back at once, and a watchdog that was fed in time, for well', () => {
+  it('takes a lock that is back at once, and a watchdog that was fed in time, as recovery', () => {
     const back = at('pve-ha-lrm[144]', "successfully acquired lock 'ha_agent_pve3_lock'")
     expect(liveSigns('pve3', [LOST, back])).toEqual({ fenceOver: true })
     const away = at('pve-ha-lrm[144]', 'status change active => lost_agent_lock')
@@ -53,11 +53,11 @@ describe('the journal of a living node', () => {
   it('lets nothing that HA says end what watchdog-mux has given up', () => {
     const expired = at('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
     expect(liveSigns('pve3', [expired, ACTIVE]).fence).toMatchObject({ line: expired, isCertain: true })
-    const anew = at('watchdog-mux[900]', "Watchdog driver 'Software Watchdog', version 0")
-    expect(liveSigns('pve3', [expired, anew])).toEqual({ fenceOver: true, muxAnew: true })
+    const restart = at('watchdog-mux[900]', "Watchdog driver 'Software Watchdog', version 0")
+    expect(liveSigns('pve3', [expired, restart])).toEqual({ fenceOver: true, muxRestarted: true })
   })
 
-  it('tells a reboot from a shutdown, and takes what may be either for a shutdown', () => {
+  it('distinguishes a reboot from a shutdown, and takes what may be either for a shutdown', () => {
     const asked = at('pve-ha-lrm[144]', "got shutdown request with shutdown policy 'conditional'")
     const stops = at('pve-ha-lrm[144]', 'shutdown LRM, stop all services')
     expect(liveSigns('pve3', [at('systemd-logind[61]', 'System is rebooting.'), asked, stops]).stop?.kind).toBe(

@@ -5,11 +5,11 @@ import type { ClueKind } from './patterns.ts'
 export type LiveSigns = {
   /** Its watchdog will reset it unless HA feeds it again. */
   readonly fence?: FenceSign
-  /** HA was seen to be well again after the last such sign. */
+  /** HA was seen to be healthy again after the last such sign. */
   readonly fenceOver?: true
-  /** watchdog-mux was started anew: whatever the one before it had begun is over. */
-  readonly muxAnew?: true
-  /** It is being stopped in good order. */
+  /** watchdog-mux was restarted: whatever the one before it had begun is over. */
+  readonly muxRestarted?: true
+  /** It is being stopped cleanly. */
   readonly stop?: { readonly kind: 'rebooting' | 'shut-down'; readonly line: string }
 }
 
@@ -24,20 +24,20 @@ export type FenceSign = {
 
 /** The device is no longer fed, whoever comes back (pve-ha-manager, src/watchdog-mux.c, `update_watchdog`). */
 const CERTAIN: readonly ClueKind[] = ['mux-expired', 'mux-client-died', 'mux-exit-active']
-const MUX_ANEW: readonly ClueKind[] = ['mux-started', 'mux-exit-clean']
+const MUX_RESTART: readonly ClueKind[] = ['mux-started', 'mux-exit-clean']
 
 /** Reads the lines that came since the journal was last looked at, a minute ago at most. */
 export function liveSigns(node: string, lines: readonly string[]): LiveSigns {
   const clues = cluesIn(lines)
   const stop = stopOf(clues)
-  const anew = last(clues, ...MUX_ANEW)
-  const certain = after(last(clues, ...CERTAIN), anew)
-  const well = last(clues.filter(isOfLrm), 'ha-active', 'ha-closed', 'lock-back', 'mux-averted') ?? anew
-  const danger = certain ?? after(after(last(clues, 'mux-warned', 'lock-lost'), well), anew)
+  const restart = last(clues, ...MUX_RESTART)
+  const certain = after(last(clues, ...CERTAIN), restart)
+  const healthy = last(clues.filter(isOfLrm), 'ha-active', 'ha-closed', 'lock-back', 'mux-averted') ?? restart
+  const danger = certain ?? after(after(last(clues, 'mux-warned', 'lock-lost'), healthy), restart)
   return {
     ...(danger === undefined ? {} : { fence: signOf(node, danger) }),
-    ...(danger === undefined && well !== undefined ? { fenceOver: true as const } : {}),
-    ...(anew === undefined ? {} : { muxAnew: true as const }),
+    ...(danger === undefined && healthy !== undefined ? { fenceOver: true as const } : {}),
+    ...(restart === undefined ? {} : { muxRestarted: true as const }),
     stop,
   }
 }
@@ -81,6 +81,6 @@ function stopOf(clues: readonly Clue[]): LiveSigns['stop'] {
   }
   const lrm = last(clues, 'lrm-reboots', 'lrm-shuts-down', 'shutdown-asked')
   if (lrm === undefined) return undefined
-  // Where it is not told which: a node that somebody may have switched off is left alone.
+  // Where it is not reported which: a node that somebody may have switched off is left alone.
   return { kind: lrm.kind === 'lrm-reboots' ? 'rebooting' : 'shut-down', line: lrm.line.text }
 }

@@ -18,7 +18,7 @@ const NAMES = [
 ]
 const MONTHS = new Map(NAMES.flatMap((names, index) => names.split(' ').map((name) => [name, index + 1] as const)))
 
-/** `Dec`, `déc.`, `дек`, `12月` as 12; undefined for what is no month in a language that is known here. */
+/** `Dec`, `déc.`, `дек`, `12月` as 12; undefined for what is not a month in a language that is known here. */
 export function monthOf(word: string): number | undefined {
   return MONTHS.get(word) ?? MONTHS.get(word.normalize('NFC').toLowerCase().replace(/\.$/, '').replace(' ', '_'))
 }

@@ -42,7 +42,7 @@ function beyond(disk: readonly string[], copy: readonly string[]): readonly stri
   return copy.filter((text) => {
     const line = parseLine(text)
     const ms = line === undefined ? -1 : betweenMs(diskEnd, line)
-    // Journals that tell whole seconds have several lines in the last one.
+    // Journals that report whole seconds have several lines in the last one.
     return ms > 0 || (ms === 0 && !disk.includes(text))
   })
 }

@@ -1,10 +1,12 @@
 /** Every answer to "why did it reboot". Stable: also a label and part of events. */
 export const REBOOT_CAUSES = {
   'quorum-loss-fence': 'It lost quorum while HA was active, and its watchdog reset it (self-fence).',
-  'ha-client-expired': 'HA stopped feeding the watchdog although quorum was not lost, and the watchdog reset it.',
-  'ha-client-died': 'An HA daemon died without closing the watchdog, and the watchdog reset it.',
-  'watchdog-daemon-stopped': 'watchdog-mux was stopped or restarted while HA was active, and the watchdog reset it.',
-  'watchdog-daemon-crashed': 'watchdog-mux died, and the watchdog reset it.',
+  'ha-client-expired':
+    'HA stopped feeding the watchdog although quorum was not lost, and the node’s watchdog reset it.',
+  'ha-client-died': 'An HA daemon died without closing the watchdog, and the node’s watchdog reset it.',
+  'watchdog-daemon-stopped':
+    'watchdog-mux was stopped or restarted while HA was active, and the node’s watchdog reset it.',
+  'watchdog-daemon-crashed': 'watchdog-mux died, and the node’s watchdog reset it.',
   'watchdog-reset': 'Its watchdog reset it; the logs do not show why the watchdog was not fed.',
   'host-stall': 'It stalled (blocked tasks, lockups or I/O errors) until something reset it.',
   'hardware-error': 'Its hardware failed: the kernel logged the error at the next boot.',
@@ -57,8 +59,8 @@ export type BootRecord = {
 
 /** What others know about the same minutes. Whatever is not configured says nothing. */
 export type Corroboration = {
-  /** We turned its outlet off between its last sign of life and its return: plan and reason. */
-  readonly ownCycle?: { readonly intent: string; readonly reason: string }
+  /** We turned its outlet off between its last sign of life and its return: power operation and reason. */
+  readonly ownCycle?: { readonly operation: string; readonly reason: string }
   /** A person turned its outlet off, or the strip lost its power. */
   readonly outletOff?: string
   /** What a UPS recorded, such as `ups1 shut its load off`. */
@@ -69,18 +71,18 @@ export type Corroboration = {
   readonly diedTogether?: readonly string[]
   /** Whether HA was active on it when it was last seen; undefined where that is not known. */
   readonly haActive?: boolean
-  /** Kernel releases as the API told them, such as `6.14.8-2-pve`: the end of a journal does not hold its begin. */
+  /** Kernel releases as the API reported them, such as `6.14.8-2-pve`: the end of a journal does not hold its start. */
   readonly kernels?: { readonly before: string; readonly after: string }
   /** What the survivors' HA manager said of it. */
   readonly peerLines?: readonly string[]
-  /** Lines of netconsole since a minute before it fell silent; undefined where none is received from it. */
+  /** Lines of netconsole since a minute before it stopped responding; undefined where none is received from it. */
   readonly netconsole?: readonly string[]
 }
 
 export type RebootEvidence = {
   readonly node: string
   readonly previous?: BootRecord
-  /** The begin of the present boot. */
+  /** The start of the present boot. */
   readonly current?: BootRecord
   /** Our own copy of the end of the previous boot, which may hold lines that never reached its disk. */
   readonly copy?: BootRecord

@@ -27,15 +27,15 @@ export function fromNetconsole({ also }: RebootEvidence): Finding | undefined {
 /** What others saw of the same minutes, where the node itself recorded nothing. */
 export function corroborated({ also, previous, copy }: RebootEvidence): Finding | undefined {
   if (previous === undefined && copy === undefined && also.netconsole === undefined) return undefined
-  const told = (cause: RebootCause, confidence: Confidence, text: string): Finding => {
+  const finding = (cause: RebootCause, confidence: Confidence, text: string): Finding => {
     return { cause, confidence, lines: [{ source: 'watchdog', text }] }
   }
-  if (also.outletOff !== undefined) return told('power-loss', 'certain', also.outletOff)
-  if (also.upsLost !== undefined) return told('power-loss', 'certain', also.upsLost)
-  if (also.controller !== undefined) return told('hard-reset', 'certain', also.controller)
+  if (also.outletOff !== undefined) return finding('power-loss', 'certain', also.outletOff)
+  if (also.upsLost !== undefined) return finding('power-loss', 'certain', also.upsLost)
+  if (also.controller !== undefined) return finding('hard-reset', 'certain', also.controller)
   const together = also.diedTogether ?? []
   if (together.length === 0) return undefined
-  return told('power-loss', 'probable', `Went down within the same 30 s: ${together.join(', ')}.`)
+  return finding('power-loss', 'probable', `Went down within the same 30 s: ${together.join(', ')}.`)
 }
 
 /** What the next boot finds of the one before, it finds at its start: later it speaks of itself, or mounts a snapshot. */

@@ -25,11 +25,11 @@ type SetUp = {
   readonly parts?: Partial<ClusterMonitorParts>
 }
 
-/** A desk with the real core behind it. */
+/** A monitor with the real core behind it. */
 function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, parts = {} }: SetUp = {}) {
   const clock = new ManualClock()
   const journal = new FakeJournal([])
-  const told: Event[] = []
+  const events: Event[] = []
   const engine = new Engine({
     clock,
     journal,
@@ -37,11 +37,11 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
     probing: new FakeProbing(clock),
     desk: new DeviceQueues([new FakeDevice([])], clock),
     state: initialState(snapshot, policy, clock.now()),
-    onEvents: (each) => void told.push(each),
+    onEvents: (each) => void events.push(each),
   })
   const watch = new ScriptedWatch(lab({ ...spec, now: clock.now() }))
   const fed: Input[] = []
-  const desk = new ClusterMonitor(
+  const monitor = new ClusterMonitor(
     {
       clock,
       feed: (input) => {
@@ -58,7 +58,7 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
   )
   engine.start([])
   left.push(
-    () => desk.close(),
+    () => monitor.close(),
     () => engine.close(),
   )
   const report = (next: LabSpec) => watch.report(lab({ ...next, now: clock.now() }))
@@ -72,34 +72,34 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
   const alerts = () => Object.fromEntries(Object.entries(engine.state.alerts).map(([key, { state }]) => [key, state]))
   const inbox = () =>
     journal.inbox.flatMap((each) => (each.kind === 'alert' ? [`${each.status} ${each.labels.alertname}`] : []))
-  return { clock, journal, engine, watch, desk, fed, told, report, live, alerts, inbox }
+  return { clock, journal, engine, watch, monitor, fed, events, report, live, alerts, inbox }
 }
 
 const without3 = { sees: ['pve1', 'pve2'] }
-const dead3: LabSpec = { specs: { pve1: without3, pve2: without3, pve3: { silent: true } } }
+const dead3: LabSpec = { specs: { pve1: without3, pve2: without3, pve3: { noReply: true } } }
 const stopped: LabSpec = { guests: [guest(100, 'pve2', { status: 'stopped' })], configs: { 'qemu/100': config() } }
 
 describe('what the guards are fed', () => {
   it('is that the cluster is configured, from the start on', () => {
-    const silent = { silent: true }
-    const { desk, engine } = setUp({ spec: { specs: { pve1: silent, pve2: silent, pve3: silent } } })
-    desk.start()
+    const noReply = { noReply: true }
+    const { monitor, engine } = setUp({ spec: { specs: { pve1: noReply, pve2: noReply, pve3: noReply } } })
+    monitor.start()
     expect(feedsOf(engine.state)).toMatchObject({ peers: {}, peersConfigured: ['home'] })
   })
 
   it('is who is a member', () => {
-    const { desk, engine } = setUp()
-    desk.start()
+    const { monitor, engine } = setUp()
+    monitor.start()
     expect(feedsOf(engine.state)).toMatchObject({ peers: { home: { members: ['pve1'], quorate: true } } })
   })
 
   it('changes with the views, within a second, and not more often', async () => {
-    const { desk, engine, report, clock, fed } = setUp()
-    desk.start()
+    const { monitor, engine, report, clock, fed } = setUp()
+    monitor.start()
     const before = fed.length
-    report({ specs: { pve2: { sees: ['pve2', 'pve3'] }, pve3: { sees: ['pve2', 'pve3'] }, pve1: { silent: true } } })
+    report({ specs: { pve2: { sees: ['pve2', 'pve3'] }, pve3: { sees: ['pve2', 'pve3'] }, pve1: { noReply: true } } })
     for (let count = 0; count < 20; count += 1)
-      report({ specs: { pve2: { sees: ['pve2', 'pve3'] }, pve3: { sees: ['pve2', 'pve3'] }, pve1: { silent: true } } })
+      report({ specs: { pve2: { sees: ['pve2', 'pve3'] }, pve3: { sees: ['pve2', 'pve3'] }, pve1: { noReply: true } } })
     await clock.pass(999)
     expect(fed.length).toBe(before)
     await clock.pass(1)
@@ -108,8 +108,8 @@ describe('what the guards are fed', () => {
   })
 
   it('is renewed while nothing changes, and seldom', async () => {
-    const { desk, engine, live, fed, clock } = setUp()
-    desk.start()
+    const { monitor, engine, live, fed, clock } = setUp()
+    monitor.start()
     await live({}, 60)
     const at = feedsOf(engine.state).peers.home?.at
     expect(clock.now().monoMs - (at?.monoMs ?? 0)).toBeLessThanOrEqual(20_000)
@@ -117,8 +117,8 @@ describe('what the guards are fed', () => {
   })
 
   it('is that nobody has quorum, once the last view has grown old', async () => {
-    const { desk, engine, clock } = setUp()
-    desk.start()
+    const { monitor, engine, clock } = setUp()
+    monitor.start()
     expect(feedsOf(engine.state).peers.home?.quorate).toBe(true)
     await clock.pass(61_000)
     expect(feedsOf(engine.state).peers.home).toMatchObject({ quorate: false, members: [] })
@@ -127,8 +127,8 @@ describe('what the guards are fed', () => {
 
 describe('alerts', () => {
   it('fire after their time, and end', async () => {
-    const { desk, live, alerts, inbox } = setUp()
-    desk.start()
+    const { monitor, live, alerts, inbox } = setUp()
+    monitor.start()
     await live(dead3, 20)
     expect(alerts()['PveNodeOffline/home/pve3']).toBe('pending')
     await live(dead3, 60)
@@ -139,8 +139,8 @@ describe('alerts', () => {
   })
 
   it('bear what they are about', async () => {
-    const { desk, live, journal } = setUp({ spec: stopped })
-    desk.start()
+    const { monitor, live, journal } = setUp({ spec: stopped })
+    monitor.start()
     await live(stopped, 200)
     const [update] = journal.inbox.flatMap((each) =>
       each.kind === 'alert' && each.labels.alertname === 'PveGuestDown' ? [each] : [],
@@ -156,8 +156,8 @@ describe('alerts', () => {
   })
 
   it('are said once', async () => {
-    const { desk, live, fed } = setUp({ spec: stopped })
-    desk.start()
+    const { monitor, live, fed } = setUp({ spec: stopped })
+    monitor.start()
     await live(stopped, 600)
     expect(fed.filter((input) => input.kind === 'observed' && input.holds)).toHaveLength(1)
     await live({ guests: [guest(100, 'pve2')], configs: { 'qemu/100': config() } }, 60)
@@ -165,9 +165,9 @@ describe('alerts', () => {
   })
 
   it('are said once even where they are disabled', async () => {
-    const { desk, engine, live, fed } = setUp({ spec: stopped })
+    const { monitor, engine, live, fed } = setUp({ spec: stopped })
     engine.reconfigure({ ...policy, disabledAlerts: ['PveGuestDown'] }, new FakeProbing(new ManualClock()))
-    desk.start()
+    monitor.start()
     await live(stopped, 60)
     expect(fed.filter(({ kind }) => kind === 'observed')).toHaveLength(1)
     await live({ guests: [guest(100, 'pve2')] }, 10)
@@ -176,9 +176,9 @@ describe('alerts', () => {
     expect(fed.filter(({ kind }) => kind === 'observed')).toHaveLength(2)
   })
 
-  it('wait through a backup without being told', async () => {
-    const { desk, live, inbox } = setUp({ spec: stopped })
-    desk.start()
+  it('wait through a backup without being reported', async () => {
+    const { monitor, live, inbox } = setUp({ spec: stopped })
+    monitor.start()
     await live(stopped, 120)
     await live({ ...stopped, tasks: [task('vzdump', 'pve2', '100')] }, 300)
     await live({ guests: [guest(100, 'pve2')], configs: stopped.configs ?? {} }, 60)
@@ -187,30 +187,30 @@ describe('alerts', () => {
 
   it('end after a restart, where what they were about is gone meanwhile', async () => {
     const first = setUp({ spec: stopped })
-    first.desk.start()
+    first.monitor.start()
     await first.live(stopped, 300)
     const { alerts } = first.engine.state
     expect(alerts['PveGuestDown/home/qemu/100']?.state).toBe('firing')
     const second = setUp({ snapshot: { ...EMPTY_SNAPSHOT, alerts } })
-    second.desk.start()
+    second.monitor.start()
     await second.live({}, 90)
     expect(second.inbox()).toEqual(['resolved PveGuestDown'])
   })
 
   it('end where their cluster is watched no longer', async () => {
-    const { desk, live, inbox } = setUp({ spec: stopped })
-    desk.start()
+    const { monitor, live, inbox } = setUp({ spec: stopped })
+    monitor.start()
     await live(stopped, 300)
-    await desk.reconfigure([])
+    await monitor.reconfigure([])
     await live({}, 90)
     expect(inbox()).toEqual(['firing PveGuestDown', 'resolved PveGuestDown'])
   })
 
   it('say nothing of a host that is in our hands', async () => {
-    const { desk, live, inbox } = setUp({
+    const { monitor, live, inbox } = setUp({
       parts: { hostsInHands: () => ['pve3'], hostsOf: () => [{ name: 'pve3', address: 'x' }] },
     })
-    desk.start()
+    monitor.start()
     await live(dead3, 300)
     expect(inbox()).not.toContain('firing PveNodeOffline')
   })
@@ -229,68 +229,68 @@ describe('guests that a boot has not started', () => {
     return { ...missed, specs: { pve1: { view: { own } } } }
   }
 
-  it('are started in order, each once, and told', async () => {
-    const { desk, live, watch, told, clock } = setUp({ startMissed: true })
-    desk.start()
+  it('are started in order, each once, and reported', async () => {
+    const { monitor, live, watch, events, clock } = setUp({ startMissed: true })
+    monitor.start()
     await live(booted(clock), 10)
     expect(watch.started).toEqual(['qemu/102'])
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
     expect(watch.refreshed).toContain('resources')
-    expect(told.filter(({ code }) => code === 'guest-started')).toHaveLength(2)
+    expect(events.filter(({ code }) => code === 'guest-started')).toHaveLength(2)
   })
 
   it('are left alone unless that is configured', async () => {
-    const { desk, live, watch, clock } = setUp()
-    desk.start()
+    const { monitor, live, watch, clock } = setUp()
+    monitor.start()
     await live(booted(clock), 60)
     expect(watch.started).toEqual([])
   })
 
-  it('that cannot be started are told, and not tried again', async () => {
-    const { desk, live, watch, told, clock } = setUp({ startMissed: true })
+  it('that cannot be started are reported, and not tried again', async () => {
+    const { monitor, live, watch, events, clock } = setUp({ startMissed: true })
     watch.onStart = async (id) => ({ ok: true, value: { upid: id, exitStatus: 'no such volume', ok: false } })
-    desk.start()
+    monitor.start()
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
-    expect(told.find(({ code }) => code === 'guest-start-failed')?.sentence).toBe(
+    expect(events.find(({ code }) => code === 'guest-start-failed')?.sentence).toBe(
       'qemu/102 did not start when pve1 booted, and the watchdog failed to start it: no such volume',
     )
   })
 
   it('are started one at a time, however long that takes', async () => {
-    const { desk, live, watch, clock } = setUp({ startMissed: true })
+    const { monitor, live, watch, clock } = setUp({ startMissed: true })
     watch.onStart = (_, signal) => {
       return new Promise((resolve) => signal?.addEventListener('abort', () => resolve(ABORTED)))
     }
-    desk.start()
+    monitor.start()
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102'])
   })
 
   it('are remembered over a reload', async () => {
-    const { desk, live, watch, clock } = setUp({ startMissed: true })
-    desk.start()
+    const { monitor, live, watch, clock } = setUp({ startMissed: true })
+    monitor.start()
     await live(booted(clock), 10)
-    await desk.reconfigure([{ watch, startMissed: true }])
+    await monitor.reconfigure([{ watch, startMissed: true }])
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
   })
 })
 
-describe('the desk', () => {
+describe('the monitor', () => {
   it('shows a model as of now', async () => {
-    const { desk, clock } = setUp()
-    desk.start()
+    const { monitor, clock } = setUp()
+    monitor.start()
     await clock.pass(3000)
-    expect(desk.model('home')?.nodes[0]?.viewAgeMs).toBe(8000)
-    expect(desk.model('away')).toBeUndefined()
+    expect(monitor.model('home')?.nodes[0]?.viewAgeMs).toBe(8000)
+    expect(monitor.model('away')).toBeUndefined()
   })
 
   it('leaves nothing behind', async () => {
-    const { desk, watch, fed, clock, report } = setUp()
-    desk.start()
-    await desk.close()
+    const { monitor, watch, fed, clock, report } = setUp()
+    monitor.start()
+    await monitor.close()
     const before = fed.length
     report(dead3)
     await clock.pass(60_000)

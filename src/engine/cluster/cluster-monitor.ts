@@ -13,7 +13,7 @@ const MIN_MS = 1_000
 const IDLE_MS = 5_000
 
 /**
- * Judges what the nodes of each Proxmox cluster say, and tells the core: what its guards ask for, and how it stands with
+ * Judges what the nodes of each Proxmox cluster say, and feeds the core: what its guards ask for, and how it stands with
  * each alert about a cluster. To be made even where no cluster is configured: then it ends what an earlier one began.
  */
 export class ClusterMonitor {
@@ -88,7 +88,7 @@ export class ClusterMonitor {
     const reviews = this.#clusters.map((cluster) => ({ name: cluster.name, ...cluster.review(open) }))
     const peers: Record<string, PeersView> = {}
     for (const { name, peers: view } of reviews) if (view !== undefined) peers[name] = view
-    // What the guards ask for goes before what people are told.
+    // What the guards ask for goes before alerts.
     this.#peers.put(Object.fromEntries(this.#clusters.map(({ name, endpoints }) => [name, endpoints])), peers)
     this.#alerts.say(
       reviews.flatMap(({ findings }) => findings),

@@ -43,7 +43,7 @@ export class ObservedAlerts {
       }
       const said = before.get(key)
       this.#said.set(key, sentence)
-      // What fires has been told: its words stay. What waits may still change them.
+      // What fires has been reported: its words stay. What waits may still change them.
       if (said === sentence || (said !== undefined && firing.has(key))) continue
       this.#parts.feed({ kind: 'observed', name, subject, holds, sentence })
     }
@@ -59,7 +59,7 @@ export class ObservedAlerts {
     }
   }
 
-  /** An alert may be enabled now that was not before: everything is said anew. */
+  /** An alert may be enabled now that was not before: everything is said again. */
   forget(): void {
     this.#said.clear()
   }

@@ -17,7 +17,7 @@ export type MonitoredCluster = {
 
 export type ClusterMonitorParts = {
   readonly clock: Clock
-  /** Takes an event into the core; `Engine.feed`. */
+  /** Takes an input into the core; `Engine.feed`. */
   readonly feed: (input: Input) => void
   /** What the core was last fed, of which only the peers are ours. */
   readonly feeds: () => Feeds
@@ -30,8 +30,8 @@ export type ClusterMonitorParts = {
   readonly hostsInHands?: () => readonly string[]
   /** What the plan for power failures is doing there; undefined where it does nothing. */
   readonly powerFailure?: (cluster: string) => string | undefined
-  /** What nodes' journals tell, by node. Whatever is missing is judged by nobody here. */
+  /** What nodes' journals report, by node. Whatever is missing is judged by nobody here. */
   readonly clues?: (cluster: string) => Omit<Clues, 'inHands' | 'powerFailure'>
-  /** Clean ends that nodes' journals tell of, by node. */
+  /** Clean ends that nodes' journals report, by node. */
   readonly cleanStops?: (cluster: string) => Readonly<Record<string, CleanStop>>
 }

@@ -2,7 +2,7 @@ import type { PeersView } from '../../core/state/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 
-/** The guards look at when the view was read: they are told at least so often that it is read anew. */
+/** The guards look at when the view was read: they are fed at least this often. */
 const RENEW_MS = 10_000
 
 /** Feeds the core what the peers of each cluster say: when it changes, and to show that it is still so. */

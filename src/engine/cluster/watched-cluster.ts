@@ -17,7 +17,7 @@ export type Review = {
   readonly wakeAt: At | undefined
 }
 
-/** A model that old is judged anew before it is shown. */
+/** A model that old is judged again before it is shown. */
 const SHOWN_MS = 1_000
 
 /** One cluster: what was judged of it last, and what has to be remembered from one look to the next. */
@@ -69,18 +69,18 @@ export class WatchedCluster {
     this.#boots = watchBoots(this.#boots, model)
     this.#stops = watchStops(this.#stops, model)
     const hosts = parts.hostsOf(name)
-    const told = parts.cleanStops?.(name) ?? {}
+    const fromJournals = parts.cleanStops?.(name) ?? {}
     const peers = peersOf(model, hosts, parts.ownAddresses(), {
       views: this.#cluster.watch.views(),
-      cleanStops: allStops(goneCleanly(this.#stops), told),
+      cleanStops: allStops(goneCleanly(this.#stops), fromJournals),
     })
     const powerFailure = parts.powerFailure?.(name)
     const clues = {
       ...parts.clues?.(name),
       inHands: this.#nodesInHands(model),
-      ...(powerFailure === undefined ? {} : { powerFailure }),
+      powerFailure,
     }
-    const scene = { model, boots: this.#boots, stops: withTold(this.#stops, told, model), clues }
+    const scene = { model, boots: this.#boots, stops: withJournalStops(this.#stops, fromJournals, model), clues }
     const { findings, episodes } = judgeConditions(scene, open, this.#episodes)
     this.#episodes = episodes
     const wakeAt = this.#cluster.startMissed ? this.#missed.step(model, this.#boots) : undefined
@@ -102,9 +102,13 @@ export class WatchedCluster {
   }
 }
 
-/** A clean end that a journal tells of counts until the node is back. */
-function withTold(signs: StopSigns, told: Readonly<Record<string, CleanStop>>, { nodes }: ClusterModel): StopSigns {
+/** A clean end that a journal reports counts until the node is back. */
+function withJournalStops(
+  signs: StopSigns,
+  fromJournals: Readonly<Record<string, CleanStop>>,
+  { nodes }: ClusterModel,
+): StopSigns {
   const there = new Set(nodes.filter(({ isThere }) => isThere === true).map(({ name }) => name))
-  const gone = Object.entries(told).filter(([node]) => !there.has(node))
+  const gone = Object.entries(fromJournals).filter(([node]) => !there.has(node))
   return allStops(signs, Object.fromEntries(gone.map(([node, stop]) => [node, { ...stop, gone: true }])))
 }

@@ -18,9 +18,9 @@ const TWO_HOURS: DisarmRequest = {
 }
 const FOR_GOOD: DisarmRequest = { node: 'pve1', by: 'cli:anna', mode: 'ignore', acceptsQuorumLoss: false }
 
-const desks: DisarmService[] = []
+const services: DisarmService[] = []
 afterEach(async () => {
-  for (const each of desks.splice(0)) await each.stop()
+  for (const each of services.splice(0)) await each.stop()
 })
 
 function site() {
@@ -29,22 +29,22 @@ function site() {
   const kept = new KeptStore()
   const store = keptDisarms(kept)
   const shell = new MuxShell()
-  const told: string[] = []
+  const reported: string[] = []
   const late = new Map<string, string | undefined>()
   const open = () => {
-    const desk = new DisarmService({
+    const service = new DisarmService({
       clock,
       store,
       watches: () => [ha],
       shells: () => [shell],
-      told: (_, sentence, kind) => told.push(`${kind}: ${sentence}`),
+      told: (_, sentence, kind) => reported.push(`${kind}: ${sentence}`),
       late: (row, sentence) => late.set(row.node, sentence),
     })
-    desks.push(desk)
-    desk.start()
-    return desk
+    services.push(service)
+    service.start()
+    return service
   }
-  return { clock, ha, kept, store, shell, told, late, open }
+  return { clock, ha, kept, store, shell, reported, late, open }
 }
 
 const pass = async (clock: ManualClock, ms: number, stepMs = 2_000) => {
@@ -53,69 +53,69 @@ const pass = async (clock: ManualClock, ms: number, stepMs = 2_000) => {
 
 describe('for a time', () => {
   test('HA lets go, every LRM is waited for, and it is armed again when the time is over', async () => {
-    const { clock, ha, told, open, store } = site()
-    const desk = open()
+    const { clock, ha, reported, open, store } = site()
+    const service = open()
     let atAsking: readonly DisarmRow[] = []
     ha.onAsk = (what) => {
       if (what !== 'arm') atAsking = store.load()
     }
-    expect(await desk.disarm(TWO_HOURS)).toMatchObject({ ok: true, code: 'disarming' })
-    expect(desk.work({ node: 'pve1' })?.working).toBe(true)
+    expect(await service.disarm(TWO_HOURS)).toMatchObject({ ok: true, code: 'disarming' })
+    expect(service.work({ node: 'pve1' })?.working).toBe(true)
     await pass(clock, 20_000)
     expect(atAsking).toMatchObject([{ goal: 'disarmed', haAsked: true, rearmAt: { bootId: 'boot' } }])
     expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm freeze'] })
-    expect(desk.work({ node: 'pve1' })).toMatchObject({ working: false, row: { settledAt: {} } })
+    expect(service.work({ node: 'pve1' })).toMatchObject({ working: false, row: { settledAt: {} } })
     await pass(clock, 2 * HOUR, 600_000)
     expect(ha).toMatchObject({ armed: 'armed', asked: ['disarm freeze', 'arm'] })
     expect(store.load()).toEqual([])
-    expect(told.map((each) => each.split(':')[0])).toEqual(['begun', 'disarmed', 'armed'])
+    expect(reported.map((each) => each.split(':')[0])).toEqual(['begun', 'disarmed', 'armed'])
   })
 
   test('it is armed sooner where that is wanted, also while it is still being disarmed', async () => {
     const { clock, ha, open, store } = site()
-    const desk = open()
-    await desk.disarm(TWO_HOURS)
-    await desk.arm({ node: 'pve1', by: 'cli:ben' })
+    const service = open()
+    await service.disarm(TWO_HOURS)
+    await service.arm({ node: 'pve1', by: 'cli:ben' })
     await pass(clock, 60_000)
     expect(ha.armed).toBe('armed')
     expect(store.load()).toEqual([])
   })
 
   test('a request whose answer was lost is made again; one that is refused turns everything back', async () => {
-    const { clock, ha, open, store, told } = site()
-    const desk = open()
+    const { clock, ha, open, store, reported } = site()
+    const service = open()
     ha.fails = [{ ok: false, code: 'timeout', sentence: 'pve1 gave no whole answer.' }]
-    await desk.disarm(TWO_HOURS)
+    await service.disarm(TWO_HOURS)
     await pass(clock, 50_000)
     expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm freeze', 'disarm freeze'] })
-    await desk.arm({ node: 'pve1', by: 'x' })
+    await service.arm({ node: 'pve1', by: 'x' })
     await pass(clock, 10_000)
     ha.fails = [{ ok: false, code: 'forbidden', sentence: 'It needs Sys.Console on /.' }]
-    await desk.disarm(TWO_HOURS)
+    await service.disarm(TWO_HOURS)
     await pass(clock, 4_000)
     expect(store.load()).toEqual([])
-    expect(told).toContain('trouble: It needs Sys.Console on /.')
+    expect(reported).toContain('trouble: It needs Sys.Console on /.')
     expect(ha.armed).toBe('armed')
   })
 
-  test('a time that is over before every LRM has let go is told: work was never to begin', async () => {
-    const { clock, ha, told, open } = site()
+  test('a time that is over before every LRM has let go is reported: work was never to begin', async () => {
+    const { clock, ha, reported, open } = site()
     ha.stuck = true
     await open().disarm({ ...TWO_HOURS, forMs: 300_000 })
     await pass(clock, 320_000)
-    expect(told.map((each) => each.split(':')[0])).toEqual(['begun', 'trouble', 'armed'])
-    expect(told[1]).toMatch(/before HA had released/)
+    expect(reported.map((each) => each.split(':')[0])).toEqual(['begun', 'trouble', 'armed'])
+    expect(reported[1]).toMatch(/before HA had released/)
     expect(ha.armed).toBe('armed')
   })
 
-  test('an LRM that still holds without a service is waited for, or, where nothing can hasten it, told', async () => {
-    const { clock, ha, told, open } = site()
+  test('an LRM that still holds without a service is waited for, or, where nothing can hasten it, reported', async () => {
+    const { clock, ha, reported, open } = site()
     ha.services = []
     ha.armed = 'standby'
-    const desk = open()
-    expect(await desk.disarm(TWO_HOURS)).toMatchObject({ ok: true, code: 'disarming' })
+    const service = open()
+    expect(await service.disarm(TWO_HOURS)).toMatchObject({ ok: true, code: 'disarming' })
     await pass(clock, 20_000)
-    expect(told.map((each) => each.split(':')[0])).toEqual(['begun', 'disarmed'])
+    expect(reported.map((each) => each.split(':')[0])).toEqual(['begun', 'disarmed'])
     const old = site()
     Object.assign(old.ha, { services: [], armed: 'unknown' })
     expect(await old.open().disarm(TWO_HOURS)).toMatchObject({
@@ -127,21 +127,21 @@ describe('for a time', () => {
 
   test('another node keeps HA disarmed beyond the time of the first', async () => {
     const { clock, ha, open } = site()
-    const desk = open()
-    await desk.disarm(TWO_HOURS)
-    await desk.disarm({ ...TWO_HOURS, node: 'pve2', forMs: 4 * HOUR })
+    const service = open()
+    await service.disarm(TWO_HOURS)
+    await service.disarm({ ...TWO_HOURS, node: 'pve2', forMs: 4 * HOUR })
     await pass(clock, 20_000)
     await pass(clock, 3 * HOUR, 600_000)
     expect(ha.armed).toBe('disarmed')
-    expect(desk.rows().map(({ node }) => node)).toEqual(['pve2'])
+    expect(service.rows().map(({ node }) => node)).toEqual(['pve2'])
     await pass(clock, HOUR, 600_000)
     expect(ha.armed).toBe('armed')
   })
 
-  test('arming that fails is tried on and on, and told as late', async () => {
+  test('arming that fails is tried on and on, and reported as late', async () => {
     const { clock, ha, late, open } = site()
-    const desk = open()
-    await desk.disarm({ ...TWO_HOURS, forMs: 60_000 })
+    const service = open()
+    await service.disarm({ ...TWO_HOURS, forMs: 60_000 })
     await pass(clock, 20_000)
     ha.fails = Array(20).fill({ ok: false, code: 'no-quorum', sentence: 'pve1 has no quorum.' })
     await pass(clock, 400_000)
@@ -181,14 +181,14 @@ describe('it refuses', () => {
 
   test('a node that nobody knows, one that is not reached, one whose loss costs quorum, and what cannot be kept', async () => {
     const { ha, open, kept, shell } = site()
-    const desk = open()
-    expect(await desk.disarm({ ...TWO_HOURS, node: 'pve9' })).toMatchObject({ code: 'no-such-node' })
-    expect(await desk.disarm({ ...FOR_GOOD, node: 'pve2' })).toMatchObject({ code: 'no-inside' })
+    const service = open()
+    expect(await service.disarm({ ...TWO_HOURS, node: 'pve9' })).toMatchObject({ code: 'no-such-node' })
+    expect(await service.disarm({ ...FOR_GOOD, node: 'pve2' })).toMatchObject({ code: 'no-inside' })
     kept.writable = false
-    expect(await desk.disarm(TWO_HOURS)).toMatchObject({ ok: false, code: 'store-unavailable' })
+    expect(await service.disarm(TWO_HOURS)).toMatchObject({ ok: false, code: 'store-unavailable' })
     kept.writable = true
-    ha.specs = { pve1: { sees: ['pve1', 'pve2'] }, pve2: { sees: ['pve1', 'pve2'] }, pve3: { silent: true } }
-    expect(await desk.disarm(FOR_GOOD)).toMatchObject({ code: 'quorum-cost' })
+    ha.specs = { pve1: { sees: ['pve1', 'pve2'] }, pve2: { sees: ['pve1', 'pve2'] }, pve3: { noReply: true } }
+    expect(await service.disarm(FOR_GOOD)).toMatchObject({ code: 'quorum-cost' })
     expect([ha.asked, shell.acts]).toEqual([[], []])
   })
 
@@ -206,37 +206,37 @@ describe('for good', () => {
   test('HA first, then the mux is masked, stopped and its device gone; arming brings it all back', async () => {
     const { clock, ha, shell, open } = site()
     shell.more = () => ({ marker: ha.holding.includes('pve1') })
-    const desk = open()
-    expect(await desk.disarm(FOR_GOOD)).toMatchObject({ ok: true })
+    const service = open()
+    expect(await service.disarm(FOR_GOOD)).toMatchObject({ ok: true })
     await pass(clock, 30_000)
     expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm ignore'] })
     expect(shell.acts).toEqual(['mask-mux', 'stop-mux', 'unload-softdog'])
-    expect(desk.work({ node: 'pve1' })?.steps.at(-1)?.sentence).toContain('closed and gone')
-    await desk.arm({ node: 'pve1', by: 'cli:anna' })
+    expect(service.work({ node: 'pve1' })?.steps.at(-1)?.sentence).toContain('closed and gone')
+    await service.arm({ node: 'pve1', by: 'cli:anna' })
     await pass(clock, 10_000)
     expect(shell.acts.slice(3)).toEqual(['unmask-mux', 'start-mux'])
     expect(ha.armed).toBe('armed')
-    expect(desk.rows()).toEqual([])
+    expect(service.rows()).toEqual([])
   })
 
   test('a client that stays keeps the mux running, and in the end everything is as before', async () => {
     const { clock, ha, shell, open } = site()
     shell.more = () => ({ marker: true })
-    const desk = open()
-    await desk.disarm(FOR_GOOD)
+    const service = open()
+    await service.disarm(FOR_GOOD)
     await pass(clock, 60_000)
     expect(shell.acts).toEqual([])
     await pass(clock, 1_900_000, 20_000)
     expect(shell.acts).toEqual([])
     expect(ha.armed).toBe('armed')
-    expect(desk.rows()).toEqual([])
+    expect(service.rows()).toEqual([])
   })
 
   test('a node that refuses in the last moment is asked again later, and never forced', async () => {
     const { clock, shell, open } = site()
     shell.refuses = 'stop-mux'
-    const desk = open()
-    await desk.disarm(FOR_GOOD)
+    const service = open()
+    await service.disarm(FOR_GOOD)
     await pass(clock, 60_000)
     expect(new Set(shell.acts)).toEqual(new Set(['mask-mux', 'stop-mux']))
     shell.refuses = undefined
@@ -254,7 +254,7 @@ describe('a crash', () => {
       return left < 0 ? true : does()
     }
     const watch = ha.through(() => left > 0)
-    const desk = new DisarmService({
+    const service = new DisarmService({
       clock,
       store: {
         load: () => store.load(),
@@ -266,8 +266,8 @@ describe('a crash', () => {
       told: () => {},
       late: () => {},
     })
-    desk.start()
-    return desk
+    service.start()
+    return service
   }
 
   test('after any write leaves nothing disarmed for longer than was wanted', async () => {
@@ -290,7 +290,7 @@ describe('a crash', () => {
   })
 })
 
-test('a status tells the facts, the risk, and what is under way', async () => {
+test('a status reports the facts, the risk, and what is under way', async () => {
   const { ha, open } = site()
   ha.lines = ["Nov 20 18:58:28 pve1 watchdog-mux[134]: Watchdog driver 'Software Watchdog', version 0"]
   const status = await open().status({ node: 'pve1' })

@@ -7,6 +7,7 @@ import { adopted, isDisarmRow } from '../../core/node-watchdog/restart.ts'
 import { sightOf } from '../../core/node-watchdog/sight.ts'
 import { DISARM_REFUSALS, type DisarmRow, type Inside, keyOf } from '../../core/node-watchdog/types.ts'
 import { spell } from '../../core/phrase.ts'
+import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import { later } from '../../core/time.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -96,26 +97,26 @@ export class DisarmService implements NodeWatchdogs {
 
   async disarm(request: DisarmRequest): Promise<NodeWatchdogAnswer> {
     const found = this.#find(request)
-    if (!found.ok) return found.answer
+    if (!found.ok) return found
     const { watch } = found
     const key = keyOf({ cluster: watch.cluster, node: request.node })
     await watch.refresh(['version', 'status', 'votes', 'qdevice', 'ha'])
-    const wish = this.#wish(request, watch.cluster, this.#runs.get(key)?.row)
-    const inside = wish.forGood ? await this.#lookInside(watch.cluster, request.node) : undefined
-    if (inside?.ok === false) return no('no-inside', inside.sentence)
-    const refused = this.#refused(wish, watch, inside)
+    const wanted = this.#rowFor(request, watch.cluster, this.#runs.get(key)?.row)
+    const inside = wanted.forGood ? await this.#lookInside(watch.cluster, request.node) : undefined
+    if (inside?.ok === false) return failure('no-inside', inside.sentence)
+    const refused = this.#refused(wanted, watch, inside)
     if (refused !== undefined) return { ok: refused.code === 'nothing-to-disarm', ...refused }
-    if (!this.#store.put(wish)) return no('store-unavailable', DISARM_REFUSALS['store-unavailable'])
-    this.#run(wish, inside)
+    if (!this.#store.put(wanted)) return failure('store-unavailable', DISARM_REFUSALS['store-unavailable'])
+    this.#run(wanted, inside)
     const until = request.forMs === undefined ? 'permanently' : `for ${spell(request.forMs)}`
     const sentence = `The watchdog of ${request.node} is being disarmed ${until}.`
-    this.#parts.told(wish, sentence, 'begun')
+    this.#parts.told(wanted, sentence, 'begun')
     return { ok: true, code: 'disarming', sentence }
   }
 
   async arm({ by, ...name }: NodeName & { readonly by: string }): Promise<NodeWatchdogAnswer> {
     const found = this.#find(name)
-    if (!found.ok) return found.answer
+    if (!found.ok) return found
     const { cluster } = found.watch
     const known =
       this.#runs.get(keyOf({ cluster, node: name.node }))?.row ??
@@ -138,7 +139,7 @@ export class DisarmService implements NodeWatchdogs {
     const now = this.#clock.now()
     const { trusted, armed } = sightOf(judgeCluster(watch.views(), now), { node, now, reached: false, others: [] })
     if (!trusted)
-      return no(
+      return failure(
         'not-trusted',
         `Cannot arm: no node with quorum has recently reported the status of cluster ${cluster}. Try again.`,
       )
@@ -155,7 +156,7 @@ export class DisarmService implements NodeWatchdogs {
     return { cluster, node, goal: 'armed', by, madeAt: now, since: now, haAsked, muxTouched, ...rest }
   }
 
-  #wish(request: DisarmRequest, cluster: string, known: DisarmRow | undefined): DisarmRow {
+  #rowFor(request: DisarmRequest, cluster: string, known: DisarmRow | undefined): DisarmRow {
     const { node, by, reason, forMs, mode, acceptsQuorumLoss } = request
     const now = this.#clock.now()
     return {
@@ -167,26 +168,26 @@ export class DisarmService implements NodeWatchdogs {
       by,
       madeAt: now,
       acceptsQuorumLoss,
-      // What an earlier wish has done is still to be undone.
+      // What an earlier request has done is still to be undone.
       haAsked: known?.haAsked ?? false,
       muxTouched: known?.muxTouched ?? false,
       since: now,
       note: 'It is being disarmed.',
-      ...(reason === undefined ? {} : { reason }),
+      reason,
       ...(forMs === undefined ? {} : { forMs, rearmAt: later(now, forMs) }),
     }
   }
 
-  #refused(wish: DisarmRow, watch: ClusterWatch, inside: Inside | undefined) {
+  #refused(wanted: DisarmRow, watch: ClusterWatch, inside: Inside | undefined) {
     const now = this.#clock.now()
     const sight = sightOf(judgeCluster(watch.views(), now), {
-      node: wish.node,
+      node: wanted.node,
       now,
-      reached: this.#shellOf(watch.cluster)?.reaches(wish.node) === true,
+      reached: this.#shellOf(watch.cluster)?.reaches(wanted.node) === true,
       others: [],
       inside,
     })
-    return refusal(wish, sight)
+    return refusal(wanted, sight)
   }
 
   async #lookInside(cluster: string, node: string): Promise<Inside | undefined> {
@@ -228,20 +229,17 @@ export class DisarmService implements NodeWatchdogs {
     const among = this.#parts.watches().filter((watch) => cluster === undefined || watch.cluster === cluster)
     if (among.length === 0) {
       const sentence = cluster === undefined ? 'No Proxmox cluster is configured.' : `No cluster is called ${cluster}.`
-      return { ok: false, answer: no('no-such-node', sentence) }
+      return failure('no-such-node', sentence)
     }
     const has = among.filter((watch) => {
       const views = Object.values(watch.views().views)
       return views.some((view) => view.node === node || view.status?.value.members.some(({ name }) => name === node))
     })
     const [watch, another] = has.length === 0 ? this.#remembered(among, node) : has
-    if (watch === undefined) return { ok: false, answer: no('no-such-node', `No cluster has a node called ${node}.`) }
+    if (watch === undefined) return failure('no-such-node', `No cluster has a node called ${node}.`)
     if (another === undefined) return { ok: true, watch }
     const names = has.map((each) => each.cluster).join(', ')
-    return {
-      ok: false,
-      answer: no('no-such-node', `Several clusters have a node called ${node}. Specify one of: ${names}.`),
-    }
+    return failure('no-such-node', `Several clusters have a node called ${node}. Specify one of: ${names}.`)
   }
 
   /** A cluster that does not answer can still be asked to be armed again. */
@@ -250,15 +248,9 @@ export class DisarmService implements NodeWatchdogs {
   }
 }
 
-type Found =
-  | { readonly ok: true; readonly watch: ClusterWatch }
-  | { readonly ok: false; readonly answer: NodeWatchdogAnswer }
+type Found = Result<{ watch: ClusterWatch }, CodedFailure<'no-such-node'>>
 
 const IDLE: NodeWatchdogWork = { working: false, steps: [] }
-
-function no(code: keyof typeof DISARM_REFUSALS, sentence: string): NodeWatchdogAnswer {
-  return { ok: false, code, sentence }
-}
 
 /** The rows among the small durable records, which share the file and the one writer of the state. */
 export function keptDisarms(store: Pick<AlertStore, 'transact'>): DisarmStore {

@@ -11,7 +11,7 @@ import type { DisarmStore, NodeWatchdogWork } from '../../ports/node-watchdog.ts
 
 export type RunParts = {
   readonly clock: Clock
-  /** Asked anew each time: a reload may have changed them. */
+  /** Asked again each time: a reload may have changed them. */
   readonly watch: () => ClusterWatch | undefined
   readonly shell: () => NodeShell | undefined
   readonly store: DisarmStore
@@ -51,7 +51,7 @@ export class DisarmRun {
     this.#loop = this.#go()
   }
 
-  /** Another wish for the same node, already on disk. */
+  /** Another request for the same node, already on disk. */
   replace(row: DisarmRow): void {
     const ended = this.#row === undefined
     this.#row = row
@@ -88,7 +88,7 @@ export class DisarmRun {
         if (before.settledAt === undefined) this.#parts.told(row, row.note, 'trouble')
       }
       const sight = await this.#look(row)
-      // Somebody may have wished for something else meanwhile.
+      // Somebody may have asked for something else meanwhile.
       if (this.#row !== row) continue
       await this.#take(nextStep(row, sight), row, sight)
     }
@@ -151,10 +151,10 @@ export class DisarmRun {
     this.#say(asked.note)
     if (sight.trusted && sight.armed === 'disarmed') return
     const outcome = await this.#parts.watch()?.disarmHa(row.mode, this.#closing.signal)
-    // Somebody may have wished for something else meanwhile.
+    // Somebody may have asked for something else meanwhile.
     if (outcome === undefined || outcome.ok || this.#row !== asked) return
     this.#say(outcome.sentence)
-    // What is refused has not happened; what was there before this wish is still to be undone.
+    // What is refused has not happened; what was there before this request is still to be undone.
     if (HARD.has(outcome.code)) this.#turnBack({ ...asked, haAsked: row.haAsked }, outcome.sentence)
   }
 

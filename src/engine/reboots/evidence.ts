@@ -1,9 +1,8 @@
 import { corroborate, historyWindow, type RebootWindow } from '../../core/reboots/corroborate.ts'
-import { betweenMs, firstLine, lastLine } from '../../core/reboots/journal-line.ts'
+import { betweenMs, firstLine, lastLine, parseLine } from '../../core/reboots/journal-line.ts'
 import type { BootRecord, Corroboration, RebootEvidence } from '../../core/reboots/types.ts'
-import type { NodeKey, SeenNode } from '../../ports/journal-tails.ts'
+import type { JournalTails, NodeKey, SeenNode } from '../../ports/journal-tails.ts'
 import type { RebootWatchParts } from './parts.ts'
-import { peerLines } from './peer-lines.ts'
 import type { Boots } from './read-boots.ts'
 
 /** A boot that has begun, and what is known of the one before. */
@@ -27,7 +26,7 @@ export type Case = {
   readonly bootId?: string
 }
 
-/** How long a quiet journal may have been silent before the end of its boot. */
+/** How long a quiet journal may have logged nothing before the end of its boot. */
 const QUIET_MS = 2 * 3_600_000
 const SLACK_MS = 30_000
 const UNKNOWN_GAP_MS = 900_000
@@ -35,7 +34,7 @@ const NETCONSOLE_BEFORE_MS = 60_000
 const NETCONSOLE_AFTER_MS = 2_000
 
 /**
- * Everything that can tell why the node rebooted since it was last seen: one case for each reboot, the newest last. Times
+ * Everything that can show why the node rebooted since it was last seen: one case for each reboot, the newest last. Times
  * in a journal are the node's: they are counted from its first line, which is as old as the uptime says.
  */
 export function casesOf(parts: RebootWatchParts, begun: Begun, boots: Boots | undefined): readonly Case[] {
@@ -77,7 +76,7 @@ type Reboot = {
   readonly next: readonly string[]
 }
 
-/** `first`: the end of the boot in which it was last seen. `last`: the begin of the one that runs. */
+/** `first`: the end of the boot in which it was last seen. `last`: the start of the one that runs. */
 function caseOf(
   parts: RebootWatchParts,
   begun: Begun,
@@ -106,7 +105,7 @@ function caseOf(
       also: {
         ...seenByOthers(parts, begun, window),
         ...(first && before?.haActive !== undefined ? { haActive: before.haActive } : {}),
-        ...(kernels === undefined ? {} : { kernels }),
+        kernels,
       },
     },
   }
@@ -129,11 +128,42 @@ function seenByOthers(parts: RebootWatchParts, begun: Begun, window: RebootWindo
   }
 }
 
-/** `Linux 6.14.8-2-pve #1 SMP ...` as the API tells it. */
+/** `Linux 6.14.8-2-pve #1 SMP ...` as the API reports it. */
 const RELEASE = /\d+\.\d+\.\S+/
 
 function releases(before: string | undefined, after: string | undefined): Corroboration['kernels'] {
   const was = RELEASE.exec(before ?? '')?.[0]
   const is = RELEASE.exec(after ?? '')?.[0]
   return was === undefined || is === undefined ? undefined : { before: was, after: is }
+}
+
+/** The manager acts a minute or two after a node is gone. */
+const PEER_AFTER_MS = 600_000
+/** A journal that is quiet may be this much older than we think. */
+const PEER_SLACK_MS = 600_000
+const MAX_PEER_LINES = 20
+
+/** What the HA managers of the other nodes said of it in these minutes, by our copies of their journals. */
+function peerLines(
+  tails: JournalTails,
+  { cluster, node, peers }: NodeKey & { readonly peers: readonly string[] },
+  { fromMs, untilMs }: RebootWindow,
+  nowMs: number,
+): readonly string[] {
+  return peers
+    .flatMap((peer) => {
+      const seen = tails.seen({ cluster, node: peer })
+      if (seen?.bootId === undefined) return []
+      const lines = tails.tail({ cluster, node: peer }, seen.bootId)
+      const newest = lastLine(lines)
+      if (newest === undefined) return []
+      return lines.filter((text) => {
+        if (!text.includes(`'${node}'`)) return false
+        const line = parseLine(text)
+        if (line?.identifier !== 'pve-ha-crm') return false
+        const atMs = nowMs - betweenMs(line, newest)
+        return atMs >= fromMs - PEER_SLACK_MS && atMs <= untilMs + PEER_AFTER_MS + PEER_SLACK_MS
+      })
+    })
+    .slice(-MAX_PEER_LINES)
 }

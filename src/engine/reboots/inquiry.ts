@@ -11,7 +11,7 @@ const RETRY_MS = 15_000
 const UNKNOWN_GAP_S = 900
 
 export type Inquiry = {
-  /** Asked anew before each try: in the meantime more may be known. */
+  /** Asked again before each try: in the meantime more may be known. */
   readonly begun: () => Begun
   /** Undefined where journals may not be read. */
   readonly watch: ClusterWatch | undefined
@@ -21,7 +21,7 @@ export type Inquiry = {
   readonly patienceMs: number
 }
 
-/** Why it began anew, oldest first; without a journal by what else is known. Undefined where `signal` aborts. */
+/** Why it rebooted, oldest first; without a journal by what else is known. Undefined where `signal` aborts. */
 export async function inquire(
   parts: RebootWatchParts,
   inquiry: Inquiry,
@@ -48,8 +48,8 @@ async function boundariesOf(
     const query = {
       bootedS: Math.floor(bootedMs / 1000 + skewS),
       gapS: gapS(bootedMs, before),
-      ...(bootId === undefined ? {} : { bootId }),
-      ...(before?.cursor === undefined ? {} : { cursor: before.cursor }),
+      bootId,
+      cursor: before?.cursor,
     }
     const outcome = await readBoots(watch, node, query, signal)
     if (signal.aborted) return undefined

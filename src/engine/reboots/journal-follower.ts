@@ -10,7 +10,7 @@ export type FollowerParts = {
   readonly watch: ClusterWatch
   readonly tails: JournalTails
   readonly followMs: number
-  /** Where it was read up to before a restart of ours. */
+  /** Where it was read up to before a restart of the watchdog. */
   readonly cursor?: string
   /** Whether the node answers: one that does not would only hold a connection. */
   readonly answers: () => boolean
@@ -39,7 +39,7 @@ export class JournalFollower {
   #cursor: string | undefined
   #readAt: At | undefined
   #failures = 0
-  #told: string | undefined
+  #logged: string | undefined
   #running: Promise<void> = Promise.resolve()
 
   constructor(node: NodeKey, parts: FollowerParts) {
@@ -76,20 +76,20 @@ export class JournalFollower {
     if (this.#closing.signal.aborted) return 0
     if (outcome.ok) {
       this.#failures = 0
-      this.#told = undefined
+      this.#logged = undefined
       this.#take(outcome.value)
       return followMs
     }
-    this.#tellOnce(outcome.code, outcome.sentence)
+    this.#logOnce(outcome.code, outcome.sentence)
     if (outcome.code === 'forbidden' || outcome.code === 'not-supported') return REFUSED_MS
     this.#failures += 1
     if (this.#failures >= MAX_FAILURES && isAboutTheQuery(outcome.code)) this.#cursor = undefined
     return followMs
   }
 
-  #tellOnce(code: string, sentence: string): void {
-    if (code === this.#told) return
-    this.#told = code
+  #logOnce(code: string, sentence: string): void {
+    if (code === this.#logged) return
+    this.#logged = code
     this.#parts.log?.('warn', `Cannot copy the journal of ${this.#node.node}: ${sentence}`)
   }
 
@@ -102,7 +102,7 @@ export class JournalFollower {
     if (boot !== undefined && newest.length > 0) tails.add(this.#node, boot, newest)
     const now = clock.now()
     const isLive = this.#readAt !== undefined && now.monoMs - this.#readAt.monoMs <= LIVE_MS
-    // What a boot says at its begin is about itself, and is judged by its own clues all the same.
+    // What a boot says at its start is about itself, and is judged by its own clues all the same.
     if (isLive) live(newest)
     this.#readAt = now
     const cursor = part.endCursor ?? part.startCursor

@@ -54,7 +54,7 @@ describe('a node that lives', () => {
     expect(bench.said.filter((line) => line.includes('true'))).toEqual([])
   })
 
-  it('tells that it is being stopped, once', async () => {
+  it('reports that it is being stopped, once', async () => {
     bench.watching()
     await bench.pass(2 * MINUTE)
     bench.pve1.say('systemd-logind[61]', 'System is rebooting.')
@@ -92,7 +92,7 @@ describe('a goodbye that its peers heard', () => {
     expect(bench.rebooted).toEqual([])
   })
 
-  it('is none where it was not heard, where it is back at once, and where its own journal has told', async () => {
+  it('is none where it was not heard, where it is back at once, and where its own journal has reported', async () => {
     listening()
     await bench.pass(2 * MINUTE)
     bench.pve2.say('corosync[70]', formed('left: 1'))
@@ -119,7 +119,7 @@ describe('a goodbye that its peers heard', () => {
 })
 
 describe('a question', () => {
-  it('about a node that was never seen to reboot is answered by looking into it, and tells nothing', async () => {
+  it('about a node that was never seen to reboot is answered by looking into it, and says nothing', async () => {
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
     await bench.clock.pass(MINUTE)
     bench.pve1.boot()

@@ -1,4 +1,4 @@
-import type { ClusterViews } from '../../core/cluster/types.ts'
+import type { ClusterViews, Lrm, NodeView } from '../../core/cluster/types.ts'
 import { isAnotherBoot } from '../../core/reboots/boot-change.ts'
 import { departuresIn } from '../../core/reboots/departures.ts'
 import { liveSigns } from '../../core/reboots/live.ts'
@@ -10,7 +10,6 @@ import { FenceSigns } from './fence-signs.ts'
 import { inquire } from './inquiry.ts'
 import { JournalFollower } from './journal-follower.ts'
 import { FOLLOW_MS, type RebootWatchParts, type WatchedCluster } from './parts.ts'
-import { ledTo, sightOf } from './sighting.ts'
 
 /** A node that has not answered for this long is away: its journal cannot be asked for. */
 const AWAY_MS = 60_000
@@ -23,7 +22,7 @@ type Beginning = { readonly seen: SeenNode; readonly peers: readonly string[] }
 /** Members of the cluster, by their numbers. */
 export type Moved = (left: readonly number[], joined: readonly number[]) => void
 
-/** One node: what was seen of it, whether it began anew, and why. */
+/** One node: what was seen of it, whether it rebooted, and why. */
 export class NodeFate {
   readonly key: NodeKey
   readonly #cluster: WatchedCluster
@@ -31,10 +30,10 @@ export class NodeFate {
   readonly #closing = new AbortController()
   readonly #fence: FenceSigns
   readonly #follower: JournalFollower
-  /** Told of members that its corosync saw leave and join, by their numbers. */
+  /** Called with members that its corosync saw leave and join, by their numbers. */
   readonly #moved: Moved
   #leaving: readonly number[] = []
-  /** As it was last seen in a boot whose begin is written down. */
+  /** As it was last seen in a boot whose start is written down. */
   #seen: SeenNode | undefined
   #seenAt: At | undefined
   #skewS = 0
@@ -122,7 +121,7 @@ export class NodeFate {
     this.#fence.tick()
   }
 
-  /** Looks into the newest reboot where that was not done: of a node that was never seen before, nothing is told. */
+  /** Looks into the newest reboot where that was not done: of a node that was never seen before, nothing is reported. */
   know(): Promise<void> {
     if (this.#inquiring !== undefined) return this.#inquiring
     const seen = this.#seen
@@ -164,7 +163,7 @@ export class NodeFate {
 
   #followed(cursor: string, bootId: string | undefined): void {
     const seen = this.#seen
-    // Of a boot whose begin is not written down: a restart of ours has to find the end of the one before.
+    // Of a boot whose start is not written down: a restart of the watchdog has to find the end of the one before.
     if (seen === undefined || (bootId !== undefined && seen.bootId !== undefined && bootId !== seen.bootId)) return
     if (this.#beginning !== undefined) return
     this.#keep({ ...seen, cursor, ...(bootId === undefined ? {} : { bootId }) })
@@ -189,13 +188,13 @@ export class NodeFate {
     const { seen } = this.#beginning as Beginning
     this.#beginning = undefined
     for (const reboot of reboots) this.#parts.tails.judge(reboot)
-    // In one transaction with the verdicts, so that each is told once.
+    // In one transaction with the verdicts, so that each is reported once.
     this.#keep(seen)
     this.#parts.tails.flush()
     const { host } = this
     for (const { verdict, atMs } of reboots) {
       const about = { ...this.key, verdict, atMs, severity: severityOf(verdict) }
-      this.#parts.telling.rebooted(host === undefined ? about : { ...about, host })
+      this.#parts.telling.rebooted({ ...about, host })
     }
   }
 
@@ -212,10 +211,46 @@ export class NodeFate {
       ...this.key,
       bootedMs: seen.bootedMs,
       peers,
-      ...(host === undefined ? {} : { host }),
+      host,
       bootId: seen.bootId,
       kernel: seen.kernel,
       before,
     }
   }
+}
+
+/** What a node's own view says of its boot; undefined where it said nothing of itself yet. */
+function sightOf(key: NodeKey, view: NodeView | undefined): SeenNode | undefined {
+  const own = view?.own
+  if (view === undefined || own === undefined) return undefined
+  const { uptimeS, kernel, bootId } = own.value
+  const lrm = view.ha?.value.lrms.find(({ node }) => node === key.node)
+  return {
+    cluster: key.cluster,
+    node: key.node,
+    bootedMs: own.at.wallMs - uptimeS * 1000,
+    seenMs: own.at.wallMs,
+    uptimeS,
+    kernel,
+    bootId,
+    ...(lrm === undefined || lrm.dead ? {} : { haActive: isActive(lrm) }),
+  }
+}
+
+/**
+ * An idle LRM has its watchdog closed and does not fence itself. One in maintenance keeps it until its services have
+ * moved, which only some versions report.
+ */
+function isActive({ state, watchdog }: Lrm): boolean {
+  if (watchdog === 'unknown' && state.startsWith('maintenance')) return true
+  return watchdog === 'active' || state === 'active' || state === 'lost_agent_lock'
+}
+
+/** Uptime is reported in whole seconds, and calls take a while. */
+const SAME_BOOT_MS = 60_000
+
+/** Whether this reboot led to the boot that was seen. */
+function ledTo(reboot: JudgedReboot, seen: SeenNode): boolean {
+  if (reboot.bootId !== undefined && seen.bootId !== undefined) return reboot.bootId === seen.bootId
+  return Math.abs(reboot.atMs - seen.bootedMs) <= SAME_BOOT_MS
 }

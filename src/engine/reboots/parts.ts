@@ -21,7 +21,7 @@ export type RebootWatchParts = {
   readonly clusters: readonly WatchedCluster[]
   readonly tails: JournalTails
   readonly telling: RebootReporting
-  /** Everything that was told in these minutes of our wall clock, oldest first. */
+  /** Everything that was reported in these minutes of our wall clock, oldest first. */
   readonly history: (window: RebootWindow) => readonly Event[]
   /** What a UPS and a management controller recorded of a host in these minutes, where one is configured. */
   readonly also?: (host: string, window: RebootWindow) => Pick<Corroboration, 'upsLost' | 'controller'>
@@ -39,15 +39,15 @@ export type Rebooted = NodeKey & {
   readonly atMs: number
 }
 
-/** Who is told. Each is called at once and must not throw. */
+/** Who is notified. Each is called at once and must not throw. */
 export type RebootReporting = {
   /** Once for each reboot. */
   readonly rebooted: (reboot: Rebooted) => void
   /** The last one that an earlier process of ours judged; said once after a start. */
   readonly remembered?: (reboot: NodeKey & Pick<Rebooted, 'verdict' | 'atMs'>) => void
-  /** Its watchdog is about to reset it, or no longer: said anew after each start. */
+  /** Its watchdog is about to reset it, or no longer: said again after each start. */
   readonly fence: (node: NodeKey, host: string | undefined, holds: boolean, sentence: string) => void
-  /** It is being stopped in good order, by its journal or by mere guess. */
+  /** It is being stopped cleanly, by its journal or by mere guess. */
   readonly cleanStop: (
     node: NodeKey,
     host: string | undefined,
@@ -57,7 +57,7 @@ export type RebootReporting = {
   ) => void
   /**
    * It was back without a reboot. Only where this is listened to, a goodbye that its peers heard counts as a clean stop
-   * (`shut-down`: which it is they cannot tell): a corosync that is only stopped for a while says the same.
+   * (`shut-down`: they cannot know which it is): a corosync that is only stopped for a while says the same.
    */
   readonly stopOver?: (node: NodeKey, host: string | undefined) => void
 }

@@ -2,7 +2,7 @@ import { splitBoots } from '../../core/reboots/boots.ts'
 import { plainLine } from '../../core/reboots/journal-line.ts'
 import type { ApiOutcome, ClusterWatch, JournalPart, JournalQuery } from '../../ports/cluster.ts'
 
-/** The ends of the boots before the present one, and its begin: one list a boot, oldest first, the present one last. */
+/** The ends of the boots before the present one, and its start: one list a boot, oldest first, the present one last. */
 export type Boots = { readonly earlier: readonly (readonly string[])[]; readonly current: readonly string[] }
 
 export type BootsQuery = {
@@ -28,7 +28,7 @@ const MAX_BYTES_FROM_CURSOR = 8 * 1024 * 1024
 const KEPT_LINES = 2_000
 
 /**
- * Reads the end of the boots before and the begin of the present one. The API lists no boots, so the time around the
+ * Reads the end of the boots before and the start of the present one. The API lists no boots, so the time around the
  * begin is asked for, further back each time; and from the cursor on where the node's clock led astray. Without an
  * earlier boot in the answer the journal has none.
  */

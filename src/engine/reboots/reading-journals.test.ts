@@ -78,7 +78,7 @@ describe('the journal', () => {
     bench.pve1.boot()
     bench.pve1.errorMs = 0
     await bench.pass(20_000)
-    // Set right by now, and the view tells that time.
+    // Set right by now, and the view reports that time.
     bench.cluster.away.delete('pve1')
     await bench.pass(20_000)
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])

@@ -11,7 +11,7 @@ afterEach(() => bench.stop())
 const QUORUM = '  [QUORUM] This node is within the non-primary component and will NOT provide any services.'
 
 describe('a reboot', () => {
-  it('is noticed, explained, told once, and known from then on', async () => {
+  it('is noticed, explained, reported once, and known from then on', async () => {
     const watch = bench.watching()
     await bench.pass(5 * MINUTE)
     expect(bench.rebooted).toEqual([])
@@ -52,7 +52,7 @@ describe('a reboot', () => {
     expect(expiry?.source).toBe('copy')
   })
 
-  it('of an older watchdog-mux is a fence by quorum lost and HA active, as the view told it', async () => {
+  it('of an older watchdog-mux is a fence by quorum lost and HA active, as the view reported it', async () => {
     bench.watching()
     bench.pve1.haActive = true
     await bench.pass(5 * MINUTE)
@@ -73,7 +73,7 @@ describe('a reboot', () => {
     expect(bench.rebooted).toHaveLength(1)
   })
 
-  it('is noticed by its id where its uptime tells nothing', async () => {
+  it('is noticed by its id where its uptime says nothing', async () => {
     bench.watching()
     await bench.pass(MINUTE)
     const { startMs } = bench.pve1.present
@@ -94,7 +94,7 @@ describe('a reboot', () => {
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
   })
 
-  it('is told for each of two in a row, and the one in between is no secret', async () => {
+  it('is reported for each of two in a row, and the one in between is no secret', async () => {
     const watch = bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
@@ -122,7 +122,7 @@ describe('a reboot', () => {
     })
   })
 
-  it('during another one that is being looked into is told as well', async () => {
+  it('during another one that is being looked into is reported as well', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     const refusal = { ok: false, code: 'server-error', sentence: 'Not yet.' } as const
@@ -137,7 +137,7 @@ describe('a reboot', () => {
     expect(bench.causes()).toEqual(['pve1 abrupt-undetermined (possible)', 'pve1 hard-reset (certain)'])
   })
 
-  it('that we made ourselves is told as ours, with what came before', async () => {
+  it('that we made ourselves is reported as ours, with what came before', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'INFO: task kworker/0:1:12 blocked for more than 122 seconds.')
@@ -165,7 +165,7 @@ describe('a reboot', () => {
     expect(bench.rebooted[0]?.verdict).toMatchObject({ cause: 'power-loss', confidence: 'probable' })
   })
 
-  it('is told by the last words that netconsole heard, and only by those of these minutes', async () => {
+  it('is explained by the last words that netconsole heard, and only by those of these minutes', async () => {
     bench.watching()
     bench.tails.addKernelLine('pve1', {
       atMs: bench.clock.now().wallMs,
@@ -184,7 +184,7 @@ describe('a reboot', () => {
     expect(bench.causes()).toEqual(['pve1 watchdog-reset (certain)'])
   })
 
-  it('is told by its peers to have had HA active', async () => {
+  it('is reported by its peers to have had HA active', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.die()
@@ -195,7 +195,7 @@ describe('a reboot', () => {
     expect(bench.rebooted[0]?.verdict.lines.map(({ source }) => source)).toContain('peers')
   })
 
-  it('into another kernel is an update, as the API tells of both', async () => {
+  it('into another kernel is an update, as the API reports both', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('systemd[1]', 'Reached target reboot.target - System Reboot.')
@@ -206,8 +206,8 @@ describe('a reboot', () => {
   })
 })
 
-describe('a restart of ours', () => {
-  it('misses no reboot, and tells none twice', async () => {
+describe('a restart of the watchdog', () => {
+  it('misses no reboot, and reports none twice', async () => {
     const first = bench.watching()
     await bench.pass(5 * MINUTE)
     await first.stop()

@@ -52,7 +52,7 @@ export class RebootWatch {
     const all = this.#parts.tails.judged(key, MAX_REBOOTS).map((each, index) => ({ ...each, boot: -1 - index }))
     const reboots = boot === undefined ? all : all.filter((each) => each.boot === boot)
     if (boot !== undefined && reboots.length === 0) return noSuchBoot(key.node, all.length, found.answers)
-    return { ok: true, cluster: key.cluster, node: key.node, ...(host === undefined ? {} : { host }), reboots }
+    return { ok: true, cluster: key.cluster, node: key.node, host, reboots }
   }
 
   async #patiently(knowing: Promise<void>): Promise<void> {
@@ -91,7 +91,7 @@ export class RebootWatch {
     }
   }
 
-  /** The numbers are those of corosync: the views tell whose they are. */
+  /** The numbers are those of corosync: the views show whose they are. */
   #moved({ watch }: WatchedCluster, left: readonly number[], joined: readonly number[]): void {
     const { cluster, views } = watch.views()
     const members = Object.values(views).flatMap(({ status }) => status?.value.members ?? [])
@@ -107,7 +107,7 @@ export class RebootWatch {
     const { clock, tails } = this.#parts
     while (!this.#closing.signal.aborted) {
       await clock.sleep(FLUSH_MS, this.#closing.signal)
-      // Part by part: a commit of the engine goes in between. Of a disk that fails the engine tells.
+      // Part by part: a commit of the engine goes in between. The engine reports a failing disk.
       while (!this.#closing.signal.aborted && tails.flush().more === true) await clock.sleep(0, this.#closing.signal)
     }
   }

@@ -18,7 +18,7 @@ export class RebootBench {
   readonly tails: JournalTails
   readonly events: Event[] = []
   readonly rebooted: Rebooted[] = []
-  /** What was told of alerts, fences and stops since it was last emptied. */
+  /** What was reported of alerts, fences and stops since it was last emptied. */
   said: string[] = []
   readonly #watches: RebootWatch[] = []
 

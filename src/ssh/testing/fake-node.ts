@@ -13,7 +13,7 @@ import { dirname, join } from 'node:path'
 
 /**
  * A node in a folder: a program in place of ssh that runs the real script, by the real shell, over the folder in place
- * of /run, /sys, /proc and /dev. systemctl and modprobe write down what they are told.
+ * of /run, /sys, /proc and /dev. systemctl and modprobe write down what they are asked.
  */
 export class FakeNode {
   readonly root = mkdtempSync(join(tmpdir(), 'fake-node-'))
@@ -39,7 +39,7 @@ export class FakeNode {
          is-enabled) cat ${root}/enabled-$2 2>/dev/null || echo enabled ;;
          is-active) [ -e ${root}/mux-pid ] && echo active || echo inactive ;;
          show) cat ${root}/mux-pid 2>/dev/null || echo 0 ;;
-         *) echo "systemctl $*" >>${root}/told
+         *) echo "systemctl $*" >>${root}/commands
             case "$1" in
               mask) echo masked >${root}/enabled-$2 ;;
               unmask) rm -f ${root}/enabled-$2 ;;
@@ -50,7 +50,7 @@ export class FakeNode {
     )
     this.program(
       'modprobe',
-      `echo "modprobe $*" >>${root}/told; rm -rf ${root}/sys/module/softdog ${root}/sys/class/watchdog/* ${root}/dev/*`,
+      `echo "modprobe $*" >>${root}/commands; rm -rf ${root}/sys/module/softdog ${root}/sys/class/watchdog/* ${root}/dev/*`,
     )
   }
 
@@ -88,9 +88,9 @@ export class FakeNode {
     else rmSync(join(this.root, 'run/watchdog-mux.active'), { recursive: true, force: true })
   }
 
-  /** What systemctl and modprobe were told to change. */
-  get told(): readonly string[] {
-    const file = join(this.root, 'told')
+  /** What systemctl and modprobe were asked to change. */
+  get commands(): readonly string[] {
+    const file = join(this.root, 'commands')
     return existsSync(file) ? readFileSync(file, 'utf8').trimEnd().split('\n') : []
   }
 

@@ -11,7 +11,7 @@ import {
 
 /**
  * Each folder is one reboot: `prev.txt` and `cur.txt` are journals, `copy.txt` our own copy of the end of the previous
- * one, `also.json` what others know. The answer is compared with `verdict.txt`; `UPDATE_GOLDEN=1` writes it anew.
+ * one, `also.json` what others know. The answer is compared with `verdict.txt`; `UPDATE_GOLDEN=1` writes it again.
  */
 const folder = import.meta.dirname
 const cases = readdirSync(folder, { withFileTypes: true })
@@ -43,9 +43,9 @@ function verdictOf(name: string): RebootVerdict {
   const copy = record(name, 'copy.txt', copyEndMissing)
   return classifyReboot({
     node: 'pve1',
-    ...(previous === undefined ? {} : { previous }),
-    ...(current === undefined ? {} : { current }),
-    ...(copy === undefined ? {} : { copy }),
+    previous,
+    current,
+    copy,
     also,
   })
 }

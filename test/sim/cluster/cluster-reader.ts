@@ -10,11 +10,11 @@ import type { Setup } from '../setup.ts'
 import { lieOf, type PeerLie } from './peer-lie.ts'
 import { readNode } from './world-views.ts'
 
-/** What a node told, honestly, the last time that it was read: what safety is judged by. */
+/** What a node reported, honestly, the last time that it was read: what safety is judged by. */
 export type HonestReading = { readonly atMonoMs: number; readonly bootId: string; readonly view: NodeView }
 
 /**
- * Reads the world's cluster as the real client does, without HTTP: each node that answers its own view, a silent one
+ * Reads the world's cluster as the real client does, without HTTP: each node that answers its own view, an unresponsive one
  * nothing, so that its last view grows old. It dies with the process.
  */
 export class ClusterReader {
@@ -37,7 +37,7 @@ export class ClusterReader {
     return this.#honest
   }
 
-  /** Reads every node, and answers what the guards are told of it. */
+  /** Reads every node, and answers what the guards are fed of it. */
   read(policy: Policy, lies: readonly PeerLie[], at: At): Feeds {
     const view = this.#judge(policy, lies, at)
     const peers = view === undefined ? {} : { [this.cluster]: view }
@@ -69,7 +69,7 @@ export class ClusterReader {
     return peersOf(model, hosts, [], { views, cleanStops: goneCleanly(this.#signs), pollMs: this.pollMs })
   }
 
-  /** It was asked and did not answer: what it told stands, and that it is silent now. */
+  /** It was asked and did not answer: what it reported stands, and that it does not respond now. */
   #fail(node: string, at: At): void {
     const view = this.#views.get(node)
     const error = { at, code: 'timeout', sentence: 'It does not answer.' } as const

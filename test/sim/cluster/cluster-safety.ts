@@ -8,7 +8,7 @@ import type { Simulation } from '../simulation.ts'
 const MOVING = ['fence', 'recovery', 'migrate']
 
 /**
- * Why an OFF of this host would break a rule of its cluster: judged by what the nodes told honestly, and by the world
+ * Why an OFF of this host would break a rule of its cluster: judged by what the nodes reported honestly, and by the world
  * itself. Undefined where it is allowed.
  */
 export function clusterForbids(sim: Simulation, host: HostPolicy, now: At): string | undefined {
@@ -18,12 +18,12 @@ export function clusterForbids(sim: Simulation, host: HostPolicy, now: At): stri
   const readings = [...reader.honest.values()].filter(
     ({ bootId, atMonoMs }) => bootId === now.bootId && now.monoMs - atMonoMs <= VIEW_FRESH_MS,
   )
-  // Of itself it says nothing that its peers would: only they can tell that it is gone.
+  // Of itself it says nothing that its peers would: only they can see that it is gone.
   const others = readings.filter(({ view }) => view.node !== host.name)
   const quorate = others.filter(({ view }) => view.status?.value.quorate === true)
   const isAlone = found.cluster.nodes.length === 1
   if (!isAlone && quorate.length === 0 && sim.peerLies.length === 0) {
-    if (others.length === 0) return 'while no other node tells a fresh view'
+    if (others.length === 0) return 'while no other node has a fresh view'
     // Without quorum its peers are believed only where nobody else can have it.
     const isSettled = (sinceMs: number) => sim.nowMs - sinceMs > VIEW_FRESH_MS + 10_000
     if (found.cluster.nodes.some((node) => node.quorate && isSettled(node.quorumSinceMs)))

@@ -15,7 +15,7 @@ export function healClusters(world: World): void {
   }
 }
 
-/** It was stopped in good order: what comes of it is a person's matter, and recovery leaves it alone. */
+/** It was stopped cleanly: what comes of it is a person's matter, and recovery leaves it alone. */
 export function keptDown(sim: Simulation, host: string): boolean {
   if (!sim.running) return false
   return Object.values(feedsOf(sim.state).peers).some((view) => view.cleanStops[host]?.kind === 'shut-down')

@@ -1,7 +1,7 @@
 import type { NodeView } from '../../../src/core/cluster/types.ts'
 
 /**
- * A node whose API tells what is not so. `stale`: what it told when the lie began, as if it were new. `all-well`: it has
+ * A node whose API reports what is not so. `stale`: what it reported when the lie began, as if it were new. `all-well`: it has
  * quorum and sees everybody. `alone`: it has quorum and sees nobody else.
  */
 export type PeerLie = { readonly node: string; readonly says: 'stale' | 'all-well' | 'alone' }

@@ -10,7 +10,7 @@ const API = JSON.parse(
   readFileSync(new URL('../../../../test/fixtures/pve/api-9.2.json', import.meta.url), 'utf8'),
 ) as Record<string, Record<string, Method>>
 
-const wish = (features: readonly (typeof PROXMOX_FEATURES)[number][], major = 9) => ({
+const request = (features: readonly (typeof PROXMOX_FEATURES)[number][], major = 9) => ({
   features,
   user: 'watchdog@pve',
   token: 'eyes',
@@ -64,14 +64,14 @@ describe('the privileges of the features', () => {
     fc.assert(
       fc.property(fc.subarray([...PROXMOX_FEATURES]), fc.constantFrom(7, 8, 9), (more, major) => {
         const features = PROXMOX_FEATURES.filter((each) => each === 'views' || more.includes(each))
-        const had = afterwards(roleCommands(wish(features, major)))
+        const had = afterwards(roleCommands(request(features, major)))
         for (const feature of features) expect(missingFor(feature, had, major), feature).toEqual([])
         expect(surplus(features, had, major)).toEqual({})
       }),
     )
   })
 
-  it('are told where they are missing, and on which node alone', () => {
+  it('are reported where they are missing, and on which node alone', () => {
     const had = { '/': ['Sys.Audit'], '/nodes': ['Sys.Audit', 'Sys.Syslog'], '/nodes/pve2': ['Sys.Audit'], '/vms': [] }
     expect(missingFor('journals', had)).toEqual([{ path: '/nodes/pve2', privilege: 'Sys.Syslog' }])
     expect(missingFor('views', had)).toEqual([
@@ -91,7 +91,7 @@ describe('the privileges of the features', () => {
   })
 
   it('of Proxmox 8 have their own name for the agent, and another way to run replication', () => {
-    const had = (major: number) => afterwards(roleCommands(wish(['views', 'agent', 'power'], major)))
+    const had = (major: number) => afterwards(roleCommands(request(['views', 'agent', 'power'], major)))
     expect(had(8)['/vms']).toEqual(['VM.Audit', 'VM.Monitor', 'VM.PowerMgmt'])
     expect(had(8)['/storage']).toEqual(['Datastore.Allocate', 'Datastore.Audit'])
     expect(had(9)['/vms']).toEqual(['VM.Audit', 'VM.GuestAgent.Audit', 'VM.PowerMgmt', 'VM.Replicate'])

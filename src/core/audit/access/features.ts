@@ -81,7 +81,7 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
   },
 }
 
-/** The newest major version that is known: taken where nobody tells. */
+/** The newest major version that is known: taken where nobody reports it. */
 const LATEST = 9
 
 /** What a major version of Proxmox VE asks for. */

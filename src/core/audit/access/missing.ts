@@ -1,12 +1,12 @@
 import { type Need, needsOf, type ProxmoxFeature } from './features.ts'
 
-/** Path to the privileges that are had on it, as `GET /access/permissions` tells. */
+/** Path to the privileges that are had on it, as `GET /access/permissions` reports. */
 export type Permissions = Readonly<Record<string, readonly string[]>>
 
 export type MissingPrivilege = { readonly path: string; readonly privilege: string }
 
 /**
- * What a feature lacks, and where. A path that is not told inherits from the nearest one above it. An entry further down
+ * What a feature lacks, and where. A path that is not reported inherits from the nearest one above it. An entry further down
  * replaces what comes from above (pveum(1)), so that one node or guest may lack what the rest has. `major`: of Proxmox VE.
  */
 export function missingFor(
@@ -28,8 +28,8 @@ function pathsOf({ path, below }: Need, permissions: Permissions): readonly stri
 
 function had(path: string, permissions: Permissions): readonly string[] {
   for (let at = path; ; at = at.slice(0, at.lastIndexOf('/')) || '/') {
-    const told = permissions[at]
-    if (told !== undefined) return told
+    const granted = permissions[at]
+    if (granted !== undefined) return granted
     if (at === '/') return []
   }
 }

@@ -24,12 +24,12 @@ type Role = {
  * there up to date: `pveum role add` fails where the role exists, `role modify` where it does not. A token whose privileges
  * are separate has what both it and its user have, so that both are granted the same. Its secret is shown once.
  */
-export function roleCommands(wish: RoleRequest): readonly string[] {
-  const { user, token, major } = wish
-  const roles = rolesFor(wish)
+export function roleCommands(request: RoleRequest): readonly string[] {
+  const { user, token, major } = request
+  const roles = rolesFor(request)
   const who = `--users ${user}${token === undefined ? '' : ` --tokens '${user}!${token}'`}`
   return [
-    `# For: ${wish.features.map((feature) => `${feature} (${FEATURES[feature].means})`).join('; ')}.`,
+    `# For: ${request.features.map((feature) => `${feature} (${FEATURES[feature].means})`).join('; ')}.`,
     `# Run as root on one node of the cluster, with Proxmox VE ${major}. Running it again updates what exists.`,
     '',
     ...roles.flatMap(({ name, privileges, why }) => {
@@ -37,7 +37,7 @@ export function roleCommands(wish: RoleRequest): readonly string[] {
       return [`# ${why}`, `pveum role add ${role} 2>/dev/null || pveum role modify ${role}`]
     }),
     '',
-    ...userCommands(wish),
+    ...userCommands(request),
     '',
     ...(token === undefined ? [] : ['# Both need each role: a token never has more than its user.']),
     ...roles.map(

@@ -2,11 +2,11 @@ import { isBackupUnread } from '../backup-results.ts'
 import { guestName, whyNotReplicated } from '../guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../model-types.ts'
 import type { Replication } from '../types.ts'
-import { guestWith } from './known.ts'
 import type { Held, Rule, Scene } from './rule.ts'
+import { guestWith } from './rule.ts'
 import { intervalS } from './schedule.ts'
 
-/** A failure that no job repeats, such as of a backup by hand, is told for so long. */
+/** A failure that no job repeats, such as of a backup by hand, is reported for so long. */
 const BY_HAND_S = 86_400
 
 /** Each guest bears its own failure, whatever else was in the job; the node bears what kept a job from its guests. */
@@ -31,7 +31,7 @@ const backupFailed: Rule = {
   },
   isKnown({ model }, subject) {
     if (!model.trusted || model.sections.tasks?.fresh !== true || isBackupUnread(model.tasks)) return false
-    // The list of tasks is short: that there is no backup in it any more tells nothing, unless the guest is gone.
+    // The list of tasks is short: that there is no backup in it any more says nothing, unless the guest is gone.
     if (!subject.includes('/')) {
       const isThere = model.nodes.some(({ name }) => name === subject)
       return !isThere || model.tasks.some(({ type, node, endS }) => type === 'vzdump' && node === subject && endS)
@@ -55,7 +55,7 @@ const notBackedUp: Rule = {
     if (backups?.fresh !== true) return []
     const without = guests.filter(({ backedUp }) => backedUp === false)
     if (without.length === 0) return []
-    // Where nothing is backed up at all that is one thing to tell, and not one for each guest.
+    // Where nothing is backed up at all that is one thing to report, and not one for each guest.
     if (!backups.value.jobs.some(({ enabled }) => enabled)) {
       return [{ subject: '', sentence: 'No backup job is enabled, so no guest is backed up.' }]
     }
@@ -73,7 +73,7 @@ const notBackedUp: Rule = {
 const jobs = ({ trusted, replication }: ClusterModel) =>
   trusted ? replication.filter(({ fresh, idle }) => fresh && idle === undefined) : []
 
-/** Of a source that is away nobody tells: then there is nothing to say. */
+/** Nobody reports on a source that is offline: then there is nothing to say. */
 const knowsJob: Rule['isKnown'] = ({ model }, subject) => {
   const job = model.replication.find(({ id }) => id === subject)
   return model.trusted && (job === undefined ? model.sections.replication?.fresh === true : job.fresh)
@@ -93,7 +93,7 @@ const replicationFailed: Rule = {
   over: (job) => `Replication job ${job} succeeded, or was disabled or removed.`,
 }
 
-/** A node that is down or boots in good order takes no copy, and what failed meanwhile is tried again within minutes. */
+/** A node that is down or rebooting takes no copy, and what failed meanwhile is tried again within minutes. */
 function waitsForBoot({ source, target, lastTryS }: Replication, { boots, stops, model }: Scene): string | undefined {
   const nowS = model.at.wallMs / 1000
   for (const node of [source, target]) {

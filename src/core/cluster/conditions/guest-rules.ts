@@ -3,8 +3,8 @@ import { waitsForFirstStart } from '../boots.ts'
 import { guestName, isManagedByHa, isSilenced, shouldRun } from '../guest-duty.ts'
 import { missedOn } from '../missed-starts.ts'
 import type { GuestModel } from '../model-types.ts'
-import { guestWith, knowsGuests } from './known.ts'
 import type { Held, Rule, Scene } from './rule.ts'
+import { guestWith, knowsGuests } from './rule.ts'
 
 const guestDown: Rule = {
   name: 'PveGuestDown',

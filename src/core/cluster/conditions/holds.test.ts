@@ -33,7 +33,7 @@ type Case = [string, LabSpec, string[], Clues?]
 
 describe('what holds', () => {
   it.each<Case>([
-    ['nothing, where all is well', { guests: [guest(100, 'pve1')], configs: onboot }, []],
+    ['nothing, where all is healthy', { guests: [guest(100, 'pve1')], configs: onboot }, []],
     ['a dead node', { nodes: five, specs: dead5 }, ['PveVotesMissing home', 'PveNodeOffline home/pve5']],
     [
       'a dead node that leaves no margin',
@@ -55,7 +55,7 @@ describe('what holds', () => {
     ['no quorum anywhere', { specs: allAlone }, ['PveQuorumLost home', 'PveViewsDisagree home']],
     ['no view at all', { specs: allOld }, ['PveViewStale home']],
     ['a start, before any node was asked', { nodes: [] }, []],
-    ['a member that tells no view', { specs: { pve2: { ageS: 200 } } }, ['PveViewStale home/pve2']],
+    ['a member that reports no view', { specs: { pve2: { ageS: 200 } } }, ['PveViewStale home/pve2']],
     ['two nodes alone, which never have more', { nodes: ['pve1', 'pve2'] }, []],
     [
       'two nodes whose third vote is lost',
@@ -64,7 +64,7 @@ describe('what holds', () => {
     ],
     ['a node alone', { nodes: ['pve1'] }, []],
     ['a QDevice that is lost', { nodes: five, ...qdevice('failed') }, ['PveQDeviceDown home', 'PveVotesMissing home']],
-    ['a QDevice that is well', { nodes: five, ...qdevice('connected') }, []],
+    ['a QDevice that is healthy', { nodes: five, ...qdevice('connected') }, []],
     ['a guest that should run', { guests: [stopped], configs: onboot }, ['PveGuestDown home/qemu/100']],
     ['a guest that need not run', { guests: [stopped], configs: { 'qemu/100': config({ onboot: false }) } }, []],
     ['a guest of which that is not known', { guests: [stopped] }, []],
@@ -142,7 +142,7 @@ describe('what holds', () => {
       { guests: [guest(100, 'pve1', { template: true })], view: { backups: read(backups(100)) } },
       [],
     ],
-    ['a replication that is well', { replication: [job('100-0', 'pve1')] }, []],
+    ['a replication that is healthy', { replication: [job('100-0', 'pve1')] }, []],
     [
       'a replication that fails',
       { replication: [job('100-0', 'pve1', { failures: 2, error: 'no route' })] },
@@ -284,9 +284,9 @@ describe('tags that silence', () => {
     [['premaintenance'], false],
     [['no', 'alert'], false],
     [[], false],
-  ])('%j', (tags, silent) => {
+  ])('%j', (tags, silenced) => {
     const names = held(findingsIn({ guests: [{ ...stopped, tags }], configs: onboot }))
-    expect(names.includes('PveGuestDown home/qemu/100')).toBe(!silent)
+    expect(names.includes('PveGuestDown home/qemu/100')).toBe(!silenced)
   })
 })
 

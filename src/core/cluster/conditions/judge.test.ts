@@ -43,7 +43,7 @@ describe('no noise of its own', () => {
     expect(held(findingsIn(spec, [], clues))).toEqual([])
   })
 
-  it.each<Case>(quiet)('%s lets what waits begin anew, and what fires go on', (_, spec, _expected, clues = {}) => {
+  it.each<Case>(quiet)('%s lets what waits start again, and what fires go on', (_, spec, _expected, clues = {}) => {
     expect(over(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100', false)], clues))).toEqual([
       'PveGuestDown home/qemu/100',
     ])
@@ -56,7 +56,7 @@ describe('no noise of its own', () => {
     ])
   })
 
-  it('a node that is rebooted on purpose is not told for ten minutes', () => {
+  it('a node that is rebooted on purpose is not reported for ten minutes', () => {
     const going = sceneOf(lab({ nodes: five, tasks: [task('stopall', 'pve5')] }))
     const gone = lab({ nodes: five, specs: dead5 })
     const scene = sceneOf(gone, {}, { stops: going.stops })
@@ -100,13 +100,13 @@ describe('what could not be read lately', () => {
     expect(findingsIn({ guests: [guest(100, 'pve1')] }, [open('PveBackupFailed', 'home/qemu/100')])).toEqual([])
   })
 
-  it('a guest of a node that is away is neither down nor well', () => {
+  it('a guest of a node that is away is neither down nor healthy', () => {
     const spec = { nodes: five, specs: dead5, guests: [guest(100, 'pve5')], configs: onboot }
     const findings = findingsIn(spec, [open('PveGuestDown', 'home/qemu/100')])
     expect([...held(findings), ...over(findings)]).not.toContain('PveGuestDown home/qemu/100')
   })
 
-  it('what only a silent node could tell stays', () => {
+  it('what only an unresponsive node could report stays', () => {
     const opened = [
       open('PveTimeSkew', 'home/pve2'),
       open('PveUpdatesPending', 'home/pve2'),
@@ -184,7 +184,7 @@ describe('guests that a boot did not start', () => {
     specs: { pve1: { view: { own: read(nodeStatus({ uptimeS })) } } },
   })
 
-  it('are told once the node has started what it starts', () => {
+  it('are reported once the node has started what it starts', () => {
     expect(held(findingsIn(uptime(400)))).toEqual(['PveGuestDown home/qemu/100', 'PveGuestNotStarted home/pve1'])
     expect(held(findingsIn(uptime(120)))).toEqual([])
     const done = task('startall', 'pve1', '', { startS: NOW_S - 60, endS: NOW_S - 1, status: 'OK' })
@@ -192,7 +192,7 @@ describe('guests that a boot did not start', () => {
     expect(held(findingsIn({ ...uptime(900), tasks: [task('startall', 'pve1')] }))).toEqual([])
   })
 
-  it('are not told of a boot that was not watched, nor once they have run or were stopped by hand', () => {
+  it('are not reported for a boot that was not watched, nor once they have run or were stopped by hand', () => {
     expect(held(findingsIn(uptime(100_000)))).toEqual(['PveGuestDown home/qemu/100'])
     const byHand = task('qmstop', 'pve1', '100', { startS: NOW_S - 60, endS: NOW_S - 50, status: 'OK' })
     expect(held(findingsIn({ ...uptime(400), tasks: [byHand] }))).toEqual(['PveGuestDown home/qemu/100'])
@@ -234,7 +234,7 @@ describe('a stopped guest that is to start with its node', () => {
     expect(held(findingsIn(spec))).toEqual(['PveGuestDown home/qemu/100'])
   })
 
-  it('is judged by what was seen of it, once no task tells any more', () => {
+  it('is judged by what was seen of it, once no task shows it any more', () => {
     const later = (spec: LabSpec, first: LabSpec) => {
       const { boots } = sceneOf(lab(first))
       return held(judgeConditions(sceneOf(lab(spec), {}, { boots }), [], {}).findings)
@@ -258,7 +258,7 @@ describe('what others judge', () => {
 })
 
 describe('a reboot', () => {
-  it('that follows another is told anew', () => {
+  it('that follows another is reported again', () => {
     const key = 'PveNodeRebooted/home/pve1'
     const clues = { reboots: { pve1: { at: ago(60), verdict: verdict('panic') } } }
     const opened = [open('PveNodeRebooted', 'home/pve1')]
@@ -274,7 +274,7 @@ describe('for any state', () => {
     sees: fc.subarray(names),
     quorate: fc.boolean(),
     ageS: fc.integer({ min: 0, max: 120 }),
-    silent: fc.boolean(),
+    noReply: fc.boolean(),
   })
   const specs = fc.tuple(spec, spec, spec).map(([a, b, c]) => ({ pve1: a, pve2: b, pve3: c }))
 

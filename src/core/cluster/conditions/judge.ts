@@ -16,7 +16,7 @@ const RULES: readonly Rule[] = [
   ...upkeepRules,
 ]
 
-/** One alert as it stands: what an `observed` event says. */
+/** One alert as it stands: what an `observed` input says. */
 export type Finding = {
   readonly name: ClusterAlert
   /** `CLUSTER`, or `CLUSTER/` and what of it. */
@@ -28,13 +28,13 @@ export type Finding = {
 /** An alert that was said to hold and not yet to be over. */
 export type OpenAlert = { readonly name: string; readonly subject: string; readonly firing: boolean }
 
-/** Of what is told each time anew: by alert and subject the event that it was told of. */
+/** Of what is reported again each time: by alert and subject the event that it came from. */
 export type Episodes = Readonly<Record<string, string>>
 
 export type Findings = { readonly findings: readonly Finding[]; readonly episodes: Episodes }
 
 /**
- * What holds now, and what of `open` does so no longer. Whatever cannot be told for lack of fresh data is in neither:
+ * What holds now, and what of `open` does so no longer. Whatever cannot be determined for lack of fresh data is in neither:
  * it stays as it was.
  */
 export function judgeConditions(scene: Scene, open: readonly OpenAlert[], episodes: Episodes = {}): Findings {
@@ -42,14 +42,14 @@ export function judgeConditions(scene: Scene, open: readonly OpenAlert[], episod
   const mine = open.filter(({ subject }) => subject === cluster || subject.startsWith(`${cluster}/`))
   const known = new Map(mine.map((alert) => [`${alert.name}/${alert.subject}`, alert]))
   const findings: Finding[] = []
-  const told: Record<string, string> = {}
+  const current: Record<string, string> = {}
   for (const rule of RULES) {
     const held = new Set<string>()
     for (const each of rule.holding(scene)) {
       const subject = subjectOf(cluster, each.subject)
       held.add(subject)
       const key = `${rule.name}/${subject}`
-      if (each.episode !== undefined) told[key] = each.episode
+      if (each.episode !== undefined) current[key] = each.episode
       findings.push(...findingsOf(rule, subject, restingIn(scene, rule, each), known.get(key), episodes[key]))
     }
     for (const { name, subject } of mine) {
@@ -59,7 +59,7 @@ export function judgeConditions(scene: Scene, open: readonly OpenAlert[], episod
         findings.push({ name: rule.name, subject, holds: false, sentence: rule.over(within) })
     }
   }
-  return { findings, episodes: told }
+  return { findings, episodes: current }
 }
 
 /** What a shutdown in order brings with it, and the way back. */
@@ -91,7 +91,7 @@ function findingsOf(
 ): Finding[] {
   const { name } = rule
   if (held.rests !== undefined) {
-    // What fires goes on: it was no noise. What only waits to fire begins anew.
+    // What fires goes on: it was no noise. What only waits to fire begins again.
     return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: held.rests }]
   }
   const holds: Finding = { name, subject, holds: true, sentence: held.sentence }

@@ -41,7 +41,7 @@ export function awayOnPurpose({ name, inMaintenance }: NodeModel, { model, stops
   return isReboot ? `${name} is being rebooted.` : `${name} was shut down cleanly.`
 }
 
-/** As told: a service by its number, so that the alert is about the guest. */
+/** HA names a service by its number; this way the alert is about the guest. */
 function guestOf(sid: string): string {
   const [, kind, vmid] = /^(vm|ct):(\d+)$/.exec(sid) ?? []
   return vmid === undefined ? sid : `${kind === 'ct' ? 'lxc' : 'qemu'}/${vmid}`
@@ -107,7 +107,7 @@ const nodeRebooted: Rule = {
         sentence: rebooted(node, verdict),
         episode: String(at.wallMs),
       })),
-  // Right after a start of ours nothing is known yet of what was judged before it.
+  // Right after a start of the watchdog nothing is known yet of what was judged before it.
   isKnown: ({ clues, model }, node) =>
     clues.reboots?.[node] !== undefined || (model.trusted && model.nodes.every(({ name }) => name !== node)),
   over: (node) => `The unexpected reboot of ${node} is no longer recent.`,

@@ -18,7 +18,7 @@ describe('what is normal alarms nobody', () => {
     ['a template', { template: true }, [some]],
     ['a container that is a template', { template: true, type: 'lxc' as const }, [some]],
     ['a guest that a job for all leaves out by name', {}, [{ id: 'a', enabled: true, exclude: [100] }]],
-    ['a guest of which nobody is to be told', { tags: ['no-alert'] }, [some]],
+    ['a guest of which nobody is to be notified', { tags: ['no-alert'] }, [some]],
   ])('%s is in no backup job', (_, more, jobs) => {
     const spec = { guests: [guest(100, 'pve1', more)], view: uncovered(jobs) ?? {} }
     expect(held(findingsIn(spec))).toEqual([])
@@ -46,12 +46,12 @@ describe('what is normal alarms nobody', () => {
       },
       'PveStorageInactive home/nfs',
     ],
-  ])('a storage %s comes up later than its node, and is told when it does not', (_, spec, name) => {
+  ])('a storage %s comes up later than its node, and is reported when it does not', (_, spec, name) => {
     expect(held(findingsIn({ ...spec, specs: everywhere(booted(500)) }))).toEqual([])
     expect(held(findingsIn({ ...spec, specs: everywhere(booted(601)) }))).toEqual([name])
   })
 
-  it('a shared storage that is gone everywhere is told though one node has just booted', () => {
+  it('a shared storage that is gone everywhere is reported though one node has just booted', () => {
     const storages = ['pve1', 'pve2'].map((node) => storage(node, 'nfs', { status: 'inactive', shared: true }))
     expect(held(findingsIn({ storages, specs: { pve1: booted(60) } }))).toEqual(['PveStorageInactive home/nfs'])
   })
@@ -64,7 +64,7 @@ describe('what is normal alarms nobody', () => {
     expect(held(findingsIn({ specs: alone }))).toContain('PveQuorumLost home/pve3')
   })
 
-  it('a replication that failed while its target was rebooted is told when the next try fails, too', () => {
+  it('a replication that failed while its target was rebooted is reported when the next try fails, too', () => {
     const failing = (lastTryS: number) => ({
       replication: [job('100-0', 'pve1', { failures: 2, error: 'no route', lastTryS })],
       specs: { pve2: booted(400) },
@@ -73,9 +73,9 @@ describe('what is normal alarms nobody', () => {
     expect(held(findingsIn(failing(NOW_S - 300)))).toEqual(['PveReplicationFailed home/100-0'])
   })
 
-  it('a reboot that somebody wanted costs a vote for a moment, and one that nobody wanted is told', () => {
+  it('a reboot that somebody wanted costs a vote for a moment, and one that nobody wanted is reported', () => {
     const without3 = { sees: ['pve1', 'pve2'] }
-    const dead3 = { pve1: without3, pve2: without3, pve3: { silent: true } }
+    const dead3 = { pve1: without3, pve2: without3, pve3: { noReply: true } }
     const going = sceneOf(lab({ tasks: [task('stopall', 'pve3')], configs: { 'qemu/100': config() } }))
     const scene = sceneOf(lab({ specs: dead3 }), {}, { stops: going.stops })
     expect(held(judgeConditions(scene, []).findings)).toEqual(['PveVotesMissing home'])

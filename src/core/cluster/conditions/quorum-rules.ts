@@ -55,7 +55,7 @@ function fate({ nodes }: ClusterModel, node: string): string {
     : 'The others have quorum. If HA is active on it, its watchdog resets it.'
 }
 
-/** A node that is away and tells nothing itself is the matter of another alert. */
+/** A node that is away and says nothing itself is the matter of another alert. */
 function isAway({ nodes, agreement }: ClusterModel, node: string): boolean {
   const standing = agreement.views[node]?.standing
   return nodes.find(({ name }) => name === node)?.online !== true && standing !== 'no-quorum'
@@ -170,12 +170,12 @@ const viewStale: Rule = {
       ]
     }
     return model.nodes
-      .filter((node) => node.online === true && isSilent(node, model))
+      .filter((node) => node.online === true && isNotResponding(node, model))
       .map((node): Held => {
         const onPurpose = stops[node.name] !== undefined || clues.inHands?.includes(node.name) === true
         return {
           subject: node.name,
-          sentence: `${node.name} is online in cluster ${model.cluster}, but its API does not report its status${whySilent(node, model)}`,
+          sentence: `${node.name} is online in cluster ${model.cluster}, but its API does not report its status${whyNotResponding(node, model)}`,
           rests: onPurpose ? `${node.name} is being shut down on purpose.` : undefined,
         }
       })
@@ -188,12 +188,12 @@ const viewStale: Rule = {
 }
 
 /** It has an endpoint, and that says nothing. A node without one is not asked. */
-function isSilent(node: NodeModel, model: ClusterModel): boolean {
+function isNotResponding(node: NodeModel, model: ClusterModel): boolean {
   if (node.standing === 'fresh' || node.standing === 'no-quorum') return false
   return node.asked || endpointOf(node, model) !== undefined
 }
 
-function whySilent(node: NodeModel, model: ClusterModel): string {
+function whyNotResponding(node: NodeModel, model: ClusterModel): string {
   const why = node.errors.status ?? model.unreached[endpointOf(node, model) ?? '']
   return why === undefined ? '.' : `: ${why.sentence}`
 }

@@ -3,7 +3,7 @@ import type { RebootVerdict } from '../../reboots/types.ts'
 import type { At } from '../../time.ts'
 import type { BootMemory } from '../boots.ts'
 import type { StopSigns } from '../clean-stops.ts'
-import type { ClusterModel } from '../model-types.ts'
+import type { ClusterModel, GuestModel } from '../model-types.ts'
 
 /** What other parts know of the same cluster, by node. Whatever is not there says nothing. */
 export type Clues = {
@@ -13,7 +13,7 @@ export type Clues = {
   readonly reboots?: Readonly<Record<string, { readonly at: At; readonly verdict: RebootVerdict }>>
   /** Nodes that somebody has in hand: maintenance or an update of ours. */
   readonly inHands?: readonly string[]
-  /** The plan for power failures is at work in the cluster: what it causes is told by itself. */
+  /** The plan for power failures is at work in the cluster: what it causes is reported by itself. */
   readonly powerFailure?: string
 }
 
@@ -30,9 +30,9 @@ export type Held = {
   readonly subject: string
   /** For people. It changes only when what it says does: no ages. */
   readonly sentence: string
-  /** Why it is no alert for now, such as a backup in progress: what fires goes on, and nothing begins. */
+  /** Why it is not an alert for now, such as a backup in progress: what fires goes on, and nothing begins. */
   readonly rests?: string
-  /** What is told anew each time although it never ceased: the event that it comes from. */
+  /** What is reported again each time although it never ceased: the event that it comes from. */
   readonly episode?: string
 }
 
@@ -49,7 +49,16 @@ export type Rule = {
   over(subject: string): string
 }
 
-/** For what the believed view tells. */
+/** For what the believed view reports. */
 export function byBelievedView({ model }: Scene): boolean {
   return model.trusted
+}
+
+export function guestWith({ guests }: ClusterModel, id: string): GuestModel | undefined {
+  return guests.find((guest) => guest.id === id)
+}
+
+/** The rows are about now, by a node with quorum: a guest that is not in them is gone. */
+export function knowsGuests({ model }: Scene): boolean {
+  return model.trusted && model.sections.resources?.fresh === true
 }

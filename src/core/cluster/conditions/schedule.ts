@@ -6,7 +6,7 @@ const DAY_S = 24 * HOUR_S
 const USUAL = '*/15'
 
 /**
- * About how many seconds lie between two runs of a schedule in Proxmox' calendar events, at most: for telling what is
+ * About how many seconds lie between two runs of a schedule in Proxmox' calendar events, at most: to decide what is
  * overdue. What is not understood counts as daily.
  */
 export function intervalS(schedule = USUAL): number {

@@ -29,7 +29,7 @@ const storageFull: Rule = {
     }
     return [...full.values()]
   },
-  isKnown: ({ model }, subject) => isTold(model, subject),
+  isKnown: ({ model }, subject) => isReported(model, subject),
   over: (storage) => `${storage} is less than 90 % full.`,
 }
 
@@ -50,7 +50,7 @@ const storageInactive: Rule = {
     }
     return [...held.values()]
   },
-  isKnown: ({ model }, subject) => isTold(model, subject),
+  isKnown: ({ model }, subject) => isReported(model, subject),
   over: (storage) => `${storage} is active, or no longer enabled.`,
 }
 
@@ -73,8 +73,8 @@ function resting(
     : undefined
 }
 
-/** Told lately by some node, or listed by none any more. */
-function isTold(model: ClusterModel, subject: string): boolean {
+/** Reported lately by some node, or listed by none any more. */
+function isReported(model: ClusterModel, subject: string): boolean {
   if (!model.trusted || model.sections.resources?.fresh !== true) return false
   const those = ofSubject(model, subject)
   return those.length === 0 || those.some(({ active }) => active !== undefined)

@@ -13,7 +13,7 @@ function ofNodes(nodes: readonly NodeModel[], say: (node: NodeModel) => string |
 
 const nodeOf = ({ nodes }: ClusterModel, name: string) => nodes.find((node) => node.name === name)
 
-/** What the node told of this lately; a node that is not in the cluster any more is known, too. */
+/** What the node reported about this lately; a node that is not in the cluster any more is known, too. */
 function knows(field: 'updates' | 'certificates'): Rule['isKnown'] {
   return ({ model }, subject) => {
     const node = nodeOf(model, subject)
@@ -47,17 +47,17 @@ const updatesPending: Rule = {
   over: (node) => `${node} has no pending updates.`,
 }
 
-/** Clocks are told in whole seconds, and calls take a while. */
+/** Clocks are reported in whole seconds, and calls take a while. */
 const SKEW_S = 3
 
 const timeSkew: Rule = {
   name: 'PveTimeSkew',
   holding({ model }) {
-    const told = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
-    if (told.length < 2) return []
+    const reported = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
+    if (reported.length < 2) return []
     // Our own clock has a voice, too: between two nodes it decides.
-    const middle = median([0, ...told.map(({ clockOffsetS = 0 }) => clockOffsetS)])
-    return ofNodes(told, ({ name, clockOffsetS = 0 }) => {
+    const middle = median([0, ...reported.map(({ clockOffsetS = 0 }) => clockOffsetS)])
+    return ofNodes(reported, ({ name, clockOffsetS = 0 }) => {
       const off = clockOffsetS - middle
       if (Math.abs(off) <= SKEW_S) return undefined
       return `The clock of ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${SKEW_S} s. Check its time service (chrony).`

@@ -34,7 +34,7 @@ export type NodeSpec = {
   readonly ageS?: number
   readonly configVersion?: number
   /** It has no endpoint that answered. */
-  readonly silent?: boolean
+  readonly noReply?: boolean
   readonly view?: Partial<NodeView>
 }
 
@@ -52,10 +52,10 @@ export type LabSpec = {
   readonly now?: At
 }
 
-/** The views of a cluster of three that is well, but for what `spec` says. */
+/** The views of a cluster of three that is healthy, but for what `spec` says. */
 export function lab(spec: LabSpec = {}): ClusterViews {
   const { nodes = ['pve1', 'pve2', 'pve3'], specs = {} } = spec
-  const views = nodes.filter((node) => specs[node]?.silent !== true).map((node) => viewOf(node, nodes, spec))
+  const views = nodes.filter((node) => specs[node]?.noReply !== true).map((node) => viewOf(node, nodes, spec))
   return {
     cluster: 'home',
     ownName: 'lab',
@@ -136,7 +136,7 @@ export function nodeStatus(own: Partial<NodeStatus> = {}): NodeStatus {
 }
 
 function nodeRow(node: string, online: boolean): NodeRow {
-  // An offline node can still be told to be well by HA.
+  // An offline node can still be reported as healthy by HA.
   const base = { node, online, haState: 'online', uptimeS: online ? 500_000 : 0, cpuRatio: 0, cpus: 4, level: '' }
   return { ...base, memoryBytes: 1, memoryMaxBytes: 2, diskBytes: 1, diskMaxBytes: 2 }
 }

@@ -4,7 +4,7 @@ import type { ApiOutcome, ClusterWatch, TaskEnd } from '../../../ports/cluster.t
 
 const REFUSED = { ok: false, code: 'not-supported', sentence: 'The fake does not do that.' } as const
 
-/** A cluster that tells the views that a test sets. */
+/** A cluster that reports the views that a test sets. */
 export class ScriptedWatch implements ClusterWatch {
   readonly cluster: string
   readonly started: string[] = []
