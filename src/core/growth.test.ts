@@ -99,7 +99,7 @@ class Site {
     }
   }
 
-  fallSilent(): void {
+  stopResponding(): void {
     for (let round = 1; round <= 8; round += 1) {
       this.nowMs += INTERVAL_MS
       this.take(roundOf(this.policy, round, round <= 4 ? 'life' : 'silence', this.nowMs))
@@ -124,7 +124,7 @@ test.each<[string, (site: Site) => number]>([
   const workOf = (count: number) => {
     const site = new Site(count)
     site.look()
-    site.fallSilent()
+    site.stopResponding()
     return work(site)
   }
   expect(workOf(500)).toBeLessThan(MAX_GROWTH * workOf(50))

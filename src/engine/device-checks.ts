@@ -10,18 +10,18 @@ const REST = 20
 export class DeviceChecks {
   readonly #engine: Engine
   readonly #clock: Clock
-  readonly #desk: DeviceQueues
+  readonly #queues: DeviceQueues
   readonly #isOwed: (device: string) => boolean
   readonly #closing = new AbortController()
   #found: DeviceLook[] = []
   #isHandingOver = false
 
   /** `isOwed`: an outlet of the device may be off because of us, and no plan says so yet. */
-  constructor(engine: Engine, clock: Clock, desk: DeviceQueues, isOwed: (device: string) => boolean = () => false) {
+  constructor(engine: Engine, clock: Clock, queues: DeviceQueues, isOwed: (device: string) => boolean = () => false) {
     this.#engine = engine
     this.#isOwed = isOwed
     this.#clock = clock
-    this.#desk = desk
+    this.#queues = queues
   }
 
   async run(): Promise<void> {
@@ -39,7 +39,7 @@ export class DeviceChecks {
   /** A device that a plan is using is left to the plan: its own commands tell how it is. */
   async #check(device: string): Promise<void> {
     if (this.#isOwed(device) || this.#inUse(device)) return
-    const look = await this.#desk.look(device)
+    const look = await this.#queues.look(device)
     if (this.#closing.signal.aborted || (!look.ok && look.code === 'aborted')) return
     if (look.ok) {
       const { identity, readings, areAll } = look

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Command, CommandOp } from '../core/power/types.ts'
 import { later } from '../core/time.ts'
-import { DeviceQueues } from './device-queues.ts'
+import { CALL_LIMIT_MS, DeviceQueues } from './device-queues.ts'
 import { type Diary, FakeDevice, untilAborted } from './testing/fakes.ts'
 import { ManualClock } from './testing/manual-clock.ts'
 
@@ -9,7 +9,7 @@ function setUp() {
   const diary: Diary = []
   const clock = new ManualClock()
   const device = new FakeDevice(diary)
-  const desk = new DeviceQueues([device], clock)
+  const queues = new DeviceQueues([device], clock)
   let made = 0
   const command = (op: CommandOp, name = 'strip'): Command => ({
     id: `cmd-${++made}`,
@@ -22,8 +22,8 @@ function setUp() {
     sendBefore: later(clock.now(), 5_000),
     ...(op === 'arm' ? { armSeconds: 660 } : {}),
   })
-  const run = (op: CommandOp, mayLeave = true, name?: string) => desk.run(command(op, name), () => mayLeave)
-  return { diary, clock, device, desk, command, run }
+  const run = (op: CommandOp, mayLeave = true, name?: string) => queues.run(command(op, name), () => mayLeave)
+  return { diary, clock, device, queues, command, run }
 }
 
 const held = () => Promise.withResolvers<undefined>()
@@ -57,16 +57,16 @@ describe('commands', () => {
   })
 
   test('are done when none is under way, nor one that followed at once; nobody waits for longer than he wants', async () => {
-    const { run, desk, diary, device } = setUp()
-    await desk.commandsDone(new AbortController().signal)
+    const { run, queues, diary, device } = setUp()
+    await queues.commandsDone(new AbortController().signal)
     void run('identify').then(() => run('on'))
-    await desk.commandsDone(new AbortController().signal)
+    await queues.commandsDone(new AbortController().signal)
     expect(diary).toEqual(['identify', 'on'])
     const hold = held()
     device.before = () => hold.promise
     const read = run('read')
     const enough = new AbortController()
-    const waiting = desk.commandsDone(enough.signal)
+    const waiting = queues.commandsDone(enough.signal)
     enough.abort()
     await waiting
     hold.resolve(undefined)
@@ -74,9 +74,9 @@ describe('commands', () => {
   })
 
   test('end a look that is under way, and leave at once', async () => {
-    const { run, desk, diary, device, clock } = setUp()
+    const { run, queues, diary, device, clock } = setUp()
     device.before = (call, signal) => (call === 'readAll' ? untilAborted(signal) : Promise.resolve(undefined))
-    const look = desk.look('strip')
+    const look = queues.look('strip')
     await clock.settle()
     expect(await run('off')).toMatchObject({ outcome: 'ok' })
     expect(await look).toMatchObject({ ok: false, code: 'aborted' })
@@ -114,16 +114,16 @@ describe('commands', () => {
   })
 
   test('an OFF under way is ended once nobody wants it, an ON never is', async () => {
-    const { run, command, desk, device, diary, clock } = setUp()
+    const { run, command, queues, device, diary, clock } = setUp()
     device.before = (call, signal) => (call === 'off' ? untilAborted(signal) : Promise.resolve(undefined))
     let wanted = true
-    const off = desk.run(command('off'), () => wanted)
+    const off = queues.run(command('off'), () => wanted)
     await clock.settle()
-    desk.endUnwanted()
+    queues.endUnwanted()
     await clock.settle()
     expect(diary).toEqual(['off'])
     wanted = false
-    desk.endUnwanted()
+    queues.endUnwanted()
     expect(await off).toMatchObject({ code: 'aborted' })
     expect(await run('on', false)).toMatchObject({ outcome: 'ok' })
   })
@@ -141,7 +141,7 @@ describe('commands', () => {
   })
 
   test('are ambiguous where the driver throws, and the next one goes out all the same', async () => {
-    const { run, desk, device } = setUp()
+    const { run, queues, device } = setUp()
     device.before = async () => {
       throw new TypeError('a mistake')
     }
@@ -150,7 +150,7 @@ describe('commands', () => {
       code: 'driver-failed',
       sentence: expect.stringMatching(/a mistake/),
     })
-    expect(await desk.look('strip')).toMatchObject({
+    expect(await queues.look('strip')).toMatchObject({
       ok: false,
       code: 'driver-failed',
       sentence: expect.stringMatching(/strip.*a mistake/),
@@ -160,34 +160,58 @@ describe('commands', () => {
   })
 
   test('to a device that is not there, or has no timer, say so', async () => {
-    const { run, desk, diary } = setUp()
+    const { run, queues, diary } = setUp()
     expect(await run('off', true, 'gone')).toMatchObject({ outcome: 'not-sent', code: 'unmapped' })
-    expect(await desk.look('gone')).toMatchObject({ ok: false, code: 'unmapped' })
+    expect(await queues.look('gone')).toMatchObject({ ok: false, code: 'unmapped' })
     const plain = Object.assign(new FakeDevice(diary), { arm: undefined, disarm: undefined })
-    desk.replace([plain])
+    queues.replace([plain])
     expect(await run('arm')).toMatchObject({ outcome: 'failed', code: 'not-supported' })
   })
 })
 
 describe('the desk', () => {
   test('a device that is replaced takes the next command; the old one is handed back', async () => {
-    const { run, desk, diary, device } = setUp()
+    const { run, queues, diary, device } = setUp()
     const other: Diary = []
-    expect(desk.replace([new FakeDevice(other)])).toEqual([device])
+    expect(queues.replace([new FakeDevice(other)])).toEqual([device])
     await run('off')
     expect(other).toEqual(['off'])
     expect(diary).toEqual([])
   })
 
   test('closing ends what is under way, and then the devices', async () => {
-    const { run, desk, diary, device, clock } = setUp()
+    const { run, queues, diary, device, clock } = setUp()
     device.before = (_call, signal) => untilAborted(signal)
     const read = run('read')
-    const look = desk.look('strip')
+    const look = queues.look('strip')
     await clock.settle()
-    await desk.close()
+    await queues.close()
     expect(await read).toMatchObject({ outcome: 'failed', code: 'aborted' })
     expect(await look).toMatchObject({ ok: false, code: 'aborted' })
     expect(diary.at(-1)).toBe('device closed')
   })
+})
+
+function withHungDriver() {
+  const bench = setUp()
+  bench.device.before = () => new Promise(() => {})
+  return bench
+}
+
+test('a call that never ends is ambiguous at last, and keeps no ON waiting for ever', async () => {
+  const { clock, device, run } = withHungDriver()
+  const off = run('off')
+  await clock.settle()
+  device.before = async () => undefined
+  const on = run('on')
+  await clock.pass(CALL_LIMIT_MS)
+  expect(await off).toMatchObject({ outcome: 'ambiguous', code: 'driver-failed' })
+  expect(await on).toMatchObject({ outcome: 'ok', reading: { state: 'on' } })
+})
+
+test('a look that never ends is a failed one', async () => {
+  const { clock, queues } = withHungDriver()
+  const look = queues.look('strip')
+  await clock.pass(CALL_LIMIT_MS)
+  expect(await look).toMatchObject({ ok: false, code: 'driver-failed' })
 })

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Command, CommandResult, Reading } from '../core/power/types.ts'
-import type { CodedFailure, Result } from '../core/result.ts'
+import { type CodedFailure, failure, type Result } from '../core/result.ts'
 import type { At } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
 import {
@@ -114,13 +114,13 @@ export class DeviceQueues {
   look(name: string): Promise<Look> {
     const device = this.#devices.get(name)
     if (device === undefined) {
-      return Promise.resolve({ ok: false, code: 'unmapped', sentence: `The power device ${name} is not configured.` })
+      return Promise.resolve(failure('unmapped', `The power device ${name} is not configured.`))
     }
     const cancel = new AbortController()
     if (this.#closing.signal.aborted) cancel.abort()
     this.#looks.set(name, cancel)
     return this.#queue(name, () => this.#lookAt(device, cancel.signal))
-      .catch((error: unknown): Look => ({ ok: false, code: DRIVER_FAILED, sentence: driverFailed(name, error) }))
+      .catch((error: unknown): Look => failure(DRIVER_FAILED, driverFailed(name, error)))
       .finally(() => {
         if (this.#looks.get(name) === cancel) this.#looks.delete(name)
       })
@@ -233,5 +233,5 @@ function done(outcome: Outcome<void> | undefined): CommandResult {
 }
 
 function failedLook({ code, sentence }: DeviceError): Look {
-  return { ok: false, code, sentence }
+  return failure(code, sentence)
 }

@@ -1,11 +1,13 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import type { AlertUpdate, Incoming } from '../core/alerts/types.ts'
 import type { Evidence } from '../core/evidence/types.ts'
+import type { Command } from '../core/power/types.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
 import type { Change, Event, FoundBreadcrumb, Order } from '../core/state/types.ts'
+import { later } from '../core/time.ts'
 import { DeviceQueues } from './device-queues.ts'
 import { Engine } from './engine.ts'
-import { type Diary, FakeDevice, FakeJournal, FakeMarks, FakeProbing, POLICY } from './testing/fakes.ts'
+import { type Diary, FakeDevice, FakeJournal, FakeMarks, FakeProbing, POLICY, untilAborted } from './testing/fakes.ts'
 import { ManualClock } from './testing/manual-clock.ts'
 
 const HOLD = POLICY.offHoldMs
@@ -19,21 +21,21 @@ function setUp(policy = POLICY) {
   const diary: Diary = []
   const clock = new ManualClock()
   const journal = new FakeJournal(diary)
-  const marks = new FakeMarks(diary)
+  const breadcrumbs = new FakeMarks(diary)
   const probing = new FakeProbing(clock)
   const device = new FakeDevice(diary)
-  const desk = new DeviceQueues([device], clock)
-  const told: Event[] = []
+  const queues = new DeviceQueues([device], clock)
+  const events: Event[] = []
   const state = initialState(EMPTY_SNAPSHOT, policy, clock.now())
-  const onEvents = (each: Event) => void told.push(each)
+  const onEvents = (each: Event) => void events.push(each)
   const handed: (readonly [boolean, string])[] = []
   const onIncoming = (incoming: readonly Incoming[], committed: boolean) => {
     for (const each of incoming) if (each.kind === 'alert') handed.push([committed, wordOf(each)])
   }
-  const engine = new Engine({ clock, journal, breadcrumbs: marks, probing, desk, state, onEvents, onIncoming })
+  const engine = new Engine({ clock, journal, breadcrumbs, probing, queues, state, onEvents, onIncoming })
   engines.push(engine)
-  const codes = () => told.map(({ code }) => code)
-  return { diary, clock, journal, marks, probing, device, desk, told, handed, engine, codes }
+  const codes = () => events.map(({ code }) => code)
+  return { diary, clock, journal, breadcrumbs, probing, device, queues, events, handed, engine, codes }
 }
 
 const wordOf = ({ labels, status }: AlertUpdate) => `${labels.alertname} ${status}`
@@ -42,9 +44,9 @@ type Bench = ReturnType<typeof setUp>
 
 /** The device is known and the host was seen alive. */
 async function watching(bench = setUp(), breadcrumbs: FoundBreadcrumb[] = []): Promise<Bench> {
-  const { engine, desk } = bench
+  const { engine, queues } = bench
   engine.start(breadcrumbs)
-  const look = await desk.look('strip')
+  const look = await queues.look('strip')
   if (!look.ok) throw new TypeError(look.sentence)
   engine.feed({ kind: 'device-read', device: 'strip', identity: look.identity, readings: look.readings })
   await round(bench)
@@ -88,11 +90,13 @@ describe('towards OFF', () => {
   test('first the plan is on disk, then the mark, and only then OFF leaves', async () => {
     const bench = await watching()
     await dies(bench)
-    const { diary, marks, device } = bench
+    const { diary, breadcrumbs, device } = bench
     expect(device.state).toBe('off')
     const order = ['committed identify', 'identify', 'committed arm', 'arm', 'committed off', 'mark put', 'off']
     expect(diary.filter((each) => order.includes(each))).toEqual(order)
-    expect([...marks.marks.values()]).toMatchObject([{ device: 'strip', outlet: '0', deviceId: 'ID', target: 'pve1' }])
+    expect([...breadcrumbs.files.values()]).toMatchObject([
+      { device: 'strip', outlet: '0', deviceId: 'ID', target: 'pve1' },
+    ])
   })
 
   test('the host is asked once more first; alive, it is left alone', async () => {
@@ -115,7 +119,7 @@ describe('towards OFF', () => {
     expect(bench.diary).toContain('commit failed')
     expect(bench.diary).not.toContain('off')
     if (op === 'arm') expect(bench.diary).not.toContain('arm')
-    expect(bench.marks.marks.size).toBe(0)
+    expect(bench.breadcrumbs.files.size).toBe(0)
     expect(bench.device.state).toBe('on')
     expect(bench.codes()).toContain('store-unavailable')
     expect(bench.engine.storeOk).toBe(false)
@@ -127,7 +131,7 @@ describe('towards OFF', () => {
 
   test('nothing leaves when the mark cannot be written', async () => {
     const bench = await watching()
-    bench.marks.puts = () => FULL
+    bench.breadcrumbs.puts = () => FULL
     await dies(bench)
     await pass(bench, 120_000)
     expect(bench.diary).toContain('mark failed')
@@ -146,7 +150,7 @@ describe('towards OFF', () => {
     expect(bench.diary.slice(bench.diary.indexOf('off'))).toContain('read')
     expect(bench.device.state).toBe('on')
     expect(bench.codes()).toContain('cycle-failed')
-    expect(bench.marks.marks.size).toBe(0)
+    expect(bench.breadcrumbs.files.size).toBe(0)
   })
 })
 
@@ -160,24 +164,24 @@ describe('towards ON', () => {
     expect(bench.device.state).toBe('on')
     expect(bench.diary).toContain('on')
     expect(bench.engine.state.intents).toEqual({})
-    expect(bench.marks.marks.size).toBe(1)
+    expect(bench.breadcrumbs.files.size).toBe(1)
     bench.journal.refuses = () => false
     await pass(bench, 30_000)
-    expect(bench.marks.marks.size).toBe(0)
-    const written = bench.journal.commits.flatMap(({ events: told }) => told.map(({ code }) => code))
+    expect(bench.breadcrumbs.files.size).toBe(0)
+    const written = bench.journal.commits.flatMap(({ events }) => events.map(({ code }) => code))
     expect(written).toContain('cycle-done')
   })
 
   test('a mark that cannot be removed is tried again', async () => {
     const bench = await watching()
     await dies(bench)
-    bench.marks.removes = () => FULL
+    bench.breadcrumbs.removes = () => FULL
     await pass(bench, HOLD + 120_000)
     expect(bench.device.state).toBe('on')
-    expect(bench.marks.marks.size).toBe(1)
-    bench.marks.removes = () => ({ ok: true })
+    expect(bench.breadcrumbs.files.size).toBe(1)
+    bench.breadcrumbs.removes = () => ({ ok: true })
     await pass(bench, 30_000)
-    expect(bench.marks.marks.size).toBe(0)
+    expect(bench.breadcrumbs.files.size).toBe(0)
   })
 
   test('a mark without its plan is paid at once, disk or no disk', async () => {
@@ -185,8 +189,16 @@ describe('towards ON', () => {
     bench.journal.refuses = () => true
     bench.device.state = 'off'
     const offAt = bench.clock.now()
-    const mark = { intent: 'plan-9', target: 'pve1', device: 'strip', outlet: '0', reason: 'dead', offAt, holdMs: HOLD }
-    await watching(bench, [mark])
+    const breadcrumb = {
+      intent: 'plan-9',
+      target: 'pve1',
+      device: 'strip',
+      outlet: '0',
+      reason: 'dead',
+      offAt,
+      holdMs: HOLD,
+    }
+    await watching(bench, [breadcrumb])
     await pass(bench, 60_000)
     expect(bench.device.state).toBe('on')
     expect(bench.codes()).toContain('breadcrumb-honoured')
@@ -251,7 +263,7 @@ function setUpWithoutAlertPath() {
   const journal = new FakeJournal([])
   const state = initialState(EMPTY_SNAPSHOT, POLICY, clock.now())
   const parts = { clock, journal, state, breadcrumbs: new FakeMarks([]), probing: new FakeProbing(clock) }
-  const engine = new Engine({ ...parts, desk: new DeviceQueues([], clock), onEvents: () => undefined })
+  const engine = new Engine({ ...parts, queues: new DeviceQueues([], clock), onEvents: () => undefined })
   engines.push(engine)
   return { engine, journal }
 }
@@ -310,12 +322,12 @@ describe('the loop', () => {
     const bench = setUp()
     const seen: string[] = []
     const { engine } = bench
-    const listener = (told: Event) => {
-      seen.push(told.sentence)
-      if (told.sentence === 'one') engine.feed({ kind: 'noted', code: 'watchdog-late', sentence: 'two' })
+    const listener = (events: Event) => {
+      seen.push(events.sentence)
+      if (events.sentence === 'one') engine.feed({ kind: 'noted', code: 'watchdog-late', sentence: 'two' })
     }
-    bench.told.push = (...each: Event[]) => {
-      for (const told of each) listener(told)
+    bench.events.push = (...each: Event[]) => {
+      for (const events of each) listener(events)
       return 0
     }
     engine.feed({ kind: 'noted', code: 'watchdog-late', sentence: 'one' })
@@ -340,15 +352,62 @@ describe('the loop', () => {
     await pass(bench, 60_000)
     await stopping
     expect(bench.device.state).toBe('on')
-    expect(bench.marks.marks.size).toBe(0)
+    expect(bench.breadcrumbs.files.size).toBe(0)
 
     const other = await watching()
     await dies(other)
     const hurry = new AbortController()
     hurry.abort()
     await other.engine.stop(hurry.signal)
-    const before = other.told.length
+    const before = other.events.length
     other.engine.feed({ kind: 'noted', code: 'watchdog-late', sentence: 'too late' })
-    expect(other.told).toHaveLength(before)
+    expect(other.events).toHaveLength(before)
   })
+})
+
+test('an OFF that still waits for its turn when the plan turns back is not sent', async () => {
+  const bench = await watching()
+  const { diary, clock, device, queues, engine } = bench
+  // Right behind the arming, and so before the OFF, another call takes its time.
+  const slow = Promise.withResolvers<undefined>()
+  const read: Command = {
+    id: 'other',
+    intent: 'other',
+    leg: 0,
+    ref: { device: 'strip', outlet: '0' },
+    op: 'read',
+    attempt: 1,
+    epoch: 1,
+    sendBefore: later(clock.now(), 86_400_000),
+  }
+  device.before = async (call) => {
+    if (call === 'arm') void queues.run(read, () => true)
+    return call === 'read' ? slow.promise : undefined
+  }
+  await dies(bench, POLICY.failureThreshold)
+  await clock.pass(100)
+  expect(diary.slice(-3)).toEqual(['read', 'committed off', 'mark put'])
+  expect(Object.values(engine.state.commands).map(({ op }) => op)).toEqual(['off'])
+  engine.feed({ kind: 'stopping' })
+  slow.resolve(undefined)
+  await clock.pass(100)
+  expect(diary).toContain('on')
+  expect(diary).not.toContain('off')
+})
+
+test('an OFF that takes its time is ended when the host comes back to life, and the outlet turned on', async () => {
+  const bench = await watching()
+  const { diary, clock, probing, device } = bench
+  device.before = async (call, signal) => {
+    if (call !== 'off') return undefined
+    await untilAborted(signal)
+    diary.push('off ended')
+    return { ok: false, error: { code: 'aborted', sentence: 'It was ended.', mayHaveLanded: true } }
+  }
+  await dies(bench, POLICY.failureThreshold)
+  await clock.pass(10_000)
+  expect(diary.at(-1)).toBe('off')
+  probing.alive = true
+  await clock.pass(10_000)
+  expect(diary.filter((each) => ['off', 'off ended', 'on'].includes(each))).toEqual(['off', 'off ended', 'on'])
 })

@@ -21,12 +21,12 @@ export type EngineParts = {
   readonly journal: Journal
   readonly breadcrumbs: Breadcrumbs
   readonly probing: Probing
-  readonly desk: DeviceQueues
+  readonly queues: DeviceQueues
   /** Missing where no UPS is configured. */
   readonly actions?: PlanActions
   readonly state: State
   /** Told after its commit, or after the failure to commit it. */
-  readonly onEvents: (told: Event) => void
+  readonly onEvents: (event: Event) => void
   /**
    * What goes to the alerts' inbox, after its commit (`committed`: it is there) or after the failure to commit it. What
    * failed comes once more with `committed` when the disk has taken it. Must not throw.
@@ -72,8 +72,7 @@ export class Engine {
   }
 
   start(breadcrumbs: readonly FoundBreadcrumb[], storeLost?: string, unreadMarks?: { readonly lastId: number }): void {
-    const lost = storeLost === undefined ? {} : { storeLost }
-    this.feed({ kind: 'started', breadcrumbs, ...lost, unreadMarks })
+    this.feed({ kind: 'started', breadcrumbs, storeLost, unreadMarks })
   }
 
   /** Takes an event in; if it comes while another is being decided on, right after that one. */
@@ -134,8 +133,8 @@ export class Engine {
     const decision = decide(this.#memory.state, input, this.#parts.clock.now())
     const before = this.#memory.settled
     const { outcome, incoming } = this.#memory.take(decision)
-    this.#parts.desk.endUnwanted()
-    for (const told of decision.events) this.#parts.onEvents(told)
+    this.#parts.queues.endUnwanted()
+    for (const event of decision.events) this.#parts.onEvents(event)
     for (const effect of decision.effects) this.#act(effect, outcome.ok)
     this.#wake.set(decision.wakeAt)
     if (incoming.length > 0) this.#parts.onIncoming?.(incoming, outcome.ok)
@@ -171,16 +170,18 @@ export class Engine {
     const cuts = command.op === 'off' || command.op === 'arm'
     const refused = cuts ? this.#mayNotCut(command, committed) : undefined
     const isWanted = () => !this.#closing.signal.aborted && this.#isStillWanted(command)
-    const running = refused === undefined ? this.#parts.desk.run(command, isWanted) : Promise.resolve(refused)
+    const running = refused === undefined ? this.#parts.queues.run(command, isWanted) : Promise.resolve(refused)
     void running.then((result) => this.feed({ kind: 'command-result', command: command.id, result }))
   }
 
   /** A plan may turn back while its OFF waits behind another call to the device, or is under way. */
-  #isStillWanted({ id, intent: operation, leg, op }: Command): boolean {
-    const plan = this.state.intents[operation]
-    const mine = plan?.legs[leg]
+  #isStillWanted({ id, intent: operationId, leg, op }: Command): boolean {
+    const operation = this.state.intents[operationId]
+    const mine = operation?.legs[leg]
     return (
-      plan?.aborted === undefined && mine?.command === id && mine.step === (op === 'arm' ? 'arming' : 'turning-off')
+      operation?.aborted === undefined &&
+      mine?.command === id &&
+      mine.step === (op === 'arm' ? 'arming' : 'turning-off')
     )
   }
 
@@ -193,7 +194,7 @@ export class Engine {
       target: operation.target,
       device: command.ref.device,
       outlet: command.ref.outlet,
-      ...pinOf(this.state, command.ref.device),
+      deviceId: this.state.pins[command.ref.device]?.deviceId,
       reason: operation.reason,
       offAtWallMs: this.now().wallMs,
       bootId: this.now().bootId,
@@ -257,9 +258,4 @@ function notSent(code: string, sentence: string): CommandResult {
 
 function notDone(code: string, sentence: string): ActionResult {
   return { outcome: 'failed', code, sentence }
-}
-
-function pinOf(state: State, device: string): { deviceId?: string } {
-  const deviceId = state.pins[device]?.deviceId
-  return deviceId === undefined ? {} : { deviceId }
 }

@@ -6,7 +6,7 @@ import { Memory } from './memory.ts'
 import { FakeJournal, POLICY } from './testing/fakes.ts'
 
 const AT = { wallMs: 1, bootId: 'boot', monoMs: 1 }
-const told = (sentence: string): Event => ({ code: 'host-up', severity: 'info', at: AT, sentence })
+const events = (sentence: string): Event => ({ code: 'host-up', severity: 'info', at: AT, sentence })
 const record = (host: string, cycles: number): Change => {
   const outage = { id: 'outage-1', startedAt: AT, verdict: 'down' as const, cycles, wouldCycles: 0 }
   return { collection: 'hosts', key: host, value: { host, cycleTimes: [], outage } }
@@ -50,17 +50,17 @@ describe('memory', () => {
     expect(memory.take(decision([seen])).outcome).toEqual({ ok: true })
     expect(memory.state.devicesNow.strip?.reachable).toBe(true)
     expect(journal.commits).toEqual([])
-    memory.take(decision([seen, record('pve1', 1)], [told('a')]))
-    expect(journal.commits).toEqual([{ changes: [record('pve1', 1)], told: [told('a')] }])
+    memory.take(decision([seen, record('pve1', 1)], [events('a')]))
+    expect(journal.commits).toEqual([{ changes: [record('pve1', 1)], events: [events('a')] }])
   })
 
   test('with the disk full it goes on, and owes the disk each row once, as it is now, and every word', () => {
     const { journal, memory, full } = setUp()
     full(true)
-    expect(memory.take(decision([record('pve1', 1)], [told('a')])).outcome).toMatchObject({ ok: false, code: 'full' })
+    expect(memory.take(decision([record('pve1', 1)], [events('a')])).outcome).toMatchObject({ ok: false, code: 'full' })
     expect(memory.state.hosts.pve1?.outage?.cycles).toBe(1)
     expect(memory.settled).toBe(false)
-    memory.take(decision([record('pve1', 2), record('pve2', 1)], [told('b')]))
+    memory.take(decision([record('pve1', 2), record('pve2', 1)], [events('b')]))
     memory.take(decision([{ collection: 'hosts', key: 'pve2', value: undefined }]))
     expect(memory.retry().outcome).toMatchObject({ ok: false })
     full(false)
@@ -69,7 +69,7 @@ describe('memory', () => {
     expect(journal.commits).toEqual([
       {
         changes: [record('pve1', 2), { collection: 'hosts', key: 'pve2', value: undefined }],
-        told: [told('a'), told('b')],
+        events: [events('a'), events('b')],
       },
     ])
     expect(memory.retry().outcome).toEqual({ ok: true })
@@ -79,10 +79,10 @@ describe('memory', () => {
   test('the next decision pays the debt in its own commit', () => {
     const { journal, memory, full } = setUp()
     full(true)
-    memory.take(decision([record('pve1', 1)], [told('a')]))
+    memory.take(decision([record('pve1', 1)], [events('a')]))
     full(false)
-    expect(memory.take(decision([], [told('b')])).outcome).toEqual({ ok: true })
-    expect(journal.commits).toEqual([{ changes: [record('pve1', 1)], told: [told('a'), told('b')] }])
+    expect(memory.take(decision([], [events('b')])).outcome).toEqual({ ok: true })
+    expect(journal.commits).toEqual([{ changes: [record('pve1', 1)], events: [events('a'), events('b')] }])
   })
 
   test('even a decision without changes fails while something is owed: the caller must not begin anything', () => {
@@ -95,17 +95,17 @@ describe('memory', () => {
   test('words are bounded, the newest stay', () => {
     const { journal, memory, full } = setUp()
     full(true)
-    for (let count = 0; count < 1_500; count += 1) memory.take(decision([], [told(`word ${count}`)]))
+    for (let count = 0; count < 1_500; count += 1) memory.take(decision([], [events(`word ${count}`)]))
     full(false)
     memory.retry()
     const kept = journal.commits[0]?.events ?? []
     expect(kept).toHaveLength(1_000)
-    expect(kept.at(-1)).toEqual(told('word 1499'))
+    expect(kept.at(-1)).toEqual(events('word 1499'))
   })
 
   test('what goes to the alerts’ inbox is in the commit of its decision, and in that of no other', () => {
     const { journal, memory } = setUp()
-    const taken = memory.take({ ...decision([record('pve1', 1)], [told('a')]), incoming: [alert(1)] })
+    const taken = memory.take({ ...decision([record('pve1', 1)], [events('a')]), incoming: [alert(1)] })
     expect(taken).toEqual({ outcome: { ok: true }, incoming: [alert(1)] })
     expect(memory.take(decision([record('pve1', 2)]))).toEqual({ outcome: { ok: true }, incoming: [] })
     expect(memory.take({ ...decision([]), incoming: [alert(2)] }).incoming).toEqual([alert(2)])
@@ -127,7 +127,7 @@ describe('memory', () => {
     full(false)
     expect(memory.retry()).toEqual({ outcome: { ok: true }, incoming: [alert(1), alert(2)] })
     expect(memory.retry()).toEqual({ outcome: { ok: true }, incoming: [] })
-    expect(memory.take(decision([], [told('b')])).incoming).toEqual([])
+    expect(memory.take(decision([], [events('b')])).incoming).toEqual([])
     expect(journal.inbox).toEqual([alert(1), alert(2)])
   })
 

@@ -4,7 +4,7 @@ import type { Change, Decision, Event, State } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
 
 /** How many events are kept in memory while the disk takes none. */
-const KEPT_TOLD = 1_000
+const KEPT_EVENTS = 1_000
 /** The same for what goes to the alerts' inbox. */
 const KEPT_INCOMING = 1_000
 
@@ -23,7 +23,7 @@ export class Memory {
   readonly #journal: Journal
   #state: State
   readonly #owed = new Map<string, Change>()
-  #owedTold: Event[] = []
+  #owedEvents: Event[] = []
   #owedIncoming: readonly Incoming[] = []
 
   constructor(journal: Journal, state: State) {
@@ -37,7 +37,7 @@ export class Memory {
 
   /** Whether everything that was decided is on disk. */
   get settled(): boolean {
-    return this.#owed.size === 0 && this.#owedTold.length === 0 && this.#owedIncoming.length === 0
+    return this.#owed.size === 0 && this.#owedEvents.length === 0 && this.#owedIncoming.length === 0
   }
 
   /** Puts a decision on disk and then into memory. Memory takes it whether or not the disk did. */
@@ -57,17 +57,17 @@ export class Memory {
     return this.#commit([], [], [])
   }
 
-  #commit(changes: readonly Change[], told: readonly Event[], incoming: readonly Incoming[]): Taken {
-    const nothing = changes.length === 0 && told.length === 0 && incoming.length === 0
+  #commit(changes: readonly Change[], events: readonly Event[], incoming: readonly Incoming[]): Taken {
+    const nothing = changes.length === 0 && events.length === 0 && incoming.length === 0
     if (nothing && this.settled) return { outcome: { ok: true }, incoming }
     for (const change of changes) this.#owed.set(`${change.collection}/${change.key}`, change)
-    this.#owedTold = [...this.#owedTold, ...told].slice(-KEPT_TOLD)
+    this.#owedEvents = [...this.#owedEvents, ...events].slice(-KEPT_EVENTS)
     this.#owedIncoming = bounded([...this.#owedIncoming, ...incoming])
-    const outcome = this.#journal.commit([...this.#owed.values()], this.#owedTold, this.#owedIncoming)
+    const outcome = this.#journal.commit([...this.#owed.values()], this.#owedEvents, this.#owedIncoming)
     if (!outcome.ok) return { outcome, incoming }
     const committed = this.#owedIncoming
     this.#owed.clear()
-    this.#owedTold = []
+    this.#owedEvents = []
     this.#owedIncoming = []
     return { outcome, incoming: committed }
   }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { POWER_ALERTS } from '../../src/core/alerts/own/power-table.ts'
+import { POWER_ALERTS } from '../../src/core/alerts/own/table.ts'
 import { METRICS } from '../../src/http/metrics/table.ts'
 import { judgedByPromtool } from './promtool-rules.ts'
 
@@ -17,9 +17,9 @@ const rules = groups.flatMap((group) => group.rules)
 describe('alert rules about power', () => {
   it('are those with begin and end that the watchdog tells itself, with the same severity, and the stages', () => {
     const own = Object.entries(POWER_ALERTS).filter(([, { kind }]) => kind === 'condition')
-    const told = Object.fromEntries(rules.map(({ alert, labels }) => [alert, labels.severity]))
+    const reported = Object.fromEntries(rules.map(({ alert, labels }) => [alert, labels.severity]))
     const wanted = Object.fromEntries(own.map(([name, { severity }]) => [name, severity]))
-    expect(told).toEqual({ ...wanted, PowerStageBegun: POWER_ALERTS.PowerFailureStage.severity })
+    expect(reported).toEqual({ ...wanted, PowerStageBegun: POWER_ALERTS.PowerFailureStage.severity })
   })
 
   it('speak of metrics and of labels that exist', () => {

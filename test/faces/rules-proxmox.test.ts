@@ -19,8 +19,8 @@ const rules = groups.flatMap((group) => group.rules)
 describe('alert rules about clusters', () => {
   it('are those that the watchdog tells itself, with the same severity', () => {
     const own = Object.entries(CLUSTER_ALERTS)
-    const told = Object.fromEntries(rules.map(({ alert, labels }) => [alert, labels.severity]))
-    expect(told).toEqual(Object.fromEntries(own.map(([name, { severity }]) => [name, severity])))
+    const reported = Object.fromEntries(rules.map(({ alert, labels }) => [alert, labels.severity]))
+    expect(reported).toEqual(Object.fromEntries(own.map(([name, { severity }]) => [name, severity])))
   })
 
   it('speak of metrics that exist', () => {

@@ -34,10 +34,10 @@ export class Rig {
     const draft = new Draft(this.state, this.now)
     work(draft)
     announce(draft, this.state, input)
-    const { changes, incoming, events: told, wakeAt } = draft.decision()
+    const { changes, incoming, events, wakeAt } = draft.decision()
     this.state = apply(this.state, changes)
     this.wakeInMs = wakeAt === undefined ? undefined : wakeAt.monoMs - this.now.monoMs
-    return new Announced(incoming.filter(isUpdate), incoming.filter(isNote), incoming, told)
+    return new Announced(incoming.filter(isUpdate), incoming.filter(isNote), incoming, events)
   }
 
   host(name: string, part: Partial<HostNow>): Announced {
@@ -65,7 +65,7 @@ export class Rig {
   }
 
   plan(part: Partial<PowerOperation>, legs: readonly Partial<Leg>[] = [{}]): Announced {
-    return this.change((draft) => draft.put('intents', 'plan-1', planOf(this.now, part, legs)))
+    return this.change((draft) => draft.put('intents', 'plan-1', operationOf(this.now, part, legs)))
   }
 
   reload(part: Partial<Policy>): Announced {
@@ -89,18 +89,18 @@ export class Announced {
   readonly alerts: readonly AlertUpdate[]
   readonly notes: readonly AlertNote[]
   readonly all: Draft['incoming']
-  readonly told: readonly Event[]
+  readonly events: readonly Event[]
 
   constructor(
     alerts: AlertUpdate[],
     notes: AlertNote[],
     all: readonly (AlertUpdate | AlertNote)[],
-    told: readonly Event[],
+    events: readonly Event[],
   ) {
     this.alerts = alerts
     this.notes = notes
     this.all = [...all]
-    this.told = told
+    this.events = events
   }
 
   /** `ProxmoxHostDown firing`, in their order. */
@@ -115,7 +115,11 @@ export class Announced {
   }
 }
 
-export function planOf(now: At, part: Partial<PowerOperation>, legs: readonly Partial<Leg>[] = [{}]): PowerOperation {
+export function operationOf(
+  now: At,
+  part: Partial<PowerOperation>,
+  legs: readonly Partial<Leg>[] = [{}],
+): PowerOperation {
   return {
     id: 'plan-1',
     target: 'pve2',

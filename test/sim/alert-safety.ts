@@ -37,7 +37,7 @@ export class AlertSafety {
   /** Fingerprint and begin of everything that ever fired. */
   readonly #begun = new Set<string>()
   /** Targets whose OFF on order was announced since it was planned. */
-  readonly #offTold = new Set<string>()
+  readonly #offReported = new Set<string>()
   /** When each host was last silent for a good reason. */
   readonly #excusedMs = new Map<string, number>()
   readonly #overdueSinceMs = new Map<string, number>()
@@ -63,21 +63,21 @@ export class AlertSafety {
     if (!this.#sim.diskFull && decision.incoming.length + this.firing.size + this.#onDisk.size > 0) {
       this.#onDisk = new Map(this.firing)
     }
-    for (const { command } of offsOf(decision)) this.#cutIsTold(command, after)
+    for (const { command } of offsOf(decision)) this.#cutIsReported(command, after)
     if (before.intents !== after.intents) this.#forgetEnded(before, after)
     if (before.alerts !== after.alerts) this.#recordsAgree(after)
-    this.#hostsAreTold(after, now)
-    this.#overdueIsTold(after, now)
+    this.#hostsAreReported(after, now)
+    this.#overdueIsReported(after, now)
   }
 
   /** On the wire: whoever reads the disk knows of it. */
   sent(command: Command): void {
     const operation = this.#sim.durable.intents[command.intent]
     if (command.op !== 'off' || operation?.kind !== 'cycle' || isDisabled(this.#sim, 'ProxmoxPowerCycle')) return
-    const told = this.#sim.inbox.rows.findLast(
+    const last = this.#sim.inbox.rows.findLast(
       ({ incoming }) => incoming.kind === 'alert' && isAbout(incoming, 'ProxmoxPowerCycle', operation.target),
     )
-    if (told?.incoming.kind !== 'alert' || told.incoming.status !== 'firing')
+    if (last?.incoming.kind !== 'alert' || last.incoming.status !== 'firing')
       this.#fail(`the OFF of ${outletKey(command.ref)} left, and its announcement is not on the disk`)
   }
 
@@ -116,15 +116,16 @@ export class AlertSafety {
     if (this.#begun.has(begin)) this.#fail(`${what} cannot be told from an earlier one`)
     this.#begun.add(begin)
     if (status === 'firing') this.firing.set(fingerprint, update)
-    if (name === 'ProxmoxSwitchedOff') this.#offTold.add(targetOf(labels))
+    if (name === 'ProxmoxSwitchedOff') this.#offReported.add(targetOf(labels))
   }
 
   /** In the decision that hands out an OFF, or before it. */
-  #cutIsTold(command: Command, after: State): void {
+  #cutIsReported(command: Command, after: State): void {
     const operation = after.intents[command.intent] as PowerOperation
     const { target, kind } = operation
     const key = outletKey(command.ref)
-    if (kind === 'off' && !this.#offTold.has(nameOf(target))) this.#fail(`the OFF of ${key} on order is not announced`)
+    if (kind === 'off' && !this.#offReported.has(nameOf(target)))
+      this.#fail(`the OFF of ${key} on order is not announced`)
     if (kind !== 'cycle' || isDisabled(this.#sim, 'ProxmoxPowerCycle')) return
     if (!this.fires('ProxmoxPowerCycle', target)) this.#fail(`the OFF of ${key} in a cycle is not announced`)
   }
@@ -132,7 +133,7 @@ export class AlertSafety {
   #forgetEnded(before: State, after: State): void {
     for (const { id, target } of Object.values(before.intents)) {
       if (after.intents[id] !== undefined) continue
-      this.#offTold.delete(nameOf(target))
+      this.#offReported.delete(nameOf(target))
       this.#overdueSinceMs.delete(id)
     }
   }
@@ -145,7 +146,7 @@ export class AlertSafety {
     if (records.length !== this.firing.size) this.#fail('an alert fires that the core has forgotten')
   }
 
-  #hostsAreTold(after: State, now: At): void {
+  #hostsAreReported(after: State, now: At): void {
     const { policy } = this.#sim
     for (const host of policy.hosts) {
       if (isInHands(after, host)) {
@@ -154,8 +155,7 @@ export class AlertSafety {
         if (alarm !== undefined) this.#fail(`${alarm} fires for ${host.name}, which is in somebody’s hands`)
         continue
       }
-      if (isSilencedByUs(after, host, now) || isStoppedInOrder(after, host, now))
-        this.#excusedMs.set(host.name, now.monoMs)
+      if (isDownByUs(after, host, now) || isStoppedInOrder(after, host, now)) this.#excusedMs.set(host.name, now.monoMs)
       const heard = this.#ledger.heard.get(host.name)
       if (heard === undefined || heard.deadSinceMs === 0) continue
       const sinceMs = Math.max(heard.deadSinceMs, this.#excusedMs.get(host.name) ?? Number.NEGATIVE_INFINITY)
@@ -165,7 +165,7 @@ export class AlertSafety {
   }
 
   /** An outlet of ours that is off for longer than was promised has everybody's attention. */
-  #overdueIsTold(after: State, now: At): void {
+  #overdueIsReported(after: State, now: At): void {
     for (const operation of Object.values(after.intents)) {
       const { id, target, barrier, mustBeOnBy, onFailedTold } = operation
       const turningOn = barrier === 'all-on' || barrier === 'stuck'
@@ -229,7 +229,7 @@ function isStoppedInOrder(state: State, host: HostPolicy, now: At): boolean {
   return elapsedMs(stop.at, now) < (stop.kind === 'rebooting' ? host.bootGraceMs : 60 * MINUTE)
 }
 
-function isSilencedByUs(state: State, host: HostPolicy, now: At): boolean {
+function isDownByUs(state: State, host: HostPolicy, now: At): boolean {
   const grace = state.hosts[host.name]?.bootGraceUntil
   if (grace !== undefined && !reached(grace, now)) return true
   const keys = new Set(host.levels.flat().map(outletKey))

@@ -19,7 +19,7 @@ export type Around = {
   afterAnyway(ms: number, run: () => void): void
   deliver(input: Input): void
   sent(command: Command): void
-  plan(id: string): PowerOperation | undefined
+  operation(id: string): PowerOperation | undefined
   /** How much later than it was taken the answer to a routine look is handed over. */
   readonly pollDelayMs: number
 }
@@ -142,9 +142,9 @@ export class DeviceQueue {
   }
 
   /** Whether the plan behind an OFF under way still wants it. */
-  #isWanted({ id, intent: operation, leg }: Command): boolean {
-    const plan = this.#around.plan(operation)
-    return plan?.aborted === undefined && plan?.legs[leg]?.command === id && plan.barrier === 'all-off'
+  #isWanted({ id, intent: operationId, leg }: Command): boolean {
+    const operation = this.#around.operation(operationId)
+    return operation?.aborted === undefined && operation?.legs[leg]?.command === id && operation.barrier === 'all-off'
   }
 
   /** As a fence agent that takes its time, and can be ended. */

@@ -9,7 +9,7 @@ export type Heard = {
   lifeAtMs: number
   userlandAtMs: number
   /** Rounds in a row in which everything that could prove life was silent, or only the kernel answered. */
-  silentRounds: number
+  missedRounds: number
   kernelRounds: number
   /** Since when it has not been well: 0 where its last round was. */
   unwellSinceMs: number
@@ -34,12 +34,12 @@ export class Ledger {
   /** Since when too many hosts of a cluster were not alive. */
   stormSinceMs = new Map<string, number>()
   /** When the process last was known to run. */
-  #lastEvent: At | undefined
+  #lastInput: At | undefined
 
   start(now: At): void {
     this.#forget(now.monoMs)
     this.startedAtMs = now.monoMs
-    this.#lastEvent = now
+    this.#lastInput = now
   }
 
   #forget(nowMs: number): void {
@@ -61,11 +61,11 @@ export class Ledger {
 
   /** Like the core it notes the time only now and then: by that much a shorter gap is one, too. */
   #notice(limitMs: number, now: At): void {
-    const last = this.#lastEvent ?? now
+    const last = this.#lastInput ?? now
     const monoGap = now.monoMs - last.monoMs
     const gap = Math.max(monoGap, now.wallMs - last.wallMs - monoGap)
     if (gap > limitMs) this.#forget(now.monoMs)
-    if (gap > limitMs / 40) this.#lastEvent = now
+    if (gap > limitMs / 40) this.#lastInput = now
   }
 
   of(host: string): Heard {
@@ -74,7 +74,7 @@ export class Ledger {
       heard = {
         lifeAtMs: Number.NEGATIVE_INFINITY,
         userlandAtMs: Number.NEGATIVE_INFINITY,
-        silentRounds: 0,
+        missedRounds: 0,
         kernelRounds: 0,
         unwellSinceMs: 0,
         deadSinceMs: 0,
@@ -126,13 +126,13 @@ export class Ledger {
       const userland = answers.some(({ says, proves }) => says === 'life' && proves === 'userland')
       heard.nameless = answers.some(({ noSuchName }) => noSuchName === true)
       const broken = answers.length === 0 || answers.some(({ says }) => says === 'probe-broken')
-      heard.silentRounds = life || broken ? 0 : heard.silentRounds + 1
+      heard.missedRounds = life || broken ? 0 : heard.missedRounds + 1
       heard.kernelRounds = life && !userland && !broken ? heard.kernelRounds + 1 : 0
       // Silence and a kernel without its userland count after some rounds; being unable to ask counts at once.
       if (broken && !life) heard.lost = true
       else if (userland || (life && broken)) heard.lost = false
-      else if (Math.max(heard.silentRounds, heard.kernelRounds) >= policy.failureThreshold) heard.lost = true
-      const dead = heard.silentRounds >= policy.failureThreshold
+      else if (Math.max(heard.missedRounds, heard.kernelRounds) >= policy.failureThreshold) heard.lost = true
+      const dead = heard.missedRounds >= policy.failureThreshold
       heard.deadSinceMs = dead ? heard.deadSinceMs || nowMs : 0
       heard.unwellSinceMs = userland ? 0 : heard.unwellSinceMs || nowMs
       heard.healthySinceMs = userland ? heard.healthySinceMs || nowMs : 0
@@ -143,7 +143,7 @@ export class Ledger {
   /** Hosts whose last round was not one of life; `off` are those that are off on purpose. A single misspelt name is none. */
   notAlive(policy: Policy, cluster: string, off: (host: HostPolicy) => boolean): string[] {
     const names = policy.hosts
-      .filter((host) => host.cluster === cluster && this.#isSilent(host.name) && !off(host))
+      .filter((host) => host.cluster === cluster && this.#isUnresponsive(host.name) && !off(host))
       .map(({ name }) => name)
     const [misspelt, more] = names
       .map((name) => this.of(name))
@@ -151,9 +151,9 @@ export class Ledger {
     return misspelt === undefined || more !== undefined ? names : names.filter((name) => this.of(name) !== misspelt)
   }
 
-  #isSilent(host: string): boolean {
-    const { lost, silentRounds } = this.of(host)
-    return lost || silentRounds > 0
+  #isUnresponsive(host: string): boolean {
+    const { lost, missedRounds } = this.of(host)
+    return lost || missedRounds > 0
   }
 
   #storms(policy: Policy, nowMs: number): void {

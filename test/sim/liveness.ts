@@ -55,7 +55,7 @@ function healWorld(sim: Simulation, setup: Setup): void {
       }
     }
   }
-  const silent = new Set<string>()
+  const unresponsive = new Set<string>()
   for (const host of sim.world.hosts) {
     host.netCut = false
     host.failingBoots = 0
@@ -65,7 +65,7 @@ function healWorld(sim: Simulation, setup: Setup): void {
     const mapped = setup.policy.hosts.some(({ name, levels }) => name === host.name && levels.length > 0)
     const guarded = host.name === 'nas' || host.state === 'wedged' || keptDown(sim, host.name)
     // One host of the cluster stays dead, to be recovered without a storm.
-    if (mapped && !guarded && !silent.has(host.cluster)) silent.add(host.cluster)
+    if (mapped && !guarded && !unresponsive.has(host.cluster)) unresponsive.add(host.cluster)
     else act(sim.world, { kind: 'heal', host: host.name })
   }
 }

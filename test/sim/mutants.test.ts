@@ -56,7 +56,7 @@ describe('mistakes that must be noticed', () => {
   test.each(MUTANTS)('$name', async (mutant) => {
     const { core, remove } = await mutate(mutant)
     try {
-      const killer = killerOf(mutant, { core, ...(mutant.flaws === undefined ? {} : { flaws: mutant.flaws }) })
+      const killer = killerOf(mutant, { core, flaws: mutant.flaws })
       console.log(`${mutant.name}: killed by ${killer ?? 'nobody'}`)
       expect(killer, `nothing notices “${mutant.name}”`).toBeDefined()
     } finally {

@@ -19,7 +19,7 @@ test(`${RUNS} random nights: safe at every step, and well in the end`, { timeout
 test('the same night twice is the same story', () => {
   for (const night of fc.sample(arbitraryNight, { numRuns: 20, seed: SEED })) {
     const [first, second] = [liveThrough(night), liveThrough(night)]
-    expect(second.told).toEqual(first.told)
+    expect(second.events).toEqual(first.events)
     expect(second.durable).toEqual(first.durable)
     expect(second.inbox.rows).toEqual(first.inbox.rows)
   }

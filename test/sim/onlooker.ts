@@ -1,12 +1,12 @@
 import type { Event } from '../../src/core/state/types.ts'
 import { findHost, findOutlet, type World } from '../../src/lab/world/index.ts'
 import { storyOf } from './story.ts'
-import type { ToldThen } from './watch.ts'
+import type { TimedEvent } from './watch.ts'
 
 /** What somebody sees who stands beside the site and hears what the watchdog tells. */
 export class Onlooker {
   readonly world: World
-  readonly told: ToldThen[] = []
+  readonly events: TimedEvent[] = []
 
   constructor(world: World) {
     this.world = world
@@ -22,14 +22,14 @@ export class Onlooker {
   }
 
   has(code: Event['code'], host?: string): boolean {
-    return this.told.some((told) => told.code === code && (host === undefined || told.host === host))
+    return this.events.some((event) => event.code === code && (host === undefined || event.host === host))
   }
 
   count(code: Event['code'], host?: string): number {
-    return this.told.filter((told) => told.code === code && (host === undefined || told.host === host)).length
+    return this.events.filter((event) => event.code === code && (host === undefined || event.host === host)).length
   }
 
   story(lines = 60): string {
-    return storyOf(this.world, this.told, lines)
+    return storyOf(this.world, this.events, lines)
   }
 }

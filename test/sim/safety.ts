@@ -22,7 +22,7 @@ export class Violation extends Error {}
 type Event = { readonly reading: Reading; readonly monoMs: number; readonly by: 'look' | Command['op'] }
 
 /** What is known of one plan from outside. */
-type Plan = {
+type Operation = {
   readonly target: string
   readonly refs: readonly string[]
   readonly seenAtMs: number
@@ -45,7 +45,7 @@ export class Safety implements Watch {
   /** Outlets that an operator had us turn off for good: with the state lost they look like a person's doing. */
   readonly orderedOff = new Set<string>()
   readonly #sim: Simulation
-  readonly #plans = new Map<string, Plan>()
+  readonly #operations = new Map<string, Operation>()
   readonly #readings = new Map<string, Event>()
   /** Those of them that were answers to commands. */
   readonly #answers = new Map<string, Event>()
@@ -53,8 +53,8 @@ export class Safety implements Watch {
   readonly #pins = new Map<string, string>()
   /** True times of recovery's cycles since the budget was last cleared. */
   readonly #cycles = new Map<string, number[]>()
-  readonly #heldToldMs = new Map<string, number>()
-  readonly #planEndedMs = new Map<string, number>()
+  readonly #heldReportedMs = new Map<string, number>()
+  readonly #operationEndedMs = new Map<string, number>()
   readonly #commands = new Map<string, Command>()
   /** When a dead host last was in a plan, or off on order. */
   readonly #excusedMs = new Map<string, number>()
@@ -76,8 +76,8 @@ export class Safety implements Watch {
     this.alerts.started(fate)
     this.#identities.clear()
     this.#commands.clear()
-    this.#heldToldMs.clear()
-    this.#planEndedMs.clear()
+    this.#heldReportedMs.clear()
+    this.#operationEndedMs.clear()
     this.#excusedMs.clear()
     this.#dryUntilMs = 0
     // Within one boot the monotonic clock runs on from process to process.
@@ -86,16 +86,17 @@ export class Safety implements Watch {
     if (!sameBoot) this.#readings.clear()
     this.#answers.clear()
     // What was never on disk, and its number, is forgotten with the process.
-    for (const id of this.#plans.keys()) if (this.#sim.durable.intents[id] === undefined) this.#plans.delete(id)
-    for (const plan of this.#plans.values()) {
-      if (!sameBoot) plan.offSentMs.clear()
-      plan.identifiedMs.clear()
-      delete plan.turningOnMs
+    for (const id of this.#operations.keys())
+      if (this.#sim.durable.intents[id] === undefined) this.#operations.delete(id)
+    for (const operation of this.#operations.values()) {
+      if (!sameBoot) operation.offSentMs.clear()
+      operation.identifiedMs.clear()
+      delete operation.turningOnMs
     }
     if (fate?.storeLost !== true) return
     this.#cycles.clear()
     this.#pins.clear()
-    this.#plans.clear()
+    this.#operations.clear()
     for (const { device, deviceId } of this.#sim.crumbs) if (deviceId !== undefined) this.#pins.set(device, deviceId)
   }
 
@@ -112,7 +113,7 @@ export class Safety implements Watch {
       const { device, outlet } = command.ref
       if (input.result.identity !== undefined) {
         this.#identity(device, input.result.identity.deviceId)
-        this.#plans.get(command.intent)?.identifiedMs.set(device, now.monoMs)
+        this.#operations.get(command.intent)?.identifiedMs.set(device, now.monoMs)
       }
       if (input.result.reading !== undefined) this.#read(device, outlet, input.result.reading, command.op, now)
     }
@@ -133,11 +134,11 @@ export class Safety implements Watch {
     if (by !== 'look') this.#answers.set(key, { reading, monoMs: now.monoMs, by })
   }
 
-  decided(before: State, decision: Decision, after: State, _event: Input, now: At): void {
+  decided(before: State, decision: Decision, after: State, _input: Input, now: At): void {
     if (this.#sim.meter.busiestSecond > MAX_DECISIONS_PER_SECOND)
       this.fail('a busy loop: too many decisions in one second')
     for (const operation of Object.values(after.intents)) {
-      this.#plan(operation, before.intents[operation.id], now)
+      this.#operation(operation, before.intents[operation.id], now)
       if (operation.kind === 'off') for (const { ref } of operation.legs) this.orderedOff.add(outletKey(ref))
     }
     if (after.outlets !== before.outlets) {
@@ -149,8 +150,8 @@ export class Safety implements Watch {
       const sinceMs = this.ledger.heard.get(name)?.healthySinceMs ?? 0
       if (sinceMs !== 0 && now.monoMs - sinceMs >= this.#sim.policy.clearAfterHealthyMs) this.#cycles.delete(name)
     }
-    for (const told of decision.events) {
-      if (told.code === 'recovery-held' && told.host !== undefined) this.#heldToldMs.set(told.host, now.monoMs)
+    for (const event of decision.events) {
+      if (event.code === 'recovery-held' && event.host !== undefined) this.#heldReportedMs.set(event.host, now.monoMs)
     }
     for (const effect of decision.effects) {
       if (effect.kind !== 'command') continue
@@ -161,13 +162,13 @@ export class Safety implements Watch {
       if (effect.command.op === 'on') this.#on(effect.command, operation, now)
     }
     this.alerts.decided(before, decision, after, now)
-    this.#holdIsTold(after, now)
+    this.#holdIsReported(after, now)
   }
 
   /** On the wire: only what is on disk may be here. */
   sent(command: Command, now: At): void {
     this.alerts.sent(command)
-    const plan = this.#plans.get(command.intent)
+    const tracked = this.#operations.get(command.intent)
     if (command.op !== 'off' && command.op !== 'arm') return
     const durable = this.#sim.durable
     if (durable.commands[command.id] === undefined)
@@ -181,27 +182,28 @@ export class Safety implements Watch {
     const lookMs = now.monoMs - this.ledger.of(operation.target).lastLookAtMs
     if (operation.purpose !== 'operator' && lookMs > OFF_LEAVES_WITHIN_MS + PROBE_MS)
       this.fail(`an OFF left ${lookMs / 1000} s after the last look at ${operation.target}`)
-    if (plan === undefined) return
-    if (!plan.offSentMs.has(outletKey(command.ref))) plan.offSentMs.set(outletKey(command.ref), now.monoMs)
-    if (operation.purpose === 'recovery' && plan.counted !== true) this.#spend(plan)
+    if (tracked === undefined) return
+    if (!tracked.offSentMs.has(outletKey(command.ref))) tracked.offSentMs.set(outletKey(command.ref), now.monoMs)
+    if (operation.purpose === 'recovery' && tracked.counted !== true) this.#spend(tracked)
   }
 
-  #spend(plan: Plan): void {
-    plan.counted = true
+  #spend(operation: Operation): void {
+    operation.counted = true
     const { maxCyclesPerOutage, maxCyclesPerDay } = this.#sim.policy
-    const cycles = this.#cycles.get(plan.target) ?? []
+    const cycles = this.#cycles.get(operation.target) ?? []
     cycles.push(this.#sim.nowMs)
-    this.#cycles.set(plan.target, cycles)
+    this.#cycles.set(operation.target, cycles)
     const day = cycles.filter((at) => this.#sim.nowMs - at < 86_400_000).length
-    if (day > maxCyclesPerDay) this.fail(`${plan.target} was cycled ${day} times within a day`)
-    if (cycles.length > maxCyclesPerOutage) this.fail(`${plan.target} was cycled ${cycles.length} times in one outage`)
+    if (day > maxCyclesPerDay) this.fail(`${operation.target} was cycled ${day} times within a day`)
+    if (cycles.length > maxCyclesPerOutage)
+      this.fail(`${operation.target} was cycled ${cycles.length} times in one outage`)
   }
 
-  #plan(operation: PowerOperation, before: PowerOperation | undefined, now: At): void {
-    let plan = this.#plans.get(operation.id)
-    if (plan === undefined) {
+  #operation(operation: PowerOperation, before: PowerOperation | undefined, now: At): void {
+    let tracked = this.#operations.get(operation.id)
+    if (tracked === undefined) {
       const honoured = operation.basis[0] === 'a breadcrumb outside the state file'
-      plan = {
+      tracked = {
         target: operation.target,
         refs: operation.legs.map(({ ref }) => outletKey(ref)),
         seenAtMs: now.monoMs,
@@ -209,17 +211,17 @@ export class Safety implements Watch {
         identifiedMs: new Map(),
         honoured,
       }
-      this.#plans.set(operation.id, plan)
-      if (!honoured && operation.purpose === 'recovery') this.#planIsMapped(operation)
+      this.#operations.set(operation.id, tracked)
+      if (!honoured && operation.purpose === 'recovery') this.#operationIsMapped(operation)
     }
     const turningOn = operation.barrier === 'all-on' || operation.barrier === 'stuck'
-    if (!turningOn) delete plan.turningOnMs
-    else if (plan.turningOnMs === undefined) plan.turningOnMs = now.monoMs
+    if (!turningOn) delete tracked.turningOnMs
+    else if (tracked.turningOnMs === undefined) tracked.turningOnMs = now.monoMs
     if (operation.barrier === 'holding' && before !== undefined && before.barrier === 'all-off')
-      this.#allOff(operation, plan)
+      this.#allOff(operation, tracked)
   }
 
-  #planIsMapped(operation: PowerOperation): void {
+  #operationIsMapped(operation: PowerOperation): void {
     const host = this.#host(operation.target)
     if (host === undefined || host.levels.length === 0) this.fail(`a plan for ${operation.target}, which is not mapped`)
     const keys = operation.legs.map(({ ref }) => outletKey(ref)).join()
@@ -231,14 +233,14 @@ export class Safety implements Watch {
     return this.#sim.policy.hosts.find((host) => host.name === name)
   }
 
-  #allOff(operation: PowerOperation, plan: Plan): void {
+  #allOff(operation: PowerOperation, tracked: Operation): void {
     for (const { ref, offConfirmedAt } of operation.legs) {
       // Confirmed before the machine itself restarted.
       if (offConfirmedAt !== undefined && offConfirmedAt.bootId !== this.#bootId) continue
       const key = outletKey(ref)
-      const told = this.#readings.get(key)
-      const sentMs = plan.offSentMs.get(key) ?? 0
-      if (told?.reading.state !== 'off' || told.reading.at.monoMs < sentMs) {
+      const seen = this.#readings.get(key)
+      const sentMs = tracked.offSentMs.get(key) ?? 0
+      if (seen?.reading.state !== 'off' || seen.reading.at.monoMs < sentMs) {
         this.fail(`the hold of ${operation.target} began before ${key} was seen off`)
       }
     }
@@ -246,19 +248,19 @@ export class Safety implements Watch {
 
   #ended(operation: PowerOperation, after: State, now: At): void {
     if (operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined))
-      this.#planEndedMs.set(operation.target, now.monoMs)
+      this.#operationEndedMs.set(operation.target, now.monoMs)
     if (operation.kind === 'off' && operation.barrier === 'holding' && operation.aborted === undefined) {
       for (const { ref } of operation.legs) this.#noTimer(ref, after)
       return
     }
     if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck') return
     for (const { ref } of operation.legs) {
-      const told = this.#answers.get(outletKey(ref))
-      const owed = this.#plans.get(operation.id)?.offSentMs.has(outletKey(ref)) === true || operation.kind === 'on'
+      const seen = this.#answers.get(outletKey(ref))
+      const owed = this.#operations.get(operation.id)?.offSentMs.has(outletKey(ref)) === true || operation.kind === 'on'
       if (!owed) continue
-      if (told?.reading.state !== 'on')
+      if (seen?.reading.state !== 'on')
         this.fail(`the plan for ${operation.target} ended before ${outletKey(ref)} was seen on`)
-      if (told.by === 'on') this.fail(`the ON of ${outletKey(ref)} was believed without a second look`)
+      if (seen.by === 'on') this.fail(`the ON of ${outletKey(ref)} was believed without a second look`)
     }
   }
 
@@ -271,16 +273,17 @@ export class Safety implements Watch {
 
   #off(command: Command, operation: PowerOperation, before: State, after: State, now: At): void {
     const key = outletKey(command.ref)
-    const plan = this.#plans.get(operation.id) as Plan
+    const tracked = this.#operations.get(operation.id) as Operation
     const what = `the OFF of ${key} for ${operation.target}`
-    if (plan.seenAtMs === now.monoMs && before.intents[operation.id] === undefined)
+    if (tracked.seenAtMs === now.monoMs && before.intents[operation.id] === undefined)
       this.fail(`${what} left in the decision that planned it`)
-    if (!plan.refs.includes(key)) this.fail(`${what}: not an outlet of its plan`)
+    if (!tracked.refs.includes(key)) this.fail(`${what}: not an outlet of its plan`)
     if (operation.overridesProtected !== true && this.#isProtected(command.ref))
       this.fail(`${what}: the outlet is protected`)
     if (this.#identities.get(command.ref.device) !== this.#pins.get(command.ref.device))
       this.fail(`${what}: not the pinned device`)
-    if ((plan.identifiedMs.get(command.ref.device) ?? -1) < 0) this.fail(`${what}: the device was not asked who it is`)
+    if ((tracked.identifiedMs.get(command.ref.device) ?? -1) < 0)
+      this.fail(`${what}: the device was not asked who it is`)
     const mine = new Set(operation.legs.map(({ ref }) => ref.device))
     for (const other of Object.values(after.intents)) {
       if (other.id === operation.id || other.barrier === 'checking') continue
@@ -288,11 +291,11 @@ export class Safety implements Watch {
       const settled = other.barrier === 'stuck' || (other.kind === 'off' && other.barrier === 'holding')
       if (!settled || near) this.fail(`${what}, while ${other.target} is being switched`)
     }
-    const told = this.#readings.get(key)
-    if (operation.kind === 'cycle' && !plan.offSentMs.has(key) && told?.reading.state !== 'on') {
+    const seen = this.#readings.get(key)
+    if (operation.kind === 'cycle' && !tracked.offSentMs.has(key) && seen?.reading.state !== 'on') {
       this.fail(`${what}: it was not seen on before`)
     }
-    if (operation.purpose === 'recovery') this.#automaticOff(what, operation, plan, after, now)
+    if (operation.purpose === 'recovery') this.#automaticOff(what, operation, tracked, after, now)
   }
 
   #isProtected(ref: DeviceRef): boolean {
@@ -300,12 +303,12 @@ export class Safety implements Watch {
     return outlets.some(({ outlet, protected: is }) => outlet === ref.outlet && is)
   }
 
-  #automaticOff(what: string, operation: PowerOperation, plan: Plan, after: State, now: At): void {
+  #automaticOff(what: string, operation: PowerOperation, tracked: Operation, after: State, now: At): void {
     const { policy } = this.#sim
     const host = this.#host(operation.target)
     if (host === undefined) this.fail(`${what}: the host is not configured`)
     if (policy.mode === 'dry-run' || after.meta.meta?.forcedDryRun !== undefined) this.fail(`${what}, in dry-run`)
-    if (!host.levels.some((level) => level.some((ref) => plan.refs.includes(outletKey(ref))))) {
+    if (!host.levels.some((level) => level.some((ref) => tracked.refs.includes(outletKey(ref))))) {
       this.fail(`${what}: a reload has given the host another outlet`)
     }
     if (host.runsHere) this.fail(`${what}: the watchdog runs there`)
@@ -313,9 +316,10 @@ export class Safety implements Watch {
     const life = host.onWedged === 'cycle' ? heard.userlandAtMs : heard.lifeAtMs
     if (now.monoMs - life <= (policy.failureThreshold - 0.5) * policy.intervalMs)
       this.fail(`${what}: it answered a moment ago`)
-    const rounds = host.onWedged === 'cycle' ? heard.silentRounds + heard.kernelRounds : heard.silentRounds
+    const rounds = host.onWedged === 'cycle' ? heard.missedRounds + heard.kernelRounds : heard.missedRounds
     if (rounds < policy.failureThreshold) this.fail(`${what} after only ${rounds} silent rounds`)
-    if (heard.lastLookAtMs < plan.seenAtMs || heard.lastLookAlive) this.fail(`${what} without a last look at the host`)
+    if (heard.lastLookAtMs < tracked.seenAtMs || heard.lastLookAlive)
+      this.fail(`${what} without a last look at the host`)
     if (now.monoMs - heard.lastLookAtMs > 2 * policy.intervalMs) this.fail(`${what} on a stale look`)
     if (this.ledger.referencesSaid !== true) this.fail(`${what} while no reference answers`)
     if (now.monoMs - this.ledger.graceFromMs < policy.startupGraceMs) this.fail(`${what} within the start-up grace`)
@@ -362,20 +366,20 @@ export class Safety implements Watch {
 
   #on(command: Command, operation: PowerOperation, now: At): void {
     const key = outletKey(command.ref)
-    const plan = this.#plans.get(operation.id) as Plan
+    const tracked = this.#operations.get(operation.id) as Operation
     const what = `the ON of ${key} for ${operation.target}`
-    if (!plan.refs.includes(key) && !plan.honoured) this.fail(`${what}: not an outlet of its plan`)
+    if (!tracked.refs.includes(key) && !tracked.honoured) this.fail(`${what}: not an outlet of its plan`)
     if (this.#identities.get(command.ref.device) !== this.#pins.get(command.ref.device))
       this.fail(`${what}: not the pinned device`)
-    if ((plan.identifiedMs.get(command.ref.device) ?? -1) < (plan.turningOnMs ?? now.monoMs)) {
+    if ((tracked.identifiedMs.get(command.ref.device) ?? -1) < (tracked.turningOnMs ?? now.monoMs)) {
       this.fail(`${what}: the device was not asked who it is`)
     }
-    if (operation.purpose === 'operator' || plan.honoured) return
+    if (operation.purpose === 'operator' || tracked.honoured) return
     const leg = operation.legs[command.leg]
     if (leg?.offCommittedAt === undefined) this.fail(`${what}: we had not turned it off`)
   }
 
-  #holdIsTold(after: State, now: At): void {
+  #holdIsReported(after: State, now: At): void {
     const { policy } = this.#sim
     if (policy.mode !== 'act' || after.meta.meta?.forcedDryRun !== undefined) this.#dryUntilMs = now.monoMs
     if (after.roundNow.now?.stopping === true) return
@@ -383,14 +387,14 @@ export class Safety implements Watch {
       const heard = this.ledger.heard.get(host.name)
       if (heard === undefined || heard.deadSinceMs === 0 || host.levels.length === 0) continue
       if (isExcused(after, host)) this.#excusedMs.set(host.name, now.monoMs)
-      const endedMs = this.#planEndedMs.get(host.name) ?? 0
+      const endedMs = this.#operationEndedMs.get(host.name) ?? 0
       const excusedMs = this.#excusedMs.get(host.name) ?? 0
       const sinceMs = Math.max(heard.deadSinceMs, excusedMs, this.#dryUntilMs)
-      const toldMs = this.#heldToldMs.get(host.name) ?? Number.NEGATIVE_INFINITY
+      const reportedMs = this.#heldReportedMs.get(host.name) ?? Number.NEGATIVE_INFINITY
       const heldMs = now.monoMs - sinceMs
       if (heldMs < policy.heldAlertAfterMs + 3 * policy.intervalMs + MAX_CHECK_MS) continue
       const what = `${host.name} has been dead and held back for ${Math.round(heldMs / 1000)} s`
-      if (toldMs < Math.max(heard.unwellSinceMs, endedMs)) this.fail(`${what}, and nobody was told`)
+      if (reportedMs < Math.max(heard.unwellSinceMs, endedMs)) this.fail(`${what}, and nobody was told`)
       if (!this.alerts.knowsHold(host.name, now)) this.fail(`${what}, and no alert fires`)
     }
   }

@@ -267,7 +267,7 @@ export class Simulation extends Onlooker {
     const ok = !this.diskFull
     if (ok) this.durable = this.#core.snapshotOf(after)
     this.#state = after
-    if (!this.#quiet) for (const told of decision.events) this.told.push({ ...told, trueMs: this.nowMs })
+    if (!this.#quiet) for (const event of decision.events) this.events.push({ ...event, trueMs: this.nowMs })
     const announce = () => this.inbox.take(decision.incoming, ok, this.nowMs)
     if (!this.#quiet && this.#flaws.announcesAfterCommit !== true) announce()
     this.#watch.decided?.(before, decision, after, input, now)
@@ -393,7 +393,7 @@ export class Simulation extends Onlooker {
       afterAnyway: (ms, run) => this.#timeline.add(this.nowMs + ms, 0, run),
       deliver: (input) => this.deliver(input),
       sent: (command) => this.#watch.sent?.(command, this.now()),
-      plan: (id) => this.#state?.intents[id],
+      operation: (id) => this.#state?.intents[id],
       pollDelayMs: this.pollDelayMs,
     }
     return new DeviceQueue(name, backend, around)

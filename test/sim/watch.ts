@@ -15,7 +15,7 @@ export type Fate = {
   readonly storeLost?: boolean
 }
 
-export type ToldThen = Event & { readonly trueMs: number }
+export type TimedEvent = Event & { readonly trueMs: number }
 export type Answer = Extract<Effect, { kind: 'answer' }>
 
 /** What looks over the simulation's shoulder. Every part may throw. */

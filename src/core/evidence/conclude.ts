@@ -12,30 +12,30 @@ export type Conclusion = 'up' | 'kernel-only' | 'silent' | 'unknown'
 export function conclude(host: HostPolicy, answers: readonly Evidence[]): Conclusion {
   let kernelLife = false
   let broken = false
-  let silent = false
-  let userlandSilent = false
+  let noReply = false
+  let noUserlandReply = false
   for (const answer of answers) {
     if (answer.says === 'life') {
       if (answer.proves === 'userland') return 'up'
       if (answer.proves === 'kernel') kernelLife = true
-      if (answer.proves === 'kernel' && channelProves(host, answer.channel) === 'userland') userlandSilent = true
+      if (answer.proves === 'kernel' && probeProves(host, answer.channel) === 'userland') noUserlandReply = true
     } else if (answer.says === 'probe-broken') {
-      if (channelProves(host, answer.channel) !== 'none') broken = true
-    } else if (channelProves(host, answer.channel) !== 'none') {
-      silent = true
-      if (channelProves(host, answer.channel) === 'userland') userlandSilent = true
+      if (probeProves(host, answer.channel) !== 'none') broken = true
+    } else if (probeProves(host, answer.channel) !== 'none') {
+      noReply = true
+      if (probeProves(host, answer.channel) === 'userland') noUserlandReply = true
     }
   }
-  if (silent && !broken && !allAsked(host, answers)) broken = true
-  if (kernelLife) return userlandSilent && !broken ? 'kernel-only' : 'up'
-  return silent && !broken ? 'silent' : 'unknown'
+  if (noReply && !broken && !allAsked(host, answers)) broken = true
+  if (kernelLife) return noUserlandReply && !broken ? 'kernel-only' : 'up'
+  return noReply && !broken ? 'silent' : 'unknown'
 }
 
 function allAsked(host: HostPolicy, answers: readonly Evidence[]): boolean {
   return host.channels.every(({ name, proves }) => proves === 'none' || answers.some(({ channel }) => channel === name))
 }
 
-function channelProves(host: HostPolicy, channel: string): 'kernel' | 'userland' | 'none' {
+function probeProves(host: HostPolicy, channel: string): 'kernel' | 'userland' | 'none' {
   for (const known of host.channels) if (known.name === channel) return known.proves
   return 'none'
 }

@@ -25,14 +25,14 @@ function roundWith(says: Evidence['says'], detail: string) {
   }
   const decision = decide(state, { kind: 'round', round: 1, evidence: [answer] }, now)
   const { referencesAnswer } = apply(state, decision.changes).roundNow.now ?? {}
-  return { told: decision.events.map(({ code }) => code), referencesAnswer }
+  return { events: decision.events.map(({ code }) => code), referencesAnswer }
 }
 
 test('references that cannot be asked are no isolation: the broken probe is named, and only it', () => {
   const seen = roundWith('probe-broken', 'neither fping nor ping is installed')
-  expect(seen).toEqual({ told: ['probe-broken'], referencesAnswer: false })
+  expect(seen).toEqual({ events: ['probe-broken'], referencesAnswer: false })
 })
 
 test('references that are silent are an isolation', () => {
-  expect(roundWith('silence', 'no answer in 1s')).toEqual({ told: ['self-isolated'], referencesAnswer: false })
+  expect(roundWith('silence', 'no answer in 1s')).toEqual({ events: ['self-isolated'], referencesAnswer: false })
 })

@@ -128,14 +128,14 @@ function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[
     contradictedSince,
     healthySince: verdict !== 'up' || conclusion !== 'up' ? undefined : (before.healthySince ?? draft.now),
   })
-  tellHost(draft, host, before, nowOf(draft, host.name), answers)
+  reportHost(draft, host, before, nowOf(draft, host.name), answers)
 }
 
 /** Silent to us, but its peers have just seen it: one of us is wrong. */
-function contradicted(draft: Draft, { name, cluster }: HostPolicy, silent: boolean): boolean {
+function contradicted(draft: Draft, { name, cluster }: HostPolicy, noReply: boolean): boolean {
   const view = feedsOf(draft.state).peers[cluster]
   const isSeen = view?.words?.[name]?.seenBy.length ?? (view?.members.includes(name) === true ? 1 : 0)
-  if (!silent || view === undefined || !view.quorate || isSeen === 0) return false
+  if (!noReply || view === undefined || !view.quorate || isSeen === 0) return false
   return elapsedMs(view.at, draft.now) <= 2 * draft.state.policy.intervalMs + VIEW_LAG_MS
 }
 
@@ -163,7 +163,13 @@ function lifeOf(answers: readonly Evidence[], before: HostNow): Pick<HostNow, 'l
   return { lastLifeAt, lastUserlandLifeAt }
 }
 
-function tellHost(draft: Draft, host: HostPolicy, before: HostNow, after: HostNow, answers: readonly Evidence[]): void {
+function reportHost(
+  draft: Draft,
+  host: HostPolicy,
+  before: HostNow,
+  after: HostNow,
+  answers: readonly Evidence[],
+): void {
   const about = { host: host.name }
   const threshold = draft.state.policy.failureThreshold
   const seen = describe(answers)

@@ -8,11 +8,7 @@ export function answer(draft: Draft, ok: boolean, code: string, sentence: string
 }
 
 export function refuse(draft: Draft, order: Order, code: string, sentence: string, host?: string): void {
-  const about = host === undefined ? {} : { host }
-  draft.report('order-refused', `${order.by} asked for ${order.order}: refused. ${sentence}`, {
-    ...about,
-    guards: [code],
-  })
+  draft.report('order-refused', `${order.by} asked for ${order.order}: refused. ${sentence}`, { host, guards: [code] })
   answer(draft, false, code, sentence)
 }
 

@@ -159,15 +159,15 @@ function requestFor(
   draft: Draft,
   order: SwitchOrder,
   target: string,
-  wish: Pick<PowerRequest, 'goal' | 'until'> & Partial<PowerRequest>,
+  fields: Pick<PowerRequest, 'goal' | 'until'> & Partial<PowerRequest>,
 ): void {
   makeRequest(draft, {
     target,
     purpose: 'operator',
     by: order.by,
     reason: order.reason,
-    blocks: wish.goal === 'off' ? ['recovery'] : [],
+    blocks: fields.goal === 'off' ? ['recovery'] : [],
     ...(order.protected ? { overridesProtected: true } : {}),
-    ...wish,
+    ...fields,
   })
 }

@@ -141,7 +141,7 @@ function begin(draft: Draft, request: PowerRequest): void {
     draft.report('order-refused', `${request.target} has no outlet that could be switched.`, { host: request.target })
     return
   }
-  planOperation(draft, request, level, refs)
+  createOperation(draft, request, level, refs)
 }
 
 /** What is known to be off of a target's power, by us on purpose or by a person: that is what an ON is about. */
@@ -160,7 +160,7 @@ function refOf(key: string): DeviceRef {
   return { device, outlet: outlet.join('/') }
 }
 
-export function planOperation(
+export function createOperation(
   draft: Draft,
   request: PowerRequest,
   level: number,

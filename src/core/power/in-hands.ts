@@ -9,12 +9,12 @@ import { outletKey } from './types.ts'
  * Somebody has taken the host into their hands: maintenance, an update, an OFF on order, or the plan for power failures.
  */
 export function isInHands(state: State, host: HostPolicy): boolean {
-  const takenBy = claimedIn(state.claims)
-  return (takenBy !== undefined && isClaimed(host, takenBy)) || isOffIn(state)(host)
+  const takenBy = takenOverIn(state.claims)
+  return (takenBy !== undefined && isTakenOver(host, takenBy)) || isOffIn(state)(host)
 }
 
 /** Targets that somebody other than recovery wishes off, or has taken over. A pause is no reason to stay silent. */
-const claimedIn = derived((requests: State['claims']): ReadonlySet<string> | undefined => {
+const takenOverIn = derived((requests: State['claims']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()
   for (const request of Object.values(requests)) {
     if (request.purpose === 'recovery') continue
@@ -24,7 +24,7 @@ const claimedIn = derived((requests: State['claims']): ReadonlySet<string> | und
   return targets.size === 0 ? undefined : targets
 })
 
-function isClaimed(host: HostPolicy, targets: ReadonlySet<string>): boolean {
+function isTakenOver(host: HostPolicy, targets: ReadonlySet<string>): boolean {
   if (targets.has(host.name) || targets.has('*')) return true
   return host.levels.some((level) => level.some((ref) => targets.has(`${OUTLET}${outletKey(ref)}`)))
 }

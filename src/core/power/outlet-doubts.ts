@@ -102,7 +102,7 @@ type Index = {
   readonly hosts: ReadonlySet<string>
   /** Hosts by the words of their names, joined by a space. */
   readonly byWords: ReadonlyMap<string, readonly string[]>
-  readonly mostWords: number
+  readonly maxWords: number
 }
 
 /** A policy and a pin never change: what is found in one is kept for as long as it is in force. */
@@ -113,27 +113,27 @@ function indexOf(policy: Policy): Index {
   const known = indexes.get(policy)
   if (known !== undefined) return known
   const byWords = new Map<string, string[]>()
-  let mostWords = 0
+  let maxWords = 0
   for (const { name } of policy.hosts) {
     // Nobody prints a whole domain on a strip.
     for (const words of new Set([name, name.split('.')[0] ?? ''].map((each) => wordsOf(each).join(' ')))) {
       if (!/\p{L}/u.test(words)) continue
       byWords.set(words, [...(byWords.get(words) ?? []), name])
-      mostWords = Math.max(mostWords, words.split(' ').length)
+      maxWords = Math.max(maxWords, words.split(' ').length)
     }
   }
-  const index = { hosts: new Set(policy.hosts.map(({ name }) => name)), byWords, mostWords }
+  const index = { hosts: new Set(policy.hosts.map(({ name }) => name)), byWords, maxWords }
   indexes.set(policy, index)
   return index
 }
 
 /** The hosts that the name of an outlet speaks of: the longest names that fit, so that `pve10` is never `pve1`. */
 export function hostsCalled(policy: Policy, alias: string): string[] {
-  const { byWords, mostWords } = indexOf(policy)
+  const { byWords, maxWords } = indexOf(policy)
   const words = wordsOf(alias)
   const found: string[] = []
   for (let from = 0; from < words.length; from += 1) {
-    for (let to = Math.min(words.length, from + mostWords); to > from; to -= 1) {
+    for (let to = Math.min(words.length, from + maxWords); to > from; to -= 1) {
       // `nas 2` is another machine than `nas`.
       if (!isNumber(words[to - 1]) && isNumber(words[to])) continue
       const hosts = byWords.get(words.slice(from, to).join(' '))

@@ -14,7 +14,7 @@ import { type DeviceRef, outletKey, type Reading } from './types.ts'
 /** How long an outlet must draw too much before it is told. */
 const HIGH_POWER_AFTER_MS = 300_000
 /** Failures in a row before a device is called unreachable aloud; refused credentials are told at once. */
-const TELL_AFTER_FAILURES = 2
+const REPORT_AFTER_FAILURES = 2
 /** Less than this is nothing: meters show a few tenths of a watt at no load. */
 const NOTHING_WATTS = 1
 
@@ -74,11 +74,11 @@ function isOffByUs(off: ReturnType<typeof offTargets>, { name, levels }: HostPol
 }
 
 /** Whether a plan of ours is at work on an outlet. */
-export function inPlan(state: State, key: string): boolean {
-  return plannedOutlets(state.intents).has(key)
+export function isBeingSwitched(state: State, key: string): boolean {
+  return switchedOutlets(state.intents).has(key)
 }
 
-const plannedOutlets = derived((operations: State['intents']) => {
+const switchedOutlets = derived((operations: State['intents']) => {
   return new Set(Object.values(operations).flatMap(({ legs }) => legs.map(({ ref }) => outletKey(ref))))
 })
 
@@ -135,7 +135,7 @@ function newerThan(
 export function observeDeviceFailure(draft: Draft, device: string, code: string, sentence: string): void {
   const before = deviceNowOf(draft, device)
   const failures = before.failures + 1
-  const loud = !before.troubleTold && (failures >= TELL_AFTER_FAILURES || code === 'credentials-refused')
+  const loud = !before.troubleTold && (failures >= REPORT_AFTER_FAILURES || code === 'credentials-refused')
   if (loud) {
     draft.report('power-device-unreachable', `The power device ${device} cannot be used: ${sentence}`, { device })
   }
@@ -235,7 +235,7 @@ export function suspectMapping(draft: Draft, host: string, sentence: string): vo
 /** An outlet that is off without a plan of ours was turned off by a person. */
 function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   const key = outletKey(ref)
-  if (reading.state === 'unknown' || inPlan(draft.state, key)) return
+  if (reading.state === 'unknown' || isBeingSwitched(draft.state, key)) return
   const before: OutletRecord = draft.state.outlets[key] ?? { key }
   const about = { device: ref.device, outlet: ref.outlet, host: hostsOn(draft.state, ref)[0]?.name }
   if (reading.state === 'off') {
@@ -280,7 +280,8 @@ function observeMapping(
   readings: Readonly<Record<string, Reading>>,
 ): void {
   const legs = host.levels[0] ?? []
-  if (legs.length === 0 || legs.some((leg) => leg.device !== device || inPlan(draft.state, outletKey(leg)))) return
+  if (legs.length === 0 || legs.some((leg) => leg.device !== device || isBeingSwitched(draft.state, outletKey(leg))))
+    return
   const lifeAt = draft.state.hostsNow[host.name]?.lastLifeAt
   if (lifeAt === undefined) return
   const powerless = (reading: Reading | undefined) =>
@@ -314,15 +315,15 @@ function observePower(
     }
     const since = known?.since ?? draft.now
     const ms = elapsedMs(since, draft.now)
-    const told = known?.told === true || ms >= HIGH_POWER_AFTER_MS
-    if (told && known?.told !== true) {
+    const isReported = known?.told === true || ms >= HIGH_POWER_AFTER_MS
+    if (isReported && known?.told !== true) {
       draft.report(
         'high-power',
         `Outlet ${device}/${outlet} has drawn more than its limit of ${maxWatts} W for ${spell(ms)}: ${Math.round(watts)} W now.`,
         { device, outlet },
       )
     }
-    high[outlet] = { since, told }
+    high[outlet] = { since, told: isReported }
   }
   return high
 }

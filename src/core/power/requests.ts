@@ -12,12 +12,12 @@ export function endOf(until: Until): At | undefined {
 }
 
 export function requestsOn(state: State, target: string): readonly PowerRequest[] {
-  const { byTarget, onAll } = claimsIn(state.claims)
+  const { byTarget, onAll } = requestsIn(state.claims)
   return byTarget.get(target) ?? onAll
 }
 
 /** The claims on each target, those on all targets among them, in their order. */
-const claimsIn = derived((requests: State['claims']) => {
+const requestsIn = derived((requests: State['claims']) => {
   const byTarget = new Map<string, PowerRequest[]>()
   const onAll: PowerRequest[] = []
   for (const request of Object.values(requests)) {
@@ -56,8 +56,8 @@ function outranks(a: PowerRequest, b: PowerRequest): boolean {
   return rank < 0 || (rank === 0 && elapsedMs(b.madeAt, a.madeAt) > 0)
 }
 
-export function makeRequest(draft: Draft, wish: Omit<PowerRequest, 'id' | 'revision' | 'madeAt'>): PowerRequest {
-  const request: PowerRequest = { ...wish, id: draft.newId('claim'), revision: 1, madeAt: draft.now }
+export function makeRequest(draft: Draft, fields: Omit<PowerRequest, 'id' | 'revision' | 'madeAt'>): PowerRequest {
+  const request: PowerRequest = { ...fields, id: draft.newId('claim'), revision: 1, madeAt: draft.now }
   draft.put('claims', request.id, request)
   return request
 }

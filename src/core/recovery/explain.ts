@@ -25,9 +25,9 @@ const counted = new WeakMap<State, UnresponsiveHosts>()
 
 /** Who is silent in a state that is no longer decided on. */
 export function unresponsiveIn(state: State): UnresponsiveHosts {
-  const silent = counted.get(state) ?? unresponsiveHosts(state)
-  counted.set(state, silent)
-  return silent
+  const unresponsive = counted.get(state) ?? unresponsiveHosts(state)
+  counted.set(state, unresponsive)
+  return unresponsive
 }
 
 /** Undefined where no such host is configured. */
@@ -58,7 +58,7 @@ function describeVerdict(state: State, host: HostPolicy, now: At): string {
 
 function whatNext(state: State, host: HostPolicy, now: At): Explanation['next'] {
   const operation = operationOn(state, host.name)
-  if (operation !== undefined) return nextOfPlan(operation, now)
+  if (operation !== undefined) return nextOfOperation(operation, now)
   const seen = state.hostsNow[host.name]
   const { failureThreshold, intervalMs } = state.policy
   const nextRound = later(roundOf(state).at, intervalMs)
@@ -83,7 +83,7 @@ function whatNext(state: State, host: HostPolicy, now: At): Explanation['next'] 
   return { sentence: `It is not power-cycled while this holds: ${codes}. Every round asks again.`, at: nextRound }
 }
 
-function nextOfPlan(operation: PowerOperation, now: At): Explanation['next'] {
+function nextOfOperation(operation: PowerOperation, now: At): Explanation['next'] {
   const outlets = operation.legs.map(({ ref }) => outletKey(ref)).join(', ')
   switch (operation.barrier) {
     case 'checking':

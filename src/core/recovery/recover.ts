@@ -24,13 +24,13 @@ const MAX_WAIT_ROUNDS = 16
 export function recover(draft: Draft): void {
   watchStorms(draft)
   const isOffOnPurpose = offOnPurposeIn(draft.state)
-  const silent = unresponsiveHosts(draft.state)
+  const unresponsive = unresponsiveHosts(draft.state)
   for (const host of draft.state.policy.hosts) {
     const now = draft.state.hostsNow[host.name]
     if (now === undefined) continue
     watchVerification(draft, host, now)
     if (isOffOnPurpose(host)) continue
-    if (now.verdict === 'down' || now.verdict === 'wedged') considerDead(draft, host, now, silent)
+    if (now.verdict === 'down' || now.verdict === 'wedged') considerDead(draft, host, now, unresponsive)
     else if (now.verdict === 'up') considerAlive(draft, host, now)
   }
 }
@@ -95,13 +95,17 @@ function cycles(outage: Outage): string {
   return outage.cycles === 1 ? '1 power cycle' : `${outage.cycles} power cycles`
 }
 
-function considerDead(draft: Draft, host: HostPolicy, now: HostNow, silent: UnresponsiveHosts): void {
+function considerDead(draft: Draft, host: HostPolicy, now: HostNow, unresponsive: UnresponsiveHosts): void {
   openOutage(draft, host, now)
   if (operationOn(draft.state, host.name) !== undefined) return
-  const refusals = reachLimit(draft, host, refusalsFor(draft.state, host, 'recovery', draft.now, undefined, silent))
+  const refusals = reachLimit(
+    draft,
+    host,
+    refusalsFor(draft.state, host, 'recovery', draft.now, undefined, unresponsive),
+  )
   noteRefusals(draft, host, nowOf(draft, host.name), refusals)
   if (refusals.length === 0) return tryCycle(draft, host, now)
-  if (refusals.length === 1 && refusals[0]?.code === 'dry-run') tellWouldCycle(draft, host)
+  if (refusals.length === 1 && refusals[0]?.code === 'dry-run') reportWouldCycle(draft, host)
 }
 
 function openOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
@@ -144,10 +148,10 @@ function reachLimit(draft: Draft, host: HostPolicy, refusals: readonly Refusal[]
 function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: readonly Refusal[]): void {
   const codes = refusals.map(({ code }) => code)
   const changed = codes.join() !== now.refusals.map(({ code }) => code).join()
-  const silentHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
+  const isExpectedHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
   // A plan that is given up again and again is a hold as well: only cutting, or life, ends it.
   const held = codes.length > 0 || now.abandoned !== undefined
-  const refusedSince = silentHold ? undefined : (now.refusedSince ?? (held ? draft.now : undefined))
+  const refusedSince = isExpectedHold ? undefined : (now.refusedSince ?? (held ? draft.now : undefined))
   const heldMs = refusedSince === undefined ? 0 : elapsedMs(refusedSince, draft.now)
   const loud = held && now.heldTold !== true && heldMs >= draft.state.policy.heldAlertAfterMs
   if (changed || loud || refusedSince !== now.refusedSince) {
@@ -199,7 +203,7 @@ function requestCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
 }
 
 /** Told once, and again when the cycle that would have run would have ended without success. */
-function tellWouldCycle(draft: Draft, host: HostPolicy): void {
+function reportWouldCycle(draft: Draft, host: HostPolicy): void {
   const { outage } = recordOf(draft.state, host.name)
   if (outage === undefined || outage.wouldCycles >= draft.state.policy.maxCyclesPerOutage) return
   const again = host.offHoldMs + host.bootGraceMs

@@ -23,7 +23,7 @@ export function watchVerification(draft: Draft, host: HostPolicy, now: HostNow):
     const sentence = `${host.name} did not come back in its boot grace: the mapping is not proven. Look at the host.`
     return draft.report('mapping-unproven', sentence, { host: host.name, intent: verifying.intent })
   }
-  if (!verifying.sawSilence && isSilentSince(now, verifying)) {
+  if (!verifying.sawSilence && isUnresponsiveSince(now, verifying)) {
     draft.putRecord(host.name, { verifying: { ...verifying, sawSilence: true } })
   }
   draft.wakeBy(verifying.until)
@@ -52,7 +52,7 @@ export function adoptProofs(draft: Draft): void {
 }
 
 /** It was asked after its outlet was on again, and still boots. */
-function isSilentSince({ failures, latest }: HostNow, { since }: Verifying): boolean {
+function isUnresponsiveSince({ failures, latest }: HostNow, { since }: Verifying): boolean {
   return failures > 0 && Object.values(latest).some(({ says, sentAt }) => says === 'silence' && reached(since, sentAt))
 }
 

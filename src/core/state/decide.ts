@@ -14,7 +14,7 @@ import { takeReadings } from '../ups/battery/units.ts'
 import { stepPower } from '../ups/step.ts'
 import { Draft } from './draft.ts'
 import { feedsOf, metaOf, roundOf } from './initial.ts'
-import { prepareToStop, takeMarks, takeOver } from './restart.ts'
+import { prepareToStop, takeBreadcrumbs, takeOver } from './restart.ts'
 import type { Decision, Feeds, Input, State } from './types.ts'
 
 /**
@@ -41,7 +41,7 @@ function observe(draft: Draft, input: Input): void {
     case 'started':
       return takeOver(draft, input)
     case 'marks-found':
-      return takeMarks(draft, input.breadcrumbs)
+      return takeBreadcrumbs(draft, input.breadcrumbs)
     case 'configured':
       return configured(draft, input.moved ?? [])
     case 'round': {
@@ -74,10 +74,7 @@ function observe(draft: Draft, input: Input): void {
     case 'store':
       return observeStore(draft, input.ok, input.sentence)
     case 'noted':
-      return draft.report(input.code, input.sentence, {
-        ...(input.host === undefined ? {} : { host: input.host }),
-        ...(input.severity === undefined ? {} : { severity: input.severity }),
-      })
+      return draft.report(input.code, input.sentence, { host: input.host, severity: input.severity })
     case 'stopping':
       return prepareToStop(draft)
     // Only alerts are made of it.
@@ -98,11 +95,11 @@ function takeFeeds(draft: Draft, feeds: Feeds): void {
   })
   draft.put('feeds', 'feeds', { ...feeds, peers: Object.fromEntries(dated), key: 'feeds' })
   const { clusterSizes = {} } = metaOf(draft.state)
-  const told = Object.entries(feeds.peers).flatMap(([cluster, { size }]) =>
+  const sizes = Object.entries(feeds.peers).flatMap(([cluster, { size }]) =>
     size === undefined ? [] : [[cluster, size]],
   )
-  if (told.some(([cluster = '', size]) => clusterSizes[cluster] !== size)) {
-    draft.putMeta({ clusterSizes: { ...clusterSizes, ...Object.fromEntries(told) } })
+  if (sizes.some(([cluster = '', size]) => clusterSizes[cluster] !== size)) {
+    draft.putMeta({ clusterSizes: { ...clusterSizes, ...Object.fromEntries(sizes) } })
   }
 }
 

@@ -87,9 +87,9 @@ export class Draft {
   }
 
   decision(): Decision {
-    const { changes, events: told, incoming, effects, now } = this
-    if (this.#wakeInMs === undefined) return { changes, events: told, incoming, effects }
+    const { changes, events, incoming, effects, now } = this
+    if (this.#wakeInMs === undefined) return { changes, events, incoming, effects }
     const wakeAt: At = { wallMs: now.wallMs + this.#wakeInMs, bootId: now.bootId, monoMs: now.monoMs + this.#wakeInMs }
-    return { changes, events: told, incoming, effects, wakeAt }
+    return { changes, events, incoming, effects, wakeAt }
   }
 }

@@ -17,7 +17,7 @@ const HOSTLESS: Policy = {
   devices: [{ name: 'strip', driver: 'kasa', slowestCommandMs: 10_000, outlets: [{ outlet: '1', protected: false }] }],
 }
 
-const mark = (part: Partial<FoundBreadcrumb>): FoundBreadcrumb => ({
+const breadcrumb = (part: Partial<FoundBreadcrumb>): FoundBreadcrumb => ({
   intent: 'plan-41',
   target: 'pve1',
   device: 'strip',
@@ -37,14 +37,18 @@ function started(...breadcrumbs: readonly FoundBreadcrumb[]): State {
 }
 
 test('a timer that may run inside the device is disarmed before the mark is forgotten', () => {
-  const state = started(mark({}))
+  const state = started(breadcrumb({}))
   const operation = state.intents['plan-41']
   expect(operation?.legs[0]?.timerArmed).toBe('yes')
 })
 
 test('a number that a mark bears is given to no other plan', () => {
-  const marks = [mark({}), mark({ intent: 'plan-1000', device: 'gone' }), mark({ intent: 'odd', outlet: '2' })]
-  const state = started(...marks)
+  const breadcrumbs = [
+    breadcrumb({}),
+    breadcrumb({ intent: 'plan-1000', device: 'gone' }),
+    breadcrumb({ intent: 'odd', outlet: '2' }),
+  ]
+  const state = started(...breadcrumbs)
   expect(Object.keys(state.intents).sort()).toEqual(['odd', 'plan-41'])
   expect(state.meta.meta?.nextId).toBeGreaterThan(1000)
 })
@@ -58,7 +62,7 @@ test('an outlet that was found off before its mark was read is ours, and turned 
     ...begun,
     outlets: { 'strip/1': { key: 'strip/1', lastState: 'off', personOffSince: at(monoMs) } },
   })
-  const found: Input = { kind: 'marks-found', breadcrumbs: [mark({})] }
+  const found: Input = { kind: 'marks-found', breadcrumbs: [breadcrumb({})] }
   const paid = step(person(5_000), found, 10_000)
   expect(paid.roundNow.now?.marksUnread).toBe(false)
   expect(Object.keys(paid.intents)).toEqual(['plan-41'])

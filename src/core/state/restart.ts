@@ -34,7 +34,7 @@ export function takeOver(draft: Draft, { breadcrumbs, storeLost, unreadMarks }: 
  * Marks that were too many for the start. An outlet that this process found off before it had read its mark was taken for
  * one that a person had turned off: it is ours all the same.
  */
-export function takeMarks(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
+export function takeBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const { startedAt, marksUnread } = roundOf(draft.state)
   for (const ref of breadcrumbs) {
     const record = draft.state.outlets[outletKey(ref)]
@@ -94,10 +94,10 @@ function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastI
 
 /** Marks whose outlets are all in good hands are forgotten; the others are honoured. */
 function honourAll(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
-  const plans = new Set(Object.keys(draft.state.intents))
+  const live = new Set(Object.keys(draft.state.intents))
   const served = new Set<string>()
   for (const crumb of breadcrumbs) {
-    if (plans.has(crumb.intent)) continue
+    if (live.has(crumb.intent)) continue
     if (isServed(draft.state, crumb)) served.add(crumb.intent)
     else honour(draft, crumb)
   }

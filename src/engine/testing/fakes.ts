@@ -16,7 +16,7 @@ const FULL: CommitOutcome = { ok: false, code: 'full', sentence: 'the disk is fu
 export class FakeJournal implements Journal {
   readonly #diary: Diary
   /** Whether a commit of these changes fails. */
-  refuses: (changes: readonly Change[], told: readonly Event[]) => boolean = () => false
+  refuses: (changes: readonly Change[], events: readonly Event[]) => boolean = () => false
   readonly commits: { readonly changes: readonly Change[]; readonly events: readonly Event[] }[] = []
   /** What went to the alerts' inbox, over all commits. */
   readonly inbox: Incoming[] = []
@@ -31,12 +31,12 @@ export class FakeJournal implements Journal {
     return EMPTY_SNAPSHOT
   }
 
-  commit(changes: readonly Change[], told: readonly Event[], incoming: readonly Incoming[] = []): CommitOutcome {
-    if (this.refuses(changes, told)) {
+  commit(changes: readonly Change[], events: readonly Event[], incoming: readonly Incoming[] = []): CommitOutcome {
+    if (this.refuses(changes, events)) {
       this.#diary.push('commit failed')
       return FULL
     }
-    this.commits.push({ changes, events: told })
+    this.commits.push({ changes, events: events })
     this.inbox.push(...incoming)
     this.announced.push(incoming)
     for (const { collection, value } of changes) {
@@ -52,27 +52,27 @@ export class FakeMarks implements Breadcrumbs {
   readonly #diary: Diary
   puts: () => CommitOutcome = () => ({ ok: true })
   removes: () => CommitOutcome = () => ({ ok: true })
-  readonly marks = new Map<string, Breadcrumb>()
+  readonly files = new Map<string, Breadcrumb>()
 
   constructor(diary: Diary) {
     this.#diary = diary
   }
 
-  put(mark: Breadcrumb): CommitOutcome {
+  put(breadcrumb: Breadcrumb): CommitOutcome {
     const outcome = this.puts()
     this.#diary.push(outcome.ok ? 'mark put' : 'mark failed')
-    if (outcome.ok) this.marks.set(mark.intent, mark)
+    if (outcome.ok) this.files.set(breadcrumb.intent, breadcrumb)
     return outcome
   }
 
   remove(operation: string): CommitOutcome {
     const outcome = this.removes()
-    if (outcome.ok && this.marks.delete(operation)) this.#diary.push('mark removed')
+    if (outcome.ok && this.files.delete(operation)) this.#diary.push('mark removed')
     return outcome
   }
 
   list() {
-    return { marks: [...this.marks.values()], unreadable: [] }
+    return { files: [...this.files.values()], unreadable: [] }
   }
 }
 

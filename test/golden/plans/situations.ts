@@ -16,7 +16,7 @@ function dead(over: Partial<State> = {}, host: Partial<HostNow> = {}): State {
   return { ...state, hostsNow: { ...state.hostsNow, pve2 }, ...over }
 }
 
-function silent(names: readonly string[]): State {
+function unresponsive(names: readonly string[]): State {
   const state = calm()
   const hostsNow = { ...state.hostsNow }
   for (const name of names) hostsNow[name] = hostNow(name, 'down', 3)
@@ -75,10 +75,10 @@ export const SITUATIONS: Record<string, State> = {
   'dead-host-in-hold': cycling(),
   'self-isolated': round(
     { referencesAnswer: false, isolatedSince: ago(MINUTE) },
-    silent(['pve1', 'pve2', 'pve3', 'pve4', 'nas']),
+    unresponsive(['pve1', 'pve2', 'pve3', 'pve4', 'nas']),
   ),
-  'storm-of-two': round({ storms: { home: ago(5 * MINUTE) } }, silent(['pve2', 'pve3'])),
-  'storm-canary': round({ storms: { home: ago(31 * MINUTE) } }, silent(['pve2', 'pve3'])),
+  'storm-of-two': round({ storms: { home: ago(5 * MINUTE) } }, unresponsive(['pve2', 'pve3'])),
+  'storm-canary': round({ storms: { home: ago(31 * MINUTE) } }, unresponsive(['pve2', 'pve3'])),
   'just-started': round({ startedAt: ago(20 * SECOND), graceFrom: ago(20 * SECOND) }, dead()),
   'still-booting': dead({
     hosts: { pve2: { host: 'pve2', cycleTimes: [ago(4 * MINUTE)], bootGraceUntil: ago(-6 * MINUTE) } },

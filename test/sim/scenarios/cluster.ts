@@ -101,7 +101,7 @@ function oneWay(under: Under): void {
   demand(sim, held, 'it is held')
 }
 
-function silentEndpoints(under: Under): void {
+function unresponsiveEndpoints(under: Under): void {
   const sim = three(under, QUIET)
   // The view of yesterday: every API falls silent at once, and a minute later the last view is too old.
   sim.act({ kind: 'wedge', host: 'pve2' })
@@ -232,7 +232,7 @@ export const clusterScenarios: readonly Scenario[] = [
   { name: 'cluster: with quorum nowhere nothing is cut', run: nobodyHasQuorum },
   { name: 'cluster: old words of one node hold', run: staleWords },
   { name: 'cluster: a link cut one way', run: oneWay },
-  { name: 'cluster: all endpoints silent', run: silentEndpoints },
+  { name: 'cluster: all endpoints silent', run: unresponsiveEndpoints },
   { name: 'cluster: a clean stop', run: stoppedOnPurpose },
   { name: 'cluster: a shared storage that is gone', run: storageGone },
 ]

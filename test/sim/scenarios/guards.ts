@@ -128,14 +128,14 @@ const upsScenarios: readonly Scenario[] = (['battery', 'waiting', 'battery, then
       sim.reload({ ...sim.policy, ups: RACK })
       let good = false
       const hearing = state === 'waiting' ? 'waiting' : state === 'silent' ? 'unreachable' : 'heard'
-      const silentAt = sim.nowMs + 3 * MINUTE
+      const unresponsiveAt = sim.nowMs + 3 * MINUTE
       const read = () => {
-        const gone = state === 'battery, then silent' && sim.nowMs > silentAt
+        const gone = state === 'battery, then silent' && sim.nowMs > unresponsiveAt
         const status = good ? ['OL'] : hearing === 'heard' && !gone ? ['OB', 'DISCHRG'] : []
-        const told = good ? 'heard' : gone ? 'unreachable' : hearing
+        const seen = good ? 'heard' : gone ? 'unreachable' : hearing
         sim.deliver({
           kind: 'ups-read',
-          readings: [{ ups: 'rack', at: sim.now(), hearing: told, connection: 1, status }],
+          readings: [{ ups: 'rack', at: sim.now(), hearing: seen, connection: 1, status }],
         })
         sim.at(sim.nowMs + 5 * SECOND, read)
       }
@@ -155,8 +155,8 @@ const deafScenarios: readonly Scenario[] = [true, false].map((wasHeard) => ({
     const sim = site(under)
     sim.reload({ ...sim.policy, ups: RACK })
     const hear = (isHeard: boolean) => {
-      const told = isHeard ? { hearing: 'heard', status: ['OB', 'DISCHRG'] } : { hearing: 'unreachable', status: [] }
-      const reading = { ups: 'rack', at: sim.now(), connection: 1, ...told } as UpsReading
+      const seen = isHeard ? { hearing: 'heard', status: ['OB', 'DISCHRG'] } : { hearing: 'unreachable', status: [] }
+      const reading = { ups: 'rack', at: sim.now(), connection: 1, ...seen } as UpsReading
       sim.deliver({ kind: 'ups-read', readings: [reading] })
     }
     hear(wasHeard)

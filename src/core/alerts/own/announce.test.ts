@@ -12,16 +12,16 @@ describe('what another part observes', () => {
     const rig = new Rig()
     const begun = rig.change(undefined, observed(true, '3 messages have expired.'))
     expect(begun.words).toEqual(['WatchdogDeadLetters firing'])
-    expect(begun.told).toMatchObject([
+    expect(begun.events).toMatchObject([
       { code: 'trouble-observed', severity: 'warning', sentence: '3 messages have expired.' },
     ])
     const again = rig.change(undefined, observed(true, '4 messages have expired.'))
-    expect([again.all, again.told]).toEqual([[], []])
+    expect([again.all, again.events]).toEqual([[], []])
     const ended = rig.change(undefined, observed(false, 'All were sent again.'))
     expect(ended.only).toMatchObject({ status: 'resolved', annotations: { description: 'All were sent again.' } })
-    expect(ended.told).toMatchObject([{ code: 'trouble-over', severity: 'info' }])
+    expect(ended.events).toMatchObject([{ code: 'trouble-over', severity: 'info' }])
     const more = rig.change(undefined, observed(false, 'Nothing.'))
-    expect([more.all, more.told]).toEqual([[], []])
+    expect([more.all, more.events]).toEqual([[], []])
   })
 
   const stale = (rig: Rig, holds: boolean) =>
@@ -31,8 +31,8 @@ describe('what another part observes', () => {
     const rig = new Rig()
     for (let times = 0; times < 21; times += 1) {
       for (const holds of [true, false]) {
-        const { all, told } = stale(rig, holds)
-        expect([...all, ...told]).toEqual([])
+        const { all, events } = stale(rig, holds)
+        expect([...all, ...events]).toEqual([])
         rig.pass(7 * SECOND)
       }
     }
@@ -53,7 +53,7 @@ describe('what another part observes', () => {
     expect(words).toEqual(['PveViewStale firing'])
     rig.pass(MINUTE)
     const over = rig.change()
-    expect([over.words, over.told.map(({ code }) => code)]).toEqual([['PveViewStale resolved'], ['trouble-over']])
+    expect([over.words, over.events.map(({ code }) => code)]).toEqual([['PveViewStale resolved'], ['trouble-over']])
   })
 
   test('is told apart by its subject, and stays as it was over a restart until somebody says more', () => {
@@ -71,8 +71,8 @@ describe('what another part observes', () => {
   test('is not even kept in the history where it is disabled', () => {
     const rig = new Rig()
     rig.reload({ disabledAlerts: ['WatchdogDeadLetters'] })
-    const { all, told } = rig.change(undefined, observed(true, 'x'))
-    expect([all, told]).toEqual([[], []])
+    const { all, events } = rig.change(undefined, observed(true, 'x'))
+    expect([all, events]).toEqual([[], []])
   })
 
   test('that waits for its time fires with what was said last', () => {
@@ -87,8 +87,8 @@ describe('what another part observes', () => {
 
   test.each(['ProxmoxHostDown', 'WatchdogLate', 'Nonsense', 'constructor'])('may not be %s', (name) => {
     const rig = new Rig()
-    const event = { ...observed(true, 'x'), name } as never
-    expect(rig.change(undefined, event).all).toEqual([])
+    const input = { ...observed(true, 'x'), name } as never
+    expect(rig.change(undefined, input).all).toEqual([])
     expect(rig.state.alerts).toEqual({})
   })
 })

@@ -1,12 +1,16 @@
+import type { EventCode } from '../../codes.ts'
+import { OUTLET } from '../../power/arbiter.ts'
 import { outletKey } from '../../power/types.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { Event, Input, State } from '../../state/types.ts'
+import type { AlertNote } from '../types.ts'
+import { Sight } from './condition.ts'
+import { conditionOf } from './conditions.ts'
+import { partsOf } from './device-conditions.ts'
 import { discover, discoverAll } from './discover.ts'
 import { lower, raise, type Steps, step } from './lifecycle.ts'
-import { notesOf } from './notes.ts'
 import { noticesOf } from './notices.ts'
-import { ORPHAN } from './plan-conditions.ts'
-import { Sight } from './sight.ts'
+import { ORPHAN } from './operation-conditions.ts'
 import { OWN_ALERTS } from './table.ts'
 import type { AlertRecord } from './types.ts'
 import { isDisabled } from './update.ts'
@@ -16,12 +20,12 @@ import { isDisabled } from './update.ts'
  * state that the decision is made from.
  */
 export function announce(draft: Draft, before: State, input: Input): void {
-  const anew = input.kind === 'started' || input.kind === 'configured'
-  const sight = new Sight(draft, before, anew)
+  const isFreshStart = input.kind === 'started' || input.kind === 'configured'
+  const sight = new Sight(draft, before, isFreshStart)
   if (input.kind === 'started') forgetProcess(sight)
   if (input.kind === 'observed') observe(sight, input)
-  for (const told of draft.events) takeTold(sight, told)
-  if (anew) discoverAll(sight)
+  for (const event of draft.events) takeEvent(sight, event)
+  if (isFreshStart) discoverAll(sight)
   else discover(sight)
   // Before the alerts take their steps: what ends in this very decision is noted to, as well.
   const records = Object.values(draft.state.alerts)
@@ -52,7 +56,7 @@ function observe(sight: Sight, { name, subject, holds, sentence }: Extract<Input
 }
 
 /** What happened and is not to be read off the state afterwards. */
-function takeTold(sight: Sight, { code, sentence, host, device, outlet }: Event): void {
+function takeEvent(sight: Sight, { code, sentence, host, device, outlet }: Event): void {
   switch (code) {
     case 'cycle-failed':
       if (host !== undefined && sight.host(host) !== undefined) raise(sight, 'ProxmoxPowerCycleFailed', host, sentence)
@@ -77,4 +81,65 @@ function stepAll(sight: Sight, records: readonly AlertRecord[]): Steps | undefin
   const steps: Steps = { fired: [], ended: [] }
   for (const record of records) step(sight, record, steps)
   return steps
+}
+
+/** What the alerts themselves say. */
+const SAID_BY_ALERTS: ReadonlySet<EventCode> = new Set<EventCode>([
+  'host-silent',
+  'host-down',
+  'host-wedged',
+  'host-unknown',
+  'high-power',
+  'power-device-unreachable',
+  'identity-mismatch',
+])
+
+/** What was told of a host or device that one of these alerts is about: lines for its timeline. */
+function notesOf({ draft }: Sight, records: readonly AlertRecord[]): AlertNote[] | undefined {
+  if (draft.events.length === 0 || records.length === 0) return undefined
+  let open: Open | undefined
+  let notes: AlertNote[] | undefined
+  for (const event of draft.events) {
+    if ((event.host === undefined && event.device === undefined) || SAID_BY_ALERTS.has(event.code)) continue
+    open ??= openOf(records)
+    const note = noteOf(event, open)
+    if (note === undefined) continue
+    notes ??= []
+    notes.push(note)
+  }
+  return notes
+}
+
+function noteOf(event: Event, open: Open): AlertNote | undefined {
+  const bare = event.host?.startsWith(OUTLET) === true ? partsOf(event.host.slice(OUTLET.length)).device : undefined
+  const host = bare === undefined ? event.host : undefined
+  const device = bare ?? event.device
+  const isOfHost = host !== undefined && open.hosts.has(host)
+  const isOfDevice = device !== undefined && open.devices.has(device)
+  if (!isOfHost && !isOfDevice) return undefined
+  return {
+    kind: 'note',
+    ...(isOfHost ? { host } : {}),
+    ...(isOfDevice ? { device } : {}),
+    code: event.code,
+    sentence: event.sentence,
+    atMs: Math.round(event.at.wallMs),
+  }
+}
+
+type Open = { readonly hosts: ReadonlySet<string>; readonly devices: ReadonlySet<string> }
+
+/** The hosts and devices that a pending or firing alert is about. */
+function openOf(records: readonly AlertRecord[]): Open {
+  const hosts = new Set<string>()
+  const devices = new Set<string>()
+  for (const { state, name, subject } of records) {
+    if (state === 'quiet') continue
+    const about = conditionOf(name)?.alert.about
+    if (about === 'device') devices.add(subject)
+    else if (about === 'outlet') devices.add(partsOf(subject).device)
+    else if (about === 'target' && subject.startsWith(OUTLET)) devices.add(partsOf(subject.slice(OUTLET.length)).device)
+    else if (about === 'host' || about === 'target') hosts.add(subject)
+  }
+  return { hosts, devices }
 }

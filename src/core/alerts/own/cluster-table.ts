@@ -221,3 +221,42 @@ export const CLUSTER_ALERTS = {
 } as const satisfies Record<string, OwnAlert>
 
 export type ClusterAlert = keyof typeof CLUSTER_ALERTS
+
+/** The one-line summary of each. `what` is `pve1 in cluster home`, or `cluster home` for the cluster as a whole. */
+const SUMMARIES: Record<ClusterAlert, (what: string, parts: { name: string; cluster: string }) => string> = {
+  PveNodeOffline: (_what, { name, cluster }) => `${name || 'A node'} is offline in cluster ${cluster}`,
+  PveQuorumLost: (what) => `${what} has lost quorum`,
+  PveMarginZero: (what) => `${what} cannot lose another vote`,
+  PveQDeviceDown: (what) => `The QDevice of ${what} is not voting`,
+  PveVotesMissing: (what) => `Votes are missing in ${what}`,
+  PveViewsDisagree: (what) => `The nodes of ${what} disagree about its state`,
+  PveViewStale: (what) => `${what} is not reporting its status`,
+  PveStorageFull: (what) => `Storage ${what} is nearly full`,
+  PveStorageInactive: (what) => `Storage ${what} is not active`,
+  PveBackupFailed: (what) => `The last backup of ${what} failed`,
+  PveGuestNotBackedUp: (what) => `${what} is not backed up`,
+  PveReplicationFailed: (what) => `Replication job ${what} is failing`,
+  PveReplicationStale: (what) => `Replication job ${what} is overdue`,
+  PveGuestDown: (what) => `${what} is down but should be running`,
+  PveGuestMaintenanceTagStale: (what) => `${what} has been tagged maintenance for a day`,
+  PveGuestNotStarted: (what) => `Guests did not start when ${what} booted`,
+  PveGuestLockStuck: (what) => `${what} is locked with no task running`,
+  PveHaError: (what) => `HA has given up on ${what}`,
+  PveHaFence: (what) => `HA is fencing ${what}`,
+  PveFenceCountdown: (what) => `${what} is about to be reset by its watchdog`,
+  PveNodeRebooted: (what) => `${what} has rebooted unexpectedly`,
+  PveRebootRequired: (what) => `${what} needs a reboot for its new kernel`,
+  PveUpdatesPending: (what) => `${what} has updates to install`,
+  PveTimeSkew: (what) => `The clock of ${what} is out of sync`,
+  PveCertificateExpiring: (what) => `A certificate of ${what} expires soon`,
+  PveApiUnreadable: (what) => `The API of ${what} cannot be read in full`,
+}
+
+/** `subject` is `CLUSTER`, or `CLUSTER/` and a name within it, such as `home/qemu/100`. */
+export function clusterSummary(alert: ClusterAlert, subject: string): string {
+  const [cluster = '', ...rest] = subject.split('/')
+  const name = rest.join('/')
+  const what = name === '' ? `cluster ${cluster}` : `${name} in cluster ${cluster}`
+  const summary = SUMMARIES[alert](what, { name, cluster })
+  return name === '' ? summary.replace(/^cluster /, 'Cluster ') : summary
+}

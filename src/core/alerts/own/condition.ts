@@ -1,6 +1,14 @@
-import { OUTLET } from '../../power/arbiter.ts'
+import { SHUT_DOWN_MS } from '../../cluster/clean-stops.ts'
+import type { Verdict } from '../../evidence/types.ts'
+import type { DevicePolicy, HostPolicy, Policy } from '../../policy.ts'
+import { OUTLET, operationOn } from '../../power/arbiter.ts'
+import { isInHands } from '../../power/in-hands.ts'
+import type { PowerOperation } from '../../power/types.ts'
+import type { Draft } from '../../state/draft.ts'
+import { feedsOf } from '../../state/initial.ts'
+import { sinceMs, sinceStartMs } from '../../state/since.ts'
 import type { State } from '../../state/types.ts'
-import type { Sight } from './sight.ts'
+import { type At, reached } from '../../time.ts'
 import type { AlertRecord, Judgement } from './types.ts'
 
 /** One alert with a begin and an end: when it holds, and its words. Words are made only when something is told. */
@@ -31,4 +39,119 @@ export function isRaised(record: AlertRecord | undefined): boolean {
 
 export function wordOf(record: AlertRecord): string {
   return record.raised?.sentence ?? ''
+}
+
+type NamedHost = {
+  readonly policy: HostPolicy
+  /** The key of the alert that says it, by verdict. */
+  readonly saysDead: Readonly<Record<Verdict, string | undefined>>
+}
+type Named = { readonly hosts: ReadonlyMap<string, NamedHost>; readonly devices: ReadonlyMap<string, DevicePolicy> }
+
+/**
+ * Policies and the collections of a state never change once a decision is made: what is found in one is kept for as long
+ * as it is in force.
+ */
+const tables = new WeakMap<Policy, Named>()
+
+function tableOf(policy: Policy): Named {
+  let table = tables.get(policy)
+  if (table === undefined) {
+    table = {
+      hosts: new Map(policy.hosts.map((host) => [host.name, namedHost(host)])),
+      devices: new Map(policy.devices.map((device) => [device.name, device])),
+    }
+    tables.set(policy, table)
+  }
+  return table
+}
+
+function namedHost(policy: HostPolicy): NamedHost {
+  const { name } = policy
+  const saysDead = {
+    up: undefined,
+    down: `ProxmoxHostDown/${name}`,
+    wedged: `ProxmoxHostWedged/${name}`,
+    unknown: `ProxmoxHostUnknown/${name}`,
+  }
+  return { policy, saysDead }
+}
+
+/** What alerts are judged by: the state at the end of a decision, and `before` it. */
+export class Sight {
+  readonly draft: Draft
+  readonly before: State
+  /** A start or a reload: what was judged before was judged by another policy, or by another process. */
+  readonly isFreshStart: boolean
+
+  constructor(draft: Draft, before: State, isFreshStart: boolean) {
+    this.draft = draft
+    this.before = before
+    this.isFreshStart = isFreshStart
+  }
+
+  get state(): State {
+    return this.draft.state
+  }
+
+  get now(): At {
+    return this.draft.now
+  }
+
+  sinceMs(at: At): number {
+    return sinceMs(this.draft.state, at, this.draft.now)
+  }
+
+  host(name: string): HostPolicy | undefined {
+    return tableOf(this.draft.state.policy).hosts.get(name)?.policy
+  }
+
+  saysDead(name: string, verdict: Verdict): string | undefined {
+    return tableOf(this.draft.state.policy).hosts.get(name)?.saysDead[verdict]
+  }
+
+  device(name: string): DevicePolicy | undefined {
+    return tableOf(this.draft.state.policy).devices.get(name)
+  }
+
+  /** Somebody has taken the host into their hands: maintenance, an update, or an OFF on order. */
+  isInHands(host: HostPolicy): boolean {
+    return isInHands(this.state, host)
+  }
+
+  /** Its silence is our own doing: its power is cut by a plan of ours, or was until a moment ago. */
+  isDownByUs(host: HostPolicy): boolean {
+    return this.#isBooting(host) || this.#isSwitched(host)
+  }
+
+  /** It went down in good order, as its cluster or its journal tells: for a reboot, or for a while. */
+  isStoppedInOrder(host: HostPolicy): boolean {
+    const stop = feedsOf(this.state).peers[host.cluster]?.cleanStops[host.name]
+    if (stop === undefined) return false
+    return this.sinceMs(stop.at) < (stop.kind === 'rebooting' ? host.bootGraceMs : SHUT_DOWN_MS)
+  }
+
+  #isBooting(host: HostPolicy): boolean {
+    const until = this.state.hosts[host.name]?.bootGraceUntil
+    if (until === undefined || reached(until, this.now)) return false
+    // From another boot and a clock that was set back: it may not last longer than from our own start.
+    return until.bootId === this.now.bootId || sinceStartMs(this.state, this.now) < host.bootGraceMs
+  }
+
+  #isSwitched(host: HostPolicy): boolean {
+    return Object.values(this.state.intents).some(
+      (operation) => operation.barrier !== 'checking' && (operation.target === host.name || switches(operation, host)),
+    )
+  }
+
+  /** The live plan for a host or bare outlet. */
+  operationFor(target: string): PowerOperation | undefined {
+    return operationOn(this.state, target)
+  }
+}
+
+function switches(operation: PowerOperation, host: HostPolicy): boolean {
+  return operation.legs.some(({ ref }) =>
+    host.levels.some((level) => level.some(({ device, outlet }) => device === ref.device && outlet === ref.outlet)),
+  )
 }

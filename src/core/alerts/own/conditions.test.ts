@@ -4,8 +4,8 @@ import { type Example, playExample } from '../../../../test/own-alerts/example.t
 import type { Rig } from '../../../../test/own-alerts/rig.ts'
 import type { Pin, RoundNow } from '../../state/types.ts'
 import { conditionOf } from './conditions.ts'
-import { powerConditions } from './power-conditions.ts'
 import { type ConditionName, OWN_ALERTS } from './table.ts'
+import { upsConditions } from './ups-conditions.ts'
 
 const host = { host: 'pve2', cluster: 'home' }
 const outage = (rig: Rig) => ({
@@ -292,7 +292,7 @@ const EXAMPLES: readonly Example[] = [
 
 /** Those about a cluster are raised by its own part, with words of its own; those about power have a file of their own. */
 const exampled = (Object.keys(OWN_ALERTS) as ConditionName[]).filter(
-  (name) => conditionOf(name) !== undefined && !name.startsWith('Pve') && !Object.hasOwn(powerConditions, name),
+  (name) => conditionOf(name) !== undefined && !name.startsWith('Pve') && !Object.hasOwn(upsConditions, name),
 )
 
 describe('each alert', () => {

@@ -1,17 +1,17 @@
 import type { Condition } from './condition.ts'
 import { deviceConditions } from './device-conditions.ts'
 import { hostConditions } from './host-conditions.ts'
-import { planConditions } from './plan-conditions.ts'
-import { powerConditions } from './power-conditions.ts'
+import { operationConditions } from './operation-conditions.ts'
 import { observedConditions, siteConditions } from './site-conditions.ts'
 import { type ConditionName, OWN_ALERTS } from './table.ts'
 import type { OwnAlert } from './types.ts'
+import { upsConditions } from './ups-conditions.ts'
 
 const ALL: Record<ConditionName, Condition> = {
   ...hostConditions,
-  ...planConditions,
+  ...operationConditions,
   ...deviceConditions,
-  ...powerConditions,
+  ...upsConditions,
   ...siteConditions,
   ...observedConditions,
 }

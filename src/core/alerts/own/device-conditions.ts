@@ -1,6 +1,5 @@
 import type { DeviceNow } from '../../state/types.ts'
-import type { Condition } from './condition.ts'
-import type { Sight } from './sight.ts'
+import type { Condition, Sight } from './condition.ts'
 import type { ConditionName } from './table.ts'
 import type { Judgement } from './types.ts'
 

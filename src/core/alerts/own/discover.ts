@@ -1,10 +1,10 @@
 import { policyIndex } from '../../policy-index.ts'
 import type { HostNow } from '../../state/types.ts'
 import { liveOutage } from '../../ups/battery/supply.ts'
+import type { Sight } from './condition.ts'
 import { conditionOf, type Known } from './conditions.ts'
 import { open } from './lifecycle.ts'
-import { hasCut, isCycle, isNotOn } from './plan-conditions.ts'
-import type { Sight } from './sight.ts'
+import { hasCut, isCycle, isNotOn } from './operation-conditions.ts'
 import type { ConditionName } from './table.ts'
 
 const known = (names: readonly ConditionName[]) => names.map((name) => conditionOf(name) as Known)
@@ -44,7 +44,7 @@ const OF_OUTAGES = known(['PowerNodeNotOff', 'PowerHostNotBack'])
  */
 export function discover(sight: Sight): void {
   const { changes, state } = sight.draft
-  discoverPlans(sight)
+  discoverOperations(sight)
   // What is opened here is a change as well.
   const count = changes.length
   for (let at = 0; at < count; at += 1) {
@@ -83,7 +83,7 @@ export function discover(sight: Sight): void {
 /** After a start and a reload everything is looked at: what was judged by another policy may hold now. */
 export function discoverAll(sight: Sight): void {
   const { hosts, hostsNow, devicesNow, upsNow } = sight.state
-  discoverPlans(sight)
+  discoverOperations(sight)
   discoverSite(sight)
   discoverForcedDryRun(sight)
   for (const name in hosts) discoverRecord(sight, name)
@@ -111,11 +111,11 @@ function discoverPowerPlan(sight: Sight): void {
 }
 
 /** There are never many plans, and what is overdue becomes so by itself. */
-function discoverPlans(sight: Sight): void {
-  for (const plan of Object.values(sight.state.intents)) {
-    const isNew = sight.anew || sight.before.intents[plan.id] !== plan
-    if (isNew && isCycle(plan) && hasCut(plan)) open(sight, 'ProxmoxPowerCycle', plan.target)
-    if (isNotOn(sight, plan)) open(sight, 'ProxmoxOutletNotOn', plan.target)
+function discoverOperations(sight: Sight): void {
+  for (const operation of Object.values(sight.state.intents)) {
+    const isNew = sight.isFreshStart || sight.before.intents[operation.id] !== operation
+    if (isNew && isCycle(operation) && hasCut(operation)) open(sight, 'ProxmoxPowerCycle', operation.target)
+    if (isNotOn(sight, operation)) open(sight, 'ProxmoxOutletNotOn', operation.target)
   }
 }
 
@@ -128,7 +128,8 @@ function discoverDead(sight: Sight, host: string): void {
 /** Nothing has changed since it was looked at, and the alert that says so is there already. */
 function isKnownDead(sight: Sight, host: string, now: HostNow): boolean {
   const was = sight.before.hostsNow[host]
-  if (sight.anew || was === undefined || was.verdict !== now.verdict || was.heldTold !== now.heldTold) return false
+  if (sight.isFreshStart || was === undefined || was.verdict !== now.verdict || was.heldTold !== now.heldTold)
+    return false
   const key = sight.saysDead(host, now.verdict)
   const said = key === undefined ? undefined : sight.state.alerts[key]
   return said !== undefined && said.state !== 'quiet'
@@ -136,7 +137,7 @@ function isKnownDead(sight: Sight, host: string, now: HostNow): boolean {
 
 function discoverRecord(sight: Sight, host: string): void {
   const { hosts, hostsNow } = sight.state
-  if (!sight.anew && hosts[host] === sight.before.hosts[host]) return
+  if (!sight.isFreshStart && hosts[host] === sight.before.hosts[host]) return
   openWhatHolds(sight, ON_RECORD, host)
   if (hostsNow[host] !== undefined && hostsNow[host]?.verdict !== 'up') openWhatHolds(sight, WHILE_DEAD, host)
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { ahead, HOUR, MINUTE } from '../../../../test/faces/clock.ts'
-import { planOf, Rig, requestOf } from '../../../../test/own-alerts/rig.ts'
+import { operationOf, Rig, requestOf } from '../../../../test/own-alerts/rig.ts'
 import { feedsOf } from '../../state/initial.ts'
 import type { PeersView } from '../../state/types.ts'
 
@@ -72,7 +72,7 @@ describe('a host', () => {
     const rig = new Rig()
     rig.plan({ target: 'outlet:strip/1', purpose: 'operator' }, [{ offCommittedAt: rig.now }])
     expect(down(rig).words).toEqual([])
-    rig.change((draft) => draft.put('intents', 'plan-1', planOf(rig.now, { barrier: 'checking' })))
+    rig.change((draft) => draft.put('intents', 'plan-1', operationOf(rig.now, { barrier: 'checking' })))
     expect(down(rig).words).toEqual(['ProxmoxHostDown firing'])
   })
 

@@ -4,8 +4,8 @@ import type { HostPolicy } from '../../policy.ts'
 import { type OutletDoubt, outletDoubts, remedyFor } from '../../power/outlet-doubts.ts'
 import type { HostNow } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
+import type { Sight } from './condition.ts'
 import { type Condition, isRaised, wordOf } from './condition.ts'
-import type { Sight } from './sight.ts'
 import type { ConditionName } from './table.ts'
 import type { AlertRecord, Judgement } from './types.ts'
 
@@ -37,7 +37,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
     judge: ofHost((sight, host, now) => {
       if (now?.verdict === 'wedged') return 'over'
       if (now?.verdict !== 'down') return 'unsure'
-      return sight.isSilencedByUs(host) || sight.isStoppedInOrder(host) ? 'unsure' : 'holds'
+      return sight.isDownByUs(host) || sight.isStoppedInOrder(host) ? 'unsure' : 'holds'
     }),
     summary: (_sight, host) => `${host} is down`,
     why(sight, host) {
@@ -56,7 +56,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
     judge: ofHost((sight, host, now) => {
       if (now?.verdict === 'down') return 'over'
       if (now?.verdict !== 'wedged') return 'unsure'
-      return sight.isSilencedByUs(host) ? 'unsure' : 'holds'
+      return sight.isDownByUs(host) ? 'unsure' : 'holds'
     }),
     summary: (_sight, host) => `${host} is wedged`,
     why(sight, host) {
@@ -84,8 +84,8 @@ export const hostConditions: Record<OfHosts, Condition> = {
     isTouched: (before, after, host) => before.intents !== after.intents || byLife(before, after, host),
     judge: ofHost((sight, host, _now, record) => {
       if (!isRaised(record)) return 'over'
-      const plan = sight.planFor(host.name)
-      return plan !== undefined && plan.barrier !== 'checking' ? 'over' : 'holds'
+      const operation = sight.operationFor(host.name)
+      return operation !== undefined && operation.barrier !== 'checking' ? 'over' : 'holds'
     }),
     summary: (_sight, host) => `The power cycle of ${host} failed`,
     why: (_sight, _host, record) => wordOf(record),
@@ -117,7 +117,8 @@ export const hostConditions: Record<OfHosts, Condition> = {
     },
     end(sight, host) {
       if (seen(sight, host).now?.verdict === 'up') return `${host} answers again.`
-      if (sight.planFor(host) !== undefined) return `Nothing holds ${host} back any more: it is being power-cycled.`
+      if (sight.operationFor(host) !== undefined)
+        return `Nothing holds ${host} back any more: it is being power-cycled.`
       return `Nothing holds ${host} back any more.`
     },
   },
@@ -127,8 +128,8 @@ export const hostConditions: Record<OfHosts, Condition> = {
     judge: ofHost((sight, host, now) => {
       const { policy, meta, hosts } = sight.state
       if (policy.mode === 'act' && meta.meta?.forcedDryRun === undefined) return 'over'
-      const told = hosts[host.name]?.outage?.wouldCycles ?? 0
-      if (told === 0) return 'over'
+      const wouldCycles = hosts[host.name]?.outage?.wouldCycles ?? 0
+      if (wouldCycles === 0) return 'over'
       return now === undefined || now.verdict === 'unknown' ? 'unsure' : 'holds'
     }),
     summary: (_sight, host) => `DRY RUN: ${host} would be power-cycled`,
@@ -212,9 +213,10 @@ function answers(now: HostNow | undefined): string {
 }
 
 function whatIsDone(sight: Sight, host: string): string {
-  const plan = sight.planFor(host)
-  if (plan?.barrier === 'checking') return 'A power cycle is planned; before anything is cut it is asked once more.'
-  if (plan !== undefined) return 'A power cycle is under way.'
+  const operation = sight.operationFor(host)
+  if (operation?.barrier === 'checking')
+    return 'A power cycle is planned; before anything is cut it is asked once more.'
+  if (operation !== undefined) return 'A power cycle is under way.'
   const why = whyNot(seen(sight, host).now)
   return why === '' ? '' : `It is not power-cycled now: ${why}`
 }

@@ -224,13 +224,13 @@ test('whatever happens: told in turns, never taken back before it was over for l
   fc.assert(
     fc.property(steps, (story) => {
       const rig = new Rig()
-      const told: string[] = []
+      const statuses: string[] = []
       let upSinceMs: number | undefined
       const hear = (announced: Announced) => {
         for (const { status, labels } of announced.alerts) {
           if (labels.alertname !== 'ProxmoxHostDown') continue
-          expect(status).toBe(told.at(-1) === 'firing' ? 'resolved' : 'firing')
-          told.push(status)
+          expect(status).toBe(statuses.at(-1) === 'firing' ? 'resolved' : 'firing')
+          statuses.push(status)
           if (status === 'resolved')
             expect(rig.now.monoMs - (upSinceMs ?? Number.NaN)).toBeGreaterThanOrEqual(keepFiringMs)
         }
@@ -249,12 +249,12 @@ test('whatever happens: told in turns, never taken back before it was over for l
         rig.pass(ms)
       }
       hear(be('down'))
-      expect(told.at(-1)).toBe('firing')
+      expect(statuses.at(-1)).toBe('firing')
       upSinceMs = rig.now.monoMs
       hear(be('up'))
       rig.pass(10 * MINUTE)
       hear(rig.change())
-      expect(told.at(-1)).toBe('resolved')
+      expect(statuses.at(-1)).toBe('resolved')
     }),
     { numRuns: 300 },
   )

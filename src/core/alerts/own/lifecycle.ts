@@ -2,9 +2,9 @@ import { spell } from '../../phrase.ts'
 import { type At, later } from '../../time.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import type { AlertUpdate } from '../types.ts'
+import type { Sight } from './condition.ts'
 import { nameOf } from './condition.ts'
 import { conditionOf, type Known } from './conditions.ts'
-import type { Sight } from './sight.ts'
 import type { ConditionName } from './table.ts'
 import type { AlertRecord } from './types.ts'
 import { firing, isDisabled, labelsOf, resolved } from './update.ts'
@@ -69,8 +69,8 @@ export function step(sight: Sight, record: AlertRecord, steps: Steps): void {
 }
 
 /** It fires, and nothing that could end it has changed in this decision. */
-function isSteady({ before, draft, anew }: Sight, { condition }: Known, record: AlertRecord): boolean {
-  if (record.state !== 'firing' || record.overSince !== undefined || anew) return false
+function isSteady({ before, draft, isFreshStart }: Sight, { condition }: Known, record: AlertRecord): boolean {
+  if (record.state !== 'firing' || record.overSince !== undefined || isFreshStart) return false
   const { state } = draft
   const isSame = state.alerts === before.alerts || before.alerts[record.key] === record
   return isSame && !condition.isTouched(before, state, record.subject)

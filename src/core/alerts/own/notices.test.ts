@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { MINUTE, SECOND } from '../../../../test/faces/clock.ts'
-import { planOf, Rig, requestOf } from '../../../../test/own-alerts/rig.ts'
+import { operationOf, Rig, requestOf } from '../../../../test/own-alerts/rig.ts'
 
 const host = { host: 'pve2', cluster: 'home' }
 const about = { host: 'pve2', intent: 'plan-1' }
@@ -61,7 +61,7 @@ describe('each switching is told once, with its reason', () => {
 
   test('what a mark had turned on is no cycle: its begin and its end are notices', () => {
     const rig = new Rig()
-    const marked = planOf(rig.now, { barrier: 'all-on', claim: { id: 'breadcrumb:plan-1', revision: 0 } }, [
+    const marked = operationOf(rig.now, { barrier: 'all-on', claim: { id: 'breadcrumb:plan-1', revision: 0 } }, [
       { offCommittedAt: rig.now, step: 'turning-on' },
     ])
     const honoured = rig.change((draft) => {

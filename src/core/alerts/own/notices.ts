@@ -4,15 +4,15 @@ import { hostsOn, outletOf } from '../../power/outlets.ts'
 import { outletKey, type PowerOperation } from '../../power/types.ts'
 import type { Event } from '../../state/types.ts'
 import type { AlertUpdate, Labels } from '../types.ts'
+import type { Sight } from './condition.ts'
 import { nameOf } from './condition.ts'
 import { partsOf } from './device-conditions.ts'
-import { hasCut } from './plan-conditions.ts'
-import type { Sight } from './sight.ts'
+import { hasCut } from './operation-conditions.ts'
 import { type NoticeName, OWN_ALERTS } from './table.ts'
 import { isDisabled, labelsOf, notice } from './update.ts'
 
 /** What of what was told is a notice of its own. */
-const TOLD: Partial<Record<EventCode, NoticeName>> = {
+const NOTICE_OF: Partial<Record<EventCode, NoticeName>> = {
   'switched-on': 'ProxmoxSwitchedOn',
   'cycle-done': 'ProxmoxSwitchedOn',
   'cycle-cut-short': 'ProxmoxPowerCycleCutShort',
@@ -47,13 +47,14 @@ export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
   const { intents: operations, outlets } = sight.state
   if (sight.draft.events.length === 0 && operations === before.intents && outlets === before.outlets) return undefined
   const notices: AlertUpdate[] = []
-  for (const told of sight.draft.events) {
-    const name = TOLD[told.code]
-    if (name !== undefined && isNews(sight, told)) add(sight, notices, name, subjectOf(told), sentenceOf(sight, told))
+  for (const event of sight.draft.events) {
+    const name = NOTICE_OF[event.code]
+    if (name !== undefined && isNews(sight, event))
+      add(sight, notices, name, subjectOf(event), sentenceOf(sight, event), event.code)
   }
-  for (const plan of Object.values(operations)) {
-    if (turnsOff(plan) && !turnsOff(before.intents[plan.id])) {
-      add(sight, notices, 'ProxmoxSwitchedOff', plan.target, whyOff(sight, plan))
+  for (const operation of Object.values(operations)) {
+    if (turnsOff(operation) && !turnsOff(before.intents[operation.id])) {
+      add(sight, notices, 'ProxmoxSwitchedOff', operation.target, whyOff(sight, operation), 'switched-off')
     }
   }
   if (outlets !== before.outlets) addPersons(sight, notices)
@@ -61,11 +62,11 @@ export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
 }
 
 /** A cycle's own alert says how it ended; what a mark had turned on was never begun by an alert. */
-function isNews(sight: Sight, { code, intent: operation }: Event): boolean {
+function isNews(sight: Sight, { code, intent: id }: Event): boolean {
   if (code === 'watchdog-late' || code === 'watchdog-suspended') return takesTurn(sight, code)
   if (code !== 'switched-on' && code !== 'cycle-done') return true
-  const plan = operation === undefined ? undefined : sight.before.intents[operation]
-  return plan?.kind !== 'cycle' || plan.claim.id.startsWith('breadcrumb:')
+  const operation = id === undefined ? undefined : sight.before.intents[id]
+  return operation?.kind !== 'cycle' || operation.claim.id.startsWith('breadcrumb:')
 }
 
 /** What comes again and again is told once in a while; when it was told last is kept as a quiet alert. */
@@ -85,18 +86,18 @@ function subjectOf({ code, host, device, outlet }: Event): string {
 }
 
 /** With its reason, where the word itself has none. */
-function sentenceOf({ before }: Sight, { code, intent: operation, sentence }: Event): string {
-  const plan = code === 'switched-on' && operation !== undefined ? before.intents[operation] : undefined
-  return plan === undefined ? sentence : `${sentence} The reason for it was: ${plan.reason}.`
+function sentenceOf({ before }: Sight, { code, intent: id, sentence }: Event): string {
+  const operation = code === 'switched-on' && id !== undefined ? before.intents[id] : undefined
+  return operation === undefined ? sentence : `${sentence} The reason for it was: ${operation.reason}.`
 }
 
-function turnsOff(plan: PowerOperation | undefined): boolean {
-  return plan !== undefined && plan.kind === 'off' && hasCut(plan)
+function turnsOff(operation: PowerOperation | undefined): boolean {
+  return operation !== undefined && operation.kind === 'off' && hasCut(operation)
 }
 
-function whyOff({ state }: Sight, plan: PowerOperation): string {
-  const by = state.claims[plan.claim.id]?.by ?? plan.purpose
-  return `Outlet ${list(plan.legs.map(({ ref }) => outletKey(ref)))} of ${nameOf(plan.target)} is being turned off on order of ${by}: ${plan.reason}.`
+function whyOff({ state }: Sight, operation: PowerOperation): string {
+  const by = state.claims[operation.claim.id]?.by ?? operation.purpose
+  return `Outlet ${list(operation.legs.map(({ ref }) => outletKey(ref)))} of ${nameOf(operation.target)} is being turned off on order of ${by}: ${operation.reason}.`
 }
 
 /** An outlet that nothing is known of but that it is off is nobody's news. */
@@ -109,15 +110,22 @@ function addPersons(sight: Sight, notices: AlertUpdate[]): void {
     if (host === undefined && outletOf(sight.state, partsOf(key)) === undefined) continue
     const of = host === undefined ? '' : ` of ${host}`
     const why = `Outlet ${key}${of} is off and we did not do it: it is left alone.`
-    add(sight, notices, 'OutletSwitchedByPerson', key, why)
+    add(sight, notices, 'OutletSwitchedByPerson', key, why, 'person-switched-off')
   }
 }
 
-function add(sight: Sight, notices: AlertUpdate[], name: NoticeName, subject: string, sentence: string): void {
+function add(
+  sight: Sight,
+  notices: AlertUpdate[],
+  name: NoticeName,
+  subject: string,
+  sentence: string,
+  code: EventCode,
+): void {
   if (isDisabled(sight, name)) return
   const labels = withHost(sight, name, subject, labelsOf(sight, name, subject))
   let atMs = Math.round(sight.now.wallMs)
-  const made = notice(labels, SUMMARIES[name](subject, sentence), sentence, atMs)
+  const made = notice(labels, SUMMARIES[name](subject, sentence, code), sentence, atMs)
   // By its time one is told from the next.
   while (notices.some(({ fingerprint, startsMs }) => fingerprint === made.fingerprint && startsMs === atMs)) atMs += 1
   notices.push({ ...made, startsMs: atMs })
@@ -137,21 +145,19 @@ function firstOf(sentence: string): string {
   return first.length <= MAX_SUMMARY ? first : `${first.slice(0, MAX_SUMMARY - 1)}…`
 }
 
-const SUMMARIES: Record<NoticeName, (subject: string, sentence: string) => string> = {
+const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: EventCode) => string> = {
   ProxmoxSwitchedOff: (target) => `${nameOf(target)} is being switched off on order`,
   ProxmoxSwitchedOn: (target) => `${nameOf(target)} is switched on`,
   ProxmoxPowerCycleCutShort: (target) => `The switching of ${nameOf(target)} is ended early`,
   ProxmoxPowerCycleFallback: (target) => `The next power device of ${nameOf(target)} takes over`,
   ProxmoxBreadcrumbHonoured: (target) => `${nameOf(target)} was off without a plan: it is turned on`,
-  OutletSwitchedByPerson: (outlet, sentence) =>
-    `Outlet ${outlet} was switched ${sentence.includes(' is on again') ? 'on' : 'off'} by somebody else`,
+  OutletSwitchedByPerson: (outlet, _sentence, code) =>
+    `Outlet ${outlet} was switched ${code === 'person-switched-on' ? 'on' : 'off'} by somebody else`,
   WatchdogLate: () => 'The watchdog is late',
   PowerFailure: (_, sentence) => firstOf(sentence),
   PowerFailureStage: (_, sentence) => firstOf(sentence),
-  PowerFailureHost: (host, sentence) =>
-    sentence.includes('alive again')
-      ? `${host} is back after the power failure`
-      : `${host} is shut down: power failure`,
+  PowerFailureHost: (host, _sentence, code) =>
+    code === 'power-node-back' ? `${host} is back after the power failure` : `${host} is shut down: power failure`,
   PowerFailureTrouble: (_, sentence) => firstOf(sentence),
   PowerFailureOver: () => 'The power failure is over',
   UpsForcedShutdown: (_, sentence) => firstOf(sentence),

@@ -3,7 +3,7 @@ import { policyIndex } from '../../policy-index.ts'
 import { notAlive, stormLimit } from '../../recovery/guards/storm.ts'
 import { metaOf, roundOf } from '../../state/initial.ts'
 import { elapsedMs } from '../../time.ts'
-import { clusterConditions } from './cluster-conditions.ts'
+import { CLUSTER_ALERTS, type ClusterAlert, clusterSummary } from './cluster-table.ts'
 import { byWord, type Condition, isRaised, wordOf } from './condition.ts'
 import type { ConditionName, ObservedName } from './table.ts'
 import type { AlertRecord } from './types.ts'
@@ -82,6 +82,14 @@ export const siteConditions: Record<OfSite, Condition> = {
   WatchdogConfigurationRefused: raised('A new configuration was refused', 'A configuration has taken effect.'),
   WatchdogHttpUnavailable: raised('The HTTP side of the watchdog cannot be served', 'HTTP is served.'),
 }
+
+/** src/core/cluster/conditions/ judges these from the nodes' views, and supplies their descriptions. */
+const clusterConditions = Object.fromEntries(
+  (Object.keys(CLUSTER_ALERTS) as ClusterAlert[]).map((name) => [
+    name,
+    raised((subject) => clusterSummary(name, subject), 'It is resolved.'),
+  ]),
+) as Record<ClusterAlert, Condition>
 
 export const observedConditions: Record<ObservedName, Condition> = {
   ...clusterConditions,

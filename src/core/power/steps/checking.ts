@@ -5,7 +5,7 @@ import { levelFor } from '../../recovery/level.ts'
 import type { Draft } from '../../state/draft.ts'
 import { recordOf } from '../../state/initial.ts'
 import { later, reached } from '../../time.ts'
-import { hostOf, planOperation, subjectOf } from '../arbiter.ts'
+import { createOperation, hostOf, subjectOf } from '../arbiter.ts'
 import { endRequest } from '../requests.ts'
 import { outletKey, type PowerOperation } from '../types.ts'
 import { issue, putOperation, slowestMs } from './command.ts'
@@ -182,6 +182,6 @@ export function fallBack(draft: Draft, operation: PowerOperation, reason: string
       intent: operation.id,
     },
   )
-  planOperation(draft, request, level, refs)
+  createOperation(draft, request, level, refs)
   return true
 }

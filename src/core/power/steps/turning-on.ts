@@ -29,7 +29,7 @@ export function stepAllOn(draft: Draft, operation: PowerOperation): void {
   const current = draft.state.intents[operation.id]
   if (current === undefined) return
   if (current.legs.every(isDone)) return finish(draft, current)
-  tellTrouble(draft, current, since)
+  reportTrouble(draft, current, since)
 }
 
 function isDone(leg: Leg): boolean {
@@ -85,7 +85,7 @@ export function onFailed(draft: Draft, operation: PowerOperation, index: number)
   draft.wakeIn(waitMs)
 }
 
-function tellTrouble(draft: Draft, operation: PowerOperation, since: At): void {
+function reportTrouble(draft: Draft, operation: PowerOperation, since: At): void {
   const overdueMs = elapsedMs(since, draft.now)
   const failing = operation.legs.filter(({ step, attempts }) => step !== 'on' && attempts > 2 * LOUD_AFTER_TRIES)
   const about = { host: operation.target, intent: operation.id }
@@ -121,7 +121,7 @@ function finish(draft: Draft, operation: PowerOperation): void {
     const timerUntil = leg.timerArmed === 'yes' ? (leg.deviceTimerAt ?? latestTimer(draft, operation)) : undefined
     draft.put('outlets', key, { key, lastState: 'on', timerUntil })
   }
-  tellFinish(draft, operation, about)
+  reportFinish(draft, operation, about)
   draft.wakeIn(0)
   // An outlet that never went off cost the host nothing: the next level may try at once.
   if (operation.aborted?.code === 'off-failed' && fallBack(draft, operation, operation.aborted.sentence)) return
@@ -164,7 +164,7 @@ function latestTimer(draft: Draft, operation: PowerOperation): At {
   return later(draft.now, operation.holdMs + 2 * TIMER_SLACK_MS)
 }
 
-function tellFinish(draft: Draft, operation: PowerOperation, about: { host: string; intent: string }): void {
+function reportFinish(draft: Draft, operation: PowerOperation, about: { host: string; intent: string }): void {
   const outlets = list(operation.legs.map(({ ref }) => outletKey(ref)))
   if (operation.kind !== 'on' && operation.legs.every(({ offCommittedAt }) => offCommittedAt === undefined)) {
     draft.report(

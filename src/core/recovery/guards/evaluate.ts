@@ -27,9 +27,9 @@ export function refusalsFor(
   purpose: Purpose,
   now: At,
   self?: PowerOperation,
-  silent = unresponsiveHosts(state),
+  unresponsive = unresponsiveHosts(state),
 ): Refusal[] {
-  const situation = situationOf(state, host, purpose, now, self, silent)
+  const situation = situationOf(state, host, purpose, now, self, unresponsive)
   const refusals: Refusal[] = []
   for (const guard of ALL_GUARDS) {
     if (!guard.purposes.includes(purpose)) continue
@@ -47,10 +47,10 @@ export function wordOfEveryGuard(
   purpose: Purpose,
   now: At,
   self?: PowerOperation,
-  silent = unresponsiveHosts(state),
+  unresponsive = unresponsiveHosts(state),
 ): { code: GuardCode; holds: boolean; sentence: string }[] {
   const refused = new Map(
-    refusalsFor(state, host, purpose, now, self, silent).map(({ code, sentence }) => [code, sentence]),
+    refusalsFor(state, host, purpose, now, self, unresponsive).map(({ code, sentence }) => [code, sentence]),
   )
   return (Object.keys(GUARDS) as GuardCode[]).map((code) => ({
     code,
@@ -65,7 +65,7 @@ function situationOf(
   purpose: Purpose,
   now: At,
   self: PowerOperation | undefined,
-  silent: UnresponsiveHosts,
+  unresponsive: UnresponsiveHosts,
 ): Situation {
   return {
     state,
@@ -74,8 +74,8 @@ function situationOf(
     hostNow: state.hostsNow[host.name],
     record: recordOf(state, host.name),
     purpose,
-    silent,
-    isHeldAnyway: (other) => isHeldAnyway(situationOf(state, other, purpose, now, undefined, silent)),
+    unresponsive,
+    isHeldAnyway: (other) => isHeldAnyway(situationOf(state, other, purpose, now, undefined, unresponsive)),
     self,
   }
 }

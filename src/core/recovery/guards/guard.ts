@@ -13,7 +13,7 @@ export type Situation = {
   readonly hostNow: HostNow | undefined
   readonly record: HostRecord
   readonly purpose: Purpose
-  readonly silent: UnresponsiveHosts
+  readonly unresponsive: UnresponsiveHosts
   /** Whether anything else than a storm holds another host back. */
   readonly isHeldAnyway: (host: HostPolicy) => boolean
   /** The plan that asks again before its OFF; it does not stand in its own way. */

@@ -57,7 +57,7 @@ export function stormLimit(state: State, cluster: string): number {
 }
 
 function storm(situation: Situation): string | undefined {
-  const { names, limit } = situation.silent(situation.host.cluster)
+  const { names, limit } = situation.unresponsive(situation.host.cluster)
   if (names.length <= limit || isCanary(situation)) return undefined
   return `${names.length} hosts are silent at once (${list(names.slice(0, 6))}), more than ${limit}: that is rarely the hosts.`
 }
@@ -73,16 +73,16 @@ function isCanary(situation: Situation): boolean {
 const found = new WeakMap<UnresponsiveHosts, Map<string, string | undefined>>()
 
 /** The host that a storm would let through now, if it is time: the first dead one that nothing else holds. */
-function canaryDue({ state, now, host: { cluster }, silent, isHeldAnyway }: Situation): string | undefined {
+function canaryDue({ state, now, host: { cluster }, unresponsive, isHeldAnyway }: Situation): string | undefined {
   const round = roundOf(state)
   const since = round.storms[cluster]
   if (since === undefined || round.referencesAnswer !== true) return undefined
   if (elapsedMs(since, now) < state.policy.stormCanaryAfterMs) return undefined
   if (anyOnBattery(state, now) || unknownUnits(state, now).length > 0) return undefined
-  const known = found.get(silent) ?? new Map<string, string | undefined>()
-  found.set(silent, known)
+  const known = found.get(unresponsive) ?? new Map<string, string | undefined>()
+  found.set(unresponsive, known)
   if (known.has(cluster)) return known.get(cluster)
-  const names = new Set(silent(cluster).names)
+  const names = new Set(unresponsive(cluster).names)
   const isDown = ({ name, levels }: HostPolicy) =>
     names.has(name) && levels.length > 0 && state.hostsNow[name]?.verdict === 'down'
   const host = state.policy.hosts.find((each) => isDown(each) && !isHeldAnyway(each))

@@ -8,7 +8,7 @@ import { takeReadings } from '../../ups/battery/units.ts'
 import type { PowerSite } from '../../ups/site.ts'
 import { stepPower } from '../../ups/step.ts'
 import type { HostProgress } from '../../ups/types.ts'
-import { powerConditions } from './power-conditions.ts'
+import { upsConditions } from './ups-conditions.ts'
 
 /** Silent for longer than any of these waits. */
 const PLAN = { ...UPS, units: [{ name: 'rack', deadMs: HOUR }] }
@@ -198,7 +198,7 @@ const EXAMPLES: readonly Example[] = [
 
 describe('each alert about power', () => {
   test('has its example', () => {
-    expect(EXAMPLES.map(({ name }) => name).sort()).toEqual(Object.keys(powerConditions).sort())
+    expect(EXAMPLES.map(({ name }) => name).sort()).toEqual(Object.keys(upsConditions).sort())
   })
 
   test.each(EXAMPLES)('$name fires in its time, with its words, and ends', (example) => {

@@ -2,8 +2,8 @@ import type { EventCode } from '../../codes.ts'
 import { list, spell } from '../../phrase.ts'
 import { outletKey, type PowerOperation } from '../../power/types.ts'
 import { reached } from '../../time.ts'
+import type { Sight } from './condition.ts'
 import { type Condition, isRaised, nameOf, wordOf } from './condition.ts'
-import type { Sight } from './sight.ts'
 import type { ConditionName } from './table.ts'
 
 /** Before the subject of an outlet that is owed an ON but has no plan: its device is not configured any more. */
@@ -20,28 +20,28 @@ const ENDINGS: readonly EventCode[] = [
   'cycle-fallback',
 ]
 
-type OfPlans = Extract<ConditionName, 'ProxmoxPowerCycle' | 'ProxmoxOutletNotOn'>
+type OfOperations = Extract<ConditionName, 'ProxmoxPowerCycle' | 'ProxmoxOutletNotOn'>
 
-export const planConditions: Record<OfPlans, Condition> = {
+export const operationConditions: Record<OfOperations, Condition> = {
   ProxmoxPowerCycle: {
     isTouched: (before, after) => before.intents !== after.intents,
     judge: (sight, target) => {
-      const plan = sight.planFor(target)
-      return plan !== undefined && isCycle(plan) && hasCut(plan) ? 'holds' : 'over'
+      const operation = sight.operationFor(target)
+      return operation !== undefined && isCycle(operation) && hasCut(operation) ? 'holds' : 'over'
     },
     // It has to read well when it is over, too.
     summary: (_sight, target) => `Power cycle of ${nameOf(target)}`,
     why(sight, target) {
-      const plan = sight.planFor(target)
-      if (plan === undefined) return ''
+      const operation = sight.operationFor(target)
+      if (operation === undefined) return ''
       const { state } = sight
-      const cycles = plan.purpose === 'recovery' ? state.hosts[target]?.outage?.cycles : undefined
+      const cycles = operation.purpose === 'recovery' ? state.hosts[target]?.outage?.cycles : undefined
       const count = cycles === undefined ? '' : ` (cycle ${cycles} of ${state.policy.maxCyclesPerOutage})`
-      return `Outlet ${outletsOf(plan)} is being turned off for ${spell(plan.holdMs)}${count}${orderOf(sight, plan)}: ${plan.reason}.`
+      return `Outlet ${outletsOf(operation)} is being turned off for ${spell(operation.holdMs)}${count}${orderOf(sight, operation)}: ${operation.reason}.`
     },
     end(sight, target) {
       const word = lastWord(sight, target) ?? `The power cycle of ${nameOf(target)} is over.`
-      const early = Object.values(sight.before.intents).find((plan) => plan.target === target)?.aborted
+      const early = Object.values(sight.before.intents).find((operation) => operation.target === target)?.aborted
       return early === undefined ? word : `${word} It was ended early: ${early.sentence}`
     },
   },
@@ -49,8 +49,8 @@ export const planConditions: Record<OfPlans, Condition> = {
     isTouched: (before, after) => before.intents !== after.intents || before.devicesNow !== after.devicesNow,
     judge(sight, subject, record) {
       if (subject.startsWith(ORPHAN)) return isRaised(record) && !isOn(sight, subject) ? 'holds' : 'over'
-      const plan = sight.planFor(subject)
-      return plan !== undefined && isNotOn(sight, plan) ? 'holds' : 'over'
+      const operation = sight.operationFor(subject)
+      return operation !== undefined && isNotOn(sight, operation) ? 'holds' : 'over'
     },
     summary(_sight, subject) {
       if (!subject.startsWith(ORPHAN)) return `${nameOf(subject)} cannot be turned on: go there`
@@ -61,17 +61,18 @@ export const planConditions: Record<OfPlans, Condition> = {
     },
     why(sight, subject, record) {
       if (subject.startsWith(ORPHAN)) return wordOf(record)
-      const plan = sight.planFor(subject)
-      if (plan === undefined) return ''
-      const off = plan.legs.filter(({ step }) => step !== 'on')
+      const operation = sight.operationFor(subject)
+      if (operation === undefined) return ''
+      const off = operation.legs.filter(({ step }) => step !== 'on')
       const why = off.find(({ lastError }) => lastError !== undefined)?.lastError?.sentence ?? 'It stays off.'
-      const since = plan.turningOnSince === undefined ? '' : ` for ${spell(sight.sinceMs(plan.turningOnSince))}`
+      const since =
+        operation.turningOnSince === undefined ? '' : ` for ${spell(sight.sinceMs(operation.turningOnSince))}`
       return `We turned off outlet ${list(off.map(({ ref }) => outletKey(ref)))} and have tried to turn it on${since}: ${why} It is tried for ever. Turn it on by hand.`
     },
     end(sight, subject) {
       if (subject.startsWith(ORPHAN)) return 'Nothing is owed an ON any more, as far as the watchdog can see.'
-      const plan = sight.planFor(subject)
-      if (plan?.kind === 'off') return `${nameOf(subject)} is to stay off now, on order: ${plan.reason}.`
+      const operation = sight.operationFor(subject)
+      if (operation?.kind === 'off') return `${nameOf(subject)} is to stay off now, on order: ${operation.reason}.`
       return lastWord(sight, subject) ?? `Every outlet of ${nameOf(subject)} is verified on.`
     },
   },
@@ -89,12 +90,12 @@ export function hasCut({ legs }: PowerOperation): boolean {
 }
 
 /** Its ON fails, or an outlet of it is off for longer than was promised when it was cut. */
-export function isNotOn(sight: Sight, plan: PowerOperation): boolean {
-  if (plan.barrier !== 'all-on' && plan.barrier !== 'stuck') return false
-  if (plan.onFailedTold === true || plan.barrier === 'stuck') return true
-  if (plan.mustBeOnBy === undefined || plan.turningOnSince === undefined || !hasCut(plan)) return false
-  if (!reached(plan.mustBeOnBy, sight.now)) return false
-  const leftMs = OVERDUE_SLACK_MS - sight.sinceMs(plan.turningOnSince)
+export function isNotOn(sight: Sight, operation: PowerOperation): boolean {
+  if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck') return false
+  if (operation.onFailedTold === true || operation.barrier === 'stuck') return true
+  if (operation.mustBeOnBy === undefined || operation.turningOnSince === undefined || !hasCut(operation)) return false
+  if (!reached(operation.mustBeOnBy, sight.now)) return false
+  const leftMs = OVERDUE_SLACK_MS - sight.sinceMs(operation.turningOnSince)
   if (leftMs > 0) sight.draft.wakeIn(leftMs)
   return leftMs <= 0
 }
@@ -109,9 +110,9 @@ function outletsOf({ legs }: PowerOperation): string {
   return list(legs.map(({ ref }) => outletKey(ref)))
 }
 
-function orderOf({ state }: Sight, plan: PowerOperation): string {
-  if (plan.purpose === 'recovery') return ''
-  return `, on order of ${state.claims[plan.claim.id]?.by ?? plan.purpose}`
+function orderOf({ state }: Sight, operation: PowerOperation): string {
+  if (operation.purpose === 'recovery') return ''
+  return `, on order of ${state.claims[operation.claim.id]?.by ?? operation.purpose}`
 }
 
 /** What this decision told about how a plan for the target ended. */

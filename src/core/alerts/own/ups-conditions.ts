@@ -6,8 +6,7 @@ import { UNIT_TROUBLES, type UnitTrouble } from '../../ups/battery/units.ts'
 import { budgetRisk, planRisks } from '../../ups/forecast/risks.ts'
 import type { UnitPolicy } from '../../ups/policy.ts'
 import type { HostProgress, UnitNow } from '../../ups/types.ts'
-import type { Condition } from './condition.ts'
-import type { Sight } from './sight.ts'
+import type { Condition, Sight } from './condition.ts'
 import type { ConditionName } from './table.ts'
 import type { Judgement } from './types.ts'
 
@@ -22,7 +21,7 @@ const byOutages: Condition['isTouched'] = (before, after) => before.powerOutages
 /** What is reckoned through is not reckoned through with every look at a UPS. */
 const bySites: Condition['isTouched'] = (before, after) => before.powerSites !== after.powerSites
 
-export const powerConditions: Record<OfPower, Condition> = {
+export const upsConditions: Record<OfPower, Condition> = {
   UpsOnBattery: {
     isTouched: byUnits,
     judge: ofUnit((sight, unit) => {
@@ -98,9 +97,9 @@ export const powerConditions: Record<OfPower, Condition> = {
     judge: ofHost(({ step }) => (step === 'not-off' ? 'holds' : 'over')),
     summary: (_sight, host) => `${host} did not shut down in time`,
     why: (sight, host) =>
-      told(sight, 'power-node-not-off', host) ??
+      reported(sight, 'power-node-not-off', host) ??
       `It is asked again while the battery lasts; the plan goes on without it.`,
-    end: (sight, host) => told(sight, 'power-node-off', host) ?? `${host} is not waited for any more.`,
+    end: (sight, host) => reported(sight, 'power-node-off', host) ?? `${host} is not waited for any more.`,
   },
   PowerReturnStuck: {
     isTouched: byOutages,
@@ -109,15 +108,15 @@ export const powerConditions: Record<OfPower, Condition> = {
       return outage?.phase === 'returning' && outage.toldNotBack === true ? 'holds' : 'over'
     },
     summary: () => 'The cluster is not back whole after the power failure',
-    why: (sight) => told(sight, 'power-return-stuck') ?? 'It is tried on.',
-    end: (sight) => told(sight, 'power-outage-over') ?? 'It is over.',
+    why: (sight) => reported(sight, 'power-return-stuck') ?? 'It is tried on.',
+    end: (sight) => reported(sight, 'power-outage-over') ?? 'It is over.',
   },
   PowerHostNotBack: {
     isTouched: byOutages,
     judge: ofHost(({ toldLate, step }) => (toldLate === true && step === 'starting' ? 'holds' : 'over')),
     summary: (_sight, host) => `${host} does not come back after the power failure`,
-    why: (sight, host) => told(sight, 'power-node-not-back', host) ?? 'Every way to start it was tried. Go there.',
-    end: (sight, host) => told(sight, 'power-node-back', host) ?? `${host} is left to recovery.`,
+    why: (sight, host) => reported(sight, 'power-node-not-back', host) ?? 'Every way to start it was tried. Go there.',
+    end: (sight, host) => reported(sight, 'power-node-back', host) ?? `${host} is left to recovery.`,
   },
 }
 
@@ -185,6 +184,6 @@ function leftOf(state: State, unit: string): string {
   return parts.length === 0 ? '' : ` Left: ${list(parts)}.`
 }
 
-function told({ draft }: Sight, code: EventCode, host?: string): string | undefined {
+function reported({ draft }: Sight, code: EventCode, host?: string): string | undefined {
   return draft.events.findLast((each) => each.code === code && each.host === host)?.sentence
 }
