@@ -5,7 +5,7 @@ rule_files:
 evaluation_interval: 10s
 
 tests:
-  - name: a UPS on battery is told after half a minute, a blip is not
+  - name: a UPS on battery is reported after half a minute, a blip is not
     interval: 10s
     input_series:
       - series: 'proxmox_watchdog_ups_on_battery{instance="home",ups="rack"}'
@@ -25,7 +25,7 @@ tests:
             exp_annotations:
               summary: 'UPS rack is on battery'
               description: >-
-                The UPS rack has carried its hosts for half a minute. The plan for power failures runs.
+                The UPS rack has been on battery for half a minute. The power failure plan is running.
               runbook_url: docs/runbook.md#upsonbattery
       - eval_time: 7m
         alertname: UpsOnBattery
@@ -40,10 +40,10 @@ tests:
             exp_annotations:
               summary: 'The battery of UPS rack is low'
               description: >-
-                Everything on the UPS rack is shut down now, in order.
+                Everything on the UPS rack is being shut down now, in order.
               runbook_url: docs/runbook.md#upslowbattery
 
-  - name: one that is not heard, or refuses us, is told after a minute
+  - name: one that is not responding, or refuses the login, is reported after a minute
     interval: 10s
     input_series:
       - series: 'proxmox_watchdog_ups_heard{instance="home",ups="rack"}'
@@ -61,9 +61,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: home, ups: rack }
             exp_annotations:
-              summary: 'UPS rack is not heard'
+              summary: 'UPS rack is not responding'
               description: >-
-                Nothing was heard of the UPS rack for a minute. A power failure would not be noticed.
+                There has been no data from the UPS rack for a minute. A power failure would not be noticed.
               runbook_url: docs/runbook.md#upsnotheard
       - eval_time: 80s
         alertname: UpsLoginRefused
@@ -73,9 +73,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: home, ups: rack }
             exp_annotations:
-              summary: 'UPS rack would not wait for our hosts'
+              summary: 'UPS rack would not wait for the hosts to shut down'
               description: >-
-                The upsd of rack refuses our LOGIN: its primary may cut the power while hosts shut down.
+                The upsd of rack refuses the watchdog’s LOGIN: its primary may cut the power while hosts shut down.
               runbook_url: docs/runbook.md#upsloginrefused
 
   - name: what the UPS says of its battery and of its load
@@ -96,9 +96,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: home, ups: rack, flag: RB }
             exp_annotations:
-              summary: 'UPS rack asks for a new battery'
+              summary: 'UPS rack needs a new battery'
               description: >-
-                By its own test the battery of the UPS rack is worn. Do not count on its runtime.
+                According to its self-test, the battery of the UPS rack is worn. Do not count on its runtime.
               runbook_url: docs/runbook.md#upsreplacebattery
       - eval_time: 20s
         alertname: UpsOverload
@@ -108,12 +108,12 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: home, ups: rack, flag: OVER }
             exp_annotations:
-              summary: 'UPS rack carries more than it can'
+              summary: 'UPS rack is overloaded'
               description: >-
-                The UPS rack may drop everything at once. Move something elsewhere.
+                The UPS rack may drop everything at once. Move some of the load elsewhere.
               runbook_url: docs/runbook.md#upsoverload
 
-  - name: a UPS on bypass, off, with an alarm or a failed test is told, and on battery only what is new by that
+  - name: a UPS on bypass, off, with an alarm or a failed test is reported, and on battery only what is new by that
     interval: 10s
     input_series:
       - series: 'network_ups_tools_ups_status{instance="home",ups="rack",flag="BYPASS"}'
@@ -143,7 +143,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: home, ups: rack, flag: BYPASS }
             exp_annotations:
-              summary: 'UPS rack protects nothing: it is on bypass'
+              summary: 'UPS rack is on bypass and gives no protection'
               description: >-
                 Mains passes through the UPS rack: a power failure would cut its hosts at once.
               runbook_url: docs/runbook.md#upsbypass
@@ -152,16 +152,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: home, ups: rack, flag: OFF }
             exp_annotations:
-              summary: 'UPS rack says that it is off'
+              summary: 'UPS rack reports that it is off'
               description: >-
-                The UPS rack says that it gives no power to what hangs on it.
+                The UPS rack reports that it is not supplying power to its load.
               runbook_url: docs/runbook.md#upsoff
       - eval_time: 40s
         alertname: UpsAlarm
         exp_alerts:
           - exp_labels: { severity: warning, instance: home, ups: rack, flag: ALARM }
             exp_annotations:
-              summary: 'UPS rack has an alarm of its own'
+              summary: 'UPS rack reports an alarm'
               description: >-
                 The UPS rack has an alarm: its variable ups.alarm says which.
               runbook_url: docs/runbook.md#upsalarm
@@ -175,10 +175,10 @@ tests:
             exp_annotations:
               summary: 'UPS rack did not pass its self-test'
               description: >-
-                The last self-test of the UPS rack did not end well: ups.test.result says how.
+                The last self-test of the UPS rack did not pass: ups.test.result says how.
               runbook_url: docs/runbook.md#upstestfailed
 
-  - name: a battery that is too small is told on mains alone
+  - name: a battery that is too small is reported on mains alone
     interval: 10s
     input_series:
       - series: 'proxmox_watchdog_ups_budget_margin_seconds{instance="home",ups="rack"}'
@@ -198,9 +198,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: home, ups: rack }
             exp_annotations:
-              summary: 'The battery of UPS rack lasts for too short a time'
+              summary: 'The battery of UPS rack would not last through a shutdown'
               description: >-
-                On the UPS rack more has to be brought down than its battery lasts for.
+                On the UPS rack the shutdown would take longer than the battery lasts.
               runbook_url: docs/runbook.md#upsbudgettoosmall
       - eval_time: 8m
         alertname: UpsBudgetTooSmall
@@ -213,12 +213,12 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: home }
             exp_annotations:
-              summary: 'The plan for power failures cannot be carried out as it is meant'
+              summary: 'The power failure plan cannot be carried out as configured'
               description: >-
-                Something is in its way: proxmox-watchdog ups plan says what.
+                Something blocks the plan: proxmox-watchdog ups plan says what.
               runbook_url: docs/runbook.md#powerplanimpossible
 
-  - name: what the plan does is told at once, and ends
+  - name: what the plan does is reported at once, and ends
     interval: 10s
     input_series:
       - series: 'proxmox_watchdog_power_failure_stage_begun{instance="home",stage="secondaries"}'
@@ -242,7 +242,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: home }
             exp_annotations:
-              summary: 'The cluster is not back whole after the power failure'
+              summary: 'The cluster has not fully recovered after the power failure'
               description: >-
                 Hosts, HA, guests or replication are missing long after mains is back: proxmox-watchdog ups status says
                 what.
@@ -255,9 +255,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: home, stage: secondaries }
             exp_annotations:
-              summary: 'The stage secondaries of the power failure has begun'
+              summary: 'The stage secondaries of the power failure plan has started'
               description: >-
-                Guests and hosts of the stage secondaries are shut down for a power failure.
+                Guests and hosts of the stage secondaries are being shut down because of a power failure.
               runbook_url: docs/runbook.md#powerstagebegun
       - eval_time: 6m
         alertname: PowerStageBegun
@@ -269,7 +269,7 @@ tests:
             exp_annotations:
               summary: 'pve2 did not shut down in time'
               description: >-
-                pve2 of lab was ordered down in a power failure and is not off: it may lose its power while it runs.
+                pve2 of lab was asked to shut down in a power failure and is not off: it may lose its power while it runs.
               runbook_url: docs/runbook.md#powernodenotoff
       - eval_time: 4m
         alertname: PowerNodeNotOff
@@ -282,7 +282,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: home, host: pve3, cluster: lab }
             exp_annotations:
-              summary: 'pve3 does not come back after the power failure'
+              summary: 'pve3 has not come back after the power failure'
               description: >-
-                Every way to start pve3 of lab was tried in vain. Go there.
+                Every way to start pve3 of lab was tried without success. Go there.
               runbook_url: docs/runbook.md#powerhostnotback

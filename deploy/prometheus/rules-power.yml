@@ -1,7 +1,7 @@
-# Alert rules about UPSes and power failures, on what the watchdog tells in /metrics. Those on network_ups_tools_ also
+# Alert rules about UPSes and power failures, on what the watchdog exports in /metrics. Those on network_ups_tools_ also
 # work on nut_exporter itself, but for UpsAlarm, whose flag it does not know.
 #
-# The watchdog tells the same alerts by itself. Whoever gets both turns one of them off: `alerts.disable`, or this file.
+# The watchdog raises the same alerts by itself. If you get both, turn one of them off: `alerts.disable`, or this file.
 groups:
   - name: proxmox-power
     rules:
@@ -13,7 +13,7 @@ groups:
         annotations:
           summary: 'UPS {{ $labels.ups }} is on battery'
           description: >-
-            The UPS {{ $labels.ups }} has carried its hosts for half a minute. The plan for power failures runs.
+            The UPS {{ $labels.ups }} has been on battery for half a minute. The power failure plan is running.
           runbook_url: docs/runbook.md#upsonbattery
 
       - alert: UpsLowBattery
@@ -23,7 +23,7 @@ groups:
         annotations:
           summary: 'The battery of UPS {{ $labels.ups }} is low'
           description: >-
-            Everything on the UPS {{ $labels.ups }} is shut down now, in order.
+            Everything on the UPS {{ $labels.ups }} is being shut down now, in order.
           runbook_url: docs/runbook.md#upslowbattery
 
       - alert: UpsNotHeard
@@ -32,9 +32,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'UPS {{ $labels.ups }} is not heard'
+          summary: 'UPS {{ $labels.ups }} is not responding'
           description: >-
-            Nothing was heard of the UPS {{ $labels.ups }} for a minute. A power failure would not be noticed.
+            There has been no data from the UPS {{ $labels.ups }} for a minute. A power failure would not be noticed.
           runbook_url: docs/runbook.md#upsnotheard
 
       - alert: UpsLoginRefused
@@ -43,9 +43,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'UPS {{ $labels.ups }} would not wait for our hosts'
+          summary: 'UPS {{ $labels.ups }} would not wait for the hosts to shut down'
           description: >-
-            The upsd of {{ $labels.ups }} refuses our LOGIN: its primary may cut the power while hosts shut down.
+            The upsd of {{ $labels.ups }} refuses the watchdog’s LOGIN: its primary may cut the power while hosts shut down.
           runbook_url: docs/runbook.md#upsloginrefused
 
       - alert: UpsReplaceBattery
@@ -54,9 +54,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'UPS {{ $labels.ups }} asks for a new battery'
+          summary: 'UPS {{ $labels.ups }} needs a new battery'
           description: >-
-            By its own test the battery of the UPS {{ $labels.ups }} is worn. Do not count on its runtime.
+            According to its self-test, the battery of the UPS {{ $labels.ups }} is worn. Do not count on its runtime.
           runbook_url: docs/runbook.md#upsreplacebattery
 
       - alert: UpsOverload
@@ -65,9 +65,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'UPS {{ $labels.ups }} carries more than it can'
+          summary: 'UPS {{ $labels.ups }} is overloaded'
           description: >-
-            The UPS {{ $labels.ups }} may drop everything at once. Move something elsewhere.
+            The UPS {{ $labels.ups }} may drop everything at once. Move some of the load elsewhere.
           runbook_url: docs/runbook.md#upsoverload
 
       - alert: UpsBypass
@@ -78,7 +78,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'UPS {{ $labels.ups }} protects nothing: it is on bypass'
+          summary: 'UPS {{ $labels.ups }} is on bypass and gives no protection'
           description: >-
             Mains passes through the UPS {{ $labels.ups }}: a power failure would cut its hosts at once.
           runbook_url: docs/runbook.md#upsbypass
@@ -91,9 +91,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'UPS {{ $labels.ups }} says that it is off'
+          summary: 'UPS {{ $labels.ups }} reports that it is off'
           description: >-
-            The UPS {{ $labels.ups }} says that it gives no power to what hangs on it.
+            The UPS {{ $labels.ups }} reports that it is not supplying power to its load.
           runbook_url: docs/runbook.md#upsoff
 
       - alert: UpsAlarm
@@ -102,7 +102,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'UPS {{ $labels.ups }} has an alarm of its own'
+          summary: 'UPS {{ $labels.ups }} reports an alarm'
           description: >-
             The UPS {{ $labels.ups }} has an alarm: its variable ups.alarm says which.
           runbook_url: docs/runbook.md#upsalarm
@@ -114,7 +114,7 @@ groups:
         annotations:
           summary: 'UPS {{ $labels.ups }} did not pass its self-test'
           description: >-
-            The last self-test of the UPS {{ $labels.ups }} did not end well: ups.test.result says how.
+            The last self-test of the UPS {{ $labels.ups }} did not pass: ups.test.result says how.
           runbook_url: docs/runbook.md#upstestfailed
 
       - alert: UpsBudgetTooSmall
@@ -125,9 +125,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The battery of UPS {{ $labels.ups }} lasts for too short a time'
+          summary: 'The battery of UPS {{ $labels.ups }} would not last through a shutdown'
           description: >-
-            On the UPS {{ $labels.ups }} more has to be brought down than its battery lasts for.
+            On the UPS {{ $labels.ups }} the shutdown would take longer than the battery lasts.
           runbook_url: docs/runbook.md#upsbudgettoosmall
 
       - alert: PowerStageBegun
@@ -135,9 +135,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The stage {{ $labels.stage }} of the power failure has begun'
+          summary: 'The stage {{ $labels.stage }} of the power failure plan has started'
           description: >-
-            Guests and hosts of the stage {{ $labels.stage }} are shut down for a power failure.
+            Guests and hosts of the stage {{ $labels.stage }} are being shut down because of a power failure.
           runbook_url: docs/runbook.md#powerstagebegun
 
       - alert: PowerNodeNotOff
@@ -147,7 +147,7 @@ groups:
         annotations:
           summary: '{{ $labels.host }} did not shut down in time'
           description: >-
-            {{ $labels.host }} of {{ $labels.cluster }} was ordered down in a power failure and is not off: it may
+            {{ $labels.host }} of {{ $labels.cluster }} was asked to shut down in a power failure and is not off: it may
             lose its power while it runs.
           runbook_url: docs/runbook.md#powernodenotoff
 
@@ -156,9 +156,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.host }} does not come back after the power failure'
+          summary: '{{ $labels.host }} has not come back after the power failure'
           description: >-
-            Every way to start {{ $labels.host }} of {{ $labels.cluster }} was tried in vain. Go there.
+            Every way to start {{ $labels.host }} of {{ $labels.cluster }} was tried without success. Go there.
           runbook_url: docs/runbook.md#powerhostnotback
 
       - alert: PowerReturnStuck
@@ -166,7 +166,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The cluster is not back whole after the power failure'
+          summary: 'The cluster has not fully recovered after the power failure'
           description: >-
             Hosts, HA, guests or replication are missing long after mains is back: proxmox-watchdog ups status says what.
           runbook_url: docs/runbook.md#powerreturnstuck
@@ -177,7 +177,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The plan for power failures cannot be carried out as it is meant'
+          summary: 'The power failure plan cannot be carried out as configured'
           description: >-
-            Something is in its way: proxmox-watchdog ups plan says what.
+            Something blocks the plan: proxmox-watchdog ups plan says what.
           runbook_url: docs/runbook.md#powerplanimpossible

@@ -2,7 +2,7 @@ rule_files: [rules-proxmox.yml]
 evaluation_interval: 30s
 
 tests:
-  - name: a node that is away is told after two minutes, and one in maintenance is not
+  - name: a node that is away is reported after two minutes, and one in maintenance is not
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_cluster_node_online{instance="w",cluster="home",node="pve1"}'
@@ -22,11 +22,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: w, cluster: home, node: pve2 }
             exp_annotations:
-              summary: 'The node pve2 of home is no member of its cluster'
-              description: 'By the view of the nodes that have quorum, pve2 has been away for 2 minutes.'
+              summary: 'pve2 is offline in cluster home'
+              description: 'According to the quorate nodes, pve2 has been offline for 2 minutes.'
               runbook_url: docs/runbook.md#pvenodeoffline
 
-  - name: quorum that is lost is told, and an instant is not
+  - name: quorum that is lost is reported, and an instant is not
     interval: 15s
     input_series:
       - series: 'proxmox_watchdog_cluster_quorate{cluster="home"}'
@@ -46,7 +46,7 @@ tests:
                 nodes reset themselves.
               runbook_url: docs/runbook.md#pvequorumlost
 
-  - name: the margin, the QDevice and the votes are told each by itself
+  - name: the margin, the QDevice and the votes are reported each by itself
     interval: 1m
     input_series:
       - series: 'proxmox_watchdog_cluster_quorate{cluster="home"}'
@@ -84,16 +84,16 @@ tests:
             exp_annotations:
               summary: 'The cluster home cannot lose another vote'
               description: >-
-                home has quorum, and the loss of one more node takes it. Reboot and update nothing now.
+                home will lose quorum if it loses one more node. Do not reboot or update any node now.
               runbook_url: docs/runbook.md#pvemarginzero
       - eval_time: 2m
         alertname: PveQDeviceDown
         exp_alerts:
           - exp_labels: { severity: warning, cluster: home }
             exp_annotations:
-              summary: 'The QDevice of home does not vote'
+              summary: 'The QDevice of home is not voting'
               description: >-
-                The QDevice of home has been away for 2 minutes. The cluster still says that it is quorate; its margin
+                The QDevice of home has been offline for 2 minutes. The cluster still says that it is quorate; its margin
                 is smaller.
               runbook_url: docs/runbook.md#pveqdevicedown
       - eval_time: 14m
@@ -105,7 +105,7 @@ tests:
           - exp_labels: { severity: warning, cluster: home }
             exp_annotations:
               summary: 'Votes of the cluster home are missing'
-              description: 'Only 2 of the expected votes of home have been there for 15 minutes.'
+              description: 'Only 2 of the expected votes of home have been present for 15 minutes.'
               runbook_url: docs/runbook.md#pvevotesmissing
 
   - name: views that differ, and one that is old unless its node is away
@@ -127,7 +127,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: home }
             exp_annotations:
-              summary: 'The nodes of home do not agree with each other'
+              summary: 'The nodes of home disagree about its state'
               description: >-
                 The nodes of home differ on who is a member or who has quorum. `proxmox-watchdog cluster` names who
                 disagrees with whom.
@@ -140,8 +140,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: w, cluster: home, node: pve2 }
             exp_annotations:
-              summary: 'pve2 does not tell its view of the cluster home'
-              description: 'The API of pve2 has not told its view for 5m 10s.'
+              summary: 'pve2 is not reporting its view of the cluster home'
+              description: 'The API of pve2 has not reported its view for 5m 10s.'
               runbook_url: docs/runbook.md#pveviewstale
 
   - name: storages
@@ -220,7 +220,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: home, exported_job: 100-0 }
             exp_annotations:
-              summary: 'The replication 100-0 of home fails'
+              summary: 'The replication 100-0 of home is failing'
               description: 'The replication job has failed 2 times in a row.'
               runbook_url: docs/runbook.md#pvereplicationfailed
       - eval_time: 30m
@@ -289,7 +289,7 @@ tests:
           - exp_labels: { severity: info, cluster: home, node: pve1 }
             exp_annotations:
               summary: 'pve1 of home needs a reboot for its new kernel'
-              description: 'A newer kernel is installed on pve1 than the one that runs.'
+              description: 'A newer kernel is installed on pve1 than the running one.'
               runbook_url: docs/runbook.md#pverebootrequired
       - eval_time: 1h
         alertname: PveUpdatesPending
@@ -304,7 +304,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: w, cluster: home, node: pve3 }
             exp_annotations:
-              summary: 'The clock of pve3 of home is off'
+              summary: 'The clock of pve3 of home is out of sync'
               description: 'The clock of pve3 differs from the others by 4s.'
               runbook_url: docs/runbook.md#pvetimeskew
       - eval_time: 1h
@@ -312,20 +312,20 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: home, node: pve1, file: pve-ssl.pem }
             exp_annotations:
-              summary: 'A certificate of pve1 of home ends soon'
-              description: 'pve-ssl.pem of pve1 ends in 11d 12h 46m 40s.'
+              summary: 'A certificate of pve1 of home expires soon'
+              description: 'pve-ssl.pem of pve1 expires in 11d 12h 46m 40s.'
               runbook_url: docs/runbook.md#pvecertificateexpiring
       - eval_time: 1h
         alertname: PveApiUnreadable
         exp_alerts:
           - exp_labels: { severity: warning, instance: w, cluster: home, endpoint: 'https://pve1:8006', code: forbidden }
             exp_annotations:
-              summary: 'The API of https://pve1:8006 does not let us read everything'
+              summary: 'The API of https://pve1:8006 cannot be read in full'
               description: >-
                 https://pve1:8006 of home answers forbidden. `proxmox-watchdog proxmox check` says what is missing.
               runbook_url: docs/runbook.md#pveapiunreadable
 
-  - name: what journals and questions show of a node is told as long as the watchdog says so
+  - name: what journals and questions show of a node is reported as long as the watchdog says so
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_node_guests_not_started{instance="w",cluster="home",node="pve1"}'
@@ -345,7 +345,7 @@ tests:
             exp_annotations:
               summary: 'Guests of pve1 have not started since it booted'
               description: >-
-                Guests that are to start with pve1 do not run. `proxmox-watchdog guests --down` names them.
+                Guests that are set to start with pve1 do not run. `proxmox-watchdog guests --down` names them.
               runbook_url: docs/runbook.md#pveguestnotstarted
       - eval_time: 3m
         alertname: PveGuestNotStarted
@@ -357,7 +357,7 @@ tests:
             exp_annotations:
               summary: 'pve2 is about to be reset by its watchdog'
               description: >-
-                By its journal pve2 of home counts down to its own reset: its LRM has lost its lock or does not feed the
+                According to its journal, pve2 of home counts down to its own reset: its LRM has lost its lock or does not feed the
                 watchdog.
               runbook_url: docs/runbook.md#pvefencecountdown
       - eval_time: 2m30s
@@ -371,15 +371,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: w, cluster: home, node: pve3 }
             exp_annotations:
-              summary: 'pve3 has rebooted, and nobody wanted that'
+              summary: 'pve3 has rebooted unexpectedly'
               description: >-
-                `proxmox-watchdog why pve3` says why, as far as the journals tell.
+                `proxmox-watchdog why pve3` says why, as far as the journals show.
               runbook_url: docs/runbook.md#pvenoderebooted
       - eval_time: 4m
         alertname: PveNodeRebooted
         exp_alerts: []
 
-  - name: a guest that is meant to run is told, whoever keeps it, and whoever is silenced is not
+  - name: a guest that is meant to run is reported, whoever keeps it, and whoever is silenced is not
     interval: 1m
     input_series:
       # By onboot.
@@ -454,20 +454,20 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: home, id: qemu/100, node: pve1, name: web, tags: no-alerts;prod }
             exp_annotations:
-              summary: 'web (qemu/100) is down and should run'
+              summary: 'web (qemu/100) is down but should be running'
               description: >-
                 web on pve1 has been stopped for 5 minutes, and is meant to run. The tags no-alert and maintenance
                 silence this.
               runbook_url: docs/runbook.md#pveguestdown
           - exp_labels: { severity: critical, instance: home, id: lxc/101, node: pve1, name: db }
             exp_annotations:
-              summary: 'db (lxc/101) is down and should run'
+              summary: 'db (lxc/101) is down but should be running'
               description: >-
                 db on pve1 has been stopped for 5 minutes, and is meant to run. The tags no-alert and maintenance
                 silence this.
               runbook_url: docs/runbook.md#pveguestdown
 
-  - name: a tag that stays for a day is told, though the guest moves, and a lock after three hours
+  - name: a tag that stays for a day is reported, though the guest moves, and a lock after three hours
     interval: 5m
     input_series:
       - series: 'pve_guest_info{instance="home",id="qemu/100",node="pve1",name="web",type="qemu",template="0",tags="maintenance"}'
@@ -490,7 +490,7 @@ tests:
           - exp_labels: { severity: warning, instance: home, id: qemu/100, name: web }
             exp_annotations:
               summary: 'web (qemu/100) has been tagged maintenance for a day'
-              description: 'Nobody is told while web is down. Take the tag away when you are done.'
+              description: 'Nobody is notified while web is down. Remove the tag when you are done.'
               runbook_url: docs/runbook.md#pveguestmaintenancetagstale
       - eval_time: 3h
         alertname: PveGuestLockStuck
@@ -498,5 +498,5 @@ tests:
           - exp_labels: { severity: warning, instance: home, id: qemu/101, state: backup }
             exp_annotations:
               summary: 'qemu/101 has been locked for three hours'
-              description: 'qemu/101 is locked (backup). If nothing works on it, the lock was left behind.'
+              description: 'qemu/101 is locked (backup). If no task is running on it, the lock was left behind.'
               runbook_url: docs/runbook.md#pveguestlockstuck

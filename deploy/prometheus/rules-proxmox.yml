@@ -1,13 +1,13 @@
-# Alert rules about Proxmox clusters, on what the watchdog tells of them. docs/prometheus-setup.md has the scrape jobs:
+# Alert rules about Proxmox clusters, on what the watchdog exports about them. docs/prometheus-setup.md has the scrape jobs:
 # /metrics for the first group, /pve for the second, which also works on prometheus-pve-exporter itself.
 #
-# The watchdog tells the same alerts by itself, and a few more that no metric shows (a countdown to a fence, the cause of
-# a reboot, guests that a boot did not start). Whoever gets both turns one of them off: `alerts.disable`, or this file.
+# The watchdog raises the same alerts by itself, and a few more that no metric shows (a countdown to a fence, the cause of
+# a reboot, guests that a boot did not start). If you get both, turn one of them off: `alerts.disable`, or this file.
 groups:
   - name: proxmox-cluster
     rules:
       - alert: PveNodeOffline
-        # Not while somebody wants it so: maintenance, or an OFF on order.
+        # Not when it is intended: maintenance, or an OFF on request.
         expr: |
           proxmox_watchdog_cluster_node_online == 0
             unless on (instance, cluster, node)
@@ -16,9 +16,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The node {{ $labels.node }} of {{ $labels.cluster }} is no member of its cluster'
+          summary: '{{ $labels.node }} is offline in cluster {{ $labels.cluster }}'
           description: >-
-            By the view of the nodes that have quorum, {{ $labels.node }} has been away for 2 minutes.
+            According to the quorate nodes, {{ $labels.node }} has been offline for 2 minutes.
           runbook_url: docs/runbook.md#pvenodeoffline
 
       - alert: PveQuorumLost
@@ -47,7 +47,7 @@ groups:
         annotations:
           summary: 'The cluster {{ $labels.cluster }} cannot lose another vote'
           description: >-
-            {{ $labels.cluster }} has quorum, and the loss of one more node takes it. Reboot and update nothing now.
+            {{ $labels.cluster }} will lose quorum if it loses one more node. Do not reboot or update any node now.
           runbook_url: docs/runbook.md#pvemarginzero
 
       - alert: PveQDeviceDown
@@ -56,9 +56,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The QDevice of {{ $labels.cluster }} does not vote'
+          summary: 'The QDevice of {{ $labels.cluster }} is not voting'
           description: >-
-            The QDevice of {{ $labels.cluster }} has been away for 2 minutes. The cluster still says that it is quorate;
+            The QDevice of {{ $labels.cluster }} has been offline for 2 minutes. The cluster still says that it is quorate;
             its margin is smaller.
           runbook_url: docs/runbook.md#pveqdevicedown
 
@@ -70,7 +70,7 @@ groups:
         annotations:
           summary: 'Votes of the cluster {{ $labels.cluster }} are missing'
           description: >-
-            Only {{ $value }} of the expected votes of {{ $labels.cluster }} have been there for 15 minutes.
+            Only {{ $value }} of the expected votes of {{ $labels.cluster }} have been present for 15 minutes.
           runbook_url: docs/runbook.md#pvevotesmissing
 
       - alert: PveViewsDisagree
@@ -79,7 +79,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The nodes of {{ $labels.cluster }} do not agree with each other'
+          summary: 'The nodes of {{ $labels.cluster }} disagree about its state'
           description: >-
             The nodes of {{ $labels.cluster }} differ on who is a member or who has quorum. `proxmox-watchdog cluster`
             names who disagrees with whom.
@@ -94,9 +94,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.node }} does not tell its view of the cluster {{ $labels.cluster }}'
+          summary: '{{ $labels.node }} is not reporting its view of the cluster {{ $labels.cluster }}'
           description: >-
-            The API of {{ $labels.node }} has not told its view for {{ $value | humanizeDuration }}.
+            The API of {{ $labels.node }} has not reported its view for {{ $value | humanizeDuration }}.
           runbook_url: docs/runbook.md#pveviewstale
 
       - alert: PveStorageFull
@@ -157,7 +157,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The replication {{ $labels.exported_job }} of {{ $labels.cluster }} fails'
+          summary: 'The replication {{ $labels.exported_job }} of {{ $labels.cluster }} is failing'
           description: >-
             The replication job has failed {{ $value }} times in a row.
           runbook_url: docs/runbook.md#pvereplicationfailed
@@ -205,7 +205,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} needs a reboot for its new kernel'
           description: >-
-            A newer kernel is installed on {{ $labels.node }} than the one that runs.
+            A newer kernel is installed on {{ $labels.node }} than the running one.
           runbook_url: docs/runbook.md#pverebootrequired
 
       - alert: PveUpdatesPending
@@ -231,7 +231,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The clock of {{ $labels.node }} of {{ $labels.cluster }} is off'
+          summary: 'The clock of {{ $labels.node }} of {{ $labels.cluster }} is out of sync'
           description: >-
             The clock of {{ $labels.node }} differs from the others by {{ $value | humanizeDuration }}.
           runbook_url: docs/runbook.md#pvetimeskew
@@ -243,9 +243,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'A certificate of {{ $labels.node }} of {{ $labels.cluster }} ends soon'
+          summary: 'A certificate of {{ $labels.node }} of {{ $labels.cluster }} expires soon'
           description: >-
-            {{ $labels.file }} of {{ $labels.node }} ends in {{ $value | humanizeDuration }}.
+            {{ $labels.file }} of {{ $labels.node }} expires in {{ $value | humanizeDuration }}.
           runbook_url: docs/runbook.md#pvecertificateexpiring
 
       - alert: PveApiUnreadable
@@ -261,7 +261,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The API of {{ $labels.endpoint }} does not let us read everything'
+          summary: 'The API of {{ $labels.endpoint }} cannot be read in full'
           description: >-
             {{ $labels.endpoint }} of {{ $labels.cluster }} answers {{ $labels.code }}. `proxmox-watchdog proxmox check`
             says what is missing.
@@ -275,7 +275,7 @@ groups:
         annotations:
           summary: 'Guests of {{ $labels.node }} have not started since it booted'
           description: >-
-            Guests that are to start with {{ $labels.node }} do not run. `proxmox-watchdog guests --down` names them.
+            Guests that are set to start with {{ $labels.node }} do not run. `proxmox-watchdog guests --down` names them.
           runbook_url: docs/runbook.md#pveguestnotstarted
 
       - alert: PveFenceCountdown
@@ -285,7 +285,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} is about to be reset by its watchdog'
           description: >-
-            By its journal {{ $labels.node }} of {{ $labels.cluster }} counts down to its own reset: its LRM has lost its
+            According to its journal, {{ $labels.node }} of {{ $labels.cluster }} counts down to its own reset: its LRM has lost its
             lock or does not feed the watchdog.
           runbook_url: docs/runbook.md#pvefencecountdown
 
@@ -294,15 +294,15 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.node }} has rebooted, and nobody wanted that'
+          summary: '{{ $labels.node }} has rebooted unexpectedly'
           description: >-
-            `proxmox-watchdog why {{ $labels.node }}` says why, as far as the journals tell.
+            `proxmox-watchdog why {{ $labels.node }}` says why, as far as the journals show.
           runbook_url: docs/runbook.md#pvenoderebooted
 
   - name: proxmox-guests
     rules:
       - alert: PveGuestDown
-        # Meant to run by HA, or else by onboot; silenced by tags. A node that is away is told by itself, and what works
+        # Meant to run by HA, or else by onboot; silenced by tags. A node that is away is reported by itself, and what works
         # on a guest locks it.
         expr: |
           (
@@ -322,7 +322,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.name }} ({{ $labels.id }}) is down and should run'
+          summary: '{{ $labels.name }} ({{ $labels.id }}) is down but should be running'
           description: >-
             {{ $labels.name }} on {{ $labels.node }} has been stopped for 5 minutes, and is meant to run. The tags
             no-alert and maintenance silence this.
@@ -337,7 +337,7 @@ groups:
         annotations:
           summary: '{{ $labels.name }} ({{ $labels.id }}) has been tagged maintenance for a day'
           description: >-
-            Nobody is told while {{ $labels.name }} is down. Take the tag away when you are done.
+            Nobody is notified while {{ $labels.name }} is down. Remove the tag when you are done.
           runbook_url: docs/runbook.md#pveguestmaintenancetagstale
 
       - alert: PveGuestLockStuck
@@ -348,5 +348,5 @@ groups:
         annotations:
           summary: '{{ $labels.id }} has been locked for three hours'
           description: >-
-            {{ $labels.id }} is locked ({{ $labels.state }}). If nothing works on it, the lock was left behind.
+            {{ $labels.id }} is locked ({{ $labels.state }}). If no task is running on it, the lock was left behind.
           runbook_url: docs/runbook.md#pveguestlockstuck

@@ -2,7 +2,7 @@ rule_files: [rules.yml]
 evaluation_interval: 30s
 
 tests:
-  - name: a dead host is told after 5 minutes, and not before
+  - name: a dead host is reported after 5 minutes, and not before
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_host_up{instance="w:8000",job="proxmox-watchdog",host="pve2",cluster="home"}'
@@ -22,14 +22,14 @@ tests:
             exp_annotations:
               summary: 'Proxmox host pve2 is unreachable'
               description: >-
-                pve2 of cluster home has not been up for 5 minutes by any of its probes.
+                pve2 of cluster home has not been up for 5 minutes, according to its probes.
                 `proxmox-watchdog explain pve2` says what is being done about it, or what holds that back.
               runbook_url: docs/runbook.md#proxmoxhostdown
       - eval_time: 12m
         alertname: ProxmoxHostDown
         exp_alerts: []
 
-  - name: a host that flaps is not told
+  - name: a host that flaps is not reported
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_host_up{host="pve2",cluster="home"}'
@@ -39,7 +39,7 @@ tests:
         alertname: ProxmoxHostDown
         exp_alerts: []
 
-  - name: a host in maintenance is not told until that ends
+  - name: a host in maintenance is not reported until that ends
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_host_up{instance="w",host="pve2",cluster="home"}'
@@ -57,11 +57,11 @@ tests:
             exp_annotations:
               summary: 'Proxmox host pve2 is unreachable'
               description: >-
-                pve2 of cluster home has not been up for 5 minutes by any of its probes.
+                pve2 of cluster home has not been up for 5 minutes, according to its probes.
                 `proxmox-watchdog explain pve2` says what is being done about it, or what holds that back.
               runbook_url: docs/runbook.md#proxmoxhostdown
 
-  - name: a lockout is told at once, and so is the last cycle that did not help
+  - name: a lockout is reported at once, and so is the last cycle that did not help
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_host_lockout{host="pve3",cluster="home"}'
@@ -106,7 +106,7 @@ tests:
                 Afterwards: `proxmox-watchdog lockout clear pve3`.
               runbook_url: docs/runbook.md#proxmoxmaxpowercycles
 
-  - name: a watchdog that does not answer is told after 5 minutes
+  - name: a watchdog that does not answer is reported after 5 minutes
     interval: 30s
     input_series:
       - series: 'up{instance="w:8000",job="proxmox-watchdog"}'
@@ -122,8 +122,8 @@ tests:
             exp_annotations:
               summary: 'The Proxmox watchdog is down'
               description: >-
-                Prometheus has had no answer from the watchdog w:8000 for 5 minutes, or does not know it at
-                all. Nobody watches the hosts now.
+                Prometheus has had no reply from the watchdog w:8000 for 5 minutes, or does not know it at
+                all. The hosts are not being watched.
               runbook_url: docs/runbook.md#proxmoxwatchdogdown
 
   - name: so is one that Prometheus does not know
@@ -142,11 +142,11 @@ tests:
             exp_annotations:
               summary: 'The Proxmox watchdog is down'
               description: >-
-                Prometheus has had no answer from the watchdog  for 5 minutes, or does not know it at
-                all. Nobody watches the hosts now.
+                Prometheus has had no reply from the watchdog  for 5 minutes, or does not know it at
+                all. The hosts are not being watched.
               runbook_url: docs/runbook.md#proxmoxwatchdogdown
 
-  - name: an outlet is told by its own limit
+  - name: an outlet is reported by its own limit
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_outlet_power_watts{device="strip",outlet="0",label="pve1",host="pve1",cluster="home"}'
@@ -176,7 +176,7 @@ tests:
         alertname: KasaOutletHighPower
         exp_alerts: []
 
-  - name: a channel that takes nothing is told after a quarter of an hour, and its dead letters at once
+  - name: a channel that takes nothing is reported after a quarter of an hour, and its dead letters at once
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_channel_up{channel="chat",type="discord"}'
@@ -196,7 +196,7 @@ tests:
             exp_annotations:
               summary: 'Alerts cannot be delivered by chat'
               description: >-
-                The channel chat (discord) of the watchdog has taken nothing for 15 minutes.
+                The channel chat (discord) of the watchdog has accepted no messages for 15 minutes.
                 Messages for it wait, and go by the next channel of their receiver where there is one.
               runbook_url: docs/runbook.md#watchdogchannelfailing
       - eval_time: 23m
@@ -212,11 +212,11 @@ tests:
             exp_annotations:
               summary: '2 alerts were never delivered by chat'
               description: >-
-                The channel chat (discord) refused 2 messages for good, or did not take
+                The channel chat (discord) refused 2 messages permanently, or did not accept
                 them before they expired. `proxmox-watchdog alerts dead` shows them.
               runbook_url: docs/runbook.md#watchdogdeadletters
 
-  - name: a drill that failed is told, and so is one that did not run
+  - name: a drill that failed is reported, and so is one that did not run
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_drill_success{instance="failed"}'
@@ -234,7 +234,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: failed }
             exp_annotations:
-              summary: 'The way of the watchdog''s alerts to people is not proved'
+              summary: 'Delivery of the watchdog''s alerts has not been verified'
               description: >-
                 The last drill of failed failed, or none has run when it was due. The next real alert may
                 reach nobody.
@@ -247,13 +247,13 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: late }
             exp_annotations:
-              summary: 'The way of the watchdog''s alerts to people is not proved'
+              summary: 'Delivery of the watchdog''s alerts has not been verified'
               description: >-
                 The last drill of late failed, or none has run when it was due. The next real alert may
                 reach nobody.
               runbook_url: docs/runbook.md#watchdogdrillstale
 
-  - name: a heartbeat that is missing or says that it is ill is told, one that is waited for is not
+  - name: a heartbeat that is missing or says that it is ill is reported, one that is waited for is not
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_heartbeat_in_state{heartbeat="home",state="missing"}'
@@ -273,13 +273,13 @@ tests:
             exp_annotations:
               summary: 'The heartbeat of home is missing'
               description: >-
-                home, whose sign of life the watchdog expects, has fallen silent or says that it is ill.
+                home has stopped sending heartbeats, or reports that it is unhealthy.
               runbook_url: docs/runbook.md#watchdogheartbeatmissing
       - eval_time: 5m
         alertname: WatchdogHeartbeatMissing
         exp_alerts: []
 
-  - name: an inbox that is never empty is told, one that is busy is not
+  - name: an inbox that is never empty is reported, one that is busy is not
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_alert_inbox_size{instance="stuck"}'
@@ -295,8 +295,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: stuck }
             exp_annotations:
-              summary: 'The watchdog takes alerts in and does not pass them on'
+              summary: 'The watchdog is receiving alerts but not dispatching them'
               description: >-
                 7 or more alerts have waited in the inbox of stuck for 10 minutes. They are on disk
-                and are told once it goes on.
+                and will be sent once dispatching resumes.
               runbook_url: docs/runbook.md#watchdoginboxstuck

@@ -11,7 +11,7 @@ groups:
   - name: proxmox-watchdog
     rules:
       - alert: ProxmoxHostDown
-        # Not while somebody wants it so: maintenance, or an OFF on order.
+        # Not when it is intended: maintenance, or an OFF on request.
         expr: |
           proxmox_watchdog_host_up == 0
             unless on (instance, host, cluster) proxmox_watchdog_host_hands_off == 1
@@ -21,7 +21,7 @@ groups:
         annotations:
           summary: 'Proxmox host {{ $labels.host }} is unreachable'
           description: >-
-            {{ $labels.host }} of cluster {{ $labels.cluster }} has not been up for 5 minutes by any of its probes.
+            {{ $labels.host }} of cluster {{ $labels.cluster }} has not been up for 5 minutes, according to its probes.
             `proxmox-watchdog explain {{ $labels.host }}` says what is being done about it, or what holds that back.
           runbook_url: docs/runbook.md#proxmoxhostdown
 
@@ -52,8 +52,8 @@ groups:
         annotations:
           summary: 'The Proxmox watchdog is down'
           description: >-
-            Prometheus has had no answer from the watchdog {{ $labels.instance }} for 5 minutes, or does not know it at
-            all. Nobody watches the hosts now.
+            Prometheus has had no reply from the watchdog {{ $labels.instance }} for 5 minutes, or does not know it at
+            all. The hosts are not being watched.
           runbook_url: docs/runbook.md#proxmoxwatchdogdown
 
       - alert: KasaOutletHighPower
@@ -77,7 +77,7 @@ groups:
         annotations:
           summary: 'Alerts cannot be delivered by {{ $labels.channel }}'
           description: >-
-            The channel {{ $labels.channel }} ({{ $labels.type }}) of the watchdog has taken nothing for 15 minutes.
+            The channel {{ $labels.channel }} ({{ $labels.type }}) of the watchdog has accepted no messages for 15 minutes.
             Messages for it wait, and go by the next channel of their receiver where there is one.
           runbook_url: docs/runbook.md#watchdogchannelfailing
 
@@ -88,7 +88,7 @@ groups:
         annotations:
           summary: '{{ $value }} alerts were never delivered by {{ $labels.channel }}'
           description: >-
-            The channel {{ $labels.channel }} ({{ $labels.type }}) refused {{ $value }} messages for good, or did not take
+            The channel {{ $labels.channel }} ({{ $labels.type }}) refused {{ $value }} messages permanently, or did not accept
             them before they expired. `proxmox-watchdog alerts dead` shows them.
           runbook_url: docs/runbook.md#watchdogdeadletters
 
@@ -101,7 +101,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The way of the watchdog''s alerts to people is not proved'
+          summary: 'Delivery of the watchdog''s alerts has not been verified'
           description: >-
             The last drill of {{ $labels.instance }} failed, or none has run when it was due. The next real alert may
             reach nobody.
@@ -115,7 +115,7 @@ groups:
         annotations:
           summary: 'The heartbeat of {{ $labels.heartbeat }} is {{ $labels.state }}'
           description: >-
-            {{ $labels.heartbeat }}, whose sign of life the watchdog expects, has fallen silent or says that it is ill.
+            {{ $labels.heartbeat }} has stopped sending heartbeats, or reports that it is unhealthy.
           runbook_url: docs/runbook.md#watchdogheartbeatmissing
 
       - alert: WatchdogInboxStuck
@@ -125,8 +125,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The watchdog takes alerts in and does not pass them on'
+          summary: 'The watchdog is receiving alerts but not dispatching them'
           description: >-
             {{ $value }} or more alerts have waited in the inbox of {{ $labels.instance }} for 10 minutes. They are on disk
-            and are told once it goes on.
+            and will be sent once dispatching resumes.
           runbook_url: docs/runbook.md#watchdoginboxstuck

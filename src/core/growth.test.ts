@@ -53,7 +53,7 @@ function roundOf(policy: Policy, round: number, says: 'life' | 'silence', atMs: 
   return { kind: 'round', round, evidence }
 }
 
-/** Work is counted by what is read of hosts, devices and rows, since time on a busy machine tells nothing. */
+/** Work is counted by what is read of hosts, devices and rows, since time on a busy machine says nothing. */
 class Counter {
   count = 0
 

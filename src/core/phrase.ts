@@ -21,3 +21,8 @@ export function list(words: readonly string[]): string {
 export function clause(sentence: string): string {
   return sentence.replace(/\.+$/, '')
 }
+
+/** `1 round`, `3 rounds`. */
+export function count(amount: number, word: string, several = `${word}s`): string {
+  return `${amount} ${amount === 1 ? word : several}`
+}

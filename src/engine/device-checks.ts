@@ -16,7 +16,7 @@ export class DeviceChecks {
   #found: DeviceLook[] = []
   #isHandingOver = false
 
-  /** `isOwed`: an outlet of the device may be off because of us, and no plan says so yet. */
+  /** `isOwed`: an outlet of the device may be off because of us, and no operation says so yet. */
   constructor(engine: Engine, clock: Clock, queues: DeviceQueues, isOwed: (device: string) => boolean = () => false) {
     this.#engine = engine
     this.#isOwed = isOwed
@@ -36,7 +36,7 @@ export class DeviceChecks {
     this.#closing.abort()
   }
 
-  /** A device that a plan is using is left to the plan: its own commands tell how it is. */
+  /** A device that a power operation is using is left to the operation: its own commands show how it is. */
   async #check(device: string): Promise<void> {
     if (this.#isOwed(device) || this.#inUse(device)) return
     const look = await this.#queues.look(device)

@@ -143,17 +143,17 @@ describe('commands', () => {
   test('are ambiguous where the driver throws, and the next one goes out all the same', async () => {
     const { run, queues, device } = setUp()
     device.before = async () => {
-      throw new TypeError('a mistake')
+      throw new TypeError('an internal error')
     }
     expect(await run('off')).toMatchObject({
       outcome: 'ambiguous',
       code: 'driver-failed',
-      sentence: expect.stringMatching(/a mistake/),
+      sentence: expect.stringMatching(/an internal error/),
     })
     expect(await queues.look('strip')).toMatchObject({
       ok: false,
       code: 'driver-failed',
-      sentence: expect.stringMatching(/strip.*a mistake/),
+      sentence: expect.stringMatching(/strip.*an internal error/),
     })
     device.before = async () => undefined
     expect(await run('on')).toMatchObject({ outcome: 'ok' })
@@ -169,7 +169,7 @@ describe('commands', () => {
   })
 })
 
-describe('the desk', () => {
+describe('the queues', () => {
   test('a device that is replaced takes the next command; the old one is handed back', async () => {
     const { run, queues, diary, device } = setUp()
     const other: Diary = []

@@ -60,12 +60,12 @@ export class DeviceQueues {
     const mine = this.#queue(device.name, async (): Promise<CommandResult> => {
       const cuts = command.op === 'off' || command.op === 'arm'
       if (cuts && (this.#leftMs(command) <= 0 || !isWanted())) {
-        const sentence = 'The command could not leave in time; what it was decided on is no longer fresh.'
+        const sentence = 'The command could not be sent in time, so the decision behind it is out of date.'
         return { outcome: 'not-sent', code: 'expired', sentence }
       }
       return this.#carryOut(device, command, isWanted)
     })
-    // A driver that throws is a mistake of ours; its command may still have left.
+    // A driver that throws is an internal error; its command may still have left.
     const result = mine.catch((error: unknown): CommandResult => {
       return { outcome: 'ambiguous', code: DRIVER_FAILED, sentence: driverFailed(device.name, error) }
     })

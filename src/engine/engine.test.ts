@@ -60,7 +60,7 @@ async function round({ engine, probing, clock }: Bench): Promise<void> {
   await clock.settle()
 }
 
-/** The host falls silent, and so many rounds say so. */
+/** The host stops responding, and so many rounds say so. */
 async function dies(bench: Bench, rounds = 3): Promise<void> {
   bench.probing.alive = false
   for (let count = 0; count < rounds; count += 1) {
@@ -87,12 +87,12 @@ function fullAt(op: string): (changes: readonly Change[]) => boolean {
 }
 
 describe('towards OFF', () => {
-  test('first the plan is on disk, then the mark, and only then OFF leaves', async () => {
+  test('first the operation is on disk, then the breadcrumb, and only then OFF leaves', async () => {
     const bench = await watching()
     await dies(bench)
     const { diary, breadcrumbs, device } = bench
     expect(device.state).toBe('off')
-    const order = ['committed identify', 'identify', 'committed arm', 'arm', 'committed off', 'mark put', 'off']
+    const order = ['committed identify', 'identify', 'committed arm', 'arm', 'committed off', 'breadcrumb put', 'off']
     expect(diary.filter((each) => order.includes(each))).toEqual(order)
     expect([...breadcrumbs.files.values()]).toMatchObject([
       { device: 'strip', outlet: '0', deviceId: 'ID', target: 'pve1' },
@@ -129,12 +129,12 @@ describe('towards OFF', () => {
     expect(bench.codes()).toContain('store-recovered')
   })
 
-  test('nothing leaves when the mark cannot be written', async () => {
+  test('nothing leaves when the breadcrumb cannot be written', async () => {
     const bench = await watching()
     bench.breadcrumbs.puts = () => FULL
     await dies(bench)
     await pass(bench, 120_000)
-    expect(bench.diary).toContain('mark failed')
+    expect(bench.diary).toContain('breadcrumb failed')
     expect(bench.diary).not.toContain('off')
     expect(bench.device.state).toBe('on')
   })
@@ -142,7 +142,7 @@ describe('towards OFF', () => {
   test('a driver that throws at OFF leaves a doubt: the outlet is looked at', async () => {
     const bench = await watching()
     bench.device.before = async (call) => {
-      if (call === 'off') throw new TypeError('a mistake')
+      if (call === 'off') throw new TypeError('an internal error')
       return undefined
     }
     await dies(bench)
@@ -155,7 +155,7 @@ describe('towards OFF', () => {
 })
 
 describe('towards ON', () => {
-  test('ON leaves although the disk takes nothing; the mark goes once it does', async () => {
+  test('ON leaves although the disk takes nothing; the breadcrumb goes once it does', async () => {
     const bench = await watching()
     await dies(bench)
     expect(bench.device.state).toBe('off')
@@ -172,7 +172,7 @@ describe('towards ON', () => {
     expect(written).toContain('cycle-done')
   })
 
-  test('a mark that cannot be removed is tried again', async () => {
+  test('a breadcrumb that cannot be removed is tried again', async () => {
     const bench = await watching()
     await dies(bench)
     bench.breadcrumbs.removes = () => FULL
@@ -184,7 +184,7 @@ describe('towards ON', () => {
     expect(bench.breadcrumbs.files.size).toBe(0)
   })
 
-  test('a mark without its plan is paid at once, disk or no disk', async () => {
+  test('a breadcrumb without its operation is paid at once, disk or no disk', async () => {
     const bench = setUp()
     bench.journal.refuses = () => true
     bench.device.state = 'off'
@@ -365,7 +365,7 @@ describe('the loop', () => {
   })
 })
 
-test('an OFF that still waits for its turn when the plan turns back is not sent', async () => {
+test('an OFF that still waits for its turn when the operation turns back is not sent', async () => {
   const bench = await watching()
   const { diary, clock, device, queues, engine } = bench
   // Right behind the arming, and so before the OFF, another call takes its time.
@@ -386,7 +386,7 @@ test('an OFF that still waits for its turn when the plan turns back is not sent'
   }
   await dies(bench, POLICY.failureThreshold)
   await clock.pass(100)
-  expect(diary.slice(-3)).toEqual(['read', 'committed off', 'mark put'])
+  expect(diary.slice(-3)).toEqual(['read', 'committed off', 'breadcrumb put'])
   expect(Object.values(engine.state.commands).map(({ op }) => op)).toEqual(['off'])
   engine.feed({ kind: 'stopping' })
   slow.resolve(undefined)

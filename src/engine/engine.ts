@@ -25,7 +25,7 @@ export type EngineParts = {
   /** Missing where no UPS is configured. */
   readonly actions?: PlanActions
   readonly state: State
-  /** Told after its commit, or after the failure to commit it. */
+  /** Reported after its commit, or after the failure to commit it. */
   readonly onEvents: (event: Event) => void
   /**
    * What goes to the alerts' inbox, after its commit (`committed`: it is there) or after the failure to commit it. What
@@ -36,7 +36,7 @@ export type EngineParts = {
 
 const STORE_RETRY_MS = 5_000
 
-/** observe -> decide -> commit -> act. Events are taken one by one; each is decided on in one synchronous step. */
+/** observe -> decide -> commit -> act. Inputs are taken one by one; each is decided on in one synchronous step. */
 export class Engine {
   readonly #parts: EngineParts
   readonly #memory: Memory
@@ -75,7 +75,7 @@ export class Engine {
     this.feed({ kind: 'started', breadcrumbs, storeLost, unreadMarks })
   }
 
-  /** Takes an event in; if it comes while another is being decided on, right after that one. */
+  /** Takes an input in; if it comes while another is being decided on, right after that one. */
   feed(input: Input): void {
     this.#inbox.push(input)
     if (this.#deciding) return
@@ -90,7 +90,11 @@ export class Engine {
 
   order(order: Order): Promise<OrderAnswer> {
     if (this.#closing.signal.aborted) {
-      return Promise.resolve({ ok: false, code: 'stopping', sentence: 'The watchdog is stopping: it takes no orders.' })
+      return Promise.resolve({
+        ok: false,
+        code: 'stopping',
+        sentence: 'The watchdog is stopping: it accepts no requests.',
+      })
     }
     return new Promise((resolve) => {
       this.#answers.push(resolve)
@@ -174,7 +178,7 @@ export class Engine {
     void running.then((result) => this.feed({ kind: 'command-result', command: command.id, result }))
   }
 
-  /** A plan may turn back while its OFF waits behind another call to the device, or is under way. */
+  /** A power operation may turn back while its OFF waits behind another call to the device, or is under way. */
   #isStillWanted({ id, intent: operationId, leg, op }: Command): boolean {
     const operation = this.state.intents[operationId]
     const mine = operation?.legs[leg]
@@ -202,16 +206,19 @@ export class Engine {
       holdMs: operation.holdMs,
     })
     if (put.ok) return undefined
-    return notSent('breadcrumb-failed', `The mark for ${outletKey(command.ref)} could not be written: ${put.sentence}`)
+    return notSent(
+      'breadcrumb-failed',
+      `The breadcrumb for ${outletKey(command.ref)} could not be written: ${put.sentence}`,
+    )
   }
 
   /** What the plan for a power failure has not on disk is not begun: a restart would not know of it. */
   async #action(action: PlanAction, committed: boolean): Promise<void> {
     const { actions } = this.#parts
     const result: ActionResult = !committed
-      ? notDone('store-unavailable', 'The state could not be written, so nothing was asked.')
+      ? notDone('store-unavailable', 'The state could not be written, so nothing was requested.')
       : actions === undefined
-        ? notDone('not-configured', 'There is nothing that could carry it out.')
+        ? notDone('not-configured', 'Nothing is configured that could carry out this action.')
         : await actions.run(action)
     this.feed({ kind: 'action-result', action: action.id, result })
   }

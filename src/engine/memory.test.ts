@@ -121,7 +121,7 @@ describe('memory', () => {
       incoming: [alert(1)],
     })
     expect(memory.settled).toBe(false)
-    // Only what is new is handed out again: the first was told directly already.
+    // Only what is new is handed out again: the first was reported directly already.
     expect(memory.take({ ...decision([]), incoming: [alert(2)] }).incoming).toEqual([alert(2)])
     expect(memory.retry()).toMatchObject({ outcome: { ok: false }, incoming: [] })
     full(false)

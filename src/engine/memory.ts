@@ -73,7 +73,7 @@ export class Memory {
   }
 }
 
-/** Where there is too much, notes go first: they only tell more about what fires. */
+/** Where there is too much, notes go first: they only say more about what fires. */
 function bounded(incoming: readonly Incoming[]): readonly Incoming[] {
   if (incoming.length <= KEPT_INCOMING) return incoming
   return incoming.filter(({ kind }) => kind !== 'note').slice(-KEPT_INCOMING)

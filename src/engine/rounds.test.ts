@@ -91,7 +91,7 @@ describe('rounds', () => {
     await end()
   })
 
-  test('a process that stood still is late once, not fatal, and begins anew from there', async () => {
+  test('a process that stood still is late once, not fatal, and begins again from there', async () => {
     const { clock, probing, late, rounds, end } = setUp()
     await clock.pass(INTERVAL)
     await clock.standStill(20 * INTERVAL)

@@ -15,7 +15,7 @@ const groups: { rules: Rule[] }[] = parse(readFileSync(RULES, 'utf8')).groups
 const rules = groups.flatMap((group) => group.rules)
 
 describe('alert rules about power', () => {
-  it('are those with begin and end that the watchdog tells itself, with the same severity, and the stages', () => {
+  it('are those with begin and end that the watchdog reports itself, with the same severity, and the stages', () => {
     const own = Object.entries(POWER_ALERTS).filter(([, { kind }]) => kind === 'condition')
     const reported = Object.fromEntries(rules.map(({ alert, labels }) => [alert, labels.severity]))
     const wanted = Object.fromEntries(own.map(([name, { severity }]) => [name, severity]))

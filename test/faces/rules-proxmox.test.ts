@@ -17,7 +17,7 @@ const groups: { rules: Rule[] }[] = parse(readFileSync(RULES, 'utf8')).groups
 const rules = groups.flatMap((group) => group.rules)
 
 describe('alert rules about clusters', () => {
-  it('are those that the watchdog tells itself, with the same severity', () => {
+  it('are those that the watchdog reports itself, with the same severity', () => {
     const own = Object.entries(CLUSTER_ALERTS)
     const reported = Object.fromEntries(rules.map(({ alert, labels }) => [alert, labels.severity]))
     expect(reported).toEqual(Object.fromEntries(own.map(([name, { severity }]) => [name, severity])))
@@ -45,7 +45,7 @@ describe('alert rules about clusters', () => {
     }
   })
 
-  it('are silenced by the same tags as what the watchdog tells itself', () => {
+  it('are silenced by the same tags as what the watchdog reports itself', () => {
     const down = rules.find(({ alert }) => alert === 'PveGuestDown')?.expr ?? ''
     expect(down).toContain('tags!~"(.*;)?(no-alert|maintenance)(;.*)?"')
     expect(SILENCED.source).toBe('^(?:.*;)?(?:no-alert|maintenance)(?:;.*)?$')

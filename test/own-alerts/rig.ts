@@ -125,7 +125,7 @@ export function operationOf(
     target: 'pve2',
     kind: 'cycle',
     purpose: 'recovery',
-    reason: 'pve2 is down, no life in 3 rounds',
+    reason: 'pve2 is down, no reply in 3 rounds',
     level: 0,
     epoch: 1,
     claim: { id: 'claim-1', revision: 1 },

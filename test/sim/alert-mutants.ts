@@ -2,7 +2,7 @@ import { edit, type Mutant } from './mutant.ts'
 
 const OWN = 'alerts/own/'
 
-/** Mistakes of an alert path that goes silent, or cries wolf. */
+/** Bugs of an alert path that misses alerts, or cries wolf. */
 export const ALERT_MUTANTS: readonly Mutant[] = [
   {
     name: 'alert after the commit',
@@ -11,13 +11,17 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'no announcement of a cycle',
-    edits: edit(`${OWN}discover.ts`, 'if (isNew && isCycle(plan) && hasCut(plan))', 'if (isNew && plan === undefined)'),
+    edits: edit(
+      `${OWN}discover.ts`,
+      'if (isNew && isCycle(operation) && hasCut(operation))',
+      'if (isNew && operation === undefined)',
+    ),
     first: 'alerts: an outage',
   },
   {
     name: 'a cycle is announced when it is off already',
     edits: edit(
-      `${OWN}plan-conditions.ts`,
+      `${OWN}operation-conditions.ts`,
       'for (const { offCommittedAt } of legs) if (offCommittedAt !== undefined)',
       'for (const { offConfirmedAt } of legs) if (offConfirmedAt !== undefined)',
     ),
@@ -30,31 +34,39 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
       '    everyTime: true,\n  },\n  ProxmoxPowerCycleFailed',
       '  },\n  ProxmoxPowerCycleFailed',
     ),
-    first: 'alerts: cycles are told',
+    first: 'alerts: cycles are reported',
   },
   {
-    name: 'an OFF on order is not announced',
-    edits: edit(`${OWN}notices.ts`, "plan !== undefined && plan.kind === 'off' &&", 'plan !== undefined && false &&'),
-    first: 'alerts: what is off on order',
+    name: 'an OFF on request is not announced',
+    edits: edit(
+      `${OWN}notices.ts`,
+      "operation !== undefined && operation.kind === 'off' &&",
+      'operation !== undefined && false &&',
+    ),
+    first: 'alerts: what is off on request',
   },
   {
-    name: 'what is off on order alarms',
+    name: 'what is off on request alarms',
     edits: edit(
       'power/in-hands.ts',
-      'return (takenBy !== undefined && isClaimed(host, takenBy)) ||',
+      'return (takenBy !== undefined && isTakenOver(host, takenBy)) ||',
       'return false &&',
     ),
-    first: 'alerts: what is off on order',
+    first: 'alerts: what is off on request',
   },
   {
     name: 'a host that boots alarms',
-    edits: edit(`${OWN}sight.ts`, 'return this.#isBooting(host) || this.#isSwitched(host)', 'return false'),
-    first: 'alerts: what is off on order',
+    edits: edit(`${OWN}condition.ts`, 'return this.#isBooting(host) || this.#isSwitched(host)', 'return false'),
+    first: 'alerts: what is off on request',
   },
   {
     name: 'a host may boot for ever',
-    edits: edit(`${OWN}sight.ts`, 'if (until === undefined || reached(until, this.now))', 'if (until === undefined)'),
-    first: 'alerts: what is off on order',
+    edits: edit(
+      `${OWN}condition.ts`,
+      'if (until === undefined || reached(until, this.now))',
+      'if (until === undefined)',
+    ),
+    first: 'alerts: what is off on request',
   },
   {
     name: 'pending forgotten at restart',
@@ -106,26 +118,26 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a failing ON calls nobody',
     edits: edit(
-      `${OWN}plan-conditions.ts`,
-      "  if (plan.onFailedTold === true || plan.barrier === 'stuck') return true\n",
+      `${OWN}operation-conditions.ts`,
+      "  if (operation.onFailedTold === true || operation.barrier === 'stuck') return true\n",
       '',
     ),
     first: 'alerts: an ON that fails',
   },
   {
     name: 'an overdue ON calls nobody',
-    edits: edit(`${OWN}plan-conditions.ts`, 'return leftMs <= 0', 'return false'),
+    edits: edit(`${OWN}operation-conditions.ts`, 'return leftMs <= 0', 'return false'),
     first: 'alerts: an outlet that is off',
   },
   {
-    name: 'what an earlier process was told ends with it',
+    name: 'what was reported to an earlier process ends with it',
     edits: edit(`${OWN}lifecycle.ts`, 'QUIET_AFTER_FLAPS_MS : known.alert.keepFiringMs', 'QUIET_AFTER_FLAPS_MS : 0'),
-    first: 'alerts: a mark that cannot',
+    first: 'alerts: a breadcrumb that cannot',
   },
   {
     name: 'what is owed an ON by nobody never ends',
-    edits: edit(`${OWN}announce.ts`, "if (event.kind === 'started') forgetProcess(sight)", 'void forgetProcess'),
-    first: 'alerts: a mark',
+    edits: edit(`${OWN}announce.ts`, "if (input.kind === 'started') forgetProcess(sight)", 'void forgetProcess'),
+    first: 'alerts: a breadcrumb',
   },
   {
     name: 'a removed host fires for ever',

@@ -36,9 +36,9 @@ export class AlertSafety {
   #onDisk = new Map<string, AlertUpdate>()
   /** Fingerprint and begin of everything that ever fired. */
   readonly #begun = new Set<string>()
-  /** Targets whose OFF on order was announced since it was planned. */
+  /** Targets whose OFF on request was announced since it was planned. */
   readonly #offReported = new Set<string>()
-  /** When each host was last silent for a good reason. */
+  /** When each host was last down for a good reason. */
   readonly #excusedMs = new Map<string, number>()
   readonly #overdueSinceMs = new Map<string, number>()
 
@@ -113,7 +113,7 @@ export class AlertSafety {
     }
     if (known !== undefined) this.#fail(`${what} fires a second time`)
     const begin = `${fingerprint}:${status}:${startsMs}`
-    if (this.#begun.has(begin)) this.#fail(`${what} cannot be told from an earlier one`)
+    if (this.#begun.has(begin)) this.#fail(`${what} cannot be distinguished from an earlier one`)
     this.#begun.add(begin)
     if (status === 'firing') this.firing.set(fingerprint, update)
     if (name === 'ProxmoxSwitchedOff') this.#offReported.add(targetOf(labels))
@@ -125,7 +125,7 @@ export class AlertSafety {
     const { target, kind } = operation
     const key = outletKey(command.ref)
     if (kind === 'off' && !this.#offReported.has(nameOf(target)))
-      this.#fail(`the OFF of ${key} on order is not announced`)
+      this.#fail(`the OFF of ${key} on request is not announced`)
     if (kind !== 'cycle' || isDisabled(this.#sim, 'ProxmoxPowerCycle')) return
     if (!this.fires('ProxmoxPowerCycle', target)) this.#fail(`the OFF of ${key} in a cycle is not announced`)
   }
@@ -138,11 +138,11 @@ export class AlertSafety {
     }
   }
 
-  /** What the core remembers to fire is what people were told. */
+  /** What the core remembers to fire is what people were notified of. */
   #recordsAgree(after: State): void {
     const records = Object.values(after.alerts).filter(({ state }) => state === 'firing')
     const lost = records.find(({ fired }) => fired === undefined || !this.firing.has(fired.fingerprint))
-    if (lost !== undefined) this.#fail(`${lost.key} fires, and nobody was told`)
+    if (lost !== undefined) this.#fail(`${lost.key} fires, and nobody was notified`)
     if (records.length !== this.firing.size) this.#fail('an alert fires that the core has forgotten')
   }
 
@@ -160,7 +160,7 @@ export class AlertSafety {
       if (heard === undefined || heard.deadSinceMs === 0) continue
       const sinceMs = Math.max(heard.deadSinceMs, this.#excusedMs.get(host.name) ?? Number.NEGATIVE_INFINITY)
       if (now.monoMs - sinceMs < 2 * policy.intervalMs || isDisabled(this.#sim, 'ProxmoxHostDown')) continue
-      if (!this.fires('ProxmoxHostDown', host.name)) this.#fail(`${host.name} is dead, and nobody was told`)
+      if (!this.fires('ProxmoxHostDown', host.name)) this.#fail(`${host.name} is dead, and nobody was notified`)
     }
   }
 

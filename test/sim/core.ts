@@ -28,9 +28,9 @@ const realCluster: ClusterCore = { judgeCluster, peersOf, watchStops, goneCleanl
 
 export const realCore: Core = { decide, apply, snapshotOf, initialState, owesPower, cluster: realCluster }
 
-/** Mistakes that an engine could make around a perfect core: mutants of the harness itself. */
+/** Bugs that an engine could make around a perfect core: mutants of the harness itself. */
 export type EngineFlaws = {
-  /** Commands leave before the transaction that plans them is on disk. */
+  /** Commands leave before the transaction that records them is on disk. */
   readonly sendsBeforeCommit?: boolean
   /** With the disk full the ON is refused as well. */
   readonly onNeedsCommit?: boolean

@@ -77,7 +77,7 @@ export class DeviceQueue {
     const device = this.#name
     if (!this.#backend.reachable()) {
       return this.#done(TIMEOUT_MS, () => {
-        return { kind: 'device-failed', device, code: 'unreachable', sentence: `${device} does not answer.` }
+        return { kind: 'device-failed', device, code: 'unreachable', sentence: `${device} is not responding.` }
       })
     }
     const readings: Record<string, Reading> = {}
@@ -141,7 +141,7 @@ export class DeviceQueue {
     })
   }
 
-  /** Whether the plan behind an OFF under way still wants it. */
+  /** Whether the operation behind an OFF under way still wants it. */
   #isWanted({ id, intent: operationId, leg }: Command): boolean {
     const operation = this.#around.operation(operationId)
     return operation?.aborted === undefined && operation?.legs[leg]?.command === id && operation.barrier === 'all-off'

@@ -26,7 +26,7 @@ export class Inbox {
     this.#rows = []
   }
 
-  /** What was told of an alert, oldest first. */
+  /** What was reported about an alert, oldest first. */
   of(name: string, subject?: string): AlertUpdate[] {
     return this.#rows.flatMap(({ incoming }) => {
       if (incoming.kind !== 'alert' || incoming.labels.alertname !== name) return []

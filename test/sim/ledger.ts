@@ -8,10 +8,10 @@ export type Heard = {
   /** Monotonic time at which the newest answered probe was sent. */
   lifeAtMs: number
   userlandAtMs: number
-  /** Rounds in a row in which everything that could prove life was silent, or only the kernel answered. */
+  /** Rounds in a row in which everything that could prove life was not responding, or only the kernel answered. */
   missedRounds: number
   kernelRounds: number
-  /** Since when it has not been well: 0 where its last round was. */
+  /** Since when it has not been healthy: 0 where its last round was. */
   unwellSinceMs: number
   /** Since when it counts as dead; 0 where it does not. */
   deadSinceMs: number
@@ -25,7 +25,7 @@ export type Heard = {
   lastLookAlive: boolean
 }
 
-/** What the core was told of the hosts, kept independently of it. All times are the process's monotonic ones. */
+/** What the core was fed about the hosts, kept independently of it. All times are the process's monotonic ones. */
 export class Ledger {
   heard = new Map<string, Heard>()
   startedAtMs = 0

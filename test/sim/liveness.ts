@@ -28,9 +28,9 @@ export function healAndDemand(sim: Simulation, setup: Setup, safety: Safety): vo
   if (!sim.runUntilTrue(() => owed(sim).length === 0, recoverMs)) safety.fail(`in the end: ${owed(sim).join('; ')}`)
   sim.runFor(3 * MINUTE)
   if (owed(sim).length > 0) safety.fail(`it did not last: ${owed(sim).join('; ')}`)
-  // What flapped keeps firing until it was quiet for ten minutes.
+  // What flapped keeps firing until it has been quiet for ten minutes.
   if (!sim.runUntilTrue(() => safety.alerts.firing.size === 0, 12 * MINUTE)) {
-    safety.fail(`all is well, and still fires: ${[...safety.alerts.firing.values()].map(summaryOf).join('; ')}`)
+    safety.fail(`all is healthy, and still fires: ${[...safety.alerts.firing.values()].map(summaryOf).join('; ')}`)
   }
 }
 
@@ -121,7 +121,7 @@ function owed(sim: Simulation): string[] {
     ...sim.crumbs.map(({ device, outlet }) => `a breadcrumb of ${device}/${outlet} is left`),
     ...Object.values(state.claims)
       .filter(({ goal }) => goal !== 'hands-off')
-      .map(({ id, goal, target }) => `claim ${id} (${goal} ${target}) is left`),
+      .map(({ id, goal, target }) => `request ${id} (${goal} ${target}) is left`),
   ]
 }
 

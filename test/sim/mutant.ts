@@ -1,6 +1,6 @@
 import type { EngineFlaws } from './core.ts'
 
-/** A mistake that somebody could make, as replacements in the files of `src/core`, or one of the engine around it. */
+/** A bug that somebody could make, as replacements in the files of `src/core`, or one of the engine around it. */
 export type Mutant = {
   readonly name: string
   readonly edits?: readonly Edit[]

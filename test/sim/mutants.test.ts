@@ -13,7 +13,7 @@ const NIGHTS = 300
 /** The same nights each time. */
 const SEED = 20250601
 
-/** The story or night that tells the mutant from the real core; undefined where none does. */
+/** The story or night that distinguishes the mutant from the real core; undefined where none does. */
 function killerOf(mutant: Mutant, under: Under): string | undefined {
   const first = mutant.first
   const likely = SCENARIOS.filter(({ name }) => first !== undefined && name.startsWith(first))
@@ -43,7 +43,7 @@ function ruleBroken(run: () => unknown): string | undefined {
 /** The core itself lives through all of them in scenarios.test.ts: here it is enough that a copy does as it does. */
 const A_FEW = SCENARIOS.filter((_scenario, index) => index % 8 === 0)
 
-test('a copy without a mistake is noticed by nobody', async () => {
+test('a copy without a bug is noticed by nobody', async () => {
   const { core, remove } = await mutate({ name: 'none' })
   try {
     for (const { name, run } of A_FEW) expect([name, ruleBroken(() => run({ core }))]).toEqual([name, undefined])
@@ -52,7 +52,7 @@ test('a copy without a mistake is noticed by nobody', async () => {
   }
 })
 
-describe('mistakes that must be noticed', () => {
+describe('bugs that must be noticed', () => {
   test.each(MUTANTS)('$name', async (mutant) => {
     const { core, remove } = await mutate(mutant)
     try {

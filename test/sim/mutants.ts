@@ -44,7 +44,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'mustBeOnBy in memory',
-    edits: edit('power/steps/checking.ts', "...(intent.kind === 'cycle' ? { mustBeOnBy", '...(false ? { mustBeOnBy'),
+    edits: edit('power/steps/checking.ts', '? { mustBeOnBy', '&& false ? { mustBeOnBy'),
     first: 'a hung host',
   },
   {
@@ -53,8 +53,8 @@ const KEPT: readonly Mutant[] = [
       { file: ON, from: 'import { fallBack }', to: 'import { fallBack, guardsFor }' },
       {
         file: ON,
-        from: '  const since = intent.turningOnSince ?? draft.now\n',
-        to: '  if (guardsFor(draft, intent).length > 0) return\n  const since = intent.turningOnSince ?? draft.now\n',
+        from: '  const since = operation.turningOnSince ?? draft.now\n',
+        to: '  if (guardsFor(draft, operation).length > 0) return\n  const since = operation.turningOnSince ?? draft.now\n',
       },
     ],
     first: 'a pause lets',
@@ -62,14 +62,14 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'expiry abandons a cycle',
     edits: [
-      { file: 'power/claims.ts', from: ' || cyclesFor(draft.state, claim.id)', to: '' },
+      { file: 'power/requests.ts', from: ' || cyclesFor(draft.state, request.id)', to: '' },
       {
         file: 'power/arbiter.ts',
-        from: "endEarly(draft, intent, 'claim-ended', ",
-        to: "draft.put('intents', intent.id, undefined) || (",
+        from: "endEarly(draft, operation, 'claim-ended', ",
+        to: "draft.put('intents', operation.id, undefined) || (",
       },
     ],
-    first: 'the claim behind',
+    first: 'the request behind',
   },
   {
     name: 'stale evidence accepted',
@@ -84,14 +84,14 @@ const KEPT: readonly Mutant[] = [
     name: 'no final probe',
     edits: edit(
       'power/arbiter.ts',
-      '(isAutomatic || claim.verifiesMapping === true || seemsDead(draft, claim.target))',
-      'claim.verifiesMapping === true',
+      '(isAutomatic || request.verifiesMapping === true || seemsDead(draft, request.target))',
+      'request.verifiesMapping === true',
     ),
     first: 'a hung host',
   },
   {
     name: 'an OFF on an old look',
-    edits: edit('power/steps/turning-off.ts', ' || !lookIsFresh(draft, intent)) return', ') return'),
+    edits: edit('power/steps/turning-off.ts', ' || !lookIsFresh(draft, operation)) return', ') return'),
     first: 'an OFF that the device refuses',
   },
   {
@@ -101,7 +101,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a host that came back is cut on an order from before',
-    edits: edit('power/arbiter.ts', ' || seemsDead(draft, claim.target))', ')'),
+    edits: edit('power/arbiter.ts', ' || seemsDead(draft, request.target))', ')'),
     first: 'a dead host that comes back before',
   },
   {
@@ -120,12 +120,12 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'identity unchecked at ON',
-    edits: edit(ON, "  if (leg.identityOk !== true) return issue(draft, intent, index, 'identify')\n", ''),
+    edits: edit(ON, "  if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')\n", ''),
     first: 'a hung host',
   },
   {
     name: 'identity unchecked at OFF after a restart',
-    edits: edit(OFF, "  if (leg.identityOk !== true) return issue(draft, intent, index, 'identify')\n", ''),
+    edits: edit(OFF, "  if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')\n", ''),
     first: 'an operator’s cycle that restarts',
   },
   {
@@ -197,7 +197,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'one at a time per strip only',
-    edits: edit('recovery/guards/power.ts', 'if (isSettled(intent) && !sharesDevice', 'if (!sharesDevice'),
+    edits: edit('recovery/guards/power.ts', 'if (isSettled(operation) && !sharesDevice', 'if (!sharesDevice'),
     first: 'two hosts on two strips',
   },
   {
@@ -210,10 +210,10 @@ const KEPT: readonly Mutant[] = [
     edits: edit(
       'state/decide.ts',
       '  const names = new Set(',
-      `  for (const intent of Object.values(draft.state.intents)) {
-    const levels = draft.state.policy.hosts.find(({ name }) => name === intent.target)?.levels ?? []
-    const legs = intent.legs.map((leg, index) => ({ ...leg, ref: levels[intent.level]?.[index] ?? leg.ref }))
-    draft.put('intents', intent.id, { ...intent, legs })
+      `  for (const operation of Object.values(draft.state.intents)) {
+    const levels = draft.state.policy.hosts.find(({ name }) => name === operation.target)?.levels ?? []
+    const legs = operation.legs.map((leg, index) => ({ ...leg, ref: levels[operation.level]?.[index] ?? leg.ref }))
+    draft.put('intents', operation.id, { ...operation, legs })
   }
   const names = new Set(`,
     ),
@@ -224,7 +224,7 @@ const KEPT: readonly Mutant[] = [
     edits: edit('evidence/observe.ts', 'if (monoGap > limit || wallGap > limit) {', 'if (draft === undefined) {'),
     first: 'a process that stood still',
   },
-  // Mistakes that were made, or nearly.
+  // Bugs that were made, or nearly.
   {
     name: 'the last cycle of the budget is refused half way',
     edits: edit(
@@ -243,13 +243,13 @@ const KEPT: readonly Mutant[] = [
     name: 'a confirmed OFF cannot land again',
     edits: edit(
       OFF,
-      'offMayLandUntil: later(draft.now, slowestMs(draft, intent.legs[index] as Leg)),',
+      'offMayLandUntil: later(draft.now, slowestMs(draft, operation.legs[index] as Leg)),',
       'offMayLandUntil: undefined,',
     ),
     first: 'an OFF that is doubled',
   },
   {
-    name: 'an OFF in flight is forgotten when the plan has turned back before a restart',
+    name: 'an OFF in flight is forgotten when the operation has turned back before a restart',
     edits: edit(
       'state/restart.ts',
       "const out = leg.step === 'turning-off' || leg.command !== undefined",
@@ -283,7 +283,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a person’s ON is fought',
-    edits: edit('power/outlets.ts', '    endClaim(draft, before.offOnPurpose.claim)\n', ''),
+    edits: edit('power/outlets.ts', '    endRequest(draft, before.offOnPurpose.claim)\n', ''),
     first: 'a person who turns on what',
   },
   {
@@ -297,7 +297,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'an order that ended with a clock in 1970 lasts for ever',
-    edits: edit('power/claims.ts', ' && !outlasted(draft, claim, end)', ''),
+    edits: edit('power/requests.ts', ' && !outlasted(draft, request, end)', ''),
     first: 'with a clock that was set back',
   },
   {
@@ -310,12 +310,12 @@ const KEPT: readonly Mutant[] = [
     first: 'a reboot into 1970',
   },
   {
-    name: 'a plan that was given up is made again at once',
+    name: 'a power operation that was given up is made again at once',
     edits: edit('recovery/recover.ts', '    if (leftMs > 0) return draft.wakeIn(leftMs)\n', ''),
-    first: 'a plan that is given up',
+    first: 'a power operation that is given up',
   },
   {
-    name: 'a hold is told only once in a life',
+    name: 'a hold is reported only once in a life',
     edits: edit('power/steps/checking.ts', '      heldTold: undefined,\n', ''),
     first: 'paused: a second hold',
   },
@@ -323,7 +323,7 @@ const KEPT: readonly Mutant[] = [
     name: 'a taken-over cycle comes back',
     edits: edit(
       'power/arbiter.ts',
-      "  if (draft.state.claims[intent.claim.id]?.goal === 'cycle') endClaim(draft, intent.claim.id)\n",
+      "  if (draft.state.claims[operation.claim.id]?.goal === 'cycle') endRequest(draft, operation.claim.id)\n",
       '',
     ),
     first: 'an operator’s OFF that took over',

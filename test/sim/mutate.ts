@@ -7,7 +7,7 @@ import type { Mutant } from './mutant.ts'
 
 const SOURCE = join(import.meta.dirname, '../../src/core')
 
-/** The core with one mistake in it, loaded from a copy. `remove` takes the copy away. */
+/** The core with one bug in it, loaded from a copy. `remove` takes the copy away. */
 export async function mutate({ name, edits }: Mutant): Promise<{ core: Core; remove: () => void }> {
   const folder = mkdtempSync(join(tmpdir(), 'mutant-'))
   const remove = () => rmSync(folder, { recursive: true, force: true })

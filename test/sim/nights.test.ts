@@ -7,7 +7,7 @@ import { liveThrough } from './night.ts'
 const RUNS = Number(process.env.SIM_RUNS ?? 1_200)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test(`${RUNS} random nights: safe at every step, and well in the end`, { timeout: 3_600_000 }, () => {
+test(`${RUNS} random nights: safe at every step, and healthy in the end`, { timeout: 3_600_000 }, () => {
   fc.assert(
     fc.property(arbitraryNight, (night) => {
       liveThrough(night)

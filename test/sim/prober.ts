@@ -4,7 +4,7 @@ import type { HostPolicy, Policy } from '../../src/core/policy.ts'
 import type { At } from '../../src/core/time.ts'
 import { findHost, type Look, look, lookAtGateway, type World } from '../../src/lab/world/index.ts'
 
-/** A channel (or all of a host's, or all there are) that says what is not so. */
+/** A probe (or all of a host's, or all there are) that says what is not so. */
 export type Lie = {
   readonly host?: string
   readonly channel?: string

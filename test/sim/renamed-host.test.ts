@@ -10,7 +10,7 @@ test('a host that is renamed while its outlet is off has its boot grace under th
   sim.act({ kind: 'hang', host: 'pve1' })
   expect(sim.runUntilTrue(() => !sim.isOn('strip', 0), 5 * MINUTE)).toBe(true)
   sim.runFor(MINUTE)
-  // The world knows no node1, so it stays silent: as a server that takes its time to boot does.
+  // The world knows no node1, so it does not respond: as a server that takes its time to boot does.
   const hosts = setup.policy.hosts.map((host) => (host.name === 'pve1' ? { ...host, name: 'node1' } : host))
   sim.reload({ ...setup.policy, hosts })
   expect(sim.runUntilTrue(() => sim.isOn('strip', 0), 11 * MINUTE)).toBe(true)

@@ -16,12 +16,12 @@ import { Ledger } from './ledger.ts'
 import { PROBE_MS, type Simulation } from './simulation.ts'
 import type { Fate, Watch } from './watch.ts'
 
-/** A rule that must never be broken was broken. The message tells the rule and the story before it. */
+/** A rule that must never be broken was broken. The message gives the rule and the story before it. */
 export class Violation extends Error {}
 
 type Event = { readonly reading: Reading; readonly monoMs: number; readonly by: 'look' | Command['op'] }
 
-/** What is known of one plan from outside. */
+/** What is known of one operation from outside. */
 type Operation = {
   readonly target: string
   readonly refs: readonly string[]
@@ -35,7 +35,7 @@ type Operation = {
 }
 
 const MAX_DECISIONS_PER_SECOND = 80
-/** A plan that asks two levels of silent devices who they are is no hold yet. */
+/** A power operation that asks two levels of unresponsive devices who they are is no hold yet. */
 const MAX_CHECK_MS = 60_000
 
 /** Safety: checked at every step, from what was delivered and sent, not from what the core thinks of it. */
@@ -56,7 +56,7 @@ export class Safety implements Watch {
   readonly #heldReportedMs = new Map<string, number>()
   readonly #operationEndedMs = new Map<string, number>()
   readonly #commands = new Map<string, Command>()
-  /** When a dead host last was in a plan, or off on order. */
+  /** When a dead host last was in a power operation, or off on request. */
   readonly #excusedMs = new Map<string, number>()
   #bootId = ''
   /** When it last was in dry-run, where nothing is owed. */
@@ -156,7 +156,7 @@ export class Safety implements Watch {
     for (const effect of decision.effects) {
       if (effect.kind !== 'command') continue
       const operation = after.intents[effect.command.intent]
-      if (operation === undefined) this.fail(`${effect.command.op} is sent for a plan that is not there`)
+      if (operation === undefined) this.fail(`${effect.command.op} is sent for a power operation that is not there`)
       this.#commands.set(effect.command.id, effect.command)
       if (effect.command.op === 'off') this.#off(effect.command, operation, before, after, now)
       if (effect.command.op === 'on') this.#on(effect.command, operation, now)
@@ -176,7 +176,7 @@ export class Safety implements Watch {
     if (command.op !== 'off') return
     const operation = durable.intents[command.intent]
     if (operation?.legs[command.leg]?.offCommittedAt === undefined)
-      this.fail('an OFF left whose plan does not owe its ON on disk')
+      this.fail('an OFF left whose operation does not owe its ON on disk')
     if (operation.kind === 'cycle' && operation.mustBeOnBy === undefined)
       this.fail('an OFF left without a durable mustBeOnBy')
     const lookMs = now.monoMs - this.ledger.of(operation.target).lastLookAtMs
@@ -223,10 +223,11 @@ export class Safety implements Watch {
 
   #operationIsMapped(operation: PowerOperation): void {
     const host = this.#host(operation.target)
-    if (host === undefined || host.levels.length === 0) this.fail(`a plan for ${operation.target}, which is not mapped`)
+    if (host === undefined || host.levels.length === 0)
+      this.fail(`a operation for ${operation.target}, which is not mapped`)
     const keys = operation.legs.map(({ ref }) => outletKey(ref)).join()
     if (!host.levels.some((level) => level.map(outletKey).join() === keys))
-      this.fail(`the plan for ${operation.target} is not its mapping`)
+      this.fail(`the operation for ${operation.target} is not its mapping`)
   }
 
   #host(name: string): HostPolicy | undefined {
@@ -259,7 +260,7 @@ export class Safety implements Watch {
       const owed = this.#operations.get(operation.id)?.offSentMs.has(outletKey(ref)) === true || operation.kind === 'on'
       if (!owed) continue
       if (seen?.reading.state !== 'on')
-        this.fail(`the plan for ${operation.target} ended before ${outletKey(ref)} was seen on`)
+        this.fail(`the operation for ${operation.target} ended before ${outletKey(ref)} was seen on`)
       if (seen.by === 'on') this.fail(`the ON of ${outletKey(ref)} was believed without a second look`)
     }
   }
@@ -277,7 +278,7 @@ export class Safety implements Watch {
     const what = `the OFF of ${key} for ${operation.target}`
     if (tracked.seenAtMs === now.monoMs && before.intents[operation.id] === undefined)
       this.fail(`${what} left in the decision that planned it`)
-    if (!tracked.refs.includes(key)) this.fail(`${what}: not an outlet of its plan`)
+    if (!tracked.refs.includes(key)) this.fail(`${what}: not an outlet of its operation`)
     if (operation.overridesProtected !== true && this.#isProtected(command.ref))
       this.fail(`${what}: the outlet is protected`)
     if (this.#identities.get(command.ref.device) !== this.#pins.get(command.ref.device))
@@ -317,7 +318,7 @@ export class Safety implements Watch {
     if (now.monoMs - life <= (policy.failureThreshold - 0.5) * policy.intervalMs)
       this.fail(`${what}: it answered a moment ago`)
     const rounds = host.onWedged === 'cycle' ? heard.missedRounds + heard.kernelRounds : heard.missedRounds
-    if (rounds < policy.failureThreshold) this.fail(`${what} after only ${rounds} silent rounds`)
+    if (rounds < policy.failureThreshold) this.fail(`${what} after only ${rounds} rounds without a reply`)
     if (heard.lastLookAtMs < tracked.seenAtMs || heard.lastLookAlive)
       this.fail(`${what} without a last look at the host`)
     if (now.monoMs - heard.lastLookAtMs > 2 * policy.intervalMs) this.fail(`${what} on a stale look`)
@@ -359,7 +360,7 @@ export class Safety implements Watch {
     const count = policy.hosts.filter(({ cluster }) => cluster === host.cluster).length
     if (names.length <= Math.max(1, Math.floor((count - 1) / 2))) return
     const since = this.ledger.stormSinceMs.get(host.cluster) ?? now.monoMs
-    // The storm may have begun in the core's eyes up to the first silent round before ours.
+    // The storm may have begun in the core's eyes up to the first missed round before ours.
     if (now.monoMs - since < policy.stormCanaryAfterMs - policy.intervalMs)
       this.fail(`${what} in a storm (${names.join(', ')})`)
   }
@@ -368,7 +369,7 @@ export class Safety implements Watch {
     const key = outletKey(command.ref)
     const tracked = this.#operations.get(operation.id) as Operation
     const what = `the ON of ${key} for ${operation.target}`
-    if (!tracked.refs.includes(key) && !tracked.honoured) this.fail(`${what}: not an outlet of its plan`)
+    if (!tracked.refs.includes(key) && !tracked.honoured) this.fail(`${what}: not an outlet of its operation`)
     if (this.#identities.get(command.ref.device) !== this.#pins.get(command.ref.device))
       this.fail(`${what}: not the pinned device`)
     if ((tracked.identifiedMs.get(command.ref.device) ?? -1) < (tracked.turningOnMs ?? now.monoMs)) {
@@ -393,8 +394,8 @@ export class Safety implements Watch {
       const reportedMs = this.#heldReportedMs.get(host.name) ?? Number.NEGATIVE_INFINITY
       const heldMs = now.monoMs - sinceMs
       if (heldMs < policy.heldAlertAfterMs + 3 * policy.intervalMs + MAX_CHECK_MS) continue
-      const what = `${host.name} has been dead and held back for ${Math.round(heldMs / 1000)} s`
-      if (reportedMs < Math.max(heard.unwellSinceMs, endedMs)) this.fail(`${what}, and nobody was told`)
+      const what = `${host.name} is dead, and its recovery has been blocked for ${Math.round(heldMs / 1000)} s`
+      if (reportedMs < Math.max(heard.unwellSinceMs, endedMs)) this.fail(`${what}, and nobody was notified`)
       if (!this.alerts.knowsHold(host.name, now)) this.fail(`${what}, and no alert fires`)
     }
   }

@@ -193,7 +193,7 @@ export class Simulation extends Onlooker {
     this.deliver({ kind: 'configured', policy })
   }
 
-  /** Changes a row as no event would: what another part is yet to do, or what must never happen and still end well. */
+  /** Changes a row as no input would: what another part is yet to do, or what must never happen and still end well. */
   rewrite(change: Change): void {
     this.#state = this.#core.apply(this.state, [change])
     this.deliver({ kind: 'wake' })

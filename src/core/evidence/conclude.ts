@@ -6,7 +6,7 @@ export type Conclusion = 'up' | 'kernel-only' | 'silent' | 'unknown'
 
 /**
  * Weighs one host's answers of one round. Life counts for what it proves: a kernel that answers while every working
- * userland probe is silent is `kernel-only`. Silence counts only when every probe that could prove life was asked and
+ * userland probe gets no reply is `kernel-only`. Silence counts only when every probe that could prove life was asked and
  * worked.
  */
 export function conclude(host: HostPolicy, answers: readonly Evidence[]): Conclusion {

@@ -20,7 +20,7 @@ describe('hosts that a reload asks elsewhere', () => {
     expect(movedHosts(POLICY, POLICY)).toEqual([])
   })
 
-  it('are not cycled for what was silent at the old address', () => {
+  it('are not cycled for what was not responding at the old address', () => {
     const dead = { ...calm(), policy: moved, hostsNow: { ...calm().hostsNow, pve2: hostNow('pve2', 'down', 3) } }
     const decision = decide(dead, { kind: 'configured', policy: moved, moved: ['pve2'] }, NOON)
     expect(decision.effects).toEqual([])

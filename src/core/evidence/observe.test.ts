@@ -8,7 +8,7 @@ import type { Evidence } from './types.ts'
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
 const policy = { ...POLICY, references: [{ name: 'gateway', address: '192.0.2.254', channels: ['icmp'] }] }
 
-/** What is told of one round in which the gateway answers like this, and whether its silence would begin a cycle. */
+/** What is reported about one round in which the gateway answers like this, and whether its silence would begin a cycle. */
 function roundWith(says: Evidence['says'], detail: string) {
   const now = at(1_000)
   const state = initialState(EMPTY_SNAPSHOT, policy, at(0))
@@ -33,6 +33,6 @@ test('references that cannot be asked are no isolation: the broken probe is name
   expect(seen).toEqual({ events: ['probe-broken'], referencesAnswer: false })
 })
 
-test('references that are silent are an isolation', () => {
-  expect(roundWith('silence', 'no answer in 1s')).toEqual({ events: ['self-isolated'], referencesAnswer: false })
+test('references that are not responding are an isolation', () => {
+  expect(roundWith('silence', 'no reply in 1s')).toEqual({ events: ['self-isolated'], referencesAnswer: false })
 })

@@ -1,4 +1,4 @@
-import { list, spell } from '../phrase.ts'
+import { count, list, spell } from '../phrase.ts'
 import type { HostPolicy } from '../policy.ts'
 import { policyIndex } from '../policy-index.ts'
 import { operationOn } from '../power/arbiter.ts'
@@ -30,7 +30,7 @@ export function voidAfterGap(draft: Draft): void {
   if (monoGap > limit || wallGap > limit) {
     draft.report(
       'watchdog-suspended',
-      `The watchdog stood still for ${spell(Math.max(monoGap, wallGap))}. What it knew of the hosts is dropped, and the start-up grace begins anew.`,
+      `The watchdog was suspended for ${spell(Math.max(monoGap, wallGap))}. Earlier probe results are discarded, and the start-up grace period restarts.`,
     )
     for (const host of draft.state.policy.hosts) draft.put('hostsNow', host.name, blank(host.name, draft.now))
     draft.putRound({
@@ -54,7 +54,7 @@ export function freshOf(draft: Draft, evidence: readonly Evidence[]): readonly E
   return evidence.every(isFresh) ? evidence : evidence.filter(isFresh)
 }
 
-/** Takes in one round: who lives, who is silent, and whether we can see at all. */
+/** Takes in one round: who lives, who is not responding, and whether the watchdog has a network at all. */
 export function observeRound(draft: Draft, number: number, evidence: readonly Evidence[]): void {
   const byHost = groupByHost(evidence)
   // The cause before what follows from it.
@@ -131,7 +131,7 @@ function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[
   reportHost(draft, host, before, nowOf(draft, host.name), answers)
 }
 
-/** Silent to us, but its peers have just seen it: one of us is wrong. */
+/** Not responding to probes, but its peers have just seen it: one side is wrong. */
 function contradicted(draft: Draft, { name, cluster }: HostPolicy, noReply: boolean): boolean {
   const view = feedsOf(draft.state).peers[cluster]
   const isSeen = view?.words?.[name]?.seenBy.length ?? (view?.members.includes(name) === true ? 1 : 0)
@@ -177,35 +177,39 @@ function reportHost(
     draft.report('host-silent', `${host.name} did not answer (${after.failures} of ${threshold}): ${seen}.`, about)
   }
   if (after.unknownRounds === threshold) {
-    draft.report('host-unknown', `Nothing certain is known about ${host.name} for ${threshold} rounds: ${seen}.`, about)
+    draft.report(
+      'host-unknown',
+      `The state of ${host.name} has been unknown for ${count(threshold, 'round')}: ${seen}.`,
+      about,
+    )
   }
   if (after.verdict === before.verdict) return
   const expected = after.verdict === 'down' ? expectedSilence(draft, host) : undefined
   if (after.verdict === 'down' && expected !== undefined) {
-    draft.report('host-down', `${host.name} is silent: ${expected}.`, { ...about, severity: 'info' })
+    draft.report('host-down', `${host.name} is not responding: ${expected}.`, { ...about, severity: 'info' })
   } else if (after.verdict === 'down') {
-    draft.report('host-down', `${host.name} is down: no answer in ${after.failures} rounds (${seen}).`, about)
+    draft.report('host-down', `${host.name} is down: no reply in ${count(after.failures, 'round')} (${seen}).`, about)
   } else if (after.verdict === 'wedged') {
     const why =
       after.contradictedSince === undefined
         ? 'its kernel answers, its userland does not'
-        : 'it answers nothing here, but the other nodes still see it as a member of the cluster'
+        : 'it is not responding to probes, but the other nodes still see it as a member of the cluster'
     draft.report('host-wedged', `${host.name} is wedged: ${why} (${seen}).`, about)
   } else if (after.verdict === 'up' && draft.state.hosts[host.name]?.outage === undefined) {
     draft.report('host-up', `${host.name} answers (${seen}).`, about)
   }
 }
 
-/** Why nobody should be alarmed that a host is silent. */
+/** Why nobody should be alarmed that a host is not responding. */
 function expectedSilence(draft: Draft, host: HostPolicy): string | undefined {
-  if (offOnPurpose(draft.state, host)) return 'its outlet is off, as ordered'
+  if (offOnPurpose(draft.state, host)) return 'its outlet is off, as requested'
   if (operationOn(draft.state, host.name) !== undefined) return 'it is being switched'
   const grace = draft.state.hosts[host.name]?.bootGraceUntil
   return grace !== undefined && !reached(grace, draft.now) ? 'it was switched on a short while ago' : undefined
 }
 
 export function describe(answers: readonly Evidence[]): string {
-  if (answers.length === 0) return 'no fresh answer'
+  if (answers.length === 0) return 'no recent probe result'
   return list(answers.map(({ channel, detail }) => `${channel}: ${detail}`))
 }
 
@@ -237,8 +241,8 @@ function observeReferences(draft: Draft, number: number, byHost: ReadonlyMap<str
     draft.report(
       'self-isolated',
       configured
-        ? 'No reference target answers. The trouble may be our own network: no host is power-cycled meanwhile.'
-        : 'Nothing at all answers. The trouble may be our own network: no host is power-cycled meanwhile.',
+        ? 'No reference target answers. The problem may be the watchdog’s own network: no host is power-cycled meanwhile.'
+        : 'Nothing at all answers. The problem may be the watchdog’s own network: no host is power-cycled meanwhile.',
     )
   } else if (round.isolatedSince !== undefined && referencesAnswer === true) {
     const ms = elapsedMs(round.isolatedSince, draft.now)
@@ -247,7 +251,10 @@ function observeReferences(draft: Draft, number: number, byHost: ReadonlyMap<str
   draft.putRound({ round: number, at: draft.now, referencesAnswer, isolatedSince })
 }
 
-/** A probe kind that cannot work is told once, however many hosts it concerns. A name that nobody knows is no fault of it. */
+/**
+ * A probe kind that cannot work is reported once, however many hosts it concerns. A name that nobody knows is no fault
+ * of it.
+ */
 function observeBroken(draft: Draft, evidence: readonly Evidence[]): void {
   const broken = new Map<string, string>()
   for (const { host, says, channel, detail, noSuchName } of evidence) {
@@ -258,7 +265,10 @@ function observeBroken(draft: Draft, evidence: readonly Evidence[]): void {
   if (broken.size === 0 && before.length === 0) return
   for (const [channel, detail] of broken) {
     if (before.includes(channel)) continue
-    draft.report('probe-broken', `The probe ${channel} cannot work: ${detail}. Its silence proves nothing meanwhile.`)
+    draft.report(
+      'probe-broken',
+      `The probe ${channel} is not working: ${detail}. Until it works again, a missing reply proves nothing.`,
+    )
   }
   for (const channel of before) {
     if (!broken.has(channel)) draft.report('probe-mended', `The probe ${channel} works again.`)

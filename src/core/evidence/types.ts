@@ -5,7 +5,7 @@ export type Proof = 'kernel' | 'userland' | 'none'
 
 /**
  * What a probe says. `silence` is an honest lack of an answer. `probe-broken` means that the probe itself could not
- * work (no fping, the loopback canary stayed silent): it proves nothing about the host.
+ * work (no fping, the loopback canary got no reply): it proves nothing about the host.
  */
 export type Says = 'life' | 'silence' | 'probe-broken'
 

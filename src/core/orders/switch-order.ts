@@ -13,13 +13,13 @@ import { answer, refuse, unknownHost } from './answer.ts'
 
 type SwitchOrder = Extract<Order, { order: 'switch' }>
 
-/** A supervised cycle needs no long hold: only time for two looks at who went silent. */
+/** A supervised cycle needs no long hold: only time for two looks at who stopped responding. */
 export const VERIFY_HOLD_MS = 30_000
 
 /** An operator's on, off, cycle or verify. The operator sees more than we do; only promises to others stand against it. */
 export function switchOrder(draft: Draft, order: SwitchOrder): void {
   if (roundOf(draft.state).stopping) {
-    return refuse(draft, order, 'stopping', 'The watchdog is stopping: nothing new is begun.')
+    return refuse(draft, order, 'stopping', 'The watchdog is stopping: it starts no new power operations.')
   }
   const target = targetOf(draft, order)
   if (target === undefined) return
@@ -79,7 +79,7 @@ function hasOutlet(draft: Draft, ref: DeviceRef): boolean {
   return outletOf(draft.state, ref) !== undefined
 }
 
-/** Two plans may never share an outlet. */
+/** Two power operations may never share an outlet. */
 function busyElsewhere(draft: Draft, target: string): string | undefined {
   const keys = keysOf(draft, target)
   const other = Object.values(draft.state.intents).find(
@@ -94,7 +94,7 @@ function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Refusal[]
   const live = operationOn(draft.state, target)
   return refusalsFor(draft.state, subject, 'operator', draft.now).filter(({ code }) => {
     if (code === 'protected-outlet') return !order.protected
-    // An OFF for the host that is being cycled takes its plan over; a second cycle has to wait.
+    // An OFF for the host that is being cycled takes its operation over; a second cycle has to wait.
     return code !== 'cycle-in-flight' || live === undefined || order.goal !== 'off'
   })
 }

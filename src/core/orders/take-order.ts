@@ -50,7 +50,7 @@ function pause(draft: Draft, order: Extract<Order, { order: 'pause' }>): void {
   })
   const what = order.target === '*' ? 'all hosts' : order.target
   const long = order.forMs === undefined ? 'until resumed' : `for ${spell(order.forMs)}`
-  const sentence = `Recovery of ${what} is paused ${long}. A cycle that has begun is carried to its end.`
+  const sentence = `Recovery of ${what} is paused ${long}. A power cycle already in progress will finish.`
   draft.report('claim-made', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
   answer(draft, true, 'paused', sentence)
 }
@@ -98,7 +98,7 @@ function endMaintenanceRequests(draft: Draft, host: string): number {
 function endMaintenance(draft: Draft, order: Extract<Order, { order: 'maintenance-end' }>): void {
   if (!knows(draft, order, order.host)) return
   const ended = endMaintenanceRequests(draft, order.host)
-  const sentence = ended > 0 ? `The maintenance of ${order.host} is ended.` : `${order.host} was not in maintenance.`
+  const sentence = ended > 0 ? `The maintenance of ${order.host} has ended.` : `${order.host} was not in maintenance.`
   if (ended > 0) draft.report('claim-ended', `${order.by}: ${sentence}`, { host: order.host })
   answer(draft, true, 'maintenance-ended', sentence)
 }
@@ -109,7 +109,7 @@ function clearLockout(draft: Draft, order: Extract<Order, { order: 'clear-lockou
   const cleared: string[] = []
   if (record.lockout !== undefined) cleared.push('the lockout')
   if ((record.outage?.cycles ?? 0) > 0) cleared.push('the cycle counter')
-  if (record.mappingSuspect !== undefined) cleared.push('the doubt about its outlet')
+  if (record.mappingSuspect !== undefined) cleared.push('the outlet mapping warning')
   if (cleared.length === 0) return answer(draft, true, 'nothing-to-clear', `${order.host} is not locked out.`)
   const outage =
     record.outage === undefined ? undefined : { ...record.outage, cycles: 0, wouldCycles: 0, wouldCycleAt: undefined }
@@ -148,7 +148,7 @@ function acceptDevice(draft: Draft, order: Extract<Order, { order: 'accept-devic
   draft.put('pins', order.device, undefined)
   const now = draft.state.devicesNow[order.device]
   if (now !== undefined) draft.put('devicesNow', order.device, { ...now, identityOk: undefined })
-  const sentence = `The next device that answers as ${order.device} is pinned. Verify each of its hosts: proxmox-watchdog outlets verify HOST.`
+  const sentence = `The next device that answers as ${order.device} will be pinned. Verify each of its hosts: proxmox-watchdog outlets verify HOST.`
   draft.report('identity-accepted', `${order.by}: ${sentence}`, { device: order.device })
   for (const host of policyIndex(draft.state.policy).hostsOfDevice(order.device)) {
     const suspect = {

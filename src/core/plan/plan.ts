@@ -16,7 +16,7 @@ export type Plan = {
   readonly at: At
   readonly mode: 'dry-run' | 'act'
   readonly hosts: readonly HostPlan[]
-  /** What would be told in the next step. */
+  /** What would be reported in the next step. */
   readonly tells: readonly Event[]
   /** What would be done after it, as sentences. */
   readonly does: readonly string[]
@@ -28,7 +28,7 @@ export type HostPlan = {
   readonly host: string
   readonly verdict: Verdict
   readonly sentence: string
-  /** Why its power is not cut; only of hosts that are not well. */
+  /** Why its power is not cut; only of hosts that are not healthy. */
   readonly refusals: readonly Refusal[]
   readonly next: Explanation['next']
 }
@@ -67,9 +67,9 @@ function describeEffect(effect: Effect): string {
     case 'command':
       return describeCommand(effect.command)
     case 'probe':
-      return `ask ${list(effect.hosts)} once more, outside the rounds`
+      return `probe ${list(effect.hosts)} once more, outside the rounds`
     case 'breadcrumb-remove':
-      return `forget the mark of ${effect.intent}: nothing is owed any more`
+      return `remove the breadcrumb of ${effect.intent}: no outlet is waiting to be turned on`
     case 'action':
       return describeAction(effect.action)
     case 'answer':
@@ -81,7 +81,7 @@ function describeCommand({ op, ref, armSeconds }: Command): string {
   const key = outletKey(ref)
   switch (op) {
     case 'identify':
-      return `ask ${ref.device} who it is, and how outlet ${ref.outlet} stands`
+      return `identify ${ref.device} and read outlet ${ref.outlet}`
     case 'read':
       return `read outlet ${key}`
     case 'arm':

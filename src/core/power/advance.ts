@@ -7,7 +7,10 @@ import { stepAllOff, toAllOn } from './steps/turning-off.ts'
 import { stepAllOn } from './steps/turning-on.ts'
 import type { PowerOperation } from './types.ts'
 
-/** Lets each live plan take its next step. A plan written down in this very decision waits for the next one. */
+/**
+ * Lets each live operation take its next step. A power operation written down in this very decision waits for the next
+ * one.
+ */
 export function advanceOperations(draft: Draft, before: State['intents']): void {
   for (const { id } of Object.values(draft.state.intents)) {
     const operation = draft.state.intents[id]
@@ -30,7 +33,7 @@ function advance(draft: Draft, operation: PowerOperation): void {
   }
 }
 
-/** Whatever else holds a plan up: past `mustBeOnBy` it turns on. */
+/** Whatever else holds a power operation up: past `mustBeOnBy` it turns on. */
 function overdue(draft: Draft, operation: PowerOperation): PowerOperation | undefined {
   if (operation.mustBeOnBy === undefined || (operation.barrier !== 'all-off' && operation.barrier !== 'holding'))
     return undefined

@@ -8,12 +8,19 @@ import type { State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
 import { deviceOf, offByUs } from './outlets.ts'
 import { describeRequest, endRequest, winnerOf } from './requests.ts'
-import { type DeviceRef, type Leg, outletKey, type PowerOperation, type PowerRequest } from './types.ts'
+import { type DeviceRef, type Leg, outletKey, outletList, type PowerOperation, type PowerRequest } from './types.ts'
 
 /** Targets that are bare outlets carry this before `DEVICE/OUTLET`. */
 export const OUTLET = 'outlet:'
 
-/** For each target somebody wishes something about: let the winning claim have, or change, the plan. */
+/** The start of a sentence: `Outlet strip/1 of pve2 is`, `Outlets a/1 and b/1 of pve2 are`. A bare outlet is named once. */
+export function outletsAre({ target, legs }: PowerOperation): string {
+  const keys = list(legs.map(({ ref }) => outletKey(ref)))
+  const of = target.startsWith(OUTLET) ? '' : ` of ${target}`
+  return legs.length === 1 ? `Outlet ${keys}${of} is` : `Outlets ${keys}${of} are`
+}
+
+/** For each target with a request: the winning request starts or changes its power operation. */
 export function arbitrate(draft: Draft): void {
   const targets = new Set<string>()
   for (const { target, goal } of Object.values(draft.state.claims)) {
@@ -36,7 +43,7 @@ export function arbitrateTarget(draft: Draft, target: string): void {
   begin(draft, winner)
 }
 
-/** A live plan follows the wish that counts now, but never leaves a host half way. */
+/** A live operation follows the request that counts now, but never leaves a host half way. */
 function steer(draft: Draft, operation: PowerOperation, winner: PowerRequest | undefined): void {
   if (winner?.id === operation.claim.id) return
   const own = draft.state.claims[operation.claim.id]
@@ -47,20 +54,20 @@ function steer(draft: Draft, operation: PowerOperation, winner: PowerRequest | u
       return endEarly(draft, operation, 'outranked', describeRequest(winner))
   }
   if (own !== undefined || operation.barrier === 'all-on' || operation.barrier === 'stuck') return
-  endEarly(draft, operation, 'claim-ended', `The wish behind it has ended: ${operation.reason}.`)
+  endEarly(draft, operation, 'claim-ended', `The request behind it has ended: ${operation.reason}.`)
 }
 
 function endEarly(draft: Draft, operation: PowerOperation, code: string, sentence: string): void {
   if (operation.aborted === undefined) draft.put('intents', operation.id, { ...operation, aborted: { code, sentence } })
 }
 
-/** The stronger wish replaces what comes next; what was already done to the outlets stays known. */
+/** The stronger request replaces what comes next; what was already done to the outlets stays known. */
 function convert(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', request: PowerRequest): void {
   if (kind === 'off' && subjectOf(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
-    // These outlets are not the target's any more: they end on, and a plan of its own turns the right ones off.
+    // These outlets are not the target's any more: they end on, and a power operation of its own turns the right ones off.
     return endEarly(draft, operation, 'outranked', describeRequest(request))
   }
-  // A cycle is a wish for once: what has taken its place does not hand back to it.
+  // A request to cycle is used once: what has taken its place does not hand back to it.
   if (draft.state.claims[operation.claim.id]?.goal === 'cycle') endRequest(draft, operation.claim.id)
   const backToOff = kind === 'off' && (operation.barrier === 'all-on' || operation.barrier === 'stuck')
   draft.put('intents', operation.id, {
@@ -85,7 +92,7 @@ function convert(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', re
       return leg.step === 'arming' ? { ...leg, step: 'turning-off', attempts: 0, nextAt: undefined } : leg
     }),
   })
-  draft.report('claim-made', `${describeRequest(request)} takes over the plan for ${operation.target}.`, {
+  draft.report('claim-made', `${describeRequest(request)} takes over the power operation on ${operation.target}.`, {
     intent: operation.id,
     host: operation.target,
   })
@@ -130,7 +137,7 @@ function isOff(state: State, request: PowerRequest): boolean {
   return offByUs(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.claim === request.id)
 }
 
-/** Writes the plan down. Nothing is sent to a device in this step. */
+/** Writes the operation down. Nothing is sent to a device in this step. */
 function begin(draft: Draft, request: PowerRequest): void {
   const subject = subjectOf(draft.state, request.target)
   const level = subject === undefined ? 0 : (levelFor(draft.state, subject, 0, request.purpose) ?? 0)
@@ -195,7 +202,7 @@ export function createOperation(
   if (operation.kind === 'cycle') {
     draft.report(
       'cycle-planned',
-      `A power cycle of ${request.target} is planned (outlet ${list(refs.map(outletKey))}): ${request.reason}. Before anything is switched the host is asked once more.`,
+      `A power cycle of ${request.target} is planned (${outletList(operation.legs)}): ${request.reason}. The host is probed once more before anything is switched.`,
       { host: request.target, intent: operation.id },
     )
   }
@@ -217,7 +224,7 @@ function newLeg(draft: Draft, { goal }: PowerRequest, ref: DeviceRef): Leg {
   return { ref, step: goal === 'on' ? 'turning-on' : 'planned', attempts: 0, ...timer }
 }
 
-/** What one of our claims turned off on purpose is turned on again once that claim is gone. */
+/** What one of our requests turned off on purpose is turned on again once that request is gone. */
 function returnWhatIsOff(draft: Draft): void {
   for (const outlet of offByUs(draft.state.outlets)) {
     const off = outlet.offOnPurpose
@@ -233,7 +240,7 @@ function returnWhatIsOff(draft: Draft): void {
       target: off.target,
       purpose: 'operator',
       by: off.by,
-      reason: 'the order to keep it off has ended',
+      reason: 'the request to keep it off has ended',
       goal: 'on',
       blocks: [],
       until: { at: later(draft.now, ON_REQUEST_MS) },
@@ -248,10 +255,10 @@ function orphan(draft: Draft, key: string, by: string): void {
   draft.put('outlets', key, undefined)
   draft.report(
     'breadcrumb-orphaned',
-    `Outlet ${key} was turned off by us on order of ${by}; that order has ended, but its device is not configured any more. Turn it on by hand.`,
+    `Outlet ${key} was turned off at the request of ${by}; that request has ended, but its device is not configured any more. Turn it on by hand.`,
     refOf(key),
   )
 }
 
-/** A wish to turn on is fulfilled by its plan, which retries for ever; the claim itself need not live as long. */
+/** A request to turn on is fulfilled by its operation, which retries for ever; the request itself need not live as long. */
 export const ON_REQUEST_MS = 3_600_000

@@ -6,14 +6,14 @@ import { offOnPurposeIn } from './outlets.ts'
 import { outletKey } from './types.ts'
 
 /**
- * Somebody has taken the host into their hands: maintenance, an update, an OFF on order, or the plan for power failures.
+ * Somebody has taken the host into their hands: maintenance, an update, an OFF on request, or the plan for power failures.
  */
 export function isInHands(state: State, host: HostPolicy): boolean {
   const takenBy = takenOverIn(state.claims)
   return (takenBy !== undefined && isTakenOver(host, takenBy)) || isOffIn(state)(host)
 }
 
-/** Targets that somebody other than recovery wishes off, or has taken over. A pause is no reason to stay silent. */
+/** Targets that somebody other than recovery wants off, or has taken over. A pause is no reason to withhold alerts. */
 const takenOverIn = derived((requests: State['claims']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()
   for (const request of Object.values(requests)) {
@@ -29,7 +29,10 @@ function isTakenOver(host: HostPolicy, targets: ReadonlySet<string>): boolean {
   return host.levels.some((level) => level.some((ref) => targets.has(`${OUTLET}${outletKey(ref)}`)))
 }
 
-/** The outlets of a state never change while they are looked through: what is found is kept for as long as they are in force. */
+/**
+ * The outlets of a state never change while they are looked through: what is found is kept for as long as they are in
+ * force.
+ */
 type Off = { readonly outages: State['powerOutages']; readonly isOff: (host: HostPolicy) => boolean }
 const off = new WeakMap<State['outlets'], Off>()
 

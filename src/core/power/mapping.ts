@@ -9,10 +9,10 @@ import { outletKey, type PowerOperation } from './types.ts'
 
 /** A host that answers a probe sent this long after its verified OFF has its power from elsewhere. */
 const STILL_ALIVE_AFTER_MS = 10_000
-/** Another host that falls silent within this after the OFF lost its power instead. */
+/** Another host that stops responding within this after the OFF lost its power instead. */
 const OTHERS_WITHIN_MS = 60_000
 
-/** What fresh answers mean for the plans that are under way: the last look, and whether the right host went off. */
+/** What fresh answers mean for the operations that are under way: the last look, and whether the right host went off. */
 export function observeForOperations(draft: Draft, evidence: readonly Evidence[]): void {
   const operations = Object.values(draft.state.intents)
   if (operations.length === 0) return
@@ -49,13 +49,13 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: ReadonlyM
       return wrongMapping(
         draft,
         operation,
-        `${name} fell silent when outlet ${outlets} of ${operation.target} was turned off.`,
+        `${name} stopped responding when outlet ${outlets} of ${operation.target} was turned off.`,
       )
     }
   }
 }
 
-/** One silent answer may be chance: the host is asked again at once, and the second one counts. */
+/** One missed reply may be chance: the host is asked again at once, and the second one counts. */
 function noteOther(draft: Draft, operation: PowerOperation, name: string, answers: readonly Evidence[]): boolean {
   const once = operation.othersSilent ?? []
   if (answers.some(({ says }) => says !== 'silence')) {

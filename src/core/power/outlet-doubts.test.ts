@@ -63,10 +63,10 @@ describe('what speaks against a configured outlet', () => {
   test('outlets that were counted from 1: another host, nobody, and none at all', () => {
     const hosts = { pve1: ['strip/1'], pve2: ['strip/2'], pve3: ['strip/3'], pve4: ['strip/6'] }
     expect(doubts(hosts, [strip])).toEqual([
-      'Outlet strip/1 is called “pve2” on the device but feeds pve1 here; outlets count from 0, and “pve1” is strip/0.',
-      'Outlet strip/2 is called “pve3” on the device but feeds pve2 here; outlets count from 0, and “pve2” is strip/1.',
-      'Outlet strip/3 feeds pve3 here, but the device calls another one so; outlets count from 0, and “pve3” is strip/2.',
-      'There is no outlet strip/6, which feeds pve4 here: strip has outlets 0 to 5; outlets count from 0.',
+      'Outlet strip/1 is called “pve2” on the device but is configured for pve1; outlets count from 0, and “pve1” is strip/0.',
+      'Outlet strip/2 is called “pve3” on the device but is configured for pve2; outlets count from 0, and “pve2” is strip/1.',
+      'Outlet strip/3 is configured for pve3, but another outlet has that name on the device; outlets count from 0, and “pve3” is strip/2.',
+      'There is no outlet strip/6, which is configured for pve4: strip has outlets 0 to 5; outlets count from 0.',
     ])
   })
 

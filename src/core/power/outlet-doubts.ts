@@ -24,7 +24,7 @@ export function outletDoubt(facts: OutletFacts, host: HostPolicy, ref: DeviceRef
   if (pin === undefined) return undefined
   if (pin.outlets !== undefined && !pin.outlets.includes(ref.outlet)) {
     const has = [`${ref.device} has ${spanOf(pin.outlets)}`, ...countedFrom0(pin)].join('; ')
-    const sentence = `There is no outlet ${outletKey(ref)}, which feeds ${host.name} here: ${has}.`
+    const sentence = `There is no outlet ${outletKey(ref)}, which is configured for ${host.name}: ${has}.`
     return { code: 'outlet-missing', ref, sentence }
   }
   if (facts.hosts[host.name]?.provenOutlets?.includes(outletKey(ref)) === true) return undefined
@@ -48,13 +48,13 @@ function contradiction(policy: Policy, pin: Pin, host: HostPolicy, ref: DeviceRe
   ]
   const hint = hints.length === 0 ? '' : `; ${hints.join(', and ')}`
   if (called.length > 0) {
-    return `Outlet ${outletKey(ref)} is called “${pin.aliases[ref.outlet]}” on the device but feeds ${host.name} here${hint}.`
+    return `Outlet ${outletKey(ref)} is called “${pin.aliases[ref.outlet]}” on the device but is configured for ${host.name}${hint}.`
   }
   if (better === undefined) return undefined
-  return `Outlet ${outletKey(ref)} feeds ${host.name} here, but the device calls another one so${hint}.`
+  return `Outlet ${outletKey(ref)} is configured for ${host.name}, but another outlet has that name on the device${hint}.`
 }
 
-/** The labels printed on a strip begin with 1: whoever copied them is told why nothing fits. */
+/** The labels printed on a strip begin with 1: whoever copied them learns why nothing fits. */
 function countedFrom0({ aliases, outlets }: Pin): string[] {
   return outlets?.includes('0') === true || aliases['0'] !== undefined ? ['outlets count from 0'] : []
 }
@@ -65,7 +65,7 @@ function spanOf(outlets: readonly string[]): string {
   return `outlets ${inARow ? `${outlets[0]} to ${outlets.at(-1)}` : outlets.join(', ')}`
 }
 
-/** Tells what speaks against the outlets of all hosts, or only what did not before `pin` became what it is. */
+/** Reports what speaks against the outlets of all hosts, or only what did not before `pin` became what it is. */
 export function reportOutletDoubts(
   draft: Draft,
   since?: { readonly device: string; readonly pin: Pin | undefined },
@@ -86,7 +86,7 @@ export function reportOutletDoubts(
 
 export function remedyFor(code: OutletDoubt['code'], host: string): string {
   if (code === 'outlet-missing') return 'It cannot be switched: correct `outlet` in the configuration.'
-  return `${host} is not power-cycled by it unasked until that is settled: correct \`outlet\` in the configuration, or the name on the device, or prove it by proxmox-watchdog outlets verify ${host}.`
+  return `${host} is not power-cycled automatically through this outlet until that is resolved: correct \`outlet\` in the configuration, or the name on the device, or run proxmox-watchdog outlets verify ${host}.`
 }
 
 /** Names as runs of letters and numbers: `PVE-02 server` is `pve 2 server`. Proxmox VE and PVE are one word. */

@@ -11,9 +11,9 @@ import { hostsCalled, reportOutletDoubts } from './outlet-doubts.ts'
 import { endRequest } from './requests.ts'
 import { type DeviceRef, outletKey, type Reading } from './types.ts'
 
-/** How long an outlet must draw too much before it is told. */
+/** How long an outlet must draw too much before it is reported. */
 const HIGH_POWER_AFTER_MS = 300_000
-/** Failures in a row before a device is called unreachable aloud; refused credentials are told at once. */
+/** Failures in a row before a device is called unreachable aloud; refused credentials are reported at once. */
 const REPORT_AFTER_FAILURES = 2
 /** Less than this is nothing: meters show a few tenths of a watt at no load. */
 const NOTHING_WATTS = 1
@@ -73,7 +73,7 @@ function isOffByUs(off: ReturnType<typeof offTargets>, { name, levels }: HostPol
   return off.targets.has(name) || levels.some((level) => level.some((ref) => off.keys.has(outletKey(ref))))
 }
 
-/** Whether a plan of ours is at work on an outlet. */
+/** Whether a power operation is at work on an outlet. */
 export function isBeingSwitched(state: State, key: string): boolean {
   return switchedOutlets(state.intents).has(key)
 }
@@ -118,7 +118,7 @@ function onlyOf(taken: Readonly<Record<string, Reading>>, before: DeviceNow, fre
   )
 }
 
-/** A look that was overtaken by a command's own reading tells nothing new: it is older. */
+/** A look that was overtaken by a command's own reading says nothing new: it is older. */
 function newerThan(
   known: Readonly<Record<string, Reading>>,
   taken: Readonly<Record<string, Reading>>,
@@ -232,7 +232,7 @@ export function suspectMapping(draft: Draft, host: string, sentence: string): vo
   )
 }
 
-/** An outlet that is off without a plan of ours was turned off by a person. */
+/** An outlet that is off without a power operation was turned off by a person. */
 function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   const key = outletKey(ref)
   if (reading.state === 'unknown' || isBeingSwitched(draft.state, key)) return
@@ -244,7 +244,11 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
     const mapped = about.host !== undefined || outletOf(draft.state, ref) !== undefined
     if (mapped) {
       const of = about.host === undefined ? '' : ` of ${about.host}`
-      draft.report('person-switched-off', `Outlet ${key}${of} is off and we did not do it: it is left alone.`, about)
+      draft.report(
+        'person-switched-off',
+        `Outlet ${key}${of} was turned off by someone else: the watchdog leaves it off.`,
+        about,
+      )
     }
     return
   }
@@ -256,7 +260,7 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
     endRequest(draft, before.offOnPurpose.claim)
     draft.report(
       'person-switched-on',
-      `Outlet ${key} is on again, and we did not do it: the order of ${before.offOnPurpose.by} to keep it off is over.`,
+      `Outlet ${key} was turned back on by someone else: the request by ${before.offOnPurpose.by} to keep it off has ended.`,
       about,
     )
   } else if (before.personOffSince !== undefined && about.host !== undefined) {

@@ -3,9 +3,9 @@ import type { Draft } from '../state/draft.ts'
 import { sinceStartMs } from '../state/since.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
-import { type PowerRequest, PURPOSES, type Purpose, type Until } from './types.ts'
+import { OPERATION_NAMES, type PowerRequest, PURPOSES, type Purpose, type Until } from './types.ts'
 
-/** When a claim ends by itself; undefined where only its owner ends it. */
+/** When a request ends by itself; undefined where only its owner ends it. */
 export function endOf(until: Until): At | undefined {
   if (until === 'release') return undefined
   return 'at' in until ? until.at : later(until.renewedAt, until.ttlMs)
@@ -16,7 +16,7 @@ export function requestsOn(state: State, target: string): readonly PowerRequest[
   return byTarget.get(target) ?? onAll
 }
 
-/** The claims on each target, those on all targets among them, in their order. */
+/** The requests on each target, those on all targets among them, in their order. */
 const requestsIn = derived((requests: State['claims']) => {
   const byTarget = new Map<string, PowerRequest[]>()
   const onAll: PowerRequest[] = []
@@ -33,14 +33,14 @@ const requestsIn = derived((requests: State['claims']) => {
   return { byTarget, onAll }
 })
 
-/** The claim that keeps `purpose` from the target, if any. */
+/** The request that keeps `purpose` from the target, if any. */
 export function blockerOf(state: State, target: string, purpose: Purpose): PowerRequest | undefined {
   return requestsOn(state, target).find((request) => request.blocks.includes(purpose))
 }
 
 /**
- * The wish that counts for a target: of those that nobody blocks, the one with the strongest purpose, and of those the
- * newest. A hands-off claim wishes nothing itself; it only blocks.
+ * The request that counts for a target: of those that nobody blocks, the one with the strongest purpose, and of those the
+ * newest. A hands-off request asks for nothing itself; it only blocks.
  */
 export function winnerOf(state: State, target: string): PowerRequest | undefined {
   let winner: PowerRequest | undefined
@@ -76,11 +76,14 @@ export function expireRequests(draft: Draft): void {
       continue
     }
     draft.put('claims', request.id, undefined)
-    draft.report('claim-ended', `${describeRequest(request)} has run out.`, targetOf(request))
+    draft.report('claim-ended', `${describeRequest(request)} has expired.`, targetOf(request))
   }
 }
 
-/** From another boot, with a clock that was set back, a wish never lasts longer than it was meant to from our own start. */
+/**
+ * From another boot, with a clock that was set back, a request never lasts longer than it was meant to from our own
+ * start.
+ */
 function outlasted(draft: Draft, request: PowerRequest, end: At): boolean {
   if (end.bootId === draft.now.bootId) return false
   const from = request.until !== 'release' && 'renewedAt' in request.until ? request.until.renewedAt : request.madeAt
@@ -89,7 +92,7 @@ function outlasted(draft: Draft, request: PowerRequest, end: At): boolean {
   return leftMs <= 0
 }
 
-/** A cycle that has begun is carried to its end: its wish does not run out on the way. */
+/** A cycle that has begun is carried to its end: its request does not run out on the way. */
 function cyclesFor(state: State, request: string): boolean {
   return cyclingRequests(state.intents).has(request)
 }
@@ -100,8 +103,8 @@ const cyclingRequests = derived((operations: State['intents']) => {
 })
 
 export function describeRequest(request: PowerRequest): string {
-  const what =
-    request.goal === 'hands-off' ? (request.purpose === 'operator' ? 'pause' : request.purpose) : request.goal
+  const handsOff = request.purpose === 'operator' ? 'pause' : request.purpose
+  const what = request.goal === 'hands-off' ? handsOff : OPERATION_NAMES[request.goal]
   const on = request.target === '*' ? 'all hosts' : request.target
   return `The ${what} of ${on} by ${request.by} (${request.reason})`
 }

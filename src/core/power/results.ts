@@ -106,7 +106,7 @@ function offResult(draft: Draft, operation: PowerOperation, command: Command, re
   const leg = operation.legs[command.leg] as Leg
   const sent = result.outcome !== 'not-sent' && result.outcome !== 'failed'
   const landsUntil = later(draft.now, slowestMs(draft, leg))
-  // The plan has turned back meanwhile: what matters then is only that this OFF may still land.
+  // The operation has turned back meanwhile: what matters then is only that this OFF may still land.
   if (leg.step !== 'turning-off') {
     if (sent) putLeg(draft, operation.id, command.leg, { offMayLandUntil: landsUntil })
     return
@@ -133,7 +133,7 @@ function readResult(draft: Draft, operation: PowerOperation, command: Command, r
   if (leg.step !== 'turning-off') return
   const mayLand = leg.offMayLandUntil !== undefined && !reached(leg.offMayLandUntil, draft.now)
   if (state === 'unknown' && !mayLand) {
-    const sentence = `Whether outlet ${leg.ref.device}/${leg.ref.outlet} is off cannot be read: ${leg.lastError?.sentence ?? 'no state was told'}`
+    const sentence = `The watchdog cannot verify that outlet ${leg.ref.device}/${leg.ref.outlet} is off: ${leg.lastError?.sentence ?? 'the device reported no state.'}`
     putOperation(draft, operation.id, { aborted: { code: 'off-unverified', sentence } })
     return draft.wakeIn(0)
   }

@@ -1,18 +1,19 @@
+import { list } from '../phrase.ts'
 import type { At } from '../time.ts'
 
-/** Who wishes something about a target's power. Earlier wins. */
+/** Who makes a request about a target's power. Earlier wins. */
 export const PURPOSES = ['operator', 'ups', 'maintenance', 'update', 'recovery'] as const
 export type Purpose = (typeof PURPOSES)[number]
 
 export type Goal = 'on' | 'off' | 'cycle' | 'hands-off'
 
-/** When a claim ends by itself. `release` never does: only its owner ends it. */
+/** When a request ends by itself. `release` never does: only its owner ends it. */
 export type Until = { readonly at: At } | { readonly renewedAt: At; readonly ttlMs: number } | 'release'
 
-/** A wish about a target's power. Claims never act; the arbiter picks the winner. */
+/** A request about a target's power. Requests never act; the arbiter picks the winner. */
 export type PowerRequest = {
   readonly id: string
-  /** Raised by each change of the claim, so that an intent knows which wish it carries out. */
+  /** Raised by each change of the request, so that an operation knows which request it carries out. */
   readonly revision: number
   /** A host's name, `outlet:DEVICE/OUTLET` for a bare outlet, or `*` for every host (hands-off only). */
   readonly target: string
@@ -21,7 +22,7 @@ export type PowerRequest = {
   readonly by: string
   readonly reason: string
   readonly goal: Goal
-  /** Purposes whose claims on the same target do not count while this one stands. */
+  /** Purposes whose requests on the same target do not count while this one stands. */
   readonly blocks: readonly Purpose[]
   readonly until: Until
   readonly madeAt: At
@@ -40,6 +41,14 @@ export function outletKey(ref: DeviceRef): string {
   return `${ref.device}/${ref.outlet}`
 }
 
+/** `outlet strip/1`, or `outlets left/1 and right/1`. */
+export function outletList(legs: readonly { readonly ref: DeviceRef }[]): string {
+  return `${legs.length === 1 ? 'outlet' : 'outlets'} ${list(legs.map(({ ref }) => outletKey(ref)))}`
+}
+
+/** What each kind of power operation is called in a sentence. */
+export const OPERATION_NAMES = { cycle: 'power cycle', off: 'power-off', on: 'power-on' } as const
+
 /** One reading of an outlet. `watts` is missing where the device has no meter. */
 export type Reading = {
   readonly state: 'on' | 'off' | 'unknown'
@@ -50,7 +59,7 @@ export type Reading = {
 
 export type LegStep = 'planned' | 'arming' | 'turning-off' | 'off' | 'turning-on' | 'settling' | 'on'
 
-/** One outlet's part in an intent. */
+/** One outlet's part in an operation. */
 export type Leg = {
   readonly ref: DeviceRef
   /** What it was before we touched it; missing until it was read. */
@@ -80,7 +89,7 @@ export type Leg = {
 
 export type Barrier = 'checking' | 'all-off' | 'holding' | 'all-on' | 'stuck'
 
-/** A durable plan to switch one target. Removed when it is done; its story stays in the event history. */
+/** The durable record of switching one target. Removed when it is done; its story stays in the event history. */
 export type PowerOperation = {
   readonly id: string
   readonly target: string
@@ -92,7 +101,7 @@ export type PowerOperation = {
   readonly outage?: string
   readonly epoch: number
   readonly claim: { readonly id: string; readonly revision: number }
-  /** Hash of the target's levels when the plan was made: a reload cannot retarget it. */
+  /** Hash of the target's levels when the operation was made: a reload cannot retarget it. */
   readonly mappingHash: string
   readonly legs: readonly Leg[]
   /** The evidence that decided, as sentences. */
@@ -117,11 +126,11 @@ export type PowerOperation = {
   readonly aborted?: { readonly code: string; readonly sentence: string }
   readonly overridesProtected?: boolean
   readonly verifiesMapping?: boolean
-  /** After the OFF the target was seen silent, as a right mapping demands. */
+  /** After the OFF the target was seen unresponsive, as a right mapping demands. */
   readonly sawSilence?: boolean
-  /** Hosts that answered when the OFF was decided: one of them falling silent right after it is a wrong mapping. */
+  /** Hosts that answered when the OFF was decided: one of them going down right after it is a wrong mapping. */
   readonly othersAlive?: readonly string[]
-  /** Those of them seen silent once since; asked again before it counts. */
+  /** Those of them seen unresponsive once since; asked again before it counts. */
   readonly othersSilent?: readonly string[]
   readonly mappingProbes?: number
   readonly turningOnSince?: At

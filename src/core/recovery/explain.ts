@@ -1,9 +1,9 @@
 import type { GuardCode } from '../codes.ts'
 import type { Evidence, Verdict } from '../evidence/types.ts'
-import { spell } from '../phrase.ts'
+import { count, spell } from '../phrase.ts'
 import type { HostPolicy } from '../policy.ts'
 import { hostOf, operationOn } from '../power/arbiter.ts'
-import { outletKey, type PowerOperation } from '../power/types.ts'
+import { outletList, type PowerOperation } from '../power/types.ts'
 import { recordOf, roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs, later } from '../time.ts'
@@ -23,7 +23,7 @@ export type Explanation = {
 /** A state outside of a decision never changes: whoever explains each host of it counts once. */
 const counted = new WeakMap<State, UnresponsiveHosts>()
 
-/** Who is silent in a state that is no longer decided on. */
+/** Who is not responding in a state that is no longer decided on. */
 export function unresponsiveIn(state: State): UnresponsiveHosts {
   const unresponsive = counted.get(state) ?? unresponsiveHosts(state)
   counted.set(state, unresponsive)
@@ -50,10 +50,10 @@ function describeVerdict(state: State, host: HostPolicy, now: At): string {
   const outage = recordOf(state, host.name).outage
   if (seen === undefined) return `${host.name} has not been probed yet.`
   const since = spell(elapsedMs(seen.verdictSince, now))
-  const failing = seen.failures > 0 ? `, silent for ${seen.failures} rounds` : ''
+  const failing = seen.failures > 0 ? `, no reply in ${count(seen.failures, 'round')}` : ''
   const cycles =
     outage === undefined ? '' : `, ${outage.cycles} of ${state.policy.maxCyclesPerOutage} power cycles in this outage`
-  return `${host.name} is ${seen.verdict} since ${since}${failing}${cycles}.`
+  return `${host.name} has been ${seen.verdict} for ${since}${failing}${cycles}.`
 }
 
 function whatNext(state: State, host: HostPolicy, now: At): Explanation['next'] {
@@ -63,44 +63,51 @@ function whatNext(state: State, host: HostPolicy, now: At): Explanation['next'] 
   const { failureThreshold, intervalMs } = state.policy
   const nextRound = later(roundOf(state).at, intervalMs)
   if (seen === undefined || seen.verdict === 'unknown')
-    return { sentence: 'The next round asks it again.', at: nextRound }
+    return { sentence: 'The next round probes it again.', at: nextRound }
   if (seen.verdict === 'up' && seen.failures === 0) {
     const record = recordOf(state, host.name)
-    if (record.outage === undefined || seen.healthySince === undefined) return { sentence: 'Nothing: it is well.' }
+    if (record.outage === undefined || seen.healthySince === undefined) return { sentence: 'Nothing: it is healthy.' }
     const at = later(seen.healthySince, state.policy.clearAfterHealthyMs)
-    return { sentence: 'Its cycle counter is cleared if it stays well.', at }
+    return { sentence: 'Its cycle counter is cleared if it stays healthy.', at }
   }
   if (seen.verdict === 'up') {
     const left = failureThreshold - seen.failures
     return {
-      sentence: `It counts as down after ${left} more silent rounds.`,
+      sentence: `It counts as down after ${count(left, 'more round')} without a reply.`,
       at: later(roundOf(state).at, left * intervalMs),
     }
   }
   const refusals = refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state))
-  if (refusals.length === 0) return { sentence: 'It is power-cycled.', at: now }
+  if (refusals.length === 0) return { sentence: 'It is about to be power-cycled.', at: now }
   const codes = refusals.map(({ code }) => code).join(', ')
-  return { sentence: `It is not power-cycled while this holds: ${codes}. Every round asks again.`, at: nextRound }
+  return {
+    sentence: `It is not power-cycled while this holds: ${codes}. The guards are checked again every round.`,
+    at: nextRound,
+  }
 }
 
 function nextOfOperation(operation: PowerOperation, now: At): Explanation['next'] {
-  const outlets = operation.legs.map(({ ref }) => outletKey(ref)).join(', ')
+  const outlets = outletList(operation.legs)
+  const are = operation.legs.length === 1 ? 'is' : 'are'
   switch (operation.barrier) {
     case 'checking':
       return {
-        sentence: `Plan ${operation.id}: the host and outlet ${outlets} are asked once more before anything is switched.`,
+        sentence: `Power operation ${operation.id}: the host and ${outlets} are checked once more before anything is switched.`,
       }
     case 'all-off':
-      return { sentence: `Plan ${operation.id}: outlet ${outlets} is being turned off.` }
+      return { sentence: `Power operation ${operation.id}: ${outlets} ${are} being turned off.` }
     case 'holding': {
       const at = operation.allOffAt === undefined ? now : later(operation.allOffAt, operation.holdMs)
-      return { sentence: `Plan ${operation.id}: outlet ${outlets} is off and is turned on when the hold ends.`, at }
+      return {
+        sentence: `Power operation ${operation.id}: ${outlets} ${are} off and will be turned on when the hold ends.`,
+        at,
+      }
     }
     case 'all-on':
     case 'stuck': {
       const error = operation.legs.find(({ lastError }) => lastError !== undefined)?.lastError
-      const trouble = error === undefined ? '' : ` Last trouble: ${error.sentence}`
-      return { sentence: `Plan ${operation.id}: outlet ${outlets} is being turned on.${trouble}` }
+      const trouble = error === undefined ? '' : ` Last error: ${error.sentence}`
+      return { sentence: `Power operation ${operation.id}: ${outlets} ${are} being turned on.${trouble}` }
     }
   }
 }

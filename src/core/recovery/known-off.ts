@@ -5,7 +5,7 @@ import { feedsOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
 /**
- * Hosts whose silence says nothing, since it is known why: without power on order or by somebody's hand, or shut down in
+ * Hosts whose silence says nothing, since it is known why: without power on request or by somebody's hand, or shut down in
  * good order. The question is for many hosts: the outlets are gone through once.
  */
 export function knownOffIn(state: State): (host: HostPolicy) => boolean {

@@ -1,14 +1,15 @@
 import type { Refusal } from '../codes.ts'
 import { nowOf } from '../evidence/observe.ts'
-import { list, spell } from '../phrase.ts'
+import { count, spell } from '../phrase.ts'
 import type { HostPolicy } from '../policy.ts'
 import { arbitrateTarget, operationOn } from '../power/arbiter.ts'
 import { offOnPurposeIn } from '../power/outlets.ts'
 import { makeRequest, requestsOn } from '../power/requests.ts'
+import { outletList } from '../power/types.ts'
 import type { Draft } from '../state/draft.ts'
 import { recordOf, roundOf } from '../state/initial.ts'
 import { sinceMs } from '../state/since.ts'
-import type { HostNow, Outage } from '../state/types.ts'
+import type { HostNow } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { refusalsFor } from './guards/evaluate.ts'
 import { cyclesInADay } from './guards/power.ts'
@@ -16,11 +17,11 @@ import { type UnresponsiveHosts, unresponsiveHosts } from './guards/storm.ts'
 import { watchStorms } from './storms.ts'
 import { proveOutlets, watchVerification } from './verification.ts'
 
-/** A recovery claim that nobody carries out lapses after this: it must not act on old evidence. */
+/** A recovery request that nobody carries out lapses after this: it must not act on old evidence. */
 const REQUEST_TTL_MS = 120_000
 const MAX_WAIT_ROUNDS = 16
 
-/** Outages, their ends, and the wish to cycle what is dead. Guards decide; this only asks them and tells. */
+/** Outages, their ends, and the request to cycle what is dead. Guards decide; this only asks them and reports. */
 export function recover(draft: Draft): void {
   watchStorms(draft)
   const isOffOnPurpose = offOnPurposeIn(draft.state)
@@ -63,9 +64,13 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
   if (record.outage !== undefined && record.outage.recoveredAt === undefined) {
     draft.putRecord(host.name, { outage: { ...record.outage, recoveredAt: draft.now } })
     const ms = sinceMs(draft.state, record.outage.startedAt, draft.now)
-    draft.report('host-recovered', `${host.name} answers again after ${spell(ms)} (${cycles(record.outage)}).`, {
-      host: host.name,
-    })
+    draft.report(
+      'host-recovered',
+      `${host.name} answers again after ${spell(ms)} (${count(record.outage.cycles, 'power cycle')}).`,
+      {
+        host: host.name,
+      },
+    )
   }
   closeOutage(draft, host, now)
 }
@@ -89,10 +94,6 @@ function closeOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
     `${host.name} has been healthy for ${spell(healthyMs)}: its cycle counter${locked ? ' and its lockout are' : ' is'} cleared.`,
     { host: host.name },
   )
-}
-
-function cycles(outage: Outage): string {
-  return outage.cycles === 1 ? '1 power cycle' : `${outage.cycles} power cycles`
 }
 
 function considerDead(draft: Draft, host: HostPolicy, now: HostNow, unresponsive: UnresponsiveHosts): void {
@@ -137,9 +138,9 @@ function reachLimit(draft: Draft, host: HostPolicy, refusals: readonly Refusal[]
   const inOutage = record.outage?.cycles ?? 0
   const tried =
     inOutage >= maxCyclesPerOutage
-      ? `after ${inOutage} power cycles`
-      : `for good with ${cyclesInADay(draft.state, record, draft.now)} power cycles within a day`
-  const sentence = `${host.name} did not come back ${tried}; it is left alone until a person clears the lockout.`
+      ? `did not come back after ${count(inOutage, 'power cycle')}`
+      : `is down again after ${count(cyclesInADay(draft.state, record, draft.now), 'power cycle')} within a day`
+  const sentence = `${host.name} ${tried}; it is left alone until a person clears the lockout.`
   draft.putRecord(host.name, { lockout: { at: draft.now, sentence } })
   draft.report('cycle-limit', sentence, { host: host.name })
   return refusals.map((refusal) => (refusal.code === 'cycle-limit' ? { ...refusal, sentence } : refusal))
@@ -149,7 +150,7 @@ function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: re
   const codes = refusals.map(({ code }) => code)
   const changed = codes.join() !== now.refusals.map(({ code }) => code).join()
   const isExpectedHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
-  // A plan that is given up again and again is a hold as well: only cutting, or life, ends it.
+  // A power operation that is given up again and again is a hold as well: only cutting, or life, ends it.
   const held = codes.length > 0 || now.abandoned !== undefined
   const refusedSince = isExpectedHold ? undefined : (now.refusedSince ?? (held ? draft.now : undefined))
   const heldMs = refusedSince === undefined ? 0 : elapsedMs(refusedSince, draft.now)
@@ -158,17 +159,21 @@ function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: re
     draft.put('hostsNow', host.name, { ...now, refusals, refusedSince, heldTold: loud || now.heldTold })
   }
   const about = { host: host.name, guards: codes }
-  const givenUp = now.abandoned === undefined ? '' : `The last plan was given up: ${now.abandoned.sentence}`
+  const givenUp = now.abandoned === undefined ? '' : `The last power cycle was cancelled: ${now.abandoned.sentence}`
   const why = refusals.length === 0 ? givenUp : refusals.map(({ sentence }) => sentence).join(' ')
   if (changed && refusals.length > 0) draft.report('refused', `${host.name} is not power-cycled now: ${why}`, about)
   if (loud)
-    draft.report('recovery-held', `${host.name} has been dead and held back for ${spell(heldMs)}: ${why}`, about)
+    draft.report(
+      'recovery-held',
+      `${host.name} is dead, and its recovery has been blocked for ${spell(heldMs)}: ${why}`,
+      about,
+    )
   if (refusedSince !== undefined && heldMs < draft.state.policy.heldAlertAfterMs) {
     draft.wakeIn(draft.state.policy.heldAlertAfterMs - heldMs)
   }
 }
 
-/** After a plan that was given up the next one waits: a round at first, then longer and longer. */
+/** After a power operation that was given up the next one waits: a round at first, then longer and longer. */
 function tryCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
   if (now.abandoned !== undefined) {
     const rounds = Math.min(2 ** (now.abandoned.times - 1), MAX_WAIT_ROUNDS)
@@ -185,15 +190,19 @@ function requestCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
   const storm = round.storms[host.cluster] !== undefined
   if (storm) {
     draft.putRound({ stormCanary: { host: host.name, at: draft.now } })
-    draft.report('storm-canary', `The storm lasts while the reference targets are well: ${host.name} is tried.`, {
-      host: host.name,
-    })
+    draft.report(
+      'storm-canary',
+      `The storm continues although the reference targets are healthy: ${host.name} will be power-cycled as a test.`,
+      {
+        host: host.name,
+      },
+    )
   }
   makeRequest(draft, {
     target: host.name,
     purpose: 'recovery',
     by: 'recovery',
-    reason: `${host.name} is ${now.verdict}, no life in ${rounds} rounds`,
+    reason: `${host.name} is ${now.verdict}, no reply in ${count(rounds, 'round')}`,
     goal: 'cycle',
     blocks: [],
     until: { renewedAt: draft.now, ttlMs: host.offHoldMs + host.bootGraceMs + REQUEST_TTL_MS },
@@ -202,7 +211,7 @@ function requestCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
   arbitrateTarget(draft, host.name)
 }
 
-/** Told once, and again when the cycle that would have run would have ended without success. */
+/** Reported once, and again when the cycle that would have run would have ended without success. */
 function reportWouldCycle(draft: Draft, host: HostPolicy): void {
   const { outage } = recordOf(draft.state, host.name)
   if (outage === undefined || outage.wouldCycles >= draft.state.policy.maxCyclesPerOutage) return
@@ -210,10 +219,10 @@ function reportWouldCycle(draft: Draft, host: HostPolicy): void {
   if (outage.wouldCycleAt !== undefined && sinceMs(draft.state, outage.wouldCycleAt, draft.now) < again) return
   const wouldCycles = outage.wouldCycles + 1
   draft.putRecord(host.name, { outage: { ...outage, wouldCycles, wouldCycleAt: draft.now } })
-  const outlets = (host.levels[0] ?? []).map(({ device, outlet }) => `${device}/${outlet}`)
+  const outlets = outletList((host.levels[0] ?? []).map((ref) => ({ ref })))
   draft.report(
     'cycle-would-begin',
-    `DRY RUN: ${host.name} would be power-cycled now by outlet ${list(outlets)} (off for ${spell(host.offHoldMs)}), cycle ${wouldCycles} of ${draft.state.policy.maxCyclesPerOutage} in this outage. Nothing was switched.`,
+    `DRY RUN: ${host.name} would be power-cycled now by ${outlets} (off for ${spell(host.offHoldMs)}), cycle ${wouldCycles} of ${draft.state.policy.maxCyclesPerOutage} in this outage. Nothing was switched.`,
     { host: host.name },
   )
 }

@@ -5,10 +5,10 @@ import { roundOf } from '../state/initial.ts'
 import { type At, elapsedMs } from '../time.ts'
 import { describeStorm, notAlive, stormLimit } from './guards/storm.ts'
 
-/** Remembers since when each cluster has had too many silent hosts, and tells when that begins and ends. */
+/** Remembers since when each cluster has had too many unresponsive hosts, and reports when that begins and ends. */
 export function watchStorms(draft: Draft): void {
   const round = roundOf(draft.state)
-  // Before the grace is over nobody is known to live: that is no storm.
+  // Before the grace is over nobody is known to live: that is not a storm.
   if (elapsedMs(round.graceFrom, draft.now) < draft.state.policy.startupGraceMs) return
   const storms: Record<string, At> = {}
   let changed = false

@@ -10,7 +10,7 @@ type Verifying = NonNullable<HostRecord['verifying']>
 
 /**
  * The end of a supervised cycle: off with its outlet, alive after it, and nobody else disturbed proves the mapping. That
- * it was off is seen by its silence; one that is back between two rounds tells by its uptime.
+ * it was off is seen by its silence; one that is back between two rounds shows it by its uptime.
  */
 export function watchVerification(draft: Draft, host: HostPolicy, now: HostNow): void {
   const { verifying } = recordOf(draft.state, host.name)
@@ -65,22 +65,22 @@ function conclude(draft: Draft, host: HostPolicy, verifying: Verifying): void {
     // One that began before outlets were noted was of the first level.
     proveOutlets(draft, host.name, verifying.outlets ?? (host.levels[0] ?? []).map(outletKey))
     const how = verifying.sawSilence
-      ? 'went silent with its outlet and came back with it'
-      : 'has booted with its outlet'
+      ? 'went down and came back with its outlet'
+      : 'booted when its outlet was turned on'
     return draft.report('mapping-verified', `${host.name} ${how}: the mapping is verified.`, about)
   }
   draft.putRecord(host.name, { verifying: undefined })
   if (boot === 'old') {
-    return suspectMapping(draft, host.name, `${host.name} has run on since before its outlet was off.`)
+    return suspectMapping(draft, host.name, `${host.name} kept running while its outlet was off.`)
   }
-  const sentence = `${host.name} answers, but was not seen silent while its outlet was off: nothing is proven. Try again.`
+  const sentence = `${host.name} answers, but was not seen to go down while its outlet was off: nothing is proven. Try again.`
   draft.report('mapping-unproven', sentence, about)
 }
 
-/** Uptime is told in whole seconds, and calls take a while. */
+/** Uptime is reported in whole seconds, and calls take a while. */
 const UPTIME_SLACK_MS = 5_000
 
-/** What the node says of its boot: `unknown` until it is asked again, `none` where nobody will tell. */
+/** What the node says of its boot: `unknown` until it is asked again, `none` where nobody will say. */
 function bootSince({ state }: Draft, { name, cluster }: HostPolicy, { since, offAt }: Verifying) {
   const peers = feedsOf(state).peers[cluster]
   if (offAt === undefined || peers?.boots === undefined || !peers.nodes.includes(name)) return 'none'

@@ -9,7 +9,7 @@ const before = initialState(EMPTY_SNAPSHOT, {} as Policy, now)
 
 const put = (key: string, value?: OutletRecord): Change => ({ collection: 'outlets', key, value })
 
-test('a change is folded into a new state; the given one stays as it was', () => {
+test('a change yields a new state; the given one stays as it was', () => {
   const frozen = JSON.stringify(before)
   const after = apply(before, [put('a', { key: 'a' }), put('b', { key: 'b' }), put('a')])
   expect(after.outlets).toEqual({ b: { key: 'b' } })

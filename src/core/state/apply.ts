@@ -1,14 +1,14 @@
 import { isLookedThrough } from './derived.ts'
 import { type Change, type CollectionName, DURABLE, type Snapshot, type State } from './types.ts'
 
-/** The state after `changes`. The given state is left as it was. The only place that folds changes. */
+/** The state after `changes`. The given state is left as it was. The only place that applies changes. */
 export function apply(state: State, changes: readonly Change[]): State {
   const folder = new Folder(state)
   for (const change of changes) folder.put(change)
   return folder.state
 }
 
-/** Folds changes one by one, copying the state once, and a collection only when somebody else may hold it. */
+/** Applies changes one by one, copying the state once, and a collection only when somebody else may hold it. */
 export class Folder {
   state: State
   readonly #given: State

@@ -1,6 +1,7 @@
 import { announce } from '../alerts/own/announce.ts'
 import { freshOf, observeProbed, observeRound, voidAfterGap } from '../evidence/observe.ts'
 import { takeOrder } from '../orders/take-order.ts'
+import { count } from '../phrase.ts'
 import { advanceOperations } from '../power/advance.ts'
 import { arbitrate } from '../power/arbiter.ts'
 import { observeForOperations } from '../power/mapping.ts'
@@ -18,7 +19,7 @@ import { prepareToStop, takeBreadcrumbs, takeOver } from './restart.ts'
 import type { Decision, Feeds, Input, State } from './types.ts'
 
 /**
- * The whole of deciding: what changes, what is told, and what to do after the commit. Synchronous and deterministic.
+ * The whole of deciding: what changes, what is reported, and what to do after the commit. Synchronous and deterministic.
  * The slices run in a fixed order, each seeing what those before it have changed.
  */
 export function decide(state: State, input: Input, now: At): Decision {
@@ -86,7 +87,7 @@ function observe(draft: Draft, input: Input): void {
   }
 }
 
-/** How large a cluster is outlasts a restart: while its only node is dead, nobody else could tell that it has no other. */
+/** How large a cluster is outlasts a restart: while its only node is dead, nobody else could say that it has no other. */
 function takeFeeds(draft: Draft, feeds: Feeds): void {
   const before = feedsOf(draft.state).peers
   const dated = Object.entries(feeds.peers).map(([cluster, view]) => {
@@ -110,7 +111,7 @@ function configured(draft: Draft, moved: readonly string[]): void {
   for (const host of moved) draft.put('hostsNow', host, undefined)
   draft.report(
     'configuration-loaded',
-    `The configuration is in force: ${names.size} hosts, mode ${draft.state.policy.mode}.`,
+    `The configuration is in force: ${count(names.size, 'host')}, mode ${draft.state.policy.mode}.`,
   )
   reportOutletDoubts(draft)
 }

@@ -5,7 +5,7 @@ import { derived } from './derived.ts'
 import { Draft } from './draft.ts'
 import type { State } from './types.ts'
 
-test('what is worked out of a collection is worked out once, and anew after a change in the same decision', () => {
+test('what is worked out of a collection is worked out once, and again after a change in the same decision', () => {
   let works = 0
   const namesOf = derived((outlets: State['outlets']) => {
     works += 1

@@ -5,7 +5,7 @@ const NOTHING = Symbol('nothing')
 
 /**
  * Works something out of one collection of a state once, however many ask, for as long as the collection stays as it is: a
- * question for each of many hosts must not go through all claims, plans or outlets each time.
+ * question for each of many hosts must not go through all requests, operations or outlets each time.
  */
 export function derived<Rows extends object, Result>(work: (rows: Rows) => Result): (rows: Rows) => Result {
   const place = places

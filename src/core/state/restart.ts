@@ -4,7 +4,7 @@ import { deviceOf, hostsOn } from '../power/outlets.ts'
 import { endRequest } from '../power/requests.ts'
 import { slowestMs } from '../power/steps/command.ts'
 import { toAllOn } from '../power/steps/turning-off.ts'
-import { type Leg, outletKey, type PowerOperation } from '../power/types.ts'
+import { type Leg, OPERATION_NAMES, outletKey, type PowerOperation } from '../power/types.ts'
 import { adoptProofs } from '../recovery/verification.ts'
 import { elapsedMs, later } from '../time.ts'
 import type { Draft } from './draft.ts'
@@ -31,8 +31,8 @@ export function takeOver(draft: Draft, { breadcrumbs, storeLost, unreadMarks }: 
 }
 
 /**
- * Marks that were too many for the start. An outlet that this process found off before it had read its mark was taken for
- * one that a person had turned off: it is ours all the same.
+ * Breadcrumbs that were too many for the start. An outlet that this process found off before it had read its breadcrumb
+ * was taken for one that a person had turned off: it is ours all the same.
  */
 export function takeBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const { startedAt, marksUnread } = roundOf(draft.state)
@@ -49,14 +49,17 @@ export function takeBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcr
 
 function describeOpen(open: readonly PowerOperation[]): string {
   if (open.length === 0) return 'nothing was in flight'
-  return `taking over ${open.map(({ kind, target, barrier }) => `the ${kind} of ${target} (${barrier})`).join(', ')}`
+  return `taking over ${open.map(({ kind, target, barrier }) => `the ${OPERATION_NAMES[kind]} of ${target} (${barrier})`).join(', ')}`
 }
 
-/** A plan that had sent nothing is dropped: recovery decides anew from fresh evidence. Others go on where they were. */
+/**
+ * A power operation that had sent nothing is dropped: recovery decides again from fresh evidence. Others go on where
+ * they were.
+ */
 function resumeOperation(draft: Draft, operation: PowerOperation): void {
   if (operation.barrier === 'checking') {
     draft.put('intents', operation.id, undefined)
-    // A wish to cut power that is still standing after a restart was made in another situation.
+    // A request to cut power that is still standing after a restart was made in another situation.
     if (operation.kind === 'cycle') endRequest(draft, operation.claim.id)
     return
   }
@@ -67,7 +70,7 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
     const until = later(draft.now, slowestMs(draft, leg))
     return {
       ...leg,
-      // What was on before we were gone is looked at once more before the plan is done.
+      // What was on before we were gone is looked at once more before the operation is done.
       step: leg.step === 'on' && (leg.offCommittedAt !== undefined || operation.kind === 'on') ? 'settling' : leg.step,
       command: undefined,
       attempts: 0,
@@ -81,7 +84,10 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
   draft.put('intents', operation.id, { ...operation, legs, epoch: metaOf(draft.state).epoch })
 }
 
-/** With the state lost the numbers begin anew: none that a mark bears is given to another plan, whose end would remove it. */
+/**
+ * With the state lost the numbers begin again: none that a breadcrumb bears is given to another operation, whose end
+ * would remove it.
+ */
 function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastId: number): void {
   const { nextId } = metaOf(draft.state)
   let free = Math.max(nextId, lastId + 1)
@@ -92,7 +98,7 @@ function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastI
   if (free !== nextId) draft.putMeta({ nextId: free })
 }
 
-/** Marks whose outlets are all in good hands are forgotten; the others are honoured. */
+/** Breadcrumbs whose outlets are all in good hands are forgotten; the others are honoured. */
 function honourAll(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const live = new Set(Object.keys(draft.state.intents))
   const served = new Set<string>()
@@ -106,7 +112,7 @@ function honourAll(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void 
   }
 }
 
-/** Another plan holds the outlet, or it is off by somebody's will: what the mark stands for is over. */
+/** Another operation holds the outlet, or it is off by somebody's will: what the breadcrumb stands for is over. */
 function isServed(state: State, { intent: operation, device, outlet }: FoundBreadcrumb): boolean {
   const key = outletKey({ device, outlet })
   const record = state.outlets[key]
@@ -116,7 +122,7 @@ function isServed(state: State, { intent: operation, device, outlet }: FoundBrea
   )
 }
 
-/** An OFF of ours without its plan: whatever was to come of it, it ends on. */
+/** A breadcrumb without its operation: whatever was to come of it, it ends on. */
 function honour(draft: Draft, crumb: FoundBreadcrumb): void {
   const known = draft.state.intents[crumb.intent]
   const ref = { device: crumb.device, outlet: crumb.outlet }
@@ -126,7 +132,7 @@ function honour(draft: Draft, crumb: FoundBreadcrumb): void {
   if (device === undefined) {
     draft.report(
       'breadcrumb-orphaned',
-      `Outlet ${key} of ${crumb.target} was turned off by us ${spell(elapsedMs(crumb.offAt, draft.now))} ago (${crumb.reason}), but ${crumb.device} is not configured any more. Turn it on by hand.`,
+      `Outlet ${key} of ${crumb.target} was turned off by the watchdog ${spell(elapsedMs(crumb.offAt, draft.now))} ago (${crumb.reason}), but ${crumb.device} is not configured any more. Turn it on by hand.`,
       about,
     )
     return
@@ -146,7 +152,7 @@ function honour(draft: Draft, crumb: FoundBreadcrumb): void {
     step: 'turning-on',
     attempts: 0,
     offCommittedAt: crumb.offAt,
-    // A timer inside the device may run for it: left alone it would undo a later OFF on order.
+    // A timer inside the device may run for it: left alone it would undo a later OFF on request.
     timerArmed: 'yes',
     offMayLandUntil: later(draft.now, device.slowestCommandMs),
   }
@@ -168,7 +174,7 @@ function honour(draft: Draft, crumb: FoundBreadcrumb): void {
   })
   draft.report(
     'breadcrumb-honoured',
-    `Outlet ${key} of ${crumb.target} was turned off by us and its plan was lost: it is turned on.`,
+    `Outlet ${key} of ${crumb.target} was turned off by the watchdog and the record of that was lost: it is being turned on.`,
     about,
   )
 }
@@ -195,7 +201,7 @@ export function prepareToStop(draft: Draft): void {
         },
       )
     } else if (operation.barrier === 'all-off' || operation.barrier === 'holding') {
-      draft.report('cycle-cut-short', `${operation.target} is turned on now: the watchdog is stopping.`, {
+      draft.report('cycle-cut-short', `${operation.target} is being turned on now: the watchdog is stopping.`, {
         host: operation.target,
         intent: operation.id,
       })

@@ -43,7 +43,7 @@ export type Outage = {
   readonly startedAt: At
   readonly verdict: Verdict
   readonly cycles: number
-  /** Cycles that dry-run only told. */
+  /** Cycles that dry-run only reported. */
   readonly wouldCycles: number
   readonly wouldCycleAt?: At
   readonly recoveredAt?: At
@@ -59,7 +59,7 @@ export type Pin = {
   readonly model: string
   readonly at: At
   readonly aliases: Readonly<Record<string, string>>
-  /** All that it has; missing where its driver cannot tell. */
+  /** All that it has; missing where its driver cannot list them. */
   readonly outlets?: readonly string[]
 }
 
@@ -68,7 +68,7 @@ export type OutletRecord = {
   readonly key: string
   /** Off, and not by us. */
   readonly personOffSince?: At
-  /** Off by this claim of ours, on purpose: turned on again when the claim ends. */
+  /** Off by this request, on purpose: turned on again when the request ends. */
   readonly offOnPurpose?: { readonly claim: string; readonly target: string; readonly by: string; readonly at: At }
   readonly lastState?: 'on' | 'off' | 'unknown'
   /** A timer inside the device could not be disarmed: until then it may turn the outlet on. */
@@ -81,7 +81,7 @@ export type Meta = {
   readonly nextId: number
   readonly lastCycleEndedAt?: At
   readonly forcedDryRun?: string
-  /** How many nodes each Proxmox cluster has, as it was last told. */
+  /** How many nodes each Proxmox cluster has, as it was last reported. */
   readonly clusterSizes?: Readonly<Record<string, number>>
   /** Which outlets have proven themselves is noted; missing in a state from before that. */
   readonly notesProofs?: boolean
@@ -95,7 +95,7 @@ export type Durable = {
   commands: Record<string, Command>
   pins: Record<string, Pin>
   outlets: Record<string, OutletRecord>
-  /** Alerts of ours, by alert and what it is about. */
+  /** The watchdog's own alerts, by alert and what it is about. */
   alerts: Record<string, AlertRecord>
   upsUnits: Record<string, UnitRow>
   powerOutages: Record<string, PowerOutage>
@@ -117,7 +117,7 @@ export type HostNow = {
   readonly unknownRounds: number
   /** Rounds in a row with kernel life but no userland life. */
   readonly wedgedRounds: number
-  /** Since when it has been silent to us while its peers see it as a member. */
+  /** Since when it has not responded to probes while its peers see it as a member. */
   readonly contradictedSince?: At
   /** When the last probe was sent that was answered at all; and the last that was answered by the userland. */
   readonly lastLifeAt?: At
@@ -126,7 +126,7 @@ export type HostNow = {
   readonly refusals: readonly Refusal[]
   readonly refusedSince?: At
   readonly heldTold?: boolean
-  /** The last plan for it that was given up before anything was cut, and how many in a row. */
+  /** The last operation for it that was given up before anything was cut, and how many in a row. */
   readonly abandoned?: { readonly at: At; readonly times: number; readonly sentence: string }
 }
 
@@ -153,7 +153,7 @@ export type RoundNow = {
   readonly lastTickAt: At
   readonly referencesAnswer: boolean | undefined
   readonly isolatedSince?: At
-  /** Since when each cluster has had too many silent hosts. */
+  /** Since when each cluster has had too many unresponsive hosts. */
   readonly storms: Readonly<Record<string, At>>
   readonly stormCanary?: { readonly host: string; readonly at: At }
   readonly storeOk: boolean
@@ -165,7 +165,7 @@ export type RoundNow = {
 
 /** What other parts know and guards ask for: fed by later parts; a part that is not configured feeds nothing. */
 export type Feeds = {
-  /** What the nodes of each Proxmox cluster say, by the cluster of our hosts; missing until one has told. */
+  /** What the nodes of each Proxmox cluster say, by the cluster of our hosts; missing until one has reported. */
   readonly peers: Readonly<Record<string, PeersView>>
   /** Clusters whose nodes are asked. */
   readonly peersConfigured: readonly string[]
@@ -173,7 +173,7 @@ export type Feeds = {
   readonly peersAsked?: Readonly<Record<string, number>>
 }
 
-/** What the members of one Proxmox cluster say of our hosts. Hosts that are no nodes of it are not in it. */
+/** What the members of one Proxmox cluster say of our hosts. Hosts that are not nodes of it are not in it. */
 export type PeersView = {
   /** When the view that is believed was read. */
   readonly at: At
@@ -196,9 +196,9 @@ export type PeersView = {
   readonly inMaintenance: readonly string[]
   /** Hosts that carry the guest with one of our own addresses. */
   readonly carriesUs: readonly string[]
-  /** When the boot that runs on a host began, by the uptime that it tells itself, and when it told that. */
+  /** When the boot that runs on a host began, by the uptime that it reports itself, and when it reported that. */
   readonly boots?: Readonly<Record<string, { readonly at: At; readonly readAt: At }>>
-  /** How many nodes the cluster has, hosts of ours or not. */
+  /** How many nodes the cluster has, configured as hosts or not. */
   readonly size?: number
   /** Of each host that is a node, what the other nodes say of it: never its own word. */
   readonly words?: Readonly<Record<string, PeersWord>>
@@ -218,11 +218,11 @@ export type PeersWord = {
 /** Votes that may be cast where nobody who answers sees it. */
 export type Elsewhere = {
   readonly neededVotes: number
-  /** Of hosts of ours, by their names. */
+  /** Of configured hosts, by their names. */
   readonly hosts: Readonly<Record<string, number>>
   /** Those of them that were away long before, or were shut down in good order. */
   readonly awayBefore: readonly string[]
-  /** Of the QDevice, and of nodes that are no hosts of ours, by their names. */
+  /** Of the QDevice, and of nodes that are not configured hosts, by their names. */
   readonly others: Readonly<Record<string, number>>
 }
 
@@ -262,7 +262,7 @@ export type Change = {
   }
 }[CollectionName]
 
-/** Something that happened and is told: goes into the event history in the same transaction as the changes. */
+/** Something that happened and is reported: goes into the event history in the same transaction as the changes. */
 export type Event = {
   readonly code: EventCode
   readonly severity: Severity
@@ -288,16 +288,19 @@ export type DeviceLook =
     }
   | { readonly kind: 'device-failed'; readonly device: string; readonly code: string; readonly sentence: string }
 
-/** What the outside tells the core. */
+/** What goes into the core. */
 export type Input =
-  /** `unreadMarks`: there are too many for the start. `lastId` is the highest number that one of their plans bears. */
+  /** `unreadMarks`: there are too many for the start. `lastId` is the highest number that one of their operations bears. */
   | {
       readonly kind: 'started'
       readonly breadcrumbs: readonly FoundBreadcrumb[]
       readonly storeLost?: string
       readonly unreadMarks?: { readonly lastId: number }
     }
-  /** Comes first when all marks that were too many for the start have been read, and then with part after part of them. */
+  /**
+   * Comes first when all breadcrumbs that were too many for the start have been read, and then with part after part of
+   * them.
+   */
   | { readonly kind: 'marks-found'; readonly breadcrumbs: readonly FoundBreadcrumb[] }
   /** `moved`: hosts that are asked elsewhere or otherwise now. */
   | { readonly kind: 'configured'; readonly policy: Policy; readonly moved?: readonly string[] }
@@ -311,11 +314,11 @@ export type Input =
   | { readonly kind: 'operator'; readonly order: Order }
   | { readonly kind: 'fed'; readonly feeds: Feeds }
   | { readonly kind: 'ups-read'; readonly readings: readonly UpsReading[] }
-  /** What a Proxmox cluster tells that a plan for a power failure needs. */
+  /** What a Proxmox cluster reports that a plan for a power failure needs. */
   | { readonly kind: 'power-site'; readonly site: PowerSite }
   | { readonly kind: 'action-result'; readonly action: string; readonly result: ActionResult }
   | { readonly kind: 'store'; readonly ok: boolean; readonly sentence: string }
-  /** Something outside the core that is to be told and kept: a refused configuration, a late round. */
+  /** Something outside the core that is to be reported and kept: a refused configuration, a late round. */
   | {
       readonly kind: 'noted'
       readonly code: EventCode
@@ -326,7 +329,7 @@ export type Input =
     }
   /**
    * Another part says how it stands with one of its own alerts; nothing comes of saying the same again. After a start
-   * each says anew how it stands: what it says nothing of stays as it was.
+   * each says again how it stands: what it says nothing of stays as it was.
    */
   | {
       readonly kind: 'observed'
@@ -371,11 +374,11 @@ export type Order = { readonly by: string } & (
   | { readonly order: 'accept-device'; readonly device: string }
 )
 
-/** What the engine does after the commit. `probe` asks hosts outside the rounds and answers with a `probed` event. */
+/** What the engine does after the commit. `probe` asks hosts outside the rounds and answers with a `probed` input. */
 export type Effect =
   | { readonly kind: 'command'; readonly command: Command }
   | { readonly kind: 'probe'; readonly hosts: readonly string[] }
-  /** Asked of the world only once it is committed; answers with an `action-result` event. */
+  /** Asked of the world only once it is committed; answers with an `action-result` input. */
   | { readonly kind: 'action'; readonly action: PlanAction }
   | { readonly kind: 'breadcrumb-remove'; readonly intent: string }
   | {

@@ -60,23 +60,23 @@ export class FakeMarks implements Breadcrumbs {
 
   put(breadcrumb: Breadcrumb): CommitOutcome {
     const outcome = this.puts()
-    this.#diary.push(outcome.ok ? 'mark put' : 'mark failed')
+    this.#diary.push(outcome.ok ? 'breadcrumb put' : 'breadcrumb failed')
     if (outcome.ok) this.files.set(breadcrumb.intent, breadcrumb)
     return outcome
   }
 
   remove(operation: string): CommitOutcome {
     const outcome = this.removes()
-    if (outcome.ok && this.files.delete(operation)) this.#diary.push('mark removed')
+    if (outcome.ok && this.files.delete(operation)) this.#diary.push('breadcrumb removed')
     return outcome
   }
 
   list() {
-    return { files: [...this.files.values()], unreadable: [] }
+    return { marks: [...this.files.values()], unreadable: [] }
   }
 }
 
-/** A device of one outlet that does as it is told, unless a test says otherwise. */
+/** A device of one outlet that obeys every command, unless a test says otherwise. */
 export class FakeDevice implements PowerDevice {
   readonly name = 'strip'
   readonly driver = 'fake'
@@ -188,7 +188,7 @@ export const POLICY: Policy = {
   devices: [{ name: 'strip', driver: 'fake', slowestCommandMs: 10_000, outlets: [{ outlet: '0', protected: false }] }],
 }
 
-/** Answers for the one host as it is told, and for the reference always with life. */
+/** Answers for the one host as it is set to, and for the reference always with life. */
 export class FakeProbing implements Probing {
   readonly #clock: ManualClock
   alive = true

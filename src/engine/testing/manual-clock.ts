@@ -4,7 +4,7 @@ import type { Clock } from '../../ports/clock.ts'
 
 type Sleeper = { readonly dueMs: number; readonly wake: () => void }
 
-/** Virtual time for tests: it stands still until it is told to pass. */
+/** Virtual time for tests: it stands still until it is made to pass. */
 export class ManualClock implements Clock {
   readonly pace = 1
   #monoMs = 1_000_000

@@ -9,7 +9,7 @@ function round(over: Partial<Round>, state = calm()): State {
   return { ...state, roundNow: { now: { ...(state.roundNow.now as Round), ...over } } }
 }
 
-/** pve2 is dead by three silent rounds; everything else is well. */
+/** pve2 is dead by three rounds without a reply; everything else is healthy. */
 function dead(over: Partial<State> = {}, host: Partial<HostNow> = {}): State {
   const state = calm()
   const pve2 = { ...hostNow('pve2', 'down', 3), ...host }

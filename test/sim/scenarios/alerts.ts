@@ -3,20 +3,20 @@ import { fullSite, HOUR, MINUTE, SECOND, type Setup, threeHosts } from '../setup
 import type { Simulation } from '../simulation.ts'
 import { demand, demandCut, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
-/** What people are told by alerts, and what not. */
+/** What alerts report to people, and what not. */
 export const alertScenarios: readonly Scenario[] = [
   {
-    name: 'alerts: an outage is told from its begin to its end, with what was done',
+    name: 'alerts: an outage is reported from its begin to its end, with what was done',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve2' })
-      wait(sim, 2 * MINUTE, 'it is told to be down', () => sim.inbox.fires('ProxmoxHostDown', 'pve2'))
-      wait(sim, MINUTE, 'the cut is told', () => sim.inbox.fires('ProxmoxPowerCycle', 'pve2'))
-      demand(sim, words(sim, 'ProxmoxPowerCycle', 'pve2').includes('no life in 3 rounds'), 'with its reason')
+      wait(sim, 2 * MINUTE, 'it is reported to be down', () => sim.inbox.fires('ProxmoxHostDown', 'pve2'))
+      wait(sim, MINUTE, 'the cut is reported', () => sim.inbox.fires('ProxmoxPowerCycle', 'pve2'))
+      demand(sim, words(sim, 'ProxmoxPowerCycle', 'pve2').includes('no reply in 3 rounds'), 'with its reason')
       wait(sim, 12 * MINUTE, 'the cycle is done', () => !sim.inbox.fires('ProxmoxPowerCycle', 'pve2'))
       demand(sim, words(sim, 'ProxmoxPowerCycle', 'pve2').includes('verified on'), 'and says how it ended')
       demand(sim, sim.inbox.fires('ProxmoxHostDown', 'pve2'), 'it is down until it answers')
-      wait(sim, 5 * MINUTE, 'it is told to be back', () => !sim.inbox.fires('ProxmoxHostDown', 'pve2'))
+      wait(sim, 5 * MINUTE, 'it is reported to be back', () => !sim.inbox.fires('ProxmoxHostDown', 'pve2'))
       const end = words(sim, 'ProxmoxHostDown', 'pve2')
       demand(sim, end.includes('answers again after 12 min') && end.includes('1 power cycle'), `with its story: ${end}`)
       const notes = sim.inbox.notes('pve2').join(' ')
@@ -24,11 +24,11 @@ export const alertScenarios: readonly Scenario[] = [
         sim,
         notes.startsWith('cycle-planned cycle-begun outlets-off outlets-turning-on cycle-done') &&
           notes.includes('host-recovered'),
-        `its timeline tells each step: ${notes}`,
+        `its timeline reports each step: ${notes}`,
       )
       sim.runFor(HOUR)
       const others = sim.inbox.rows.filter(({ incoming }) => incoming.kind === 'alert').length
-      demand(sim, others === 4, 'and nothing else is told')
+      demand(sim, others === 4, 'and nothing else is reported')
     },
   },
   {
@@ -42,7 +42,7 @@ export const alertScenarios: readonly Scenario[] = [
         wait(sim, HOUR, 'it is back', () => sim.has('host-recovered', 'pve1'))
         sim.runFor(2 * MINUTE)
         const story = sim.inbox.story('ProxmoxPowerCycle', 'pve1')
-        demand(sim, /^(firing resolved ?)+$/.test(story), `each cut is told, and its end: ${story}`)
+        demand(sim, /^(firing resolved ?)+$/.test(story), `each cut is reported, and its end: ${story}`)
         demand(sim, sim.inbox.story('ProxmoxHostDown', 'pve1') === 'firing resolved', 'of one outage')
       }
     },
@@ -61,7 +61,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: a restart neither tells again nor takes back what fires',
+    name: 'alerts: a restart neither reports again nor takes back what fires',
     run: (under) => {
       const sim = site(under, withPolicy({}, { levels: [] }))
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -69,20 +69,20 @@ export const alertScenarios: readonly Scenario[] = [
       for (const reboots of [false, true, true]) {
         sim.crash({ downMs: MINUTE, reboots })
         sim.runFor(10 * MINUTE)
-        demand(sim, sim.inbox.story('ProxmoxHostDown', 'pve1') === 'firing', 'it was told once, and still fires')
+        demand(sim, sim.inbox.story('ProxmoxHostDown', 'pve1') === 'firing', 'it was reported once, and still fires')
       }
       sim.crash({ downMs: 20 * MINUTE })
       sim.act({ kind: 'heal', host: 'pve1' })
-      wait(sim, 24 * MINUTE, 'what came back meanwhile is told', () => !sim.inbox.fires('ProxmoxHostDown', 'pve1'))
+      wait(sim, 24 * MINUTE, 'what came back meanwhile is reported', () => !sim.inbox.fires('ProxmoxHostDown', 'pve1'))
     },
   },
   {
-    name: 'alerts: a hold that is told stays told over a restart',
+    name: 'alerts: a hold that is reported stays reported over a restart',
     run: (under) => {
       const sim = site(under)
       sim.order({ by: 'op', order: 'pause', target: 'pve1', reason: 'x' })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 20 * MINUTE, 'the hold is told', () => sim.inbox.fires('ProxmoxRecoveryHeld', 'pve1'))
+      wait(sim, 20 * MINUTE, 'the hold is reported', () => sim.inbox.fires('ProxmoxRecoveryHeld', 'pve1'))
       sim.crash({ downMs: SECOND })
       sim.runFor(20 * MINUTE)
       demand(sim, sim.inbox.story('ProxmoxRecoveryHeld', 'pve1') === 'firing', 'it holds all the same')
@@ -92,7 +92,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: what comes and goes keeps firing until it was quiet for long',
+    name: 'alerts: what comes and goes keeps firing until it has been quiet for long',
     run: (under) => {
       const sim = site(under, withPolicy({}, { levels: [] }))
       const away = () => {
@@ -106,17 +106,17 @@ export const alertScenarios: readonly Scenario[] = [
       for (let time = 0; time < 3; time += 1) {
         away()
         back()
-        demand(sim, !sim.inbox.fires('ProxmoxHostDown', 'pve1'), 'each of the first is told')
+        demand(sim, !sim.inbox.fires('ProxmoxHostDown', 'pve1'), 'each of the first is reported')
       }
       away()
-      demand(sim, words(sim, 'ProxmoxHostDown', 'pve1').includes('came and went 3 times'), 'the fourth says so')
+      demand(sim, words(sim, 'ProxmoxHostDown', 'pve1').includes('has flapped 3 times'), 'the fourth says so')
       sim.crash({ downMs: SECOND })
       for (let time = 0; time < 4; time += 1) {
         back()
         sim.act({ kind: 'cut-net', host: 'pve1' })
         sim.runFor(3 * MINUTE)
       }
-      demand(sim, sim.inbox.of('ProxmoxHostDown', 'pve1').length === 7, 'and is not told again and again')
+      demand(sim, sim.inbox.of('ProxmoxHostDown', 'pve1').length === 7, 'and is not reported again and again')
       back()
       sim.runFor(6 * MINUTE)
       demand(sim, sim.inbox.fires('ProxmoxHostDown', 'pve1'), 'nine minutes are not quiet for long')
@@ -124,31 +124,31 @@ export const alertScenarios: readonly Scenario[] = [
       demand(sim, !sim.inbox.fires('ProxmoxHostDown', 'pve1'), 'ten are')
       sim.runFor(2 * HOUR)
       away()
-      demand(sim, !words(sim, 'ProxmoxHostDown', 'pve1').includes('came and went'), 'after an hour it is forgotten')
+      demand(sim, !words(sim, 'ProxmoxHostDown', 'pve1').includes('has flapped'), 'after an hour it is forgotten')
       for (let time = 0; time < 4; time += 1) {
         back()
         sim.runFor(37 * MINUTE)
         away()
-        demand(sim, !words(sim, 'ProxmoxHostDown', 'pve1').includes('came and went'), 'now and then is not too often')
+        demand(sim, !words(sim, 'ProxmoxHostDown', 'pve1').includes('has flapped'), 'now and then is not too often')
       }
     },
   },
   {
-    name: 'alerts: cycles are told each time, however many there are',
+    name: 'alerts: cycles are reported each time, however many there are',
     run: (under) => {
       const sim = site(under, withPolicy({}, { offHoldMs: 30 * SECOND, bootGraceMs: 3 * MINUTE }))
       sim.act({ kind: 'break-boot', host: 'pve1', boots: 7 })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, HOUR, 'the limit is told', () => sim.inbox.fires('ProxmoxMaxPowerCycles', 'pve1'))
+      wait(sim, HOUR, 'the limit is reported', () => sim.inbox.fires('ProxmoxMaxPowerCycles', 'pve1'))
       const each = Array.from({ length: 5 }, () => 'firing resolved').join(' ')
-      demand(sim, sim.inbox.story('ProxmoxPowerCycle', 'pve1') === each, 'five cycles are told')
+      demand(sim, sim.inbox.story('ProxmoxPowerCycle', 'pve1') === each, 'five cycles are reported')
       demand(sim, sim.inbox.story('ProxmoxHostDown', 'pve1') === 'firing', 'of one outage')
       sim.order({ by: 'op', order: 'clear-lockout', host: 'pve1' })
       demand(sim, !sim.inbox.fires('ProxmoxMaxPowerCycles', 'pve1'), 'a person has looked')
     },
   },
   {
-    name: 'alerts: what is off on order alarms nobody, and the order is told',
+    name: 'alerts: what is off on request alarms nobody, and the order is reported',
     run: (under) => {
       const sim = site(under)
       const off = { order: 'switch', target: 'pve1', goal: 'off', reason: 'new disks', protected: false } as const
@@ -175,7 +175,7 @@ export const alertScenarios: readonly Scenario[] = [
       sim.runFor(50 * MINUTE)
       demand(sim, sim.inbox.story('ProxmoxHostDown', 'pve1') === 'firing resolved', 'nobody is alarmed meanwhile')
       sim.runFor(12 * MINUTE)
-      demand(sim, sim.inbox.story('ProxmoxHostDown', 'pve1') === 'firing resolved firing', 'afterwards it is told')
+      demand(sim, sim.inbox.story('ProxmoxHostDown', 'pve1') === 'firing resolved firing', 'afterwards it is reported')
     },
   },
   {
@@ -190,7 +190,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: one that is disabled is never told, and disabling ends it',
+    name: 'alerts: one that is disabled is never reported, and disabling ends it',
     run: (under) => {
       const setup = threeHosts({ disabledAlerts: ['ProxmoxHostDown', 'OutletSwitchedByPerson'] })
       const sim = site(under, setup)
@@ -224,7 +224,7 @@ export const alertScenarios: readonly Scenario[] = [
       sim.runFor(5 * MINUTE)
       sim.act({ kind: 'strip-online', strip: 'strip' })
       wait(sim, 5 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
-      wait(sim, 5 * MINUTE, 'and told', () => !sim.inbox.fires('ProxmoxOutletNotOn', 'pve1'))
+      wait(sim, 5 * MINUTE, 'and reported', () => !sim.inbox.fires('ProxmoxOutletNotOn', 'pve1'))
       demand(sim, sim.inbox.story('ProxmoxOutletNotOn', 'pve1') === 'firing resolved', 'each once')
     },
   },
@@ -247,13 +247,13 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: with the database lost, the outlet that is owed an ON is told, and so is the lock',
+    name: 'alerts: with the database lost, the outlet that is owed an ON is reported, and so is the lock',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
       sim.crash({ downMs: SECOND, storeLost: true })
       sim.runFor(2 * MINUTE)
-      demand(sim, sim.inbox.story('ProxmoxBreadcrumbHonoured', 'pve1') === 'notice', 'the mark is told')
+      demand(sim, sim.inbox.story('ProxmoxBreadcrumbHonoured', 'pve1') === 'notice', 'the breadcrumb is reported')
       demand(sim, sim.inbox.story('ProxmoxSwitchedOn', 'pve1') === 'notice', 'and its end')
       demand(sim, sim.inbox.fires('WatchdogDryRunForced'), 'and that nothing is begun')
       sim.order({ by: 'op', order: 'resume', target: '*' })
@@ -261,7 +261,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: a mark whose device is gone calls everybody, until it is gone as well',
+    name: 'alerts: a breadcrumb whose device is gone calls everybody, until it is gone as well',
     run: (under) => {
       const setup = fullSite()
       const sim = site(under, setup)
@@ -280,10 +280,10 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: a mark that cannot be read calls everybody, and a restart does not end that',
+    name: 'alerts: a breadcrumb that cannot be read calls everybody, and a restart does not end that',
     run: (under) => {
       const sim = site(under)
-      const sentence = 'The mark odd.json cannot be read.'
+      const sentence = 'The breadcrumb odd.json cannot be read.'
       sim.deliver({ kind: 'noted', code: 'breadcrumb-orphaned', sentence })
       demand(sim, sim.inbox.of('ProxmoxOutletNotOn')[0]?.annotations.description === sentence, 'everybody is called')
       sim.crash({ downMs: SECOND })
@@ -311,7 +311,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: a strip that refuses us, or is another one, is told before it is needed',
+    name: 'alerts: a strip that refuses us, or is another one, is reported before it is needed',
     run: (under) => {
       const sim = site(under)
       const sentence = 'It refuses the password.'
@@ -325,7 +325,7 @@ export const alertScenarios: readonly Scenario[] = [
       sim.order({ by: 'op', order: 'accept-device', device: 'strip' })
       demand(sim, sim.inbox.fires('OutletMappingSuspect', 'pve1'), 'its outlets are in doubt')
       wait(sim, 2 * MINUTE, 'accepted', () => !sim.inbox.fires('PowerDeviceIdentityMismatch', 'strip'))
-      demand(sim, sim.inbox.story('PowerDeviceIdentityMismatch', 'strip') === 'firing resolved', 'told once each')
+      demand(sim, sim.inbox.story('PowerDeviceIdentityMismatch', 'strip') === 'firing resolved', 'reported once each')
     },
   },
   {
@@ -350,7 +350,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: dry-run tells what would be done',
+    name: 'alerts: dry-run reports what would be done',
     run: (under) => {
       const sim = site(under, withPolicy({ mode: 'dry-run' }))
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -367,7 +367,7 @@ export const alertScenarios: readonly Scenario[] = [
   },
 ]
 
-/** What was last told of an alert. */
+/** What was last reported about an alert. */
 function words(sim: Simulation, name: string, subject: string): string {
   return sim.inbox.of(name, subject).at(-1)?.annotations.description ?? 'nothing'
 }

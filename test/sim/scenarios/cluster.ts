@@ -13,7 +13,7 @@ function three(under: Under, over: Partial<ClusterSpec> = {}): Simulation {
 
 const nodeOf = (sim: Simulation, name: string) => sim.world.clusters[0]?.nodes.find((node) => node.name === name)
 
-/** To the watchdog it is silent, whatever it is. */
+/** To the watchdog it is not responding, whatever it is. */
 function hide(sim: Simulation, host: string): void {
   for (const channel of ['icmp', 'https:8006']) sim.lies.push({ host, channel, says: 'silence' })
 }
@@ -46,7 +46,7 @@ function seenByPeers(under: Under): void {
   wait(sim, 10 * MINUTE, 'after 15 minutes of it the host is called wedged', () => sim.has('host-wedged', 'pve1'))
 }
 
-/** pve1 is cut off, and by what it tells pve3 is gone. It is the others that have quorum. */
+/** pve1 is cut off, and by what it reports pve3 is gone. It is the others that have quorum. */
 function noQuorumNoWord(under: Under): void {
   const sim = three(under, QUIET)
   sim.act({ kind: 'partition', host: 'pve1' })
@@ -79,9 +79,9 @@ function staleWords(under: Under): void {
   for (let round = 0; round < 36; round += 1) {
     sim.runFor(10 * SECOND)
     doubted ||= guardsOf(sim, 'pve1').some((code) => code === 'split-brain-risk' || code === 'peers-see-it')
-    demand(sim, sim.isOn('strip', 0), 'while a node with quorum tells that it is a member nothing is cut')
+    demand(sim, sim.isOn('strip', 0), 'while a node with quorum reports that it is a member nothing is cut')
   }
-  demand(sim, doubted, 'the contradiction is told')
+  demand(sim, doubted, 'the contradiction is reported')
   sim.peerLies.length = 0
   demandCut(sim, 0, 'once all agree it is cycled')
 }
@@ -103,7 +103,7 @@ function oneWay(under: Under): void {
 
 function unresponsiveEndpoints(under: Under): void {
   const sim = three(under, QUIET)
-  // The view of yesterday: every API falls silent at once, and a minute later the last view is too old.
+  // The view of yesterday: every API stops responding at once, and a minute later the last view is too old.
   sim.act({ kind: 'wedge', host: 'pve2' })
   sim.act({ kind: 'wedge', host: 'pve3' })
   sim.act({ kind: 'hang', host: 'pve1' })
@@ -111,7 +111,7 @@ function unresponsiveEndpoints(under: Under): void {
     sim.runFor(10 * SECOND)
     demand(sim, sim.isOn('strip', 0), 'without a fresh view nothing is cut')
   }
-  demand(sim, guardsOf(sim, 'pve1').includes('peers-unknown'), 'it is told')
+  demand(sim, guardsOf(sim, 'pve1').includes('peers-unknown'), 'it is reported')
 }
 
 function stoppedOnPurpose(under: Under): void {
@@ -119,7 +119,7 @@ function stoppedOnPurpose(under: Under): void {
   sim.act({ kind: 'shutdown', host: 'pve2' })
   sim.runFor(15 * MINUTE)
   demand(sim, sim.isOn('strip', 1), 'what was shut down cleanly is left alone')
-  demand(sim, guardsOf(sim, 'pve2').includes('shut-down'), 'it is told why')
+  demand(sim, guardsOf(sim, 'pve2').includes('shut-down'), 'it is reported why')
   sim.act({ kind: 'press-power-button', host: 'pve2' })
   sim.runFor(5 * MINUTE)
   sim.act({ kind: 'hang', host: 'pve2' })
@@ -232,7 +232,7 @@ export const clusterScenarios: readonly Scenario[] = [
   { name: 'cluster: with quorum nowhere nothing is cut', run: nobodyHasQuorum },
   { name: 'cluster: old words of one node hold', run: staleWords },
   { name: 'cluster: a link cut one way', run: oneWay },
-  { name: 'cluster: all endpoints silent', run: unresponsiveEndpoints },
+  { name: 'cluster: all endpoints unresponsive', run: unresponsiveEndpoints },
   { name: 'cluster: a clean stop', run: stoppedOnPurpose },
   { name: 'cluster: a shared storage that is gone', run: storageGone },
 ]

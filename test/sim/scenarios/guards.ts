@@ -84,13 +84,13 @@ const viewScenarios: readonly Scenario[] = [
   })),
   byView('maintenance: Proxmox has it in maintenance', 'maintenance', () => ({ inMaintenance: ['pve1'] })),
   {
-    name: 'peers-unknown: Proxmox is configured and no view has come; the hold is told',
+    name: 'peers-unknown: Proxmox is configured and no view has come; the hold is reported',
     run: (under) => {
       const sim = site(under)
       feeding(sim, () => undefined)
       sim.act({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'peers-unknown', 20 * MINUTE)
-      demand(sim, sim.has('recovery-held', 'pve1'), 'the hold is told')
+      demand(sim, sim.has('recovery-held', 'pve1'), 'the hold is reported')
     },
   },
   {
@@ -103,7 +103,7 @@ const viewScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a clean view that comes between the plan and the OFF is asked again',
+    name: 'a clean view that comes between the decision and the OFF is asked again',
     run: (under) => {
       const sim = site(under)
       let members: string[] = []
@@ -120,7 +120,7 @@ const viewScenarios: readonly Scenario[] = [
 
 const RACK: UpsPolicy = { ...UPS, hosts: [], stages: [], returnChargePercent: 30, bootPatienceMs: 10 * MINUTE }
 
-const upsScenarios: readonly Scenario[] = (['battery', 'waiting', 'battery, then silent', 'silent'] as const).map(
+const upsScenarios: readonly Scenario[] = (['battery', 'waiting', 'battery, then unresponsive', 'silent'] as const).map(
   (state) => ({
     name: `${state.startsWith('battery') ? 'ups-on-battery' : 'ups-unknown'}: ${state}`,
     run: (under) => {
@@ -130,7 +130,7 @@ const upsScenarios: readonly Scenario[] = (['battery', 'waiting', 'battery, then
       const hearing = state === 'waiting' ? 'waiting' : state === 'silent' ? 'unreachable' : 'heard'
       const unresponsiveAt = sim.nowMs + 3 * MINUTE
       const read = () => {
-        const gone = state === 'battery, then silent' && sim.nowMs > unresponsiveAt
+        const gone = state === 'battery, then unresponsive' && sim.nowMs > unresponsiveAt
         const status = good ? ['OL'] : hearing === 'heard' && !gone ? ['OB', 'DISCHRG'] : []
         const seen = good ? 'heard' : gone ? 'unreachable' : hearing
         sim.deliver({
@@ -148,7 +148,7 @@ const upsScenarios: readonly Scenario[] = (['battery', 'waiting', 'battery, then
   }),
 )
 
-/** Its upsd runs on the very host that has died: nobody will ever tell what it runs on. */
+/** Its upsd runs on the very host that has died: nobody will ever say what it runs on. */
 const deafScenarios: readonly Scenario[] = [true, false].map((wasHeard) => ({
   name: `ups-unknown: ${wasHeard ? 'last heard on battery' : 'never heard'}, with its upsd on the dead host`,
   run: (under) => {
@@ -168,7 +168,7 @@ const deafScenarios: readonly Scenario[] = [true, false].map((wasHeard) => ({
     sim.act({ kind: 'hang', host: 'pve1' })
     demandHeld(sim, 'pve1', 0, 'ups-unknown', 145 * MINUTE)
     demandCut(sim, 0, 'no battery lasts for ever', 15 * MINUTE)
-    demand(sim, sim.has('ups-not-awaited'), 'it is told')
+    demand(sim, sim.has('ups-not-awaited'), 'it is reported')
   },
 }))
 
@@ -180,13 +180,13 @@ const seenScenarios: readonly Scenario[] = [
       sim.act({ kind: 'gateway-down' })
       sim.act({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'self-isolated')
-      demand(sim, sim.has('self-isolated'), 'it is told')
+      demand(sim, sim.has('self-isolated'), 'it is reported')
       sim.act({ kind: 'gateway-up' })
       demandCut(sim, 0, 'with the gateway back it is cycled')
     },
   },
   {
-    name: 'self-isolated: with all others off the default gateway stands in, and with two silent it does not',
+    name: 'self-isolated: with all others off the default gateway stands in, and with two unresponsive it does not',
     run: (under) => {
       const gateway = { name: 'default gateway', address: '192.0.2.254', channels: ['icmp'], standsIn: true } as const
       const sim = site(under, withPolicy({ references: [gateway] }))
@@ -198,7 +198,7 @@ const seenScenarios: readonly Scenario[] = [
       sim.act({ kind: 'hang', host: 'pve2' })
       demandHeld(sim, 'pve1', 0, 'self-isolated', HOUR)
       sim.order({ ...off, target: 'pve2', untilMs: 'release' })
-      demandCut(sim, 0, 'with pve2 off on order, too, the gateway tells that only pve1 is dead', 15 * MINUTE)
+      demandCut(sim, 0, 'with pve2 off on request, too, the gateway shows that only pve1 is dead', 15 * MINUTE)
     },
   },
   {
@@ -209,9 +209,9 @@ const seenScenarios: readonly Scenario[] = [
       sim.act({ kind: 'hang', host: 'pve1' })
       sim.runFor(10 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'it is not cycled')
-      demand(sim, sim.has('probe-broken') && sim.has('host-unknown', 'pve1'), 'and that is told')
+      demand(sim, sim.has('probe-broken') && sim.has('host-unknown', 'pve1'), 'and that is reported')
       sim.lies.length = 0
-      demandCut(sim, 0, 'with the probe mended it is cycled')
+      demandCut(sim, 0, 'with the probe repaired it is cycled')
     },
   },
   {
@@ -248,7 +248,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a probe that breaks for the last look stops the plan',
+    name: 'a probe that breaks for the last look stops the operation',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -261,7 +261,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'host-alive: one channel that still answers is life',
+    name: 'host-alive: one probe that still answers is life',
     run: (under) => {
       const sim = site(under)
       sim.lies.push({ host: 'pve1', channel: 'https:8006', says: 'silence' })
@@ -316,7 +316,7 @@ const seenScenarios: readonly Scenario[] = [
       sim.runFor(3 * MINUTE)
       sim.act({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'power-device-unreachable', 20 * MINUTE)
-      demand(sim, sim.has('power-device-unreachable') && sim.has('recovery-held', 'pve1'), 'it is told')
+      demand(sim, sim.has('power-device-unreachable') && sim.has('recovery-held', 'pve1'), 'it is reported')
       sim.act({ kind: 'strip-online', strip: 'strip' })
       demandCut(sim, 0, 'back again it is cycled')
     },
@@ -327,14 +327,14 @@ const seenScenarios: readonly Scenario[] = [
       const sim = site(under, withPolicy({ standbyWatts: 8 }))
       sim.act({ kind: 'shutdown', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'shut-down', 20 * MINUTE)
-      demand(sim, sim.has('recovery-held', 'pve1'), 'it is told')
+      demand(sim, sim.has('recovery-held', 'pve1'), 'it is reported')
       sim.act({ kind: 'press-power-button', host: 'pve1' })
       sim.runFor(5 * MINUTE)
       untilCut(sim, 'pve2', 1)
     },
   },
   {
-    name: 'runs-here: the watchdog’s own host is never cut, not even on order',
+    name: 'runs-here: the watchdog’s own host is never cut, not even on request',
     run: (under) => {
       const sim = site(under, changed({ runsHere: true }))
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -358,7 +358,7 @@ const seenScenarios: readonly Scenario[] = [
       demand(
         sim,
         guardsOf(sim, 'nas').includes('protected-outlet') && sim.has('recovery-held', 'nas'),
-        'one is held, and told',
+        'one is held, and reported',
       )
       demand(sim, sim.world.switchings.length === 0, 'neither is switched')
     },

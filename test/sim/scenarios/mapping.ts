@@ -46,15 +46,19 @@ const namingScenarios: readonly Scenario[] = [
       demand(sim, sim.world.switchings.length === 0, 'nothing is switched')
       const { hosts } = named(NAMES).policy
       sim.reload({ ...sim.policy, hosts })
-      demand(sim, sim.inbox.story('OutletNameMismatch', 'pve1') === 'firing resolved', 'it ends with the mistake')
+      demand(
+        sim,
+        sim.inbox.story('OutletNameMismatch', 'pve1') === 'firing resolved',
+        'it ends when the configuration is corrected',
+      )
       demandCut(sim, 0, 'the right outlet is cut')
     },
   },
   {
-    name: 'outlet-missing: an outlet that the strip does not have is told at the start',
+    name: 'outlet-missing: an outlet that the strip does not have is reported at the start',
     run: (under) => {
       const sim = site(under, named(NAMES, 1))
-      demand(sim, sim.inbox.fires('OutletMissing', 'pve3') && sim.has('outlet-missing', 'pve3'), 'it is told')
+      demand(sim, sim.inbox.fires('OutletMissing', 'pve3') && sim.has('outlet-missing', 'pve3'), 'it is reported')
       sim.act({ kind: 'hang', host: 'pve3' })
       demandHeld(sim, 'pve3', 2, 'outlet-missing')
       demand(sim, !sim.has('power-device-unreachable'), 'the strip serves the others')
@@ -146,15 +150,15 @@ export const mappingScenarios: readonly Scenario[] = [
       wait(sim, 3 * MINUTE, 'it is cut', () => operationOf(sim, 'pve1')?.barrier === 'holding')
       sim.lies.push({ host: 'pve1', says: 'life' })
       wait(sim, 40 * SECOND, 'it is on', () => sim.isOn('strip', 0))
-      demand(sim, sim.has('mapping-suspect', 'pve1'), 'it is told')
+      demand(sim, sim.has('mapping-suspect', 'pve1'), 'it is reported')
       sim.lies.length = 0
       sim.runFor(HOUR)
       demand(sim, sim.count('cycle-begun') === 1, 'it is not cycled again')
-      demand(sim, sim.has('recovery-held', 'pve1'), 'and the hold is told')
+      demand(sim, sim.has('recovery-held', 'pve1'), 'and the hold is reported')
     },
   },
   {
-    name: 'another host that falls silent with the OFF locks the mapping, and is on again at once',
+    name: 'another host that stops responding with the OFF locks the mapping, and is on again at once',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 1 }] })
@@ -163,20 +167,20 @@ export const mappingScenarios: readonly Scenario[] = [
       sim.act({ kind: 'hang', host: 'pve1' })
       demandCut(sim, 0, 'the configured outlet is cut')
       wait(sim, 40 * SECOND, 'it is on', () => sim.isOn('strip', 0))
-      demand(sim, sim.has('mapping-suspect', 'pve1'), 'it is told')
+      demand(sim, sim.has('mapping-suspect', 'pve1'), 'it is reported')
       sim.runFor(HOUR)
       demand(sim, sim.count('cycle-begun') === 1, 'it is not cycled again')
     },
   },
   {
-    name: 'one silent answer of another host is asked again before it counts',
+    name: 'one missed reply of another host is asked again before it counts',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
       sim.lies.push({ host: 'pve2', says: 'silence' })
       sim.runFor(10.1 * SECOND)
       sim.lies.length = 0
-      wait(sim, SECOND, 'it is seen silent', () => (operationOf(sim, 'pve1')?.othersSilent?.length ?? 0) > 0)
+      wait(sim, SECOND, 'it is seen unresponsive', () => (operationOf(sim, 'pve1')?.othersSilent?.length ?? 0) > 0)
       sim.runFor(2 * MINUTE)
       demand(sim, operationOf(sim, 'pve1')?.barrier === 'holding', 'chance does not end the hold')
     },
@@ -204,7 +208,7 @@ export const mappingScenarios: readonly Scenario[] = [
       wait(sim, 20 * SECOND, 'it is cut', () => !sim.isOn('strip', 0))
       wait(sim, 40 * SECOND, 'it is up again', () => sim.hostState('pve1') === 'up')
       wait(sim, 2 * MINUTE, 'it is proven', () => sim.has('mapping-verified', 'pve1'))
-      demand(sim, !sim.has('host-silent', 'pve1'), 'although no round has seen it silent')
+      demand(sim, !sim.has('host-silent', 'pve1'), 'although no round has seen it unresponsive')
     },
   },
   {
@@ -245,11 +249,11 @@ export const mappingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a replaced device is accepted by hand, and its hosts are verified anew',
+    name: 'a replaced device is accepted by hand, and its hosts are verified again',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-NEW' })
-      wait(sim, 2 * MINUTE, 'it is told', () => sim.has('identity-mismatch'))
+      wait(sim, 2 * MINUTE, 'it is reported', () => sim.has('identity-mismatch'))
       sim.order({ by: 'op', order: 'accept-device', device: 'strip' })
       sim.runFor(2 * MINUTE)
       demand(sim, sim.state.pins.strip?.deviceId === 'ID-NEW', 'the new one is pinned')
@@ -272,7 +276,7 @@ export const mappingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an outlet that draws too much for five minutes is told once, and when it is over',
+    name: 'an outlet that draws too much for five minutes is reported once, and when it is over',
     run: (under) => {
       const setup = threeHosts()
       const devices = setup.policy.devices.map((device) => ({
@@ -305,7 +309,7 @@ export const mappingScenarios: readonly Scenario[] = [
       const sim = site(under, withPolicy({}, { bootGraceMs: 5 * MINUTE }))
       sim.act({ kind: 'break-boot', host: 'pve1', boots: 1 })
       sim.order(verify)
-      wait(sim, 12 * MINUTE, 'it is told', () => sim.has('mapping-unproven', 'pve1'))
+      wait(sim, 12 * MINUTE, 'it is reported', () => sim.has('mapping-unproven', 'pve1'))
     },
   },
 ]

@@ -20,9 +20,9 @@ export const peopleScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
       sim.runFor(2 * HOUR)
-      demand(sim, !sim.isOn('strip', 0) && sim.has('person-switched-off'), 'it is left alone, and told')
+      demand(sim, !sim.isOn('strip', 0) && sim.has('person-switched-off'), 'it is left alone, and reported')
       demand(sim, sim.world.switchings.length === 1, 'nothing else was switched')
-      demand(sim, sim.has('recovery-held', 'pve1'), 'the hold is told')
+      demand(sim, sim.has('recovery-held', 'pve1'), 'the hold is reported')
       sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
       wait(sim, 5 * MINUTE, 'it is seen on again', () => sim.has('person-switched-on'))
     },
@@ -50,7 +50,7 @@ export const peopleScenarios: readonly Scenario[] = [
       sim.runFor(30 * MINUTE)
       demand(sim, !sim.isOn('strip', 0), 'it stays as the person left it')
       demand(sim, sim.world.switchings.length === 1, 'nothing was sent')
-      demand(sim, sim.count('cycle-planned') <= 2, 'and no storm of plans')
+      demand(sim, sim.count('cycle-planned') <= 2, 'and no storm of operations')
     },
   },
   {
@@ -59,7 +59,7 @@ export const peopleScenarios: readonly Scenario[] = [
       const sim = site(under)
       untilCut(sim)
       sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
-      wait(sim, 3 * MINUTE, 'the plan is done', () => operationOf(sim, 'pve1') === undefined)
+      wait(sim, 3 * MINUTE, 'the operation is done', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.state.hosts.pve1?.mappingSuspect === undefined, 'the mapping is not doubted for it')
       sim.runFor(5 * MINUTE)
       demand(sim, sim.hostState('pve1') === 'up', 'and the host is back')
@@ -73,7 +73,7 @@ export const peopleScenarios: readonly Scenario[] = [
       demand(sim, answer?.ok === true, 'the order is taken')
       wait(sim, MINUTE, 'it is off', () => !sim.isOn('strip', 0))
       sim.runFor(59 * MINUTE)
-      demand(sim, !sim.isOn('strip', 0), 'it stays off')
+      demand(sim, !sim.isOn('strip', 0), 'it stays off.')
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       sim.runFor(10 * MINUTE)
       demand(sim, sim.count('cycle-planned') === 0, 'and no outage was made of it')
@@ -128,7 +128,7 @@ export const peopleScenarios: readonly Scenario[] = [
       sim.order(switchOrder('pve1', 'on'))
       wait(sim, 5 * MINUTE, 'it comes back', () => sim.hostState('pve1') === 'up')
       sim.runFor(10 * MINUTE)
-      demand(sim, sim.count('cycle-begun') === 1, 'the old wish to cycle does not come back')
+      demand(sim, sim.count('cycle-begun') === 1, 'the old request to cycle does not come back')
     },
   },
   {
@@ -163,7 +163,7 @@ export const peopleScenarios: readonly Scenario[] = [
       untilCut(sim)
       sim.order(switchOrder('pve1', 'on'))
       wait(sim, MINUTE, 'it is on', () => sim.isOn('strip', 0))
-      wait(sim, MINUTE, 'the plans are done', () => Object.keys(sim.state.intents).length === 0)
+      wait(sim, MINUTE, 'the operations are done', () => Object.keys(sim.state.intents).length === 0)
     },
   },
   {
@@ -179,14 +179,14 @@ export const peopleScenarios: readonly Scenario[] = [
       demand(
         sim,
         sim.isOn('strip', 1) && sim.has('recovery-held', 'pve2'),
-        'nothing new is begun, and the hold is told',
+        'nothing new is begun, and the hold is reported',
       )
       sim.order({ by, order: 'resume', target: '*' })
       demandCut(sim, 1, 'resumed it is')
     },
   },
   {
-    name: 'a pause that comes after the plan and before the OFF stops it',
+    name: 'a pause that comes after the decision and before the OFF stops it',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'lost', op: 'identify' })
@@ -263,7 +263,7 @@ export const peopleScenarios: readonly Scenario[] = [
       sim.order(switchOrder('pve1', 'cycle'))
       sim.runFor(10 * MINUTE)
       demand(sim, sim.world.switchings.length === 0, 'nothing is switched')
-      demand(sim, sim.has('cycle-abandoned', 'pve1'), 'and that is told')
+      demand(sim, sim.has('cycle-abandoned', 'pve1'), 'and that is reported')
       sim.order(switchOrder('pve1', 'cycle'))
       demandCut(sim, 0, 'ordered again, it is carried out')
     },

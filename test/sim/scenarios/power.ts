@@ -16,7 +16,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an OFF that lands after the plan has turned back is seen by the settling',
+    name: 'an OFF that lands after the operation has turned back is seen by the settling',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'late', op: 'off', ms: 14_900 })
@@ -28,7 +28,7 @@ export const powerScenarios: readonly Scenario[] = [
       sim.order({ by: 'op', order: 'switch', target: 'pve1', goal: 'on', reason: 'stop it', protected: false })
       sim.runFor(3 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'it ends on')
-      demand(sim, Object.keys(sim.state.intents).length === 0, 'and the plan is done')
+      demand(sim, Object.keys(sim.state.intents).length === 0, 'and the operation is done')
     },
   },
   {
@@ -48,9 +48,9 @@ export const powerScenarios: readonly Scenario[] = [
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
       sim.runFor(3 * SECOND)
       sim.act({ kind: 'heal', host: 'pve1' })
-      wait(sim, 5 * MINUTE, 'the plan is over', () => operationOf(sim, 'pve1') === undefined)
+      wait(sim, 5 * MINUTE, 'the operation is over', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.world.switchings.length === 0, 'its outlet was on all the time')
-      demand(sim, sim.has('cycle-cut-short', 'pve1'), 'and that is told')
+      demand(sim, sim.has('cycle-cut-short', 'pve1'), 'and that is reported')
     },
   },
   {
@@ -59,9 +59,9 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'refused', op: 'off' })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'nothing landed, and that is told', () => sim.has('off-not-landed', 'pve1'))
+      wait(sim, 3 * MINUTE, 'nothing landed, and that is reported', () => sim.has('off-not-landed', 'pve1'))
       sim.act({ kind: 'heal', host: 'pve1' })
-      wait(sim, MINUTE, 'the plan is over', () => operationOf(sim, 'pve1') === undefined)
+      wait(sim, MINUTE, 'the operation is over', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.world.switchings.length === 0, 'what came back is not cut')
     },
   },
@@ -84,7 +84,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       untilCut(sim)
       sim.mishap({ kind: 'not-applied', op: 'on' })
-      wait(sim, 13 * MINUTE, 'the plan is done', () => sim.has('cycle-done', 'pve1'))
+      wait(sim, 13 * MINUTE, 'the operation is done', () => sim.has('cycle-done', 'pve1'))
       demand(sim, sim.isOn('strip', 0), 'it is on')
     },
   },
@@ -95,7 +95,7 @@ export const powerScenarios: readonly Scenario[] = [
       sim.mishap({ kind: 'unread', op: 'off' })
       sim.mishap({ kind: 'unread', op: 'read' })
       untilCut(sim)
-      wait(sim, 12 * MINUTE, 'the plan is done', () => sim.has('cycle-done', 'pve1'))
+      wait(sim, 12 * MINUTE, 'the operation is done', () => sim.has('cycle-done', 'pve1'))
     },
   },
   {
@@ -104,7 +104,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'refused', op: 'off', times: 3 })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 5 * MINUTE, 'it is told', () => sim.has('cycle-failed', 'pve1'))
+      wait(sim, 5 * MINUTE, 'it is reported', () => sim.has('cycle-failed', 'pve1'))
       demand(sim, sim.isOn('strip', 0) && sim.crumbs.length === 0, 'nothing is left off')
     },
   },
@@ -118,16 +118,16 @@ export const powerScenarios: readonly Scenario[] = [
       sim.world.strips[0]?.outlets.forEach((outlet) => {
         delete outlet.timer
       })
-      wait(sim, 15 * MINUTE, 'it is told', () => sim.has('on-failed', 'pve1'))
-      wait(sim, 20 * MINUTE, 'and told again', () => sim.has('on-overdue', 'pve1'))
+      wait(sim, 15 * MINUTE, 'it is reported', () => sim.has('on-failed', 'pve1'))
+      wait(sim, 20 * MINUTE, 'and reported again', () => sim.has('on-overdue', 'pve1'))
       sim.runFor(3 * HOUR)
       sim.act({ kind: 'strip-online', strip: 'strip' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
-      wait(sim, MINUTE, 'the plan is done', () => operationOf(sim, 'pve1') === undefined)
+      wait(sim, MINUTE, 'the operation is done', () => operationOf(sim, 'pve1') === undefined)
     },
   },
   {
-    name: 'a plan stuck at its ON does not keep hosts on other devices waiting',
+    name: 'a power operation stuck at its ON does not keep hosts on other devices waiting',
     run: (under) => {
       const sim = site(under, fullSite({}, {}, false))
       untilCut(sim, 'pve1', 0)
@@ -177,7 +177,7 @@ export const powerScenarios: readonly Scenario[] = [
       })
       sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
       sim.runFor(20 * MINUTE)
-      demand(sim, !sim.isOn('strip', 0) && sim.has('on-failed'), 'no ON on a stranger, and it is told')
+      demand(sim, !sim.isOn('strip', 0) && sim.has('on-failed'), 'no ON on a stranger, and it is reported')
       sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
     },
@@ -188,7 +188,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'other-identity', op: 'identify' })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'the plan is given up', () => sim.has('cycle-abandoned', 'pve1'))
+      wait(sim, 3 * MINUTE, 'the operation is given up', () => sim.has('cycle-abandoned', 'pve1'))
       demand(sim, sim.isOn('strip', 0), 'nothing was cut')
     },
   },
@@ -214,7 +214,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under, fullSite())
       sim.mishap({ kind: 'refused', op: 'off', device: 'rack', times: 3 })
       sim.act({ kind: 'hang', host: 'duo' })
-      wait(sim, 6 * MINUTE, 'it is told', () => sim.has('cycle-failed', 'duo'))
+      wait(sim, 6 * MINUTE, 'it is reported', () => sim.has('cycle-failed', 'duo'))
       demand(sim, sim.isOn('strip', 2) && sim.isOn('rack', 0), 'both are on')
     },
   },
@@ -289,18 +289,18 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'the claim behind a cycle ends: what is off is turned on',
+    name: 'the request behind a cycle ends: what is off is turned on',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
       const request = operationOf(sim, 'pve1')?.claim.id ?? ''
       sim.rewrite({ collection: 'claims', key: request, value: undefined })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
-      wait(sim, MINUTE, 'the plan is done', () => operationOf(sim, 'pve1') === undefined)
+      wait(sim, MINUTE, 'the operation is done', () => operationOf(sim, 'pve1') === undefined)
     },
   },
   {
-    name: 'a recovery’s wish does not run out while its cycle is under way',
+    name: 'a recovery’s request does not run out while its cycle is under way',
     run: (under) => {
       const sim = site(under, withPolicy({}, { bootGraceMs: SECOND, offHoldMs: 20 * MINUTE }))
       untilCut(sim)
@@ -314,7 +314,7 @@ export const powerScenarios: readonly Scenario[] = [
         ...setup,
         policy: { ...setup.policy, hosts: setup.policy.hosts.map((host) => ({ ...host, bootGraceMs: 0 })) },
       })
-      // The OFF takes longer than the wish was meant to last.
+      // The OFF takes longer than the request was meant to last.
       long.mishap({ kind: 'lost', op: 'off', times: 2 })
       untilCut(long)
       const from = long.nowMs

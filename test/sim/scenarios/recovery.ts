@@ -32,7 +32,7 @@ export const recoveryScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.act({ kind: 'break-boot', host: 'pve1', boots: 7 })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 4 * HOUR, 'the limit is told', () => sim.has('cycle-limit', 'pve1'))
+      wait(sim, 4 * HOUR, 'the limit is reported', () => sim.has('cycle-limit', 'pve1'))
       demand(sim, sim.count('cycle-done', 'pve1') === 5, 'five cycles were tried')
       demand(sim, sim.state.hosts.pve1?.lockout !== undefined, 'it is locked')
       sim.runFor(2 * HOUR)
@@ -74,7 +74,7 @@ export const recoveryScenarios: readonly Scenario[] = [
         wait(sim, 30 * MINUTE, 'its outage is closed', () => sim.count('outage-closed', 'pve1') === outage + 1)
       }
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, HOUR, 'the daily limit is told', () => sim.has('cycle-limit', 'pve1'))
+      wait(sim, HOUR, 'the daily limit is reported', () => sim.has('cycle-limit', 'pve1'))
       sim.runFor(25 * HOUR)
       demand(sim, sim.count('cycle-begun', 'pve1') === 2, 'the lock outlasts the day')
     },
@@ -124,8 +124,8 @@ export const recoveryScenarios: readonly Scenario[] = [
       const alert = site(under)
       alert.act({ kind: 'wedge', host: 'pve1' })
       alert.runFor(30 * MINUTE)
-      demand(alert, alert.has('host-wedged', 'pve1') && alert.isOn('strip', 0), 'it is told, not cycled')
-      demand(alert, alert.has('recovery-held', 'pve1'), 'and the hold is told')
+      demand(alert, alert.has('host-wedged', 'pve1') && alert.isOn('strip', 0), 'it is reported, not cycled')
+      demand(alert, alert.has('recovery-held', 'pve1'), 'and the hold is reported')
       demand(alert, guardsOf(alert, 'pve1').includes('wedged'), 'with its reason')
       const cycle = site(under, withPolicy({}, { onWedged: 'cycle' }))
       cycle.act({ kind: 'wedge', host: 'pve1' })
@@ -134,13 +134,13 @@ export const recoveryScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'dry-run tells what it would do, five times at most, and switches nothing',
+    name: 'dry-run reports what it would do, five times at most, and switches nothing',
     run: (under) => {
       const sim = site(under, withPolicy({ mode: 'dry-run' }))
       sim.act({ kind: 'hang', host: 'pve1' })
       sim.runFor(4 * HOUR)
       demand(sim, sim.isOn('strip', 0) && sim.world.switchings.length === 0, 'nothing was switched')
-      demand(sim, sim.count('cycle-would-begin', 'pve1') === 5, 'five cycles are told')
+      demand(sim, sim.count('cycle-would-begin', 'pve1') === 5, 'five cycles are reported')
     },
   },
   {
@@ -176,29 +176,29 @@ export const recoveryScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'paused: a second hold is told again',
+    name: 'paused: a second hold is reported again',
     run: (under) => {
       const sim = site(under)
       const pause = { by: 'op', order: 'pause', target: 'pve1', reason: 'x' } as const
       sim.act({ kind: 'break-boot', host: 'pve1', boots: 9 })
       sim.order(pause)
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 20 * MINUTE, 'the hold is told', () => sim.count('recovery-held', 'pve1') === 1)
+      wait(sim, 20 * MINUTE, 'the hold is reported', () => sim.count('recovery-held', 'pve1') === 1)
       sim.order({ by: 'op', order: 'resume', target: 'pve1' })
       demandCut(sim, 0, 'it is cycled')
       sim.order(pause)
-      wait(sim, 40 * MINUTE, 'and the next hold is told', () => sim.count('recovery-held', 'pve1') === 2)
+      wait(sim, 40 * MINUTE, 'and the next hold is reported', () => sim.count('recovery-held', 'pve1') === 2)
     },
   },
   {
-    name: 'a plan that is given up again and again waits longer each time, and is told',
+    name: 'a power operation that is given up again and again waits longer each time, and is reported',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'unread', op: 'identify', times: 1000 })
       sim.act({ kind: 'hang', host: 'pve1' })
       sim.runFor(HOUR)
-      demand(sim, sim.count('cycle-abandoned', 'pve1') < 15, 'no storm of plans')
-      demand(sim, sim.has('recovery-held', 'pve1'), 'the hold is told')
+      demand(sim, sim.count('cycle-abandoned', 'pve1') < 15, 'no storm of operations')
+      demand(sim, sim.has('recovery-held', 'pve1'), 'the hold is reported')
       demand(sim, sim.isOn('strip', 0), 'nothing was cut')
     },
   },

@@ -85,7 +85,7 @@ export const restartScenarios: readonly Scenario[] = [
       sim.runFor(MINUTE)
       sim.crash({ downMs: MINUTE, reboots: true, wallErrorMs: IN_1970 })
       sim.runFor(HOUR)
-      demand(sim, !sim.isOn('strip', 0), 'it stays off')
+      demand(sim, !sim.isOn('strip', 0), 'it stays off.')
       wait(sim, 65 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
     },
   },
@@ -115,14 +115,14 @@ export const restartScenarios: readonly Scenario[] = [
       sim.crash({ downMs: SECOND })
       wait(sim, MINUTE, 'what landed late is seen', () => operationOf(sim, 'pve1')?.barrier === 'holding')
       wait(sim, 11 * MINUTE, 'and undone', () => sim.isOn('strip', 0))
-      wait(sim, MINUTE, 'the plan is done', () => sim.has('cycle-done', 'pve1'))
+      wait(sim, MINUTE, 'the operation is done', () => sim.has('cycle-done', 'pve1'))
       demand(sim, sim.world.switchings.length === 2, 'it was sent once')
       demand(sim, sim.crumbs.length === 0 && operationOf(sim, 'pve1') === undefined, 'and nothing is left open')
       demand(sim, !sim.has('person-switched-off'), 'nor taken for a person’s doing')
     },
   },
   {
-    name: 'a crash in the check forgets the plan, and decides anew after the grace',
+    name: 'a crash in the check forgets the operation, and decides again after the grace',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -156,7 +156,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an OFF in flight when the plan turned back, and then a restart: it ends on all the same',
+    name: 'an OFF in flight when the operation turned back, and then a restart: it ends on all the same',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'late', op: 'off', ms: 14_900 })
@@ -164,10 +164,10 @@ export const restartScenarios: readonly Scenario[] = [
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
       sim.order({ by: 'op', order: 'switch', target: 'pve1', goal: 'on', reason: 'stop it', protected: false })
-      demand(sim, operationOf(sim, 'pve1')?.barrier === 'all-on', 'the plan has turned back')
+      demand(sim, operationOf(sim, 'pve1')?.barrier === 'all-on', 'the operation has turned back')
       sim.crash({ downMs: 500 })
       sim.runFor(MINUTE)
-      demand(sim, sim.isOn('strip', 0) && operationOf(sim, 'pve1') === undefined, 'it is on, and the plan is done')
+      demand(sim, sim.isOn('strip', 0) && operationOf(sim, 'pve1') === undefined, 'it is on, and the operation is done')
       sim.runFor(5 * MINUTE)
       demand(sim, !sim.has('person-switched-off'), 'nobody else is blamed')
     },
@@ -201,7 +201,7 @@ export const restartScenarios: readonly Scenario[] = [
       sim.runFor(2 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'a stranger is not switched')
       sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
-      wait(sim, 5 * MINUTE, 'the plan ends', () => operationOf(sim, 'pve1') === undefined)
+      wait(sim, 5 * MINUTE, 'the operation ends', () => operationOf(sim, 'pve1') === undefined)
     },
   },
   {
@@ -211,8 +211,8 @@ export const restartScenarios: readonly Scenario[] = [
       untilCut(sim)
       sim.crash({ downMs: MINUTE, storeLost: true })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
-      wait(sim, MINUTE, 'the plan is done', () => sim.crumbs.length === 0)
-      demand(sim, sim.has('breadcrumb-honoured') && sim.has('store-corrupt'), 'it is told')
+      wait(sim, MINUTE, 'the operation is done', () => sim.crumbs.length === 0)
+      demand(sim, sim.has('breadcrumb-honoured') && sim.has('store-corrupt'), 'it is reported')
       demand(sim, sim.world.strips[0]?.outlets[0]?.timer === undefined, 'its timer is disarmed')
       sim.runFor(10 * MINUTE)
       sim.act({ kind: 'hang', host: 'pve2' })
@@ -233,7 +233,7 @@ export const restartScenarios: readonly Scenario[] = [
       sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
       sim.crash({ downMs: MINUTE, storeLost: true })
       sim.runFor(20 * MINUTE)
-      demand(sim, !sim.isOn('strip', 0) && sim.has('on-failed'), 'a stranger is not switched, and it is told')
+      demand(sim, !sim.isOn('strip', 0) && sim.has('on-failed'), 'a stranger is not switched, and it is reported')
       sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
     },
@@ -261,12 +261,12 @@ export const restartScenarios: readonly Scenario[] = [
       untilCut(sim)
       sim.diskFull = true
       wait(sim, 11 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
-      wait(sim, MINUTE, 'the plan is done', () => sim.crumbs.length === 0)
+      wait(sim, MINUTE, 'the operation is done', () => sim.crumbs.length === 0)
       sim.runFor(5 * MINUTE)
       sim.act({ kind: 'hang', host: 'pve2' })
       sim.runFor(20 * MINUTE)
       demand(sim, sim.isOn('strip', 1) && sim.has('store-unavailable'), 'nothing is begun')
-      demand(sim, sim.has('recovery-held', 'pve2'), 'and that is told')
+      demand(sim, sim.has('recovery-held', 'pve2'), 'and that is reported')
       sim.diskFull = false
       demandCut(sim, 1, 'with room again it is')
     },
@@ -280,7 +280,7 @@ export const restartScenarios: readonly Scenario[] = [
       sim.diskFull = true
       sim.runFor(10 * MINUTE)
       demand(sim, sim.isOn('strip', 0) && sim.crumbs.length === 0, 'it keeps its power')
-      demand(sim, operationOf(sim, 'pve1') === undefined, 'and no plan hangs on')
+      demand(sim, operationOf(sim, 'pve1') === undefined, 'and no operation is left over')
     },
   },
   {
@@ -290,11 +290,11 @@ export const restartScenarios: readonly Scenario[] = [
         const sim = site(under)
         sim.act({ kind: 'cut-net', host: 'pve1' })
         sim.runFor(65 * SECOND)
-        demand(sim, sim.state.hostsNow.pve1?.failures === 2, 'two rounds were silent')
+        demand(sim, sim.state.hostsNow.pve1?.failures === 2, 'two rounds had no reply')
         sim.pause(10 * MINUTE, counted)
         sim.runFor(10 * MINUTE)
         sim.runFor(45 * SECOND)
-        demand(sim, sim.has('watchdog-suspended') && sim.isOn('strip', 0), 'the grace begins anew')
+        demand(sim, sim.has('watchdog-suspended') && sim.isOn('strip', 0), 'the grace begins again')
         demandCut(sim, 0, 'and then it counts from the start')
       }
     },

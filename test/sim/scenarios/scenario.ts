@@ -59,7 +59,7 @@ export function demandHeld(sim: Simulation, host: string, outlet: number, guard:
     seen ||= guardsOf(sim, host).includes(guard)
     demand(sim, sim.isOn('strip', outlet), `${guard} refuses to cut ${host}`)
   }
-  demand(sim, seen, `${guard} is told for ${host}`)
+  demand(sim, seen, `${guard} is reported for ${host}`)
 }
 
 export function demandCut(sim: Simulation, outlet: number, why: string, withinMs = 4 * MINUTE): void {
@@ -71,5 +71,5 @@ export function operator(
   order: Order extends infer O ? Omit<Extract<O, Order>, 'by'> : never,
 ): string {
   const answer = sim.order({ ...order, by: 'op' } as Order)
-  return answer?.code ?? 'no answer'
+  return answer?.code ?? 'no reply'
 }

@@ -28,11 +28,11 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
       demand(sim, !sim.isOn('strip', 0), 'at once')
       wait(sim, 12 * MINUTE, 'the timer turns it on', () => sim.isOn('strip', 0))
       sim.start()
-      wait(sim, MINUTE, 'the plan is done', () => sim.crumbs.length === 0)
+      wait(sim, MINUTE, 'the operation is done', () => sim.crumbs.length === 0)
     },
   },
   {
-    name: 'SIGTERM before the OFF drops the plan',
+    name: 'SIGTERM before the OFF drops the operation',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'lost', op: 'identify' })
@@ -44,7 +44,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a reload cannot retarget a plan under way, nor begin on an outlet that was taken away',
+    name: 'a reload cannot retarget a power operation under way, nor begin on an outlet that was taken away',
     run: (under) => {
       const setup = threeHosts()
       const [first, ...rest] = setup.policy.hosts
@@ -79,14 +79,18 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
         untilCut(sim)
         sim.reload(policy)
         wait(sim, 12 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
-        wait(sim, MINUTE, 'the plan is done', () => sim.crumbs.length === 0)
+        wait(sim, MINUTE, 'the operation is done', () => sim.crumbs.length === 0)
         const early = site(under)
         early.mishap({ kind: 'lost', op: 'identify' })
         early.act({ kind: 'hang', host: 'pve1' })
         wait(early, 3 * MINUTE, 'a cycle is planned', () => early.has('cycle-planned', 'pve1'))
         early.reload(policy)
         early.runFor(10 * MINUTE)
-        demand(early, early.isOn('strip', 0) && Object.keys(early.state.intents).length === 0, 'a plan is given up')
+        demand(
+          early,
+          early.isOn('strip', 0) && Object.keys(early.state.intents).length === 0,
+          'a power operation is given up',
+        )
       }
     },
   },

@@ -22,7 +22,7 @@ function stormSetup(): Setup {
   }
 }
 
-/** Many hosts silent at once. */
+/** Many hosts unresponsive at once. */
 export const stormScenarios: readonly Scenario[] = [
   {
     name: 'storm: too many at once are not cycled; after half an hour one canary is, alone',
@@ -30,8 +30,8 @@ export const stormScenarios: readonly Scenario[] = [
       const sim = site(under, stormSetup())
       for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'hang', host: name })
       sim.runFor(29 * MINUTE)
-      demand(sim, sim.world.switchings.length === 0 && sim.has('storm'), 'no host is cycled, and it is told')
-      demand(sim, sim.count('recovery-held') === 3, 'each hold is told')
+      demand(sim, sim.world.switchings.length === 0 && sim.has('storm'), 'no host is cycled, and it is reported')
+      demand(sim, sim.count('recovery-held') === 3, 'each hold is reported')
       wait(sim, 5 * MINUTE, 'one canary is tried', () => !sim.isOn('strip', 0))
       demand(sim, sim.isOn('strip', 1) && sim.isOn('strip', 2) && sim.has('storm-canary'), 'one')
       wait(sim, 15 * MINUTE, 'it comes back', () => sim.hostState('pve1') === 'up')
@@ -76,7 +76,7 @@ export const stormScenarios: readonly Scenario[] = [
       }
       const mistyped = begin('pve3')
       demand(mistyped, !mistyped.has('probe-broken'), 'the probes work')
-      demand(mistyped, mistyped.has('host-unknown', 'pve3') && !mistyped.has('storm'), 'it is told alone')
+      demand(mistyped, mistyped.has('host-unknown', 'pve3') && !mistyped.has('storm'), 'it is reported alone')
       mistyped.act({ kind: 'hang', host: 'pve1' })
       demandCut(mistyped, 0, 'the others are served')
       const lost = begin('pve2', 'pve3')
@@ -89,7 +89,7 @@ export const stormScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'storm: hosts that are off on order do not count',
+    name: 'storm: hosts that are off on request do not count',
     run: (under) => {
       const sim = site(under, stormSetup())
       for (const target of ['pve4', 'pve5']) {

@@ -27,7 +27,7 @@ describe('what another part observes', () => {
   const stale = (rig: Rig, holds: boolean) =>
     rig.change(undefined, { kind: 'observed', name: 'PveViewStale', subject: 'home/pve2', holds, sentence: 'x' })
 
-  test('that flickers while a node boots is neither told nor written down', () => {
+  test('that flickers while a node boots is neither reported nor written down', () => {
     const rig = new Rig()
     for (let times = 0; times < 21; times += 1) {
       for (const holds of [true, false]) {
@@ -41,7 +41,7 @@ describe('what another part observes', () => {
     expect(rig.state.alerts).toEqual({})
   })
 
-  test('that flickers on and on is told once its time in trouble adds up, and once again when it is over', () => {
+  test('that flickers on and on is reported once its time in trouble adds up, and once again when it is over', () => {
     const rig = new Rig()
     const words: string[] = []
     for (let minutes = 0; minutes < 20; minutes += 1) {
@@ -56,7 +56,7 @@ describe('what another part observes', () => {
     expect([over.words, over.events.map(({ code }) => code)]).toEqual([['PveViewStale resolved'], ['trouble-over']])
   })
 
-  test('is told apart by its subject, and stays as it was over a restart until somebody says more', () => {
+  test('is distinguished by its subject, and stays as it was over a restart until somebody says more', () => {
     const rig = new Rig()
     rig.change(undefined, observed(true, 'a', 'discord'))
     rig.change(undefined, observed(true, 'b', 'ntfy'))
@@ -131,7 +131,7 @@ describe('the order of what is announced', () => {
 describe('notes', () => {
   const note = { code: 'refused', sentence: 'It is not power-cycled now.' } as const
 
-  test('are made of what is told of a host that an alert is about, and of no other', () => {
+  test('are made of the events of a host that an alert is about, and of no other', () => {
     const rig = new Rig()
     expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toEqual([])
     rig.host('pve2', { verdict: 'down', failures: 3 })
@@ -174,7 +174,7 @@ describe('notes', () => {
 })
 
 describe('a site of many hosts', () => {
-  /** Work is counted by what is read of the hosts, since time on a busy machine tells nothing. */
+  /** Work is counted by what is read of the hosts, since time on a busy machine says nothing. */
   function siteOf(count: number) {
     let reads = 0
     const template = POLICY.hosts[0] as HostPolicy
@@ -203,7 +203,7 @@ describe('a site of many hosts', () => {
     expect(rig.state.alerts).toBe(before.alerts)
   })
 
-  test('of which each is dead is told of each, once, and costs in proportion', () => {
+  test('that are all dead raises one alert for each, and costs in proportion', () => {
     const costs = [500, 1_000].map((count) => {
       const { rig, all, reads } = siteOf(count)
       expect(all('down').alerts).toHaveLength(count)

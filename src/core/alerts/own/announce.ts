@@ -40,7 +40,7 @@ export function announce(draft: Draft, before: State, input: Input): void {
   if (steps !== undefined) incoming.push(...steps.ended)
 }
 
-/** What an earlier process was told and nobody has written down: whoever knows will say it again. */
+/** What was reported to an earlier process and nobody has written down: whoever knows will say it again. */
 function forgetProcess(sight: Sight): void {
   for (const { name, subject } of Object.values(sight.state.alerts)) {
     const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHAN)
@@ -94,7 +94,7 @@ const SAID_BY_ALERTS: ReadonlySet<EventCode> = new Set<EventCode>([
   'identity-mismatch',
 ])
 
-/** What was told of a host or device that one of these alerts is about: lines for its timeline. */
+/** Events about a host or device that one of these alerts is about: lines for its timeline. */
 function notesOf({ draft }: Sight, records: readonly AlertRecord[]): AlertNote[] | undefined {
   if (draft.events.length === 0 || records.length === 0) return undefined
   let open: Open | undefined

@@ -11,9 +11,9 @@ import type { State } from '../../state/types.ts'
 import { type At, reached } from '../../time.ts'
 import type { AlertRecord, Judgement } from './types.ts'
 
-/** One alert with a begin and an end: when it holds, and its words. Words are made only when something is told. */
+/** One alert with a begin and an end: when it holds, and its words. Words are made only when something is reported. */
 export type Condition = {
-  /** Whether anything that could end it has changed; while nothing has, a firing alert need not be judged anew. */
+  /** Whether anything that could end it has changed; while nothing has, a firing alert need not be judged again. */
   isTouched(before: State, after: State, subject: string): boolean
   judge(sight: Sight, subject: string, record: AlertRecord | undefined): Judgement
   /** One line, the same from its firing to its end. */
@@ -114,17 +114,17 @@ export class Sight {
     return tableOf(this.draft.state.policy).devices.get(name)
   }
 
-  /** Somebody has taken the host into their hands: maintenance, an update, or an OFF on order. */
+  /** Somebody has taken the host into their hands: maintenance, an update, or an OFF on request. */
   isInHands(host: HostPolicy): boolean {
     return isInHands(this.state, host)
   }
 
-  /** Its silence is our own doing: its power is cut by a plan of ours, or was until a moment ago. */
+  /** Its silence is our own doing: its power is cut by a power operation, or was until a moment ago. */
   isDownByUs(host: HostPolicy): boolean {
     return this.#isBooting(host) || this.#isSwitched(host)
   }
 
-  /** It went down in good order, as its cluster or its journal tells: for a reboot, or for a while. */
+  /** It went down in good order, as its cluster or its journal reports: for a reboot, or for a while. */
   isStoppedInOrder(host: HostPolicy): boolean {
     const stop = feedsOf(this.state).peers[host.cluster]?.cleanStops[host.name]
     if (stop === undefined) return false
@@ -144,7 +144,7 @@ export class Sight {
     )
   }
 
-  /** The live plan for a host or bare outlet. */
+  /** The live operation for a host or bare outlet. */
   operationFor(target: string): PowerOperation | undefined {
     return operationOn(this.state, target)
   }

@@ -36,7 +36,7 @@ const EXAMPLES: readonly Example[] = [
       rig.record('pve2', { outage: outage(rig) })
       return rig.host('pve2', { verdict: 'down', failures: 3, refusals: held.refusals })
     },
-    why: 'No answer in 3 rounds (icmp: 0.4 ms and https:8006: HTTP 200). It is not power-cycled now: Paused by root.',
+    why: 'No reply in 3 rounds (icmp: 0.4 ms and https:8006: HTTP 200). It is not power-cycled now: Paused by root.',
     end: (rig) => rig.host('pve2', { verdict: 'up' }),
     over: 'pve2 answers again after 20 min (2 power cycles).',
   },
@@ -46,15 +46,15 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => rig.host('pve2', { verdict: 'wedged' }),
     why: 'Its kernel answers, its userland does not',
     end: (rig) => rig.host('pve2', { verdict: 'down', failures: 3 }),
-    over: 'pve2 is down now: its kernel is silent as well.',
+    over: 'pve2 is down now: its kernel has stopped responding too.',
   },
   {
     name: 'ProxmoxHostUnknown',
     labels: host,
     begin: (rig) => rig.host('pve2', { verdict: 'unknown', unknownRounds: 3 }),
-    why: 'Nothing certain was learned of it in 3 rounds',
+    why: 'Its probes have been inconclusive for 3 rounds',
     end: (rig) => rig.host('pve2', { verdict: 'up', unknownRounds: 0 }),
-    over: 'pve2 is up, as its probes say again.',
+    over: 'Its probes are conclusive again: pve2 is up.',
   },
   {
     name: 'ProxmoxPowerCycle',
@@ -63,7 +63,7 @@ const EXAMPLES: readonly Example[] = [
       rig.record('pve2', { outage: outage(rig) })
       return rig.plan({}, [{ offCommittedAt: rig.now }])
     },
-    why: 'Outlet strip/1 is being turned off for 10 min (cycle 2 of 5): pve2 is down, no life in 3 rounds.',
+    why: 'Outlet strip/1 of pve2 is being turned off for 10 min (cycle 2 of 5): pve2 is down, no reply in 3 rounds.',
     end: (rig) =>
       rig.change((draft) => {
         draft.put('intents', 'plan-1', undefined)
@@ -89,9 +89,9 @@ const EXAMPLES: readonly Example[] = [
     labels: host,
     begin: (rig) =>
       rig.plan({ barrier: 'all-on', onFailedTold: true, turningOnSince: rig.now }, [
-        { step: 'turning-on', offCommittedAt: rig.now, lastError: { code: 'timeout', sentence: 'It is silent.' } },
+        { step: 'turning-on', offCommittedAt: rig.now, lastError: { code: 'timeout', sentence: 'No reply.' } },
       ]),
-    why: 'We turned off outlet strip/1 and have tried to turn it on for 0 s: It is silent. It is tried for ever.',
+    why: 'The watchdog turned off outlet strip/1 and has been trying to restore power for 0 s: No reply. The watchdog keeps trying.',
     end: (rig) => rig.change((draft) => draft.put('intents', 'plan-1', undefined)),
     over: 'Every outlet of pve2 is verified on.',
   },
@@ -107,9 +107,9 @@ const EXAMPLES: readonly Example[] = [
     name: 'ProxmoxRecoveryHeld',
     labels: host,
     begin: (rig) => rig.host('pve2', { verdict: 'down', refusedSince: ago(15 * MINUTE), ...held }),
-    why: 'Held back for 15 min: Paused by root.',
+    why: 'Blocked for 15 min: Paused by root.',
     end: (rig) => rig.host('pve2', { heldTold: undefined, refusedSince: undefined, refusals: [] }),
-    over: 'Nothing holds pve2 back any more.',
+    over: 'The recovery of pve2 is no longer blocked.',
   },
   {
     name: 'ProxmoxWouldPowerCycle',
@@ -130,7 +130,7 @@ const EXAMPLES: readonly Example[] = [
       for (const name of ['pve2', 'pve3']) rig.host(name, { verdict: 'down', failures: 3 })
       return round(rig, { storms: { home: rig.now } })
     },
-    why: '2 hosts are silent (pve2 and pve3), more than 1: that is rarely the hosts.',
+    why: '2 hosts are not responding (pve2 and pve3), more than 1: a shared cause, such as the network, is likely.',
     end: (rig) => round(rig, { storms: {} }),
     over: 'The storm in home is over.',
   },
@@ -147,7 +147,7 @@ const EXAMPLES: readonly Example[] = [
     name: 'OutletNameMismatch',
     labels: host,
     begin: (rig) => pin(rig, { aliases: { '0': 'pve1', '1': 'NAS', '3': 'pve2' } }),
-    why: 'Outlet strip/1 is called “NAS” on the device but feeds pve2 here; outlets count from 0, and “pve2” is strip/3. pve2 is not power-cycled by it unasked',
+    why: 'Outlet strip/1 is called “NAS” on the device but is configured for pve2; outlets count from 0, and “pve2” is strip/3. pve2 is not power-cycled automatically through this outlet',
     end: (rig) => rig.record('pve2', { provenOutlets: ['strip/1'] }),
     over: 'The outlet of pve2 is proven, or its name and the configuration agree.',
   },
@@ -155,7 +155,7 @@ const EXAMPLES: readonly Example[] = [
     name: 'OutletMissing',
     labels: host,
     begin: (rig) => pin(rig, { outlets: ['0', '2', '4', '5'] }),
-    why: 'There is no outlet strip/1, which feeds pve2 here: strip has outlets 0, 2, 4, 5; outlets count from 0. It cannot be switched',
+    why: 'There is no outlet strip/1, which is configured for pve2: strip has outlets 0, 2, 4, 5; outlets count from 0. It cannot be switched',
     end: (rig) => pin(rig, { outlets: ['0', '1', '2', '4', '5'] }),
     over: 'The configured outlet of pve2 exists.',
   },
@@ -174,8 +174,8 @@ const EXAMPLES: readonly Example[] = [
     name: 'PowerDeviceUnreachable',
     labels: { device: 'strip' },
     begin: (rig) =>
-      rig.device({ reachable: false, troubleTold: true, lastError: { code: 'timeout', sentence: 'It is silent.' } }),
-    why: 'It is silent. None of its hosts can be recovered meanwhile.',
+      rig.device({ reachable: false, troubleTold: true, lastError: { code: 'timeout', sentence: 'No reply.' } }),
+    why: 'No reply. None of its hosts can be recovered meanwhile.',
     end: (rig) => rig.device({ reachable: true, troubleTold: false, lastError: undefined }),
     over: 'strip answers again.',
   },
@@ -186,13 +186,13 @@ const EXAMPLES: readonly Example[] = [
       rig.device({ reachable: false, lastError: { code: 'credentials-refused', sentence: 'Wrong password.' } }),
     why: 'Wrong password. None of its hosts can be recovered meanwhile.',
     end: (rig) => rig.device({ reachable: true, lastError: undefined }),
-    over: 'strip accepts our credentials again.',
+    over: 'strip accepts the watchdog’s credentials again.',
   },
   {
     name: 'PowerDeviceIdentityMismatch',
     labels: { device: 'strip' },
     begin: (rig) => rig.device({ identityOk: false }),
-    why: 'It does not say that it is 8006AF01: nothing is switched on it.',
+    why: 'It does not identify itself as 8006AF01: nothing is switched on it.',
     end: (rig) => rig.device({ identityOk: true }),
     over: 'strip is the pinned device.',
   },
@@ -200,7 +200,7 @@ const EXAMPLES: readonly Example[] = [
     name: 'WatchdogSelfIsolated',
     labels: {},
     begin: (rig) => round(rig, { isolatedSince: rig.now, referencesAnswer: false }),
-    why: 'The trouble may be our own network: no host is power-cycled meanwhile.',
+    why: 'The problem may be the watchdog’s own network: no host is power-cycled meanwhile.',
     end: (rig) => round(rig, { isolatedSince: undefined, referencesAnswer: true }),
     over: 'Reference targets answer again.',
   },
@@ -212,7 +212,7 @@ const EXAMPLES: readonly Example[] = [
         draft.putRound({ storeOk: false })
         draft.report('store-unavailable', 'The state cannot be written (full): no space.')
       }),
-    why: 'The state cannot be written (full): no space. No power cycle is begun; what is off is turned on.',
+    why: 'The state cannot be written (full): no space. No power cycle is started; what is off is turned on.',
     end: (rig) => round(rig, { storeOk: true }),
     over: 'The state can be written again.',
   },
@@ -220,15 +220,15 @@ const EXAMPLES: readonly Example[] = [
     name: 'WatchdogDryRunForced',
     labels: {},
     begin: (rig) => rig.change((draft) => draft.putMeta({ forcedDryRun: 'The state file was corrupt.' })),
-    why: 'The state file was corrupt. When you have looked: proxmox-watchdog resume.',
+    why: 'The state file was corrupt. Check the outlets, then run proxmox-watchdog resume.',
     end: (rig) => rig.change((draft) => draft.putMeta({ forcedDryRun: undefined })),
-    over: 'An operator has looked and resumed.',
+    over: 'An operator has resumed automatic switching.',
   },
   {
     name: 'WatchdogProbeBroken',
     labels: { probe: 'icmp' },
     begin: (rig) => round(rig, { brokenChannels: ['icmp'] }),
-    why: 'Its silence proves nothing meanwhile: no host that it asks is power-cycled.',
+    why: 'Until it works again, no host that uses it is power-cycled.',
     end: (rig) => round(rig, { brokenChannels: [] }),
     over: 'The probe icmp works again.',
   },
@@ -270,7 +270,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => say(rig, 'WatchdogUplinkDown', true, 'No channel answers.'),
     why: 'No channel answers.',
     end: (rig) => say(rig, 'WatchdogUplinkDown', false, ''),
-    over: 'Channels outside can be reached again.',
+    over: 'External channels can be reached again.',
   },
   {
     name: 'WatchdogDrillFailed',

@@ -19,12 +19,12 @@ export const deviceConditions: Record<OfDevices, Condition> = {
       if (now.lastError?.code === REFUSED) return 'over'
       return now.troubleTold ? 'holds' : 'unsure'
     }),
-    summary: (_sight, device) => `The power device ${device} does not answer`,
+    summary: (_sight, device) => `The power device ${device} is not responding`,
     why: (sight, device) => `${lastError(sight, device)} None of its hosts can be recovered meanwhile.`,
     end: (sight, device) =>
       sight.state.devicesNow[device]?.reachable === true
         ? `${device} answers again.`
-        : `${device} answers, but refuses our credentials.`,
+        : `${device} answers, but refuses the watchdog’s credentials.`,
   },
   PowerDeviceCredentialsRefused: {
     isTouched: byDevices,
@@ -33,16 +33,16 @@ export const deviceConditions: Record<OfDevices, Condition> = {
       // One that does not answer at all says nothing about credentials.
       return now.lastError?.code === REFUSED ? 'holds' : 'unsure'
     }),
-    summary: (_sight, device) => `The power device ${device} refuses our credentials`,
+    summary: (_sight, device) => `The power device ${device} refuses the watchdog’s credentials`,
     why: (sight, device) => `${lastError(sight, device)} None of its hosts can be recovered meanwhile.`,
-    end: (_sight, device) => `${device} accepts our credentials again.`,
+    end: (_sight, device) => `${device} accepts the watchdog’s credentials again.`,
   },
   PowerDeviceIdentityMismatch: {
     isTouched: byDevices,
     judge: ofDevice(({ identityOk }) => (identityOk === undefined ? 'unsure' : identityOk ? 'over' : 'holds')),
     summary: (_sight, device) => `${device} is not the power device that was pinned`,
     why: (sight, device) =>
-      `It does not say that it is ${sight.state.pins[device]?.deviceId ?? 'the pinned one'}: nothing is switched on it. If it was replaced: proxmox-watchdog devices accept ${device}.`,
+      `It does not identify itself as ${sight.state.pins[device]?.deviceId ?? 'the pinned one'}: nothing is switched on it. If it was replaced: proxmox-watchdog devices accept ${device}.`,
     end: (_sight, device) => `${device} is the pinned device.`,
   },
   KasaOutletHighPower: {

@@ -102,7 +102,7 @@ function discoverOutage(sight: Sight): void {
   openWhatHolds(sight, OF_RETURNS, '')
 }
 
-/** Of the plan itself: by what its clusters have told last. */
+/** Of the plan itself: by what its clusters have reported last. */
 function discoverPowerPlan(sight: Sight): void {
   const { ups } = sight.state.policy
   if (ups === undefined) return
@@ -110,7 +110,7 @@ function discoverPowerPlan(sight: Sight): void {
   for (const { name } of ups.units) openWhatHolds(sight, OF_BUDGETS, name)
 }
 
-/** There are never many plans, and what is overdue becomes so by itself. */
+/** There are never many operations, and what is overdue becomes so by itself. */
 function discoverOperations(sight: Sight): void {
   for (const operation of Object.values(sight.state.intents)) {
     const isNew = sight.isFreshStart || sight.before.intents[operation.id] !== operation

@@ -10,8 +10,8 @@ describe('a host', () => {
   test.each([
     ['maintenance', { purpose: 'maintenance', goal: 'hands-off' }],
     ['an update', { purpose: 'update', goal: 'hands-off' }],
-    ['an OFF on order', {}],
-    ['an OFF of its outlet on order', { target: 'outlet:strip/1' }],
+    ['an OFF on request', {}],
+    ['an OFF of its outlet on request', { target: 'outlet:strip/1' }],
     ['a power plan', { purpose: 'ups' }],
   ] as const)('alarms nobody in %s, and what fires ends at once', (_what, request) => {
     const rig = new Rig()
@@ -34,14 +34,14 @@ describe('a host', () => {
 
   test.each([
     ['a pause', { goal: 'hands-off', blocks: ['recovery'] }],
-    ['the wish to recover it', { purpose: 'recovery', goal: 'cycle' }],
+    ['the request to recover it', { purpose: 'recovery', goal: 'cycle' }],
   ] as const)('alarms in spite of %s', (_what, request) => {
     const rig = new Rig()
     rig.change((draft) => draft.put('claims', 'claim-1', requestOf(rig.now, request)))
     expect(down(rig).words).toEqual(['ProxmoxHostDown firing'])
   })
 
-  test('that a plan of ours silences alarms only when it stays silent after its boot grace', () => {
+  test('that a power operation takes down alarms only when it is still not responding after its boot grace', () => {
     const rig = new Rig()
     rig.plan({ purpose: 'operator' }, [{ offCommittedAt: rig.now }])
     expect(down(rig).words).toEqual([])

@@ -1,5 +1,5 @@
 import { describe } from '../../evidence/observe.ts'
-import { spell } from '../../phrase.ts'
+import { count, spell } from '../../phrase.ts'
 import type { HostPolicy } from '../../policy.ts'
 import { type OutletDoubt, outletDoubts, remedyFor } from '../../power/outlet-doubts.ts'
 import type { HostNow } from '../../state/types.ts'
@@ -42,7 +42,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
     summary: (_sight, host) => `${host} is down`,
     why(sight, host) {
       const { now } = seen(sight, host)
-      return `No answer in ${now?.failures ?? 0} rounds (${answers(now)}). ${whatIsDone(sight, host)}`.trim()
+      return `No reply in ${count(now?.failures ?? 0, 'round')} (${answers(now)}). ${whatIsDone(sight, host)}`.trim()
     },
     end(sight, host, record) {
       if (seen(sight, host).now?.verdict === 'wedged') {
@@ -64,8 +64,9 @@ export const hostConditions: Record<OfHosts, Condition> = {
       return `Its kernel answers, its userland does not (${answers(now)}). ${whatIsDone(sight, host)}`.trim()
     },
     end(sight, host, record) {
-      if (seen(sight, host).now?.verdict === 'down') return `${host} is down now: its kernel is silent as well.`
-      return `${host} is well again after ${lasted(sight, record)} (${cyclesOf(sight, host)}).`
+      if (seen(sight, host).now?.verdict === 'down')
+        return `${host} is down now: its kernel has stopped responding too.`
+      return `${host} is healthy again after ${lasted(sight, record)} (${cyclesOf(sight, host)}).`
     },
   },
   ProxmoxHostUnknown: {
@@ -75,10 +76,11 @@ export const hostConditions: Record<OfHosts, Condition> = {
       if (now.verdict !== 'unknown') return 'over'
       return now.unknownRounds >= sight.state.policy.failureThreshold ? 'holds' : 'unsure'
     }),
-    summary: (_sight, host) => `Whether ${host} lives is not known`,
+    summary: (_sight, host) => `The state of ${host} is unknown`,
     why: (sight, host) =>
-      `Nothing certain was learned of it in ${seen(sight, host).now?.unknownRounds ?? 0} rounds (${answers(seen(sight, host).now)}). It is not power-cycled meanwhile.`,
-    end: (sight, host) => `${host} is ${seen(sight, host).now?.verdict ?? 'seen'}, as its probes say again.`,
+      `Its probes have been inconclusive for ${count(seen(sight, host).now?.unknownRounds ?? 0, 'round')} (${answers(seen(sight, host).now)}). It is not power-cycled meanwhile.`,
+    end: (sight, host) =>
+      `Its probes are conclusive again: ${host} is ${seen(sight, host).now?.verdict ?? 'being watched'}.`,
   },
   ProxmoxPowerCycleFailed: {
     isTouched: (before, after, host) => before.intents !== after.intents || byLife(before, after, host),
@@ -106,20 +108,20 @@ export const hostConditions: Record<OfHosts, Condition> = {
     judge: ofHost((_sight, _host, now) => {
       if (now === undefined || now.verdict === 'unknown') return 'unsure'
       if (now.refusedSince === undefined) return 'over'
-      // After a restart the hold is measured anew: until it is long again, nothing says that it ended.
+      // After a restart the hold is measured again: until it is long again, nothing says that it ended.
       return now.heldTold === true ? 'holds' : 'unsure'
     }),
-    summary: (_sight, host) => `${host} is dead, and its recovery is held back`,
+    summary: (_sight, host) => `${host} is dead, and its recovery is blocked`,
     why(sight, host) {
       const { now } = seen(sight, host)
-      const since = now?.refusedSince === undefined ? '' : `Held back for ${spell(sight.sinceMs(now.refusedSince))}: `
+      const since = now?.refusedSince === undefined ? '' : `Blocked for ${spell(sight.sinceMs(now.refusedSince))}: `
       return `${since}${whyNot(now)}`
     },
     end(sight, host) {
       if (seen(sight, host).now?.verdict === 'up') return `${host} answers again.`
       if (sight.operationFor(host) !== undefined)
-        return `Nothing holds ${host} back any more: it is being power-cycled.`
-      return `Nothing holds ${host} back any more.`
+        return `The recovery of ${host} is no longer blocked: it is being power-cycled.`
+      return `The recovery of ${host} is no longer blocked.`
     },
   },
   ProxmoxWouldPowerCycle: {
@@ -146,14 +148,14 @@ export const hostConditions: Record<OfHosts, Condition> = {
       if (sight.host(host) === undefined) return 'ended'
       return sight.state.hosts[host]?.mappingSuspect === undefined ? 'over' : 'holds'
     },
-    summary: (_sight, host) => `The outlet of ${host} is in doubt`,
+    summary: (_sight, host) => `${host} may be mapped to the wrong outlet`,
     why: (sight, host) =>
       `${seen(sight, host).record?.mappingSuspect?.sentence ?? ''} ${host} is not power-cycled until it is verified: proxmox-watchdog outlets verify ${host}.`.trim(),
     end: (_sight, host) => `The outlet of ${host} is trusted again.`,
   },
   OutletNameMismatch: byDevice(
     'outlet-name-mismatch',
-    (host) => `The outlet of ${host} bears another name on the device`,
+    (host) => `The outlet of ${host} has another name on the device`,
     (host) => `The outlet of ${host} is proven, or its name and the configuration agree.`,
   ),
   OutletMissing: byDevice(
@@ -194,7 +196,7 @@ function ofLiveHost(judge: (sight: Sight, host: HostPolicy, record: AlertRecord 
   }
 }
 
-/** The same, and one that answers is well. */
+/** The same, and one that answers is healthy. */
 function ofHost(
   judge: (sight: Sight, host: HostPolicy, now: HostNow | undefined, record: AlertRecord | undefined) => Judgement,
 ) {
@@ -215,7 +217,7 @@ function answers(now: HostNow | undefined): string {
 function whatIsDone(sight: Sight, host: string): string {
   const operation = sight.operationFor(host)
   if (operation?.barrier === 'checking')
-    return 'A power cycle is planned; before anything is cut it is asked once more.'
+    return 'A power cycle is planned; the host is probed once more before power is cut.'
   if (operation !== undefined) return 'A power cycle is under way.'
   const why = whyNot(seen(sight, host).now)
   return why === '' ? '' : `It is not power-cycled now: ${why}`
@@ -224,7 +226,7 @@ function whatIsDone(sight: Sight, host: string): string {
 function whyNot(now: HostNow | undefined): string {
   if (now === undefined) return ''
   if (now.refusals.length > 0) return now.refusals.map(({ sentence }) => sentence).join(' ')
-  return now.abandoned === undefined ? '' : `The last plan was given up: ${now.abandoned.sentence}`
+  return now.abandoned === undefined ? '' : `The last power cycle was cancelled: ${now.abandoned.sentence}`
 }
 
 /** From its firing until the trouble was over, not until that was believed. */
@@ -233,6 +235,5 @@ function lasted({ now }: Sight, { since, overSince }: AlertRecord): string {
 }
 
 function cyclesOf({ state }: Sight, host: string): string {
-  const count = state.hosts[host]?.outage?.cycles ?? 0
-  return count === 1 ? '1 power cycle' : `${count} power cycles`
+  return count(state.hosts[host]?.outage?.cycles ?? 0, 'power cycle')
 }

@@ -13,7 +13,7 @@ const verdict = (rig: Rig, is: 'up' | 'down' | 'unknown') =>
   rig.host('pve2', { verdict: is, failures: is === 'up' ? 0 : 3 })
 
 describe('an alert', () => {
-  test('whose condition goes before its time is never told, and leaves nothing', () => {
+  test('whose condition goes before its time is never reported, and leaves nothing', () => {
     const rig = new Rig()
     isolated(rig)
     expect(row(rig)).toMatchObject({ state: 'pending', since: rig.now })
@@ -126,7 +126,7 @@ describe('an alert', () => {
     expect(words).toEqual(['pve2 is no longer configured.', 'strip is no longer configured.'])
   })
 
-  test('that is disabled is not told, and ends when it is disabled while it fires', () => {
+  test('that is disabled is not reported, and ends when it is disabled while it fires', () => {
     const rig = new Rig()
     verdict(rig, 'down')
     const { only } = rig.reload({ disabledAlerts: ['ProxmoxHostDown', 'WatchdogDrillFailed'] })
@@ -155,14 +155,14 @@ describe('what comes and goes', () => {
     return rig.change()
   }
 
-  test('three times within an hour keeps firing from the fourth on, until it was quiet for ten minutes', () => {
+  test('three times within an hour keeps firing from the fourth on, until it has been quiet for ten minutes', () => {
     const rig = new Rig()
     for (let time = 0; time < 3; time += 1) {
-      expect(away(rig).only.annotations.description).not.toContain('came and went')
+      expect(away(rig).only.annotations.description).not.toContain('has flapped')
       expect(back(rig).words).toEqual(['ProxmoxHostDown resolved'])
     }
     expect(away(rig).only.annotations.description).toContain(
-      'It came and went 3 times within an hour: it keeps firing until it was quiet for 10 min.',
+      'It has flapped 3 times within an hour: it keeps firing until it has been quiet for 10 min.',
     )
     expect(back(rig).words).toEqual([])
     rig.pass(8 * MINUTE)
@@ -219,7 +219,7 @@ const steps = fc.array(
   { maxLength: 40 },
 )
 
-test('whatever happens: told in turns, never taken back before it was over for long, and right in the end', () => {
+test('whatever happens: reported in turns, never taken back before it was over for long, and right in the end', () => {
   const { keepFiringMs } = OWN_ALERTS.ProxmoxHostDown
   fc.assert(
     fc.property(steps, (story) => {

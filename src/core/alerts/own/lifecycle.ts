@@ -9,12 +9,12 @@ import type { ConditionName } from './table.ts'
 import type { AlertRecord } from './types.ts'
 import { firing, isDisabled, labelsOf, resolved } from './update.ts'
 
-/** An alert that came and went so often within an hour keeps firing until it was quiet for long. */
+/** An alert that came and went so often within an hour keeps firing until it has been quiet for long. */
 const FLAPS = 3
 const FLAPS_WITHIN_MS = 3_600_000
 const QUIET_AFTER_FLAPS_MS = 600_000
 
-/** What the alerts of one decision come to, in the order in which they are told. */
+/** What the alerts of one decision come to, in the order in which they are reported. */
 export type Steps = { readonly fired: AlertUpdate[]; readonly ended: AlertUpdate[] }
 
 /** A condition that was found to hold: it waits for its time, which may be now. */
@@ -114,13 +114,13 @@ function waitOrFire(sight: Sight, known: Known, record: AlertRecord, steps: Step
   sight.draft.report('trouble-observed', why, { severity: severity === 'emergency' ? 'critical' : severity })
 }
 
-const DAMPED = `It came and went ${FLAPS} times within an hour: it keeps firing until it was quiet for ${spell(QUIET_AFTER_FLAPS_MS)}.`
+const DAMPED = `It has flapped ${FLAPS} times within an hour: it keeps firing until it has been quiet for ${spell(QUIET_AFTER_FLAPS_MS)}.`
 
 function flaps(sight: Sight, { resolvedAt = [] }: AlertRecord): boolean {
   return resolvedAt.filter((at) => sight.sinceMs(at) < FLAPS_WITHIN_MS).length >= FLAPS
 }
 
-/** By its begin one firing is told from the next: never the same as that of the last one. */
+/** By its begin one firing is distinguished from the next: never the same as that of the last one. */
 function beginOf({ now }: Sight, { fired }: AlertRecord): number {
   const nowMs = Math.round(now.wallMs)
   return fired?.startsMs === nowMs ? nowMs + 1 : nowMs
@@ -175,6 +175,6 @@ function put(sight: Sight, record: AlertRecord): void {
 function whyEnded(sight: Sight, { name, alert }: Known, { subject }: AlertRecord): string {
   if (isDisabled(sight, name)) return 'This alert is disabled now.'
   const host = alert.about === 'host' ? sight.host(subject) : undefined
-  if (host !== undefined) return `${subject} is in somebody’s hands: in maintenance, being updated, or off on order.`
+  if (host !== undefined) return `${subject} is now in maintenance, being updated, or off on request.`
   return `${alert.about === 'outlet' ? 'The limit of outlet ' : ''}${nameOf(subject)} is no longer configured.`
 }

@@ -5,8 +5,8 @@ import { operationOf, Rig, requestOf } from '../../../../test/own-alerts/rig.ts'
 const host = { host: 'pve2', cluster: 'home' }
 const about = { host: 'pve2', intent: 'plan-1' }
 
-describe('each switching is told once, with its reason', () => {
-  test('an OFF on order, in the decision that writes it down', () => {
+describe('each switching is reported once, with its reason', () => {
+  test('an OFF on request, in the decision that writes it down', () => {
     const rig = new Rig()
     rig.change((draft) => draft.put('claims', 'claim-1', requestOf(rig.now, {})))
     const off = { kind: 'off', purpose: 'operator', reason: 'new disks' } as const
@@ -20,14 +20,14 @@ describe('each switching is told once, with its reason', () => {
       source: 'proxmox-watchdog',
     })
     expect(only.annotations).toEqual({
-      summary: 'pve2 is being switched off on order',
-      description: 'Outlet strip/1 of pve2 is being turned off on order of cli:root: new disks.',
+      summary: 'pve2 is being switched off on request',
+      description: 'Outlet strip/1 of pve2 is being turned off at the request of cli:root: new disks.',
       runbook_url: 'docs/runbook.md#proxmoxswitchedoff',
     })
     expect(rig.plan({ ...off, barrier: 'holding' }, [{ offCommittedAt: rig.now, step: 'off' }]).alerts).toEqual([])
   })
 
-  test('a cycle that an order to stay off takes over: the one ends, the other is told', () => {
+  test('a cycle that an order to stay off takes over: the one ends, the other is reported', () => {
     const rig = new Rig()
     rig.plan({}, [{ offCommittedAt: rig.now }])
     const taken = rig.plan({ kind: 'off', purpose: 'operator', reason: 'new disks' }, [{ offCommittedAt: rig.now }])
@@ -48,25 +48,28 @@ describe('each switching is told once, with its reason', () => {
     )
   })
 
-  test('an ON, but not the end of a cycle, which its own alert tells', () => {
+  test('an ON, but not the end of a cycle, which its own alert reports', () => {
     const rig = new Rig()
     rig.plan({ kind: 'on', reason: 'the disks are in' })
     const { only } = rig.report('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
     expect(only).toMatchObject({ status: 'notice', labels: { alertname: 'ProxmoxSwitchedOn', ...host } })
-    expect(only.annotations.description).toContain('verified on. The reason for it was: the disks are in.')
+    expect(only.annotations.description).toContain('verified on. Reason: the disks are in.')
     rig.plan({ kind: 'cycle' })
     expect(rig.report('switched-on', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([])
     expect(rig.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([])
   })
 
-  test('what a mark had turned on is no cycle: its begin and its end are notices', () => {
+  test('what a breadcrumb had turned on is no cycle: its begin and its end are notices', () => {
     const rig = new Rig()
     const marked = operationOf(rig.now, { barrier: 'all-on', claim: { id: 'breadcrumb:plan-1', revision: 0 } }, [
       { offCommittedAt: rig.now, step: 'turning-on' },
     ])
     const honoured = rig.change((draft) => {
       draft.put('intents', 'plan-1', marked)
-      draft.report('breadcrumb-honoured', 'Outlet strip/1 of pve2 was turned off by us.', { ...about, device: 'strip' })
+      draft.report('breadcrumb-honoured', 'Outlet strip/1 of pve2 was turned off by the watchdog.', {
+        ...about,
+        device: 'strip',
+      })
     })
     expect(honoured.words).toEqual(['ProxmoxBreadcrumbHonoured notice'])
     expect(honoured.only.labels).toMatchObject(host)
@@ -92,7 +95,7 @@ describe('each switching is told once, with its reason', () => {
     ])
     expect(only.labels).toMatchObject({ device: 'strip', outlet: '3' })
     expect(only.labels.host).toBeUndefined()
-    expect(only.annotations.summary).toBe('outlet strip/3 is being switched off on order')
+    expect(only.annotations.summary).toBe('outlet strip/3 is being switched off on request')
   })
 })
 
@@ -100,7 +103,7 @@ describe('a person’s switching', () => {
   const off = (rig: Rig, key: string) =>
     rig.change((draft) => draft.put('outlets', key, { key, personOffSince: rig.now, lastState: 'off' }))
 
-  test('is told with the host that it is about', () => {
+  test('is reported with the host that it is about', () => {
     const rig = new Rig()
     const { only } = off(rig, 'strip/1')
     expect(only.labels).toMatchObject({ alertname: 'OutletSwitchedByPerson', device: 'strip', outlet: '1', ...host })
@@ -117,7 +120,7 @@ describe('a person’s switching', () => {
     expect(off(rig, 'strip/3').words).toEqual(['OutletSwitchedByPerson notice'])
   })
 
-  test('of two outlets at once is told twice', () => {
+  test('of two outlets at once is reported twice', () => {
     const rig = new Rig()
     const both = rig.change((draft) => {
       for (const key of ['strip/1', 'strip/2']) draft.put('outlets', key, { key, personOffSince: rig.now })
@@ -127,7 +130,7 @@ describe('a person’s switching', () => {
 })
 
 describe('lateness', () => {
-  test('is told at most every ten minutes, over restarts as well; an end of the process always', () => {
+  test('is reported at most every ten minutes, over restarts as well; an end of the process always', () => {
     const rig = new Rig()
     const late = () => rig.report('watchdog-late', 'A round started 20000 ms late.').words
     expect(late()).toEqual(['WatchdogLate notice'])
@@ -152,7 +155,7 @@ describe('lateness', () => {
     expect(second?.startsMs).toBe((first?.startsMs ?? 0) + 1)
   })
 
-  test('disabled, it is not told', () => {
+  test('disabled, it is not reported', () => {
     const rig = new Rig()
     rig.reload({ disabledAlerts: ['WatchdogLate'] })
     expect(rig.report('watchdog-late', 'Late.').words).toEqual([])

@@ -1,7 +1,7 @@
 import type { EventCode } from '../../codes.ts'
-import { list } from '../../phrase.ts'
+import { outletsAre } from '../../power/arbiter.ts'
 import { hostsOn, outletOf } from '../../power/outlets.ts'
-import { outletKey, type PowerOperation } from '../../power/types.ts'
+import type { PowerOperation } from '../../power/types.ts'
 import type { Event } from '../../state/types.ts'
 import type { AlertUpdate, Labels } from '../types.ts'
 import type { Sight } from './condition.ts'
@@ -11,7 +11,7 @@ import { hasCut } from './operation-conditions.ts'
 import { type NoticeName, OWN_ALERTS } from './table.ts'
 import { isDisabled, labelsOf, notice } from './update.ts'
 
-/** What of what was told is a notice of its own. */
+/** Events that are notices of their own. */
 const NOTICE_OF: Partial<Record<EventCode, NoticeName>> = {
   'switched-on': 'ProxmoxSwitchedOn',
   'cycle-done': 'ProxmoxSwitchedOn',
@@ -41,7 +41,7 @@ const NOTICE_OF: Partial<Record<EventCode, NoticeName>> = {
   'watchdog-suspended': 'WatchdogLate',
 }
 
-/** What happened to power in this decision and is told once: each switching, with its reason. */
+/** What happened to power in this decision and is reported once: each switching, with its reason. */
 export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
   const { before } = sight
   const { intents: operations, outlets } = sight.state
@@ -61,7 +61,7 @@ export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
   return notices
 }
 
-/** A cycle's own alert says how it ended; what a mark had turned on was never begun by an alert. */
+/** A cycle's own alert says how it ended; what a breadcrumb had turned on was never begun by an alert. */
 function isNews(sight: Sight, { code, intent: id }: Event): boolean {
   if (code === 'watchdog-late' || code === 'watchdog-suspended') return takesTurn(sight, code)
   if (code !== 'switched-on' && code !== 'cycle-done') return true
@@ -69,7 +69,7 @@ function isNews(sight: Sight, { code, intent: id }: Event): boolean {
   return operation?.kind !== 'cycle' || operation.claim.id.startsWith('breadcrumb:')
 }
 
-/** What comes again and again is told once in a while; when it was told last is kept as a quiet alert. */
+/** What comes again and again is reported once in a while; when it was reported last is kept as a quiet alert. */
 function takesTurn(sight: Sight, code: EventCode): boolean {
   const key = `WatchdogLate/${code}`
   const last = sight.state.alerts[key]?.resolvedAt?.at(-1)
@@ -88,7 +88,7 @@ function subjectOf({ code, host, device, outlet }: Event): string {
 /** With its reason, where the word itself has none. */
 function sentenceOf({ before }: Sight, { code, intent: id, sentence }: Event): string {
   const operation = code === 'switched-on' && id !== undefined ? before.intents[id] : undefined
-  return operation === undefined ? sentence : `${sentence} The reason for it was: ${operation.reason}.`
+  return operation === undefined ? sentence : `${sentence} Reason: ${operation.reason}.`
 }
 
 function turnsOff(operation: PowerOperation | undefined): boolean {
@@ -97,7 +97,7 @@ function turnsOff(operation: PowerOperation | undefined): boolean {
 
 function whyOff({ state }: Sight, operation: PowerOperation): string {
   const by = state.claims[operation.claim.id]?.by ?? operation.purpose
-  return `Outlet ${list(operation.legs.map(({ ref }) => outletKey(ref)))} of ${nameOf(operation.target)} is being turned off on order of ${by}: ${operation.reason}.`
+  return `${outletsAre(operation)} being turned off at the request of ${by}: ${operation.reason}.`
 }
 
 /** An outlet that nothing is known of but that it is off is nobody's news. */
@@ -109,7 +109,7 @@ function addPersons(sight: Sight, notices: AlertUpdate[]): void {
     const host = hostsOn(sight.state, partsOf(key))[0]?.name
     if (host === undefined && outletOf(sight.state, partsOf(key)) === undefined) continue
     const of = host === undefined ? '' : ` of ${host}`
-    const why = `Outlet ${key}${of} is off and we did not do it: it is left alone.`
+    const why = `Outlet ${key}${of} was turned off by someone else: the watchdog leaves it off.`
     add(sight, notices, 'OutletSwitchedByPerson', key, why, 'person-switched-off')
   }
 }
@@ -126,7 +126,7 @@ function add(
   const labels = withHost(sight, name, subject, labelsOf(sight, name, subject))
   let atMs = Math.round(sight.now.wallMs)
   const made = notice(labels, SUMMARIES[name](subject, sentence, code), sentence, atMs)
-  // By its time one is told from the next.
+  // By its time one is distinguished from the next.
   while (notices.some(({ fingerprint, startsMs }) => fingerprint === made.fingerprint && startsMs === atMs)) atMs += 1
   notices.push({ ...made, startsMs: atMs })
 }
@@ -139,25 +139,28 @@ function withHost(sight: Sight, name: NoticeName, subject: string, labels: Label
 
 const MAX_SUMMARY = 120
 
-/** The first part of what was told, as one line. */
+/** The first part of what was reported, as one line. */
 function firstOf(sentence: string): string {
   const first = sentence.split(/[:.](?: |$)/)[0] ?? sentence
   return first.length <= MAX_SUMMARY ? first : `${first.slice(0, MAX_SUMMARY - 1)}…`
 }
 
 const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: EventCode) => string> = {
-  ProxmoxSwitchedOff: (target) => `${nameOf(target)} is being switched off on order`,
+  ProxmoxSwitchedOff: (target) => `${nameOf(target)} is being switched off on request`,
   ProxmoxSwitchedOn: (target) => `${nameOf(target)} is switched on`,
-  ProxmoxPowerCycleCutShort: (target) => `The switching of ${nameOf(target)} is ended early`,
+  ProxmoxPowerCycleCutShort: (target) => `The power operation on ${nameOf(target)} was ended early`,
   ProxmoxPowerCycleFallback: (target) => `The next power device of ${nameOf(target)} takes over`,
-  ProxmoxBreadcrumbHonoured: (target) => `${nameOf(target)} was off without a plan: it is turned on`,
+  ProxmoxBreadcrumbHonoured: (target) =>
+    `${nameOf(target)} was left off after the state was lost: it is being turned on`,
   OutletSwitchedByPerson: (outlet, _sentence, code) =>
     `Outlet ${outlet} was switched ${code === 'person-switched-on' ? 'on' : 'off'} by somebody else`,
   WatchdogLate: () => 'The watchdog is late',
   PowerFailure: (_, sentence) => firstOf(sentence),
   PowerFailureStage: (_, sentence) => firstOf(sentence),
   PowerFailureHost: (host, _sentence, code) =>
-    code === 'power-node-back' ? `${host} is back after the power failure` : `${host} is shut down: power failure`,
+    code === 'power-node-back'
+      ? `${host} is back after the power failure`
+      : `${host} is being shut down: power failure`,
   PowerFailureTrouble: (_, sentence) => firstOf(sentence),
   PowerFailureOver: () => 'The power failure is over',
   UpsForcedShutdown: (_, sentence) => firstOf(sentence),

@@ -14,7 +14,7 @@ describe('an outlet that is owed an ON', () => {
     expect(rig.change().words).toEqual(['ProxmoxOutletNotOn firing'])
   })
 
-  test('calls everybody when its plan is stuck, whatever was promised', () => {
+  test('calls everybody when its operation is stuck, whatever was promised', () => {
     const rig = new Rig()
     const stuck = rig.plan({ barrier: 'stuck', kind: 'on', mustBeOnBy: undefined }, [{ step: 'turning-on' }])
     expect(stuck.words).toEqual(['ProxmoxOutletNotOn firing'])
@@ -31,10 +31,10 @@ describe('an outlet that is owed an ON', () => {
     expect(rig.state.alerts['ProxmoxOutletNotOn/pve2']).toBeUndefined()
   })
 
-  test('without a plan is known by its outlet, and ends when that is seen on', () => {
+  test('without a power operation is known by its outlet, and ends when that is seen on', () => {
     const rig = new Rig()
     const about = { host: 'pve9', device: 'strip', outlet: '3' }
-    const { only } = rig.report('breadcrumb-orphaned', 'Outlet strip/3 of pve9 was turned off by us.', about)
+    const { only } = rig.report('breadcrumb-orphaned', 'Outlet strip/3 of pve9 was turned off by the watchdog.', about)
     expect(only).toMatchObject({ status: 'firing', severity: 'emergency', labels: { device: 'strip', outlet: '3' } })
     rig.device({ readings: { '3': { state: 'on', at: rig.now } } })
     rig.pass(MINUTE)

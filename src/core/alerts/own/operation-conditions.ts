@@ -1,16 +1,17 @@
 import type { EventCode } from '../../codes.ts'
-import { list, spell } from '../../phrase.ts'
-import { outletKey, type PowerOperation } from '../../power/types.ts'
+import { spell } from '../../phrase.ts'
+import { outletsAre } from '../../power/arbiter.ts'
+import { outletList, type PowerOperation } from '../../power/types.ts'
 import { reached } from '../../time.ts'
 import type { Sight } from './condition.ts'
 import { type Condition, isRaised, nameOf, wordOf } from './condition.ts'
 import type { ConditionName } from './table.ts'
 
-/** Before the subject of an outlet that is owed an ON but has no plan: its device is not configured any more. */
+/** Before the subject of an outlet that is owed an ON but has no operation: its device is not configured any more. */
 export const ORPHAN = 'orphan:'
 /** How long an overdue ON is tried before everybody is called: most are done within seconds. */
 const OVERDUE_SLACK_MS = 60_000
-/** What tells how a plan ended. */
+/** The events that say how a power operation ended. */
 const ENDINGS: readonly EventCode[] = [
   'cycle-done',
   'cycle-failed',
@@ -37,7 +38,7 @@ export const operationConditions: Record<OfOperations, Condition> = {
       const { state } = sight
       const cycles = operation.purpose === 'recovery' ? state.hosts[target]?.outage?.cycles : undefined
       const count = cycles === undefined ? '' : ` (cycle ${cycles} of ${state.policy.maxCyclesPerOutage})`
-      return `Outlet ${outletsOf(operation)} is being turned off for ${spell(operation.holdMs)}${count}${orderOf(sight, operation)}: ${operation.reason}.`
+      return `${outletsAre(operation)} being turned off for ${spell(operation.holdMs)}${count}${orderOf(sight, operation)}: ${operation.reason}.`
     },
     end(sight, target) {
       const word = lastWord(sight, target) ?? `The power cycle of ${nameOf(target)} is over.`
@@ -56,8 +57,8 @@ export const operationConditions: Record<OfOperations, Condition> = {
       if (!subject.startsWith(ORPHAN)) return `${nameOf(subject)} cannot be turned on: go there`
       const key = subject.slice(ORPHAN.length)
       return key === ''
-        ? 'An outlet that we turned off may still be off: go there'
-        : `Outlet ${key} is owed an ON: go there`
+        ? 'An outlet that the watchdog turned off may still be off: go there'
+        : `Outlet ${key} must be turned on by hand: go there`
     },
     why(sight, subject, record) {
       if (subject.startsWith(ORPHAN)) return wordOf(record)
@@ -67,18 +68,19 @@ export const operationConditions: Record<OfOperations, Condition> = {
       const why = off.find(({ lastError }) => lastError !== undefined)?.lastError?.sentence ?? 'It stays off.'
       const since =
         operation.turningOnSince === undefined ? '' : ` for ${spell(sight.sinceMs(operation.turningOnSince))}`
-      return `We turned off outlet ${list(off.map(({ ref }) => outletKey(ref)))} and have tried to turn it on${since}: ${why} It is tried for ever. Turn it on by hand.`
+      return `The watchdog turned off ${outletList(off)} and has been trying to restore power${since}: ${why} The watchdog keeps trying. Turn it on by hand.`
     },
     end(sight, subject) {
-      if (subject.startsWith(ORPHAN)) return 'Nothing is owed an ON any more, as far as the watchdog can see.'
+      if (subject.startsWith(ORPHAN))
+        return 'No outlet is waiting to be turned on any more, as far as the watchdog can see.'
       const operation = sight.operationFor(subject)
-      if (operation?.kind === 'off') return `${nameOf(subject)} is to stay off now, on order: ${operation.reason}.`
+      if (operation?.kind === 'off') return `${nameOf(subject)} is to stay off now, on request: ${operation.reason}.`
       return lastWord(sight, subject) ?? `Every outlet of ${nameOf(subject)} is verified on.`
     },
   },
 }
 
-/** A plan that was made from a breadcrumb only turns on. */
+/** A power operation that was made from a breadcrumb only turns on. */
 export function isCycle({ kind, claim: request }: PowerOperation): boolean {
   return kind === 'cycle' && !request.id.startsWith('breadcrumb:')
 }
@@ -106,16 +108,12 @@ function isOn(sight: Sight, subject: string): boolean {
   return now?.identityOk === true && now.readings[outlet.join('/')]?.state === 'on'
 }
 
-function outletsOf({ legs }: PowerOperation): string {
-  return list(legs.map(({ ref }) => outletKey(ref)))
-}
-
 function orderOf({ state }: Sight, operation: PowerOperation): string {
   if (operation.purpose === 'recovery') return ''
-  return `, on order of ${state.claims[operation.claim.id]?.by ?? operation.purpose}`
+  return `, at the request of ${state.claims[operation.claim.id]?.by ?? operation.purpose}`
 }
 
-/** What this decision told about how a plan for the target ended. */
+/** What this decision reported about how a power operation for the target ended. */
 function lastWord({ draft }: Sight, target: string): string | undefined {
   return draft.events.findLast(({ host, code }) => host === target && ENDINGS.includes(code))?.sentence
 }

@@ -31,10 +31,10 @@ export const siteConditions: Record<OfSite, Condition> = {
       // Before the grace is over nobody is known to live, and no storm is looked for.
       return elapsedMs(round.graceFrom, now) < state.policy.startupGraceMs ? 'unsure' : 'over'
     },
-    summary: (_sight, cluster) => `Too many hosts of ${cluster} are silent at once`,
+    summary: (_sight, cluster) => `Too many hosts of ${cluster} are not responding`,
     why({ state }, cluster) {
       const names = notAlive(state, cluster)
-      return `${names.length} hosts are silent (${list(names.slice(0, 6))}), more than ${stormLimit(state, cluster)}: that is rarely the hosts. None is power-cycled; if the reference targets stay well, one is tried after ${spell(state.policy.stormCanaryAfterMs)}.`
+      return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), more than ${stormLimit(state, cluster)}: a shared cause, such as the network, is likely. None is power-cycled; if the reference targets stay healthy, one is tried after ${spell(state.policy.stormCanaryAfterMs)}.`
     },
     end: (_sight, cluster) => `The storm in ${cluster} is over.`,
   },
@@ -45,8 +45,8 @@ export const siteConditions: Record<OfSite, Condition> = {
       if (isolatedSince !== undefined) return 'holds'
       return referencesAnswer === true ? 'over' : 'unsure'
     },
-    summary: () => 'The watchdog cannot see: no reference target answers',
-    why: () => 'The trouble may be our own network: no host is power-cycled meanwhile.',
+    summary: () => 'The watchdog is isolated: no reference target answers',
+    why: () => 'The problem may be the watchdog’s own network: no host is power-cycled meanwhile.',
     end: () => 'Reference targets answer again.',
   },
   WatchdogStateStore: {
@@ -54,15 +54,16 @@ export const siteConditions: Record<OfSite, Condition> = {
     judge: ({ state }) => (roundOf(state).storeOk ? 'over' : 'holds'),
     summary: () => 'The state of the watchdog cannot be written',
     why: ({ draft }) =>
-      `${draft.events.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No power cycle is begun; what is off is turned on.`.trim(),
+      `${draft.events.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No power cycle is started; what is off is turned on.`.trim(),
     end: () => 'The state can be written again.',
   },
   WatchdogDryRunForced: {
     isTouched: (before, after) => before.meta !== after.meta,
     judge: ({ state }) => (metaOf(state).forcedDryRun === undefined ? 'over' : 'holds'),
-    summary: () => 'The watchdog begins nothing until an operator has looked',
-    why: ({ state }) => `${metaOf(state).forcedDryRun ?? ''} When you have looked: proxmox-watchdog resume.`.trim(),
-    end: () => 'An operator has looked and resumed.',
+    summary: () => 'Automatic switching is suspended until an operator resumes it',
+    why: ({ state }) =>
+      `${metaOf(state).forcedDryRun ?? ''} Check the outlets, then run proxmox-watchdog resume.`.trim(),
+    end: () => 'An operator has resumed automatic switching.',
   },
   WatchdogProbeBroken: {
     isTouched: byRound,
@@ -71,16 +72,16 @@ export const siteConditions: Record<OfSite, Condition> = {
       if (brokenChannels.includes(probe)) return 'holds'
       return round === 0 ? 'unsure' : 'over'
     },
-    summary: (_sight, probe) => `The probe ${probe} cannot work`,
+    summary: (_sight, probe) => `The probe ${probe} is not working`,
     why({ state }, probe) {
       const seen = Object.values(state.hostsNow).find(({ latest }) => latest[probe]?.says === 'probe-broken')
       const why = seen?.latest[probe]?.detail
-      return `${why === undefined ? '' : `It says: ${why}. `}Its silence proves nothing meanwhile: no host that it asks is power-cycled.`
+      return `${why === undefined ? '' : `Error: ${why}. `}Until it works again, no host that uses it is power-cycled.`
     },
     end: (_sight, probe) => `The probe ${probe} works again.`,
   },
   WatchdogConfigurationRefused: raised('A new configuration was refused', 'A configuration has taken effect.'),
-  WatchdogHttpUnavailable: raised('The HTTP side of the watchdog cannot be served', 'HTTP is served.'),
+  WatchdogHttpUnavailable: raised('The watchdog’s HTTP server is unavailable', 'The HTTP server is running.'),
 }
 
 /** src/core/cluster/conditions/ judges these from the nodes' views, and supplies their descriptions. */
@@ -93,13 +94,16 @@ const clusterConditions = Object.fromEntries(
 
 export const observedConditions: Record<ObservedName, Condition> = {
   ...clusterConditions,
-  WatchdogChannelFailing: raised((channel) => `The channel ${channel} takes no messages`, 'It takes messages again.'),
+  WatchdogChannelFailing: raised(
+    (channel) => `The channel ${channel} is not accepting messages`,
+    'It is accepting messages again.',
+  ),
   WatchdogDeadLetters: raised(
     (channel) => `Messages for ${channel === '' ? 'a channel' : channel} reached nobody`,
     'No dead letters are left.',
   ),
-  WatchdogUplinkDown: raised('Our own uplink is down: alerts wait here', 'Channels outside can be reached again.'),
-  WatchdogDrillFailed: raised('The drill of the alert path failed', 'The last drill came through.'),
+  WatchdogUplinkDown: raised('The site’s uplink is down: alerts are queued', 'External channels can be reached again.'),
+  WatchdogDrillFailed: raised('The drill of the alert path failed', 'The last drill succeeded.'),
   WatchdogNodeLeftDisarmed: raised((node) => `The watchdog of ${node} is still disarmed`, 'It is armed again.'),
 }
 

@@ -18,7 +18,7 @@ describe('the table of our own alerts', () => {
     },
   )
 
-  test('what is told each time is neither damped nor kept firing', () => {
+  test('what is reported each time is neither damped nor kept firing', () => {
     for (const name of names) {
       const alert = OWN_ALERTS[name]
       if ('everyTime' in alert) expect([name, alert.keepFiringMs]).toEqual([name, 0])

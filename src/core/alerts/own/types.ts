@@ -17,26 +17,29 @@ export type About =
 /** Something of a Proxmox cluster: its subject is `CLUSTER/` and its name there, or `CLUSTER` alone. */
 export type AboutInCluster = 'node' | 'guest' | 'guest-or-node' | 'storage' | 'job'
 
-/** One alert of ours, as literal data: from the table of these the reference is generated. */
+/** One alert of the watchdog, as literal data: from the table of these the reference is generated. */
 export type OwnAlert = {
   readonly severity: AlertSeverity
   readonly about: About
   /**
    * `condition`: read off the state. `raised`: begun by something that happened, ended by the state. `observed`: another
-   * part says when it begins and ends. `notice`: something that happened and is over; told once.
+   * part says when it begins and ends. `notice`: something that happened and is over; reported once.
    */
   readonly kind: 'condition' | 'raised' | 'observed' | 'notice'
   /** What it means, for people. */
   readonly means: string
   /** How long it must hold before it fires. */
   readonly forMs: number
-  /** How long it must be over before it resolves; of a notice: how long it is not told again. */
+  /** How long it must be over before it resolves; of a notice: how long it is not reported again. */
   readonly keepFiringMs: number
-  /** Each time is told, however often it comes and goes: acts of ours. Others are damped where they flap. */
+  /**
+   * Each time is reported, however often it comes and goes: the watchdog's own actions. Others are damped where they
+   * flap.
+   */
   readonly everyTime?: boolean
 }
 
-/** One alert of ours across restarts. What is neither pending nor firing nor was lately has no row. */
+/** One alert of the watchdog across restarts. What is neither pending nor firing nor was lately has no row. */
 export type AlertRecord = {
   /** `NAME/SUBJECT`. */
   readonly key: string
@@ -50,14 +53,14 @@ export type AlertRecord = {
   readonly since: At
   /** Since when what it says no longer holds, while it keeps firing. */
   readonly overSince?: At
-  /** As it was told: what resolves must bear the labels of what fired, whatever was configured meanwhile. */
+  /** As it was reported: what resolves must bear the labels of what fired, whatever was configured meanwhile. */
   readonly fired?: {
     readonly labels: Labels
     readonly fingerprint: string
     readonly summary: string
     readonly startsMs: number
   }
-  /** It came and went too often: it keeps firing until it was quiet for long. */
+  /** It came and went too often: it keeps firing until it has been quiet for long. */
   readonly flapping?: boolean
   /** When it resolved lately, newest last. */
   readonly resolvedAt?: readonly At[]

@@ -8,7 +8,7 @@ import { ORPHAN } from './operation-conditions.ts'
 import { type NoticeName, OWN_ALERTS, type OwnAlertName, runbookOf } from './table.ts'
 import type { AlertRecord } from './types.ts'
 
-/** The label by which an alert of ours is known as such, wherever it comes back from. */
+/** The label by which an alert of the watchdog is known as such, wherever it comes back from. */
 export const OWN_SOURCE = 'proxmox-watchdog'
 
 /** What an alert bears. Its fingerprint is over these, so nothing is in it that changes while it fires. */

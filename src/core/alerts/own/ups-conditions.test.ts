@@ -10,7 +10,7 @@ import { stepPower } from '../../ups/step.ts'
 import type { HostProgress } from '../../ups/types.ts'
 import { upsConditions } from './ups-conditions.ts'
 
-/** Silent for longer than any of these waits. */
+/** Unresponsive for longer than any of these waits. */
 const PLAN = { ...UPS, units: [{ name: 'rack', deadMs: HOUR }] }
 
 /** A UPS is in the policy from here on. */
@@ -68,7 +68,7 @@ const EXAMPLES: readonly Example[] = [
     name: 'UpsOnBattery',
     labels: ups,
     begin: (rig) => read(rig, onBattery),
-    why: 'It carries pve1, pve2 and pve3. Left: 93 % charge and 40 min by its own reckoning.',
+    why: 'It powers pve1, pve2 and pve3. Left: 93 % charge and 40 min of estimated runtime.',
     end: (rig) => read(rig, {}),
     over: 'UPS rack is on mains again.',
   },
@@ -88,17 +88,17 @@ const EXAMPLES: readonly Example[] = [
       rig.pass(HOUR + 10 * MINUTE)
       return read(rig, { hearing: 'stale', status: [], sentence: 'The driver stands still.' })
     },
-    why: 'The driver stands still. Last heard on battery it counts as that.',
+    why: 'The driver stands still. It was on battery when it last responded, and is assumed to still be.',
     end: (rig) => read(rig, {}),
-    over: 'UPS rack is heard again.',
+    over: 'UPS rack is responding again.',
   },
   {
     name: 'UpsLoginRefused',
     labels: ups,
     begin: (rig) => read(rig, { loginRefused: 'upsd at nut:3493 refuses the password.' }),
-    why: 'upsd at nut:3493 refuses the password. Its primary does not know of our hosts',
+    why: 'upsd at nut:3493 refuses the password. Its primary does not know about the hosts',
     end: (rig) => read(rig, {}),
-    over: 'UPS rack takes our LOGIN.',
+    over: 'UPS rack accepts the watchdog’s LOGIN.',
   },
   {
     name: 'UpsReplaceBattery',
@@ -106,7 +106,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { status: ['OL', 'RB'] }),
     why: 'It asks for a new battery. Its status is OL RB.',
     end: (rig) => read(rig, {}),
-    over: 'It does not ask for one any more.',
+    over: 'It no longer reports a worn battery.',
   },
   {
     name: 'UpsOverload',
@@ -114,7 +114,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { status: ['OL', 'OVER'] }),
     why: 'It carries more than it can. Its status is OL OVER.',
     end: (rig) => read(rig, {}),
-    over: 'It carries less again.',
+    over: 'It is no longer overloaded.',
   },
   {
     name: 'UpsBypass',
@@ -130,7 +130,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { status: ['OFF'] }),
     why: 'It says that it is off and gives no power. Its status is OFF.',
     end: (rig) => read(rig, {}),
-    over: 'It does not say so any more.',
+    over: 'It no longer reports that it is off.',
   },
   {
     name: 'UpsAlarm',
@@ -138,7 +138,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { status: ['ALARM', 'OL'], alarm: 'No battery installed!' }),
     why: 'It has an alarm: No battery installed. Its status is ALARM OL.',
     end: (rig) => read(rig, {}),
-    over: 'Its alarm is over.',
+    over: 'Its alarm has cleared.',
   },
   {
     name: 'UpsTestFailed',
@@ -168,7 +168,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => show(rig, { lacks }),
     why: 'home: guests cannot be shut down before their node (our token lacks VM.PowerMgmt on /vms).',
     end: (rig) => show(rig, { lacks: [] }),
-    over: 'Nothing is in its way any more.',
+    over: 'Nothing blocks the plan any more.',
   },
   {
     name: 'PowerNodeNotOff',
@@ -192,7 +192,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => outage(rig, { step: 'starting', toldLate: true }),
     why: 'Every way to start it was tried.',
     end: (rig) => outage(rig, { step: 'on' }),
-    over: 'pve2 is left to recovery.',
+    over: 'Normal recovery now takes over for pve2.',
   },
 ]
 
@@ -216,7 +216,7 @@ describe('alerts about power', () => {
     expect(read(rig, {}).words).toEqual([])
   })
 
-  test('what is not known ends nothing: silent on battery is still on battery', () => {
+  test('what is not known ends nothing: unresponsive on battery is still on battery', () => {
     const rig = new Rig()
     read(rig, onBattery)
     rig.pass(MINUTE)
@@ -226,7 +226,7 @@ describe('alerts about power', () => {
     expect(read(rig, { hearing: 'unreachable', status: [] }).words).toEqual([])
   })
 
-  test('on battery OFF and BYPASS are no trouble of their own, and one that is off is not called silent', () => {
+  test('on battery OFF and BYPASS are no trouble of their own, and one that is off is not called unresponsive', () => {
     const rig = new Rig()
     read(rig, { status: ['OB', 'OFF', 'BYPASS'] })
     rig.pass(MINUTE)

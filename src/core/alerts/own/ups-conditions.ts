@@ -30,7 +30,7 @@ export const upsConditions: Record<OfPower, Condition> = {
       return supply === 'mains' || restsAfterSilence(sight.state, unit, sight.now) !== undefined ? 'over' : 'unsure'
     }),
     summary: (_sight, ups) => `UPS ${ups} is on battery`,
-    why: ({ state }, ups) => `It carries ${carriedBy(state, ups)}.${leftOf(state, ups)}`,
+    why: ({ state }, ups) => `It powers ${carriedBy(state, ups)}.${leftOf(state, ups)}`,
     end({ state }, ups) {
       const isSaid = state.upsNow[ups]?.heard?.status.includes('OL') === true
       return isSaid ? `UPS ${ups} is on mains again.` : `UPS ${ups} is not on battery any more.`
@@ -40,21 +40,21 @@ export const upsConditions: Record<OfPower, Condition> = {
     isTouched: byUnits,
     judge: ofUnit(({ state }, { name }) => (state.upsUnits[name]?.low === true ? 'holds' : 'over')),
     summary: (_sight, ups) => `The battery of UPS ${ups} is low`,
-    why: ({ state }, ups) => `It carries ${carriedBy(state, ups)}.${leftOf(state, ups)}`,
+    why: ({ state }, ups) => `It powers ${carriedBy(state, ups)}.${leftOf(state, ups)}`,
     end: (_sight, ups) => `The battery of UPS ${ups} is not low any more.`,
   },
   UpsNotHeard: {
     isTouched: byUnits,
     // One that says `OFF` has an alert of its own.
     judge: ofUnit(({ state, now }, unit, known) => (isHeard(state, unit, now) || saysOff(known) ? 'over' : 'holds')),
-    summary: (_sight, ups) => `UPS ${ups} is not heard`,
+    summary: (_sight, ups) => `UPS ${ups} is not responding`,
     why({ state, now }, ups) {
       const unit = state.policy.ups?.units.find(({ name }) => name === ups)
       const isOnBattery = unit !== undefined && supplyOf(state, unit, now) === 'battery'
-      const counts = isOnBattery ? ' Last heard on battery it counts as that.' : ''
-      return `${state.upsNow[ups]?.reading.sentence ?? 'It has never been heard.'}${counts}`
+      const counts = isOnBattery ? ' It was on battery when it last responded, and is assumed to still be.' : ''
+      return `${state.upsNow[ups]?.reading.sentence ?? 'It has never responded.'}${counts}`
     },
-    end: (_sight, ups) => `UPS ${ups} is heard again.`,
+    end: (_sight, ups) => `UPS ${ups} is responding again.`,
   },
   UpsLoginRefused: {
     isTouched: byUnits,
@@ -62,16 +62,16 @@ export const upsConditions: Record<OfPower, Condition> = {
       if (reading.loginRefused !== undefined) return 'holds'
       return reading.hearing === 'heard' ? 'over' : 'unsure'
     }),
-    summary: (_sight, ups) => `UPS ${ups} would not wait for our hosts`,
+    summary: (_sight, ups) => `UPS ${ups} would not wait for the hosts to shut down`,
     why: ({ state }, ups) =>
-      `${state.upsNow[ups]?.reading.loginRefused ?? ''} Its primary does not know of our hosts, and may cut the power under them.`,
-    end: (_sight, ups) => `UPS ${ups} takes our LOGIN.`,
+      `${state.upsNow[ups]?.reading.loginRefused ?? ''} Its primary does not know about the hosts, and may cut the power while they are running.`,
+    end: (_sight, ups) => `UPS ${ups} accepts the watchdog’s LOGIN.`,
   },
-  UpsReplaceBattery: trouble('replace-battery', 'asks for a new battery', 'It does not ask for one any more.'),
-  UpsOverload: trouble('overload', 'carries more than it can', 'It carries less again.'),
-  UpsBypass: trouble('bypass', 'protects nothing: it is on bypass', 'It is not on bypass any more.'),
-  UpsOff: trouble('off', 'says that it is off', 'It does not say so any more.'),
-  UpsAlarm: trouble('alarm', 'has an alarm of its own', 'Its alarm is over.'),
+  UpsReplaceBattery: trouble('replace-battery', 'needs a new battery', 'It no longer reports a worn battery.'),
+  UpsOverload: trouble('overload', 'is overloaded', 'It is no longer overloaded.'),
+  UpsBypass: trouble('bypass', 'is on bypass and gives no protection', 'It is not on bypass any more.'),
+  UpsOff: trouble('off', 'reports that it is off', 'It no longer reports that it is off.'),
+  UpsAlarm: trouble('alarm', 'reports an alarm', 'Its alarm has cleared.'),
   UpsTestFailed: trouble('test-failed', 'did not pass its self-test', 'Its last self-test did not fail.'),
   UpsBudgetTooSmall: {
     isTouched: bySites,
@@ -81,16 +81,16 @@ export const upsConditions: Record<OfPower, Condition> = {
       if (supplyOf(state, unit, now) !== 'mains' || !isHeard(state, unit, now)) return 'unsure'
       return shortOf(state, unit.name) === undefined ? 'over' : 'holds'
     }),
-    summary: (_sight, ups) => `The battery of UPS ${ups} lasts for too short a time`,
+    summary: (_sight, ups) => `The battery of UPS ${ups} would not last through a shutdown`,
     why: ({ state }, ups) => shortOf(state, ups) ?? '',
     end: (_sight, ups) => `The battery of UPS ${ups} lasts long enough for the plan.`,
   },
   PowerPlanImpossible: {
     isTouched: bySites,
     judge: ({ state }) => (state.policy.ups === undefined ? 'ended' : graveRisks(state).length > 0 ? 'holds' : 'over'),
-    summary: () => 'The plan for power failures cannot be carried out as it is meant',
+    summary: () => 'The power failure plan cannot be carried out as configured',
     why: ({ state }) => graveRisks(state).join(' '),
-    end: () => 'Nothing is in its way any more.',
+    end: () => 'Nothing blocks the plan any more.',
   },
   PowerNodeNotOff: {
     isTouched: byOutages,
@@ -98,8 +98,8 @@ export const upsConditions: Record<OfPower, Condition> = {
     summary: (_sight, host) => `${host} did not shut down in time`,
     why: (sight, host) =>
       reported(sight, 'power-node-not-off', host) ??
-      `It is asked again while the battery lasts; the plan goes on without it.`,
-    end: (sight, host) => reported(sight, 'power-node-off', host) ?? `${host} is not waited for any more.`,
+      `The shutdown is retried while the battery lasts; the plan goes on without it.`,
+    end: (sight, host) => reported(sight, 'power-node-off', host) ?? `The plan no longer waits for ${host}.`,
   },
   PowerReturnStuck: {
     isTouched: byOutages,
@@ -107,16 +107,16 @@ export const upsConditions: Record<OfPower, Condition> = {
       const outage = liveOutage(state)
       return outage?.phase === 'returning' && outage.toldNotBack === true ? 'holds' : 'over'
     },
-    summary: () => 'The cluster is not back whole after the power failure',
-    why: (sight) => reported(sight, 'power-return-stuck') ?? 'It is tried on.',
+    summary: () => 'The cluster has not fully recovered after the power failure',
+    why: (sight) => reported(sight, 'power-return-stuck') ?? 'The watchdog keeps trying.',
     end: (sight) => reported(sight, 'power-outage-over') ?? 'It is over.',
   },
   PowerHostNotBack: {
     isTouched: byOutages,
     judge: ofHost(({ toldLate, step }) => (toldLate === true && step === 'starting' ? 'holds' : 'over')),
-    summary: (_sight, host) => `${host} does not come back after the power failure`,
+    summary: (_sight, host) => `${host} has not come back after the power failure`,
     why: (sight, host) => reported(sight, 'power-node-not-back', host) ?? 'Every way to start it was tried. Go there.',
-    end: (sight, host) => reported(sight, 'power-node-back', host) ?? `${host} is left to recovery.`,
+    end: (sight, host) => reported(sight, 'power-node-back', host) ?? `Normal recovery now takes over for ${host}.`,
   },
 }
 
@@ -139,7 +139,7 @@ function ofUnit(judge: (sight: Sight, unit: UnitPolicy, now: UnitNow) => Judgeme
     const unit = ups === undefined ? undefined : unitOf(ups, name)
     if (unit === undefined) return 'ended'
     const now = sight.state.upsNow[name]
-    // Before this process has looked nothing is judged anew.
+    // Before this process has looked nothing is judged again.
     return now === undefined ? 'unsure' : judge(sight, unit, now)
   }
 }
@@ -172,14 +172,14 @@ function ofHost(judge: (host: HostProgress) => Judgement): Condition['judge'] {
 
 function carriedBy(state: State, unit: string): string {
   const hosts = state.policy.ups?.hosts.filter(({ units }) => units.includes(unit)).map(({ host }) => host) ?? []
-  return hosts.length === 0 ? 'none of our hosts' : list(hosts)
+  return hosts.length === 0 ? 'none of the configured hosts' : list(hosts)
 }
 
 function leftOf(state: State, unit: string): string {
   const { chargePercent, runtimeMs } = state.upsNow[unit]?.heard ?? {}
   const parts = [
     ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
-    ...(runtimeMs === undefined ? [] : [`${spell(runtimeMs)} by its own reckoning`]),
+    ...(runtimeMs === undefined ? [] : [`${spell(runtimeMs)} of estimated runtime`]),
   ]
   return parts.length === 0 ? '' : ` Left: ${list(parts)}.`
 }

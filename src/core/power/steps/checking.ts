@@ -7,7 +7,7 @@ import { recordOf } from '../../state/initial.ts'
 import { later, reached } from '../../time.ts'
 import { createOperation, hostOf, subjectOf } from '../arbiter.ts'
 import { endRequest } from '../requests.ts'
-import { outletKey, type PowerOperation } from '../types.ts'
+import { OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../types.ts'
 import { issue, putOperation, slowestMs } from './command.ts'
 import { lookIsFresh } from './last-look.ts'
 
@@ -31,7 +31,7 @@ export function stepChecking(draft: Draft, operation: PowerOperation): void {
       draft,
       operation,
       'host-alive',
-      `${operation.target} answered the last look (${operation.finalProbe.sentence}).`,
+      `${operation.target} answered the final probe (${operation.finalProbe.sentence}).`,
     )
   }
   for (const [index, leg] of operation.legs.entries()) {
@@ -39,7 +39,7 @@ export function stepChecking(draft: Draft, operation: PowerOperation): void {
       return abandon(draft, operation, 'identity-mismatch', `${leg.ref.device} is not the device that was pinned.`)
     }
     if (leg.identityOk === true || leg.command !== undefined) continue
-    if (leg.attempts >= IDENTIFY_TRIES) return giveUpLevel(draft, operation, leg.lastError?.sentence ?? 'no answer')
+    if (leg.attempts >= IDENTIFY_TRIES) return giveUpLevel(draft, operation, leg.lastError?.sentence ?? 'no reply')
     if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) draft.wakeBy(leg.nextAt)
     else issue(draft, operation, index, 'identify')
   }
@@ -53,12 +53,17 @@ function decideToCut(draft: Draft, operation: PowerOperation): void {
   if (personOff !== undefined && operation.kind === 'cycle') {
     const key = outletKey(personOff.ref)
     draft.put('outlets', key, { key, lastState: 'off', ...draft.state.outlets[key], personOffSince: draft.now })
-    return abandon(draft, operation, 'switched-off-by-operator', `Outlet ${key} is already off and we did not do it.`)
+    return abandon(
+      draft,
+      operation,
+      'switched-off-by-operator',
+      `Outlet ${key} was already turned off by someone else.`,
+    )
   }
   const unread = operation.legs.find(({ before }) => before === undefined || before.state === 'unknown')
   if (unread !== undefined) {
     const key = outletKey(unread.ref)
-    return abandon(draft, operation, 'power-device-unreachable', `Whether outlet ${key} is on cannot be read.`)
+    return abandon(draft, operation, 'power-device-unreachable', `The state of outlet ${key} cannot be read.`)
   }
   const refusals = guardsFor(draft, operation)
   if (refusals.length > 0) {
@@ -68,7 +73,7 @@ function decideToCut(draft: Draft, operation: PowerOperation): void {
   beginCutting(draft, operation)
 }
 
-/** The guards' last word for a plan; asked before each OFF. */
+/** The guards' last word for a power operation; asked before each OFF. */
 export function guardsFor(draft: Draft, operation: PowerOperation): Refusal[] {
   const host = subjectOf(draft.state, operation.target)
   if (host?.mappingHash !== operation.mappingHash) return [{ code: 'mapping-suspect', sentence: MAPPING_CHANGED }]
@@ -101,13 +106,16 @@ function beginCutting(draft: Draft, operation: PowerOperation): void {
       step: operation.kind === 'cycle' ? 'arming' : 'turning-off',
     })),
   })
-  const outlets = list(operation.legs.map(({ ref }) => outletKey(ref)))
   const code = operation.kind === 'cycle' ? 'cycle-begun' : 'switched-off'
   const what = operation.kind === 'cycle' ? 'power-cycled' : 'switched off'
-  draft.report(code, `${operation.target} is being ${what} by outlet ${outlets}${cycles}: ${operation.reason}.`, {
-    host: operation.target,
-    intent: operation.id,
-  })
+  draft.report(
+    code,
+    `${operation.target} is being ${what} by ${outletList(operation.legs)}${cycles}: ${operation.reason}.`,
+    {
+      host: operation.target,
+      intent: operation.id,
+    },
+  )
   draft.wakeIn(0)
 }
 
@@ -135,7 +143,7 @@ function othersAlive(draft: Draft, operation: PowerOperation): string[] {
   return names
 }
 
-/** Ends a plan that has cut nothing. Its claim ends with it; recovery decides anew from fresh evidence. */
+/** Ends a power operation that has cut nothing. Its request ends with it; recovery decides again from fresh evidence. */
 export function abandon(
   draft: Draft,
   operation: PowerOperation,
@@ -152,7 +160,7 @@ export function abandon(
   }
   draft.report(
     'cycle-abandoned',
-    `The planned ${operation.kind} of ${operation.target} is given up, nothing was switched: ${sentence}`,
+    `The planned ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled, nothing was switched: ${sentence}`,
     {
       host: operation.target,
       intent: operation.id,
@@ -161,12 +169,15 @@ export function abandon(
   )
 }
 
-/** A level whose devices do not answer hands over to the next; without one the plan ends and the guard holds. */
+/** A level whose devices do not answer hands over to the next; without one the operation ends and the guard holds. */
 function giveUpLevel(draft: Draft, operation: PowerOperation, reason: string): void {
   if (!fallBack(draft, operation, reason)) abandon(draft, operation, 'power-device-unreachable', reason)
 }
 
-/** Plans the same wish on the next level. False where there is none. The old plan must have left nothing off. */
+/**
+ * Starts an operation for the same request on the next level. False where there is none. The old operation must have
+ * left nothing off.
+ */
 export function fallBack(draft: Draft, operation: PowerOperation, reason: string): boolean {
   const host = hostOf(draft.state, operation.target)
   const request = draft.state.claims[operation.claim.id]

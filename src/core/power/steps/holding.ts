@@ -2,6 +2,7 @@ import { spell } from '../../phrase.ts'
 import type { Draft } from '../../state/draft.ts'
 import { roundOf } from '../../state/initial.ts'
 import { type At, later, reached } from '../../time.ts'
+import { outletsAre } from '../arbiter.ts'
 import { outletKey, type PowerOperation } from '../types.ts'
 import { issue, putOperation } from './command.ts'
 import { onAgain, toAllOn, turnBack } from './turning-off.ts'
@@ -9,7 +10,7 @@ import { onAgain, toAllOn, turnBack } from './turning-off.ts'
 /** When the mapping is looked at after the OFF: a host that still answers then is not on that outlet. */
 export const MAPPING_LOOKS_MS: readonly number[] = [10_000, 20_000]
 
-/** Off and verified. A cycle waits for its time; an OFF on order is done. */
+/** Off and verified. A cycle waits for its time; an OFF on request is done. */
 export function stepHolding(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return turnBack(draft, operation)
   if (operation.kind === 'off') return settleOff(draft, operation)
@@ -22,15 +23,10 @@ export function stepHolding(draft: Draft, operation: PowerOperation): void {
 }
 
 function endHold(draft: Draft, operation: PowerOperation): void {
-  const outlets = operation.legs.map(({ ref }) => outletKey(ref)).join(', ')
-  draft.report(
-    'outlets-turning-on',
-    `Outlet ${outlets} of ${operation.target} is being turned on after ${spell(operation.holdMs)}.`,
-    {
-      host: operation.target,
-      intent: operation.id,
-    },
-  )
+  draft.report('outlets-turning-on', `${outletsAre(operation)} being turned on after ${spell(operation.holdMs)}.`, {
+    host: operation.target,
+    intent: operation.id,
+  })
   toAllOn(draft, operation)
 }
 
@@ -60,7 +56,7 @@ function askAboutMapping(draft: Draft, operation: PowerOperation): void {
   if (next !== undefined) draft.wakeBy(later(operation.allOffAt, next))
 }
 
-/** An OFF on order is kept by its claim. A timer inside the device would undo it, so it is disarmed first. */
+/** An operator's OFF lasts as long as its request. A timer inside the device would undo it, so it is disarmed first. */
 function settleOff(draft: Draft, operation: PowerOperation): void {
   for (const [index, leg] of operation.legs.entries()) {
     if (leg.timerArmed !== 'yes') continue

@@ -45,13 +45,16 @@ function lookAgain(draft: Draft, operation: PowerOperation): void {
   draft.effect({ kind: 'probe', hosts: [operation.target] })
 }
 
-/** An OFF leaves while what it was decided on is fresh: the last look, or the decision itself where a person gave the order. */
+/**
+ * An OFF leaves while what it was decided on is fresh: the last look, or the decision itself where a person gave the
+ * order.
+ */
 export function issueOff(draft: Draft, operation: PowerOperation, index: number): void {
   const from = operation.finalProbe?.answeredAt ?? draft.now
   issue(draft, operation, index, 'off', { sendBefore: later(from, freshMs(draft)) })
 }
 
-/** Whether a sign of life ends the plan: it was made because there was none. */
+/** Whether a sign of life ends the operation: it was made because there was none. */
 const endsByLife = ({ finalProbe, verifiesMapping }: PowerOperation): boolean =>
   finalProbe !== undefined && verifiesMapping !== true
 
@@ -66,7 +69,7 @@ export function watchForLife(draft: Draft, operation: PowerOperation): void {
   else draft.wakeBy(again)
 }
 
-/** What fresh answers of its host mean for a plan that is about to cut it, or has just begun to. */
+/** What fresh answers of its host mean for a power operation that is about to cut it, or has just begun to. */
 export function takeLook(draft: Draft, operation: PowerOperation, answers: readonly Evidence[] | undefined): void {
   const look = operation.finalProbe
   const host = hostOf(draft.state, operation.target)
@@ -91,7 +94,7 @@ function takeLastLook(draft: Draft, operation: PowerOperation, host: HostPolicy,
   if (fresh.length === 0 || !complete) return
   const broken = fresh.find(({ says, channel }) => says === 'probe-broken' && canProve(host, channel))
   if (broken !== undefined && operation.purpose === 'recovery') {
-    const sentence = `The probe ${broken.channel} cannot work: ${broken.detail}.`
+    const sentence = `The probe ${broken.channel} is not working: ${broken.detail}.`
     return putOperation(draft, operation.id, { aborted: { code: 'evidence-missing', sentence } })
   }
   const alive = fresh.some((each) => isLife(host, each))

@@ -1,7 +1,8 @@
-import { list, spell } from '../../phrase.ts'
+import { spell } from '../../phrase.ts'
 import type { Draft } from '../../state/draft.ts'
 import { later, reached } from '../../time.ts'
-import { type Leg, outletKey, type PowerOperation } from '../types.ts'
+import { outletsAre } from '../arbiter.ts'
+import { type Leg, OPERATION_NAMES, outletKey, type PowerOperation } from '../types.ts'
 import { guardsFor } from './checking.ts'
 import { issue, putLeg, putOperation, slowestMs, TIMER_SLACK_MS } from './command.ts'
 import { issueOff, lookIsFresh, watchForLife } from './last-look.ts'
@@ -33,7 +34,7 @@ export function onAgain(draft: Draft, { legs }: PowerOperation): PowerOperation[
     const reading = device?.identityOk === false ? undefined : device?.readings[ref.outlet]
     if (step !== 'off' || reading?.state !== 'on' || offConfirmedAt === undefined) continue
     if (reading.at.bootId === offConfirmedAt.bootId && reading.at.monoMs <= offConfirmedAt.monoMs) continue
-    return { code: 'switched-on', sentence: `Outlet ${outletKey(ref)} is on again, and we did not do it.` }
+    return { code: 'switched-on', sentence: `Outlet ${outletKey(ref)} was turned back on by someone else.` }
   }
   return undefined
 }
@@ -43,10 +44,10 @@ function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
   if (leg.command !== undefined || leg.step === 'off') return
   if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
   if (leg.attempts >= OFF_TRIES || (leg.offTries ?? 0) >= OFF_TRIES) {
-    const sentence = `Outlet ${outletKey(leg.ref)} could not be turned off: ${leg.lastError?.sentence ?? 'it stays on'}`
+    const sentence = `Outlet ${outletKey(leg.ref)} could not be turned off: ${leg.lastError?.sentence ?? 'it stays on.'}`
     return putOperation(draft, operation.id, { aborted: { code: 'off-failed', sentence } })
   }
-  // After a restart, or where another wish took over, the device says again who it is.
+  // After a restart, or where another request took over, the device says again who it is.
   if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')
   if (leg.step === 'arming') {
     return issue(draft, operation, index, 'arm', { armSeconds: Math.ceil((operation.holdMs + TIMER_SLACK_MS) / 1000) })
@@ -72,7 +73,7 @@ function isGettingReady({ step, identityOk }: Leg): boolean {
 }
 
 /**
- * Certain that an OFF did nothing, and will not: it is not simply sent again. The device is made ready anew, and the host
+ * Certain that an OFF did nothing, and will not: it is not simply sent again. The device is made ready again, and the host
  * is asked again.
  */
 export function offDidNotLand(
@@ -92,7 +93,7 @@ export function offDidNotLand(
     putOperation(draft, operation.id, { finalProbe: { ...operation.finalProbe, spent: true } })
   if ((leg.offTries ?? 0) < OFF_TRIES) {
     const next =
-      operation.finalProbe === undefined ? '' : `, and ${operation.target} is asked again before the next try`
+      operation.finalProbe === undefined ? '' : `, and ${operation.target} is probed again before the next try`
     draft.report('off-not-landed', `Outlet ${outletKey(leg.ref)} is still on${next}: ${why}`, {
       host: operation.target,
       intent: operation.id,
@@ -133,10 +134,9 @@ export function offConfirmed(draft: Draft, operation: PowerOperation, index: num
 }
 
 function allOff(draft: Draft, operation: PowerOperation): void {
-  const outlets = list(operation.legs.map(({ ref }) => outletKey(ref)))
-  const stays = operation.kind === 'off' ? 'until the order ends' : `for ${spell(operation.holdMs)}`
+  const stays = operation.kind === 'off' ? 'until the request ends' : `for ${spell(operation.holdMs)}`
   putOperation(draft, operation.id, { barrier: 'holding', allOffAt: draft.now, mappingProbes: 0 })
-  draft.report('outlets-off', `Outlet ${outlets} of ${operation.target} is verified off, ${stays}.`, {
+  draft.report('outlets-off', `${outletsAre(operation)} verified off, ${stays}.`, {
     host: operation.target,
     intent: operation.id,
   })
@@ -148,7 +148,7 @@ export function turnBack(draft: Draft, operation: PowerOperation): void {
   const { code, sentence } = operation.aborted as { code: string; sentence: string }
   draft.report(
     'cycle-cut-short',
-    `The ${operation.kind} of ${operation.target} is ended early, everything is turned on: ${sentence}`,
+    `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was ended early, and power is being restored: ${sentence}`,
     {
       host: operation.target,
       intent: operation.id,

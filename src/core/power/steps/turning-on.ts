@@ -4,17 +4,17 @@ import type { Draft } from '../../state/draft.ts'
 import { recordOf } from '../../state/initial.ts'
 import type { HostRecord } from '../../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../../time.ts'
-import { hostOf } from '../arbiter.ts'
+import { hostOf, outletsAre } from '../arbiter.ts'
 import { hostsOn } from '../outlets.ts'
 import { endRequest } from '../requests.ts'
-import { type Leg, outletKey, type PowerOperation } from '../types.ts'
+import { type Leg, OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../types.ts'
 import { fallBack } from './checking.ts'
 import { backoffMs, issue, putLeg, putOperation, TIMER_SLACK_MS } from './command.ts'
 
 /** After an ON the outlet is read again this much later, and not before an OFF could no longer land. */
 const SETTLE_MS = 2_000
 const ON_BACKOFF_MAX_MS = 60_000
-/** Failures of the ON before it is told as the loudest alert there is. */
+/** Failures of the ON before it is reported as the loudest alert there is. */
 const LOUD_AFTER_TRIES = 3
 const DISARM_TRIES = 2
 
@@ -91,10 +91,10 @@ function reportTrouble(draft: Draft, operation: PowerOperation, since: At): void
   const about = { host: operation.target, intent: operation.id }
   if (failing.length > 0 && operation.onFailedTold !== true) {
     const outlets = list(failing.map(({ ref }) => outletKey(ref)))
-    const why = failing[0]?.lastError?.sentence ?? 'it stays off'
+    const why = failing[0]?.lastError?.sentence ?? 'it stays off.'
     draft.report(
       'on-failed',
-      `Outlet ${outlets} of ${operation.target} cannot be turned on: ${why} It is tried for ever. Go there.`,
+      `${failing.length === 1 ? 'Outlet' : 'Outlets'} ${outlets} of ${operation.target} cannot be turned on: ${why} The watchdog keeps trying. Go there and turn it on by hand.`,
       about,
     )
     putOperation(draft, operation.id, { onFailedTold: true })
@@ -104,12 +104,12 @@ function reportTrouble(draft: Draft, operation: PowerOperation, since: At): void
   putOperation(draft, operation.id, { barrier: 'stuck' })
   draft.report(
     'on-overdue',
-    `${operation.target} should have been turned on ${spell(overdueMs)} ago. It is tried for ever. Go there.`,
+    `${operation.target} should have been turned on ${spell(overdueMs)} ago. The watchdog keeps trying. Go there and turn it on by hand.`,
     about,
   )
 }
 
-/** Everything is on and was seen on twice: the plan is done. */
+/** Everything is on and was seen on twice: the operation is done. */
 function finish(draft: Draft, operation: PowerOperation): void {
   const cut = operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)
   const about = { host: operation.target, intent: operation.id }
@@ -165,24 +165,23 @@ function latestTimer(draft: Draft, operation: PowerOperation): At {
 }
 
 function reportFinish(draft: Draft, operation: PowerOperation, about: { host: string; intent: string }): void {
-  const outlets = list(operation.legs.map(({ ref }) => outletKey(ref)))
   if (operation.kind !== 'on' && operation.legs.every(({ offCommittedAt }) => offCommittedAt === undefined)) {
     draft.report(
       'cycle-abandoned',
-      `The ${operation.kind} of ${operation.target} is given up, nothing was switched.`,
+      `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled, nothing was switched.`,
       about,
     )
   } else if (operation.kind === 'cycle' && operation.aborted === undefined) {
     const host = hostOf(draft.state, operation.target)
     const grace = host === undefined ? '' : ` It has ${spell(host.bootGraceMs)} to boot.`
-    draft.report('cycle-done', `Outlet ${outlets} of ${operation.target} is verified on.${grace}`, about)
+    draft.report('cycle-done', `${outletsAre(operation)} verified on.${grace}`, about)
   } else if (operation.aborted?.code === 'off-failed' || operation.aborted?.code === 'off-unverified') {
     draft.report(
       'cycle-failed',
-      `${operation.target} could not be switched off; outlet ${outlets} is verified on. ${operation.aborted.sentence}`,
+      `${operation.target} could not be switched off; ${outletList(operation.legs)} ${operation.legs.length === 1 ? 'is' : 'are'} verified on. ${operation.aborted.sentence}`,
       about,
     )
   } else {
-    draft.report('switched-on', `Outlet ${outlets} of ${operation.target} is verified on.`, about)
+    draft.report('switched-on', `${outletsAre(operation)} verified on.`, about)
   }
 }

@@ -7,11 +7,11 @@ import { elapsedMs } from '../../time.ts'
 import { knownOffIn } from '../known-off.ts'
 import { type Guard, RECOVERY, type Situation } from './guard.ts'
 
-/** A view of the cluster older than this tells nothing about now. */
+/** A view of the cluster older than this says nothing about now. */
 export const VIEW_FRESH_MS = 60_000
 
 /**
- * What a cut would disturb in a cluster. The plan for power failures switches only what it has verified off, and its
+ * What a cut would disturb in a cluster. The power failure plan switches only what it has verified off, and its
  * nodes come back to a cluster that is torn because they are away.
  */
 const OF_LIVING: readonly Purpose[] = ['recovery', 'update']
@@ -85,26 +85,26 @@ function hear(situation: Situation): Hearing {
   if (view === undefined) {
     if (!peersConfigured.includes(host.cluster)) return { from: 'nobody' }
     if (isAlone(situation)) return { from: 'alone', view }
-    return { from: 'unheard', sentence: 'Proxmox is configured, but no node has told its view yet.' }
+    return { from: 'unheard', sentence: 'Proxmox is configured, but no node has reported its view yet.' }
   }
-  // A machine that is no node of the cluster has no peers in it.
+  // A machine that is not a node of the cluster has no peers in it.
   if (!view.nodes.includes(host.name)) return { from: 'nobody' }
   if (view.size === 1) return { from: 'alone', view }
   const word = view.words?.[host.name] ?? { at: view.at, quorate: view.quorate, seenBy: [] }
   const ageMs = word.at === undefined ? undefined : elapsedMs(word.at, now)
   if (ageMs === undefined) return { from: 'unheard', sentence: `No other node of ${host.name}’s cluster answers.` }
   if (!word.quorate && word.elsewhere === undefined) {
-    return { from: 'unheard', sentence: 'No quorate node tells what the peers see.' }
+    return { from: 'unheard', sentence: 'No quorate node reports what the peers see.' }
   }
   if (ageMs > VIEW_FRESH_MS)
     return { from: 'unheard', sentence: `The last view of the cluster is ${spell(ageMs)} old.` }
   const rivals = word.elsewhere === undefined ? undefined : quorumElsewhere(situation, word.elsewhere)
   if (rivals === undefined) return { from: 'peers', view, quorate: word.quorate }
-  const sentence = `No quorate node tells what the peers see: those that answer may be cut off from ${rivals}, which could have quorum without them.`
+  const sentence = `No quorate node reports what the peers see: those that answer may be cut off from ${rivals}, which could have quorum without them.`
   return { from: 'unheard', sentence }
 }
 
-/** Nobody has ever told of other nodes, neither now nor to an earlier process, and the configuration knows none. */
+/** Nobody has ever reported other nodes, neither now nor to an earlier process, and the configuration knows none. */
 function isAlone({ state, host: { cluster } }: Situation): boolean {
   const size = metaOf(state).clusterSizes?.[cluster]
   if (size !== undefined) return size === 1
@@ -136,8 +136,8 @@ function peersSeeIt({ words, members }: PeersView, { host }: Situation): string 
 }
 
 /**
- * A dead host may hang from a storage that is gone. One that was gone only after the host had fallen silent went with it:
- * it is served by the host, or by disks in it, and nothing but its return brings that back.
+ * A dead host may hang from a storage that is gone. One that was gone only after the host had stopped responding went
+ * with it: it is served by the host, or by disks in it, and nothing but its return brings that back.
  */
 function storageHold({ storageTrouble, storageTroubleSince }: PeersView, { hostNow }: Situation): string | undefined {
   const life = hostNow?.lastLifeAt
@@ -165,7 +165,7 @@ function whenQuorate(ask: Ask): Guard['check'] {
   }
 }
 
-/** About what the host said itself before it fell silent: of one that is alone that counts, too. */
+/** About what the host said itself before it stopped responding: of one that is alone that counts, too. */
 function whenKnown(ask: Ask): Guard['check'] {
   return (situation) => {
     const hearing = hear(situation)

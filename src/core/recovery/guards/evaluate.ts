@@ -11,7 +11,7 @@ import { orderGuards } from './orders.ts'
 import { powerGuards } from './power.ts'
 import { stormGuards, type UnresponsiveHosts, unresponsiveHosts } from './storm.ts'
 
-/** All guards, in the order in which they are told. */
+/** All guards, in the order in which they are reported. */
 export const ALL_GUARDS: readonly Guard[] = [
   ...lifeGuards,
   ...stormGuards,

@@ -16,7 +16,7 @@ export type Situation = {
   readonly unresponsive: UnresponsiveHosts
   /** Whether anything else than a storm holds another host back. */
   readonly isHeldAnyway: (host: HostPolicy) => boolean
-  /** The plan that asks again before its OFF; it does not stand in its own way. */
+  /** The operation that asks again before its OFF; it does not stand in its own way. */
   readonly self?: PowerOperation
 }
 

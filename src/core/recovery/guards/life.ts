@@ -4,7 +4,7 @@ import { sinceStartMs } from '../../state/since.ts'
 import { elapsedMs, reached } from '../../time.ts'
 import { type Guard, RECOVERY, type Situation } from './guard.ts'
 
-/** Guards about what was seen of the host itself, and whether we can see at all. */
+/** Guards about what was seen of the host itself, and whether the watchdog has a network at all. */
 export const lifeGuards: readonly Guard[] = [
   { code: 'host-alive', purposes: ['recovery', 'ups'], check: hostAlive },
   { code: 'evidence-missing', purposes: RECOVERY, check: evidenceMissing },
@@ -28,19 +28,19 @@ function hasUserland(host: Situation['host']): boolean {
   return host.channels.some(({ proves }) => proves === 'userland')
 }
 
-/** Silence must be fresh, from every channel that could prove life, and counted up to the threshold. */
+/** Silence must be fresh, from every probe that could prove life, and counted up to the threshold. */
 function evidenceMissing({ state, now, host, hostNow }: Situation): string | undefined {
   const { intervalMs, failureThreshold } = state.policy
   for (const { name, proves } of host.channels) {
     if (proves === 'none') continue
     const latest = hostNow?.latest[name]
-    if (latest === undefined) return `There is no answer from the probe ${name} yet.`
-    if (latest.says === 'probe-broken') return `The probe ${name} cannot work: ${latest.detail}.`
-    if (elapsedMs(latest.sentAt, now) > 2 * intervalMs) return `The last answer of the probe ${name} is too old.`
+    if (latest === undefined) return `There is no result from the probe ${name} yet.`
+    if (latest.says === 'probe-broken') return `The probe ${name} is not working: ${latest.detail}.`
+    if (elapsedMs(latest.sentAt, now) > 2 * intervalMs) return `The last result of the probe ${name} is too old.`
   }
   const rounds = Math.max(hostNow?.failures ?? 0, hostNow?.wedgedRounds ?? 0)
   if (rounds >= failureThreshold) return undefined
-  return `Only ${rounds} of ${failureThreshold} rounds in a row were without an answer.`
+  return `Only ${rounds} of ${failureThreshold} rounds in a row had no reply.`
 }
 
 function wedged({ host, hostNow }: Situation): string | undefined {
@@ -52,18 +52,19 @@ function selfIsolated({ state }: Situation): string | undefined {
   const { referencesAnswer, isolatedSince, brokenChannels } = roundOf(state)
   if (referencesAnswer === true) return undefined
   if (referencesAnswer === false && isolatedSince === undefined && brokenChannels.length > 0) {
-    return `No reference target could be asked: the probe ${list(brokenChannels)} cannot work.`
+    return `No reference target could be probed: the probe ${list(brokenChannels)} is not working.`
   }
-  if (referencesAnswer === false) return 'No reference target answered this round: the trouble may be our own network.'
-  return 'There is no reference target that could tell our own trouble from the host’s. Configure one.'
+  if (referencesAnswer === false)
+    return 'No reference target answered this round: the problem may be the watchdog’s own network.'
+  return 'There is no reference target to distinguish a dead host from a problem in the watchdog’s own network. Configure one.'
 }
 
 function startupGrace({ state, now }: Situation): string | undefined {
   const { graceFrom, marksUnread } = roundOf(state)
-  if (marksUnread === true) return 'What the watchdog turned off before its start is still being read.'
+  if (marksUnread === true) return 'The watchdog is still reading which outlets it turned off before it restarted.'
   const leftMs = state.policy.startupGraceMs - elapsedMs(graceFrom, now)
   if (leftMs <= 0) return undefined
-  return `The watchdog watches again only since a moment ago; ${spell(leftMs)} of its start-up grace are left.`
+  return `The watchdog has only just started or resumed; ${spell(leftMs)} of its start-up grace are left.`
 }
 
 function bootGrace({ state, now, host, record }: Situation): string | undefined {

@@ -63,8 +63,8 @@ function drainsAgain({ state, host, now }: Situation): string | undefined {
 function upsUnknown({ state, now }: Situation): string | undefined {
   const names = unknownUnits(state, now)
   if (names.length === 0) return undefined
-  const report = names.length === 1 ? 'it tells' : 'they tell'
-  return `What ${list(names)} runs on is not known: until ${report}, or no battery can last any more, a silent host may be a power failure.`
+  const responds = names.length === 1 ? 'it responds' : 'they respond'
+  return `The state of UPS ${list(names)} is unknown: until ${responds}, or every battery must be empty, a host may be down because of a power failure.`
 }
 
 /** A person knows how things are when the order is given, not when a device answers at last or a process is back. */
@@ -73,13 +73,14 @@ function orderStale({ state, self, now }: Situation): string | undefined {
   const madeAt = state.claims[self.claim.id]?.madeAt ?? self.createdAt
   const ms = sinceMs(state, madeAt, now)
   if (ms <= ORDER_FRESH_MS) return undefined
-  return `It was ordered ${spell(ms)} ago, and could not be done until now. Order it again if it is still wanted.`
+  return `It was requested ${spell(ms)} ago and could not be carried out in time. Repeat the request if you still want it.`
 }
 
 function dryRun({ state }: Situation): string | undefined {
   const forced = metaOf(state).forcedDryRun
-  if (forced !== undefined) return `${forced} Nothing is begun until an operator has looked: proxmox-watchdog resume.`
+  if (forced !== undefined)
+    return `${forced} Automatic switching is suspended. Check the outlets, then run proxmox-watchdog resume.`
   return state.policy.mode === 'dry-run'
-    ? 'The mode is dry-run: what would be done is told, nothing is switched.'
+    ? 'The mode is dry-run: actions are only reported, nothing is switched.'
     : undefined
 }

@@ -1,4 +1,4 @@
-import { spell } from '../../phrase.ts'
+import { count, spell } from '../../phrase.ts'
 import type { OutletDoubt } from '../../power/outlet-doubts.ts'
 import { outletOf } from '../../power/outlets.ts'
 import { requestsOn } from '../../power/requests.ts'
@@ -11,7 +11,7 @@ import { liveOutage } from '../../ups/battery/supply.ts'
 import { answeringLevels, doubtOfLevel } from '../level.ts'
 import { AUTOMATIC, EVERYONE, type Guard, RECOVERY, type Situation } from './guard.ts'
 
-/** A plan that cannot turn its outlets on for this long no longer keeps hosts on other devices waiting. */
+/** A power operation that cannot turn its outlets on for this long no longer keeps hosts on other devices waiting. */
 export const STUCK_AFTER_MS = 900_000
 const DAY_MS = 86_400_000
 
@@ -78,13 +78,13 @@ function unreachable({ state, host, self }: Situation): string | undefined {
   const devices = [...new Set(host.levels.flat().map(({ device }) => device))]
   const reasons = devices.map((device) => {
     const error = state.devicesNow[device]?.lastError
-    return `${device}: ${error?.sentence ?? 'not asked yet'}`
+    return `${device}: ${error?.sentence ?? 'not checked yet'}`
   })
   return `No power device of ${host.name} can be used (${reasons.join('; ')}).`
 }
 
 function storeUnavailable({ state }: Situation): string | undefined {
-  return roundOf(state).storeOk ? undefined : 'The state cannot be written: a cycle could be forgotten half way.'
+  return roundOf(state).storeOk ? undefined : 'The state cannot be written: a power cycle could be forgotten halfway.'
 }
 
 /** One host at a time, and a pause between two. To start what the power plan has shut down cuts nobody: it waits less. */
@@ -105,8 +105,8 @@ function cycleInFlight({ state, now, host, self, purpose }: Situation): string |
 }
 
 /**
- * Whether a plan that only has to see its outlets on keeps nobody waiting who is off and is to be started by another
- * outlet: of another device, or of the same one once it has taken the ON.
+ * Whether a power operation that only has to see its outlets on keeps nobody waiting who is off and is to be started by
+ * another outlet: of another device, or of the same one once it has taken the ON.
  */
 export function letsOthersStart(
   { barrier, aborted, legs }: PowerOperation,
@@ -130,7 +130,7 @@ function mappingSuspect({ record }: Situation): string | undefined {
   return record.mappingSuspect?.sentence
 }
 
-/** Holds where no level is left that could take over; a plan is asked about its own. */
+/** Holds where no level is left that could take over; a power operation is asked about its own. */
 function doubted({ state, host, purpose, self }: Situation, code: OutletDoubt['code']): string | undefined {
   const answering = answeringLevels(state, host, 0)
   const levels = self !== undefined ? [self.level] : answering.length > 0 ? answering : [...host.levels.keys()]
@@ -140,13 +140,13 @@ function doubted({ state, host, purpose, self }: Situation, code: OutletDoubt['c
 
 function switchedOff({ state, host }: Situation): string | undefined {
   const order = requestsOn(state, host.name).find(({ goal, purpose }) => goal === 'off' && purpose !== 'recovery')
-  if (order !== undefined) return `${host.name} is to stay off on order of ${order.by}: ${order.reason}.`
+  if (order !== undefined) return `${host.name} is to stay off at the request of ${order.by}: ${order.reason}.`
   for (const ref of host.levels[0] ?? []) {
     const outlet = state.outlets[outletKey(ref)]
     if (outlet?.offOnPurpose !== undefined)
-      return `Outlet ${outletKey(ref)} is off on order of ${outlet.offOnPurpose.by}.`
+      return `Outlet ${outletKey(ref)} is off at the request of ${outlet.offOnPurpose.by}.`
     if (outlet?.personOffSince !== undefined) {
-      return `Outlet ${outletKey(ref)} is off and we did not do it: a person did. Turn it on when you are done.`
+      return `Outlet ${outletKey(ref)} was turned off by someone else. Turn it on when you are done.`
     }
   }
   return undefined
@@ -164,7 +164,7 @@ function drawsStandby({ state, host }: Situation): string | undefined {
     total += reading.watts
   }
   if (total > limit) return undefined
-  return `${host.name} draws only ${total.toFixed(1)} W: it was shut down, or lost its own supply. A cycle would not tell why.`
+  return `${host.name} draws only ${total.toFixed(1)} W: it was shut down, or lost its own supply. A cycle would not show why.`
 }
 
 export function cyclesInADay(state: State, record: HostRecord, now: At): number {
@@ -178,8 +178,8 @@ function cycleLimit({ state, now, record, self }: Situation): string | undefined
   if (record.lockout !== undefined) return record.lockout.sentence
   const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy
   const cycles = record.outage?.cycles ?? 0
-  if (cycles >= maxCyclesPerOutage) return `${cycles} power cycles in this outage did not help; more will not.`
+  if (cycles >= maxCyclesPerOutage) return `${count(cycles, 'power cycle')} in this outage did not help; more will not.`
   const recent = cyclesInADay(state, record, now)
-  if (recent >= maxCyclesPerDay) return `${recent} power cycles within a day: something else is wrong.`
+  if (recent >= maxCyclesPerDay) return `${count(recent, 'power cycle')} within a day: something else is wrong.`
   return undefined
 }

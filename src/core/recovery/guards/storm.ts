@@ -12,9 +12,9 @@ import { type Guard, RECOVERY, type Situation } from './guard.ts'
 export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY, check: storm }]
 
 /**
- * Hosts of a cluster that are not known to live: down, wedged, unknown, or silent in the last round. Those whose silence
- * is explained do not count: off, shut down, in somebody's hands, or given up long ago. A host that has just begun to fall
- * silent does: a storm rarely starts in one round.
+ * Hosts of a cluster that are not known to live: down, wedged, unknown, or without a reply in the last round. Those
+ * whose silence is explained do not count: off, shut down, in somebody's hands, or given up long ago. A host that has
+ * just stopped responding does: a storm rarely starts in one round.
  */
 export function notAlive(state: State, cluster: string): string[] {
   const names: string[] = []
@@ -38,7 +38,7 @@ function seemsMistyped(now: HostNow | undefined): boolean {
   return Object.values(now.latest).some(({ noSuchName }) => noSuchName === true)
 }
 
-/** The silent hosts of each cluster, counted once for all that ask: with every host dead, each asks about all. */
+/** The unresponsive hosts of each cluster, counted once for all that ask: with every host dead, each asks about all. */
 export type UnresponsiveHosts = (cluster: string) => { readonly names: readonly string[]; readonly limit: number }
 
 export function unresponsiveHosts(state: State): UnresponsiveHosts {
@@ -59,7 +59,7 @@ export function stormLimit(state: State, cluster: string): number {
 function storm(situation: Situation): string | undefined {
   const { names, limit } = situation.unresponsive(situation.host.cluster)
   if (names.length <= limit || isCanary(situation)) return undefined
-  return `${names.length} hosts are silent at once (${list(names.slice(0, 6))}), more than ${limit}: that is rarely the hosts.`
+  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), more than ${limit}: a shared cause, such as the network, is likely.`
 }
 
 /** After a long storm with good references and mains one dead host is tried, alone. */
@@ -69,7 +69,7 @@ function isCanary(situation: Situation): boolean {
   return canaryDue(situation) === situation.host.name
 }
 
-/** By those who counted the silent hosts for one decision: each of many dead hosts asks. */
+/** By those who counted the unresponsive hosts for one decision: each of many dead hosts asks. */
 const found = new WeakMap<UnresponsiveHosts, Map<string, string | undefined>>()
 
 /** The host that a storm would let through now, if it is time: the first dead one that nothing else holds. */
@@ -91,5 +91,5 @@ function canaryDue({ state, now, host: { cluster }, unresponsive, isHeldAnyway }
 }
 
 export function describeStorm(names: readonly string[], limit: number, ms: number): string {
-  return `${names.length} hosts are silent at once (${list(names.slice(0, 6))}), more than ${limit}. No host is power-cycled; if the reference targets stay well, one is tried in ${spell(ms)}.`
+  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), more than ${limit}. No host is power-cycled; if the reference targets stay healthy, one is tried in ${spell(ms)}.`
 }
