@@ -142,6 +142,15 @@ describe('memory', () => {
     expect(journal.inbox.at(-1)).toEqual(alert(1_099))
   })
 
+  test('a disk that works gets every event and alert of a decision, however many hosts die in it', () => {
+    const { journal, memory } = setUp()
+    const alerts = Array.from({ length: 1_500 }, (_, index) => alert(index))
+    const all = alerts.map(({ startsMs }) => events(`${startsMs}`))
+    expect(memory.take({ ...decision([], all), incoming: alerts }).incoming).toEqual(alerts)
+    expect(journal.inbox).toEqual(alerts)
+    expect(journal.commits[0]?.events).toEqual(all)
+  })
+
   test('a policy is configuration: it takes effect and is never written', () => {
     const { journal, memory } = setUp()
     memory.setPolicy({ ...POLICY, mode: 'dry-run' })

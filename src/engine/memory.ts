@@ -61,10 +61,14 @@ export class Memory {
     const nothing = changes.length === 0 && events.length === 0 && incoming.length === 0
     if (nothing && this.settled) return { outcome: { ok: true }, incoming }
     for (const change of changes) this.#owed.set(`${change.collection}/${change.key}`, change)
-    this.#owedEvents = [...this.#owedEvents, ...events].slice(-KEPT_EVENTS)
-    this.#owedIncoming = bounded([...this.#owedIncoming, ...incoming])
+    this.#owedEvents = [...this.#owedEvents, ...events]
+    this.#owedIncoming = [...this.#owedIncoming, ...incoming]
     const outcome = this.#journal.commit([...this.#owed.values()], this.#owedEvents, this.#owedIncoming)
-    if (!outcome.ok) return { outcome, incoming }
+    if (!outcome.ok) {
+      this.#owedEvents = this.#owedEvents.slice(-KEPT_EVENTS)
+      this.#owedIncoming = bounded(this.#owedIncoming)
+      return { outcome, incoming }
+    }
     const committed = this.#owedIncoming
     this.#owed.clear()
     this.#owedEvents = []
