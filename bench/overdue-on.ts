@@ -51,14 +51,14 @@ async function oneOverdue(site: LabSite, program: string): Promise<number> {
   const { lab } = site
   const first = await site.startWatching({ program })
   await lab.act({ kind: 'hang', host: 'pve2' })
-  await first.sees(({ plans }) => plans[0]?.barrier === 'holding', 'the hold')
+  await first.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
   await first.kill()
   await setTimeout(HOLD_MS)
   const startMs = performance.now()
   const next = site.start({ program })
   const on = await lab.until(({ strips }) => strips[0]?.outlets[1]?.on === true, 30_000)
   const tookMs = on ? performance.now() - startMs : Number.POSITIVE_INFINITY
-  await next.sees(({ plans, hosts }) => plans.length === 0 && hosts[1]?.verdict === 'up', 'rest')
+  await next.sees(({ operations, hosts }) => operations.length === 0 && hosts[1]?.verdict === 'up', 'rest')
   await next.stop()
   return tookMs
 }

@@ -6,8 +6,8 @@ const [count = 0, port = 0] = process.argv.slice(2).map(Number)
 if (count > 0) {
   const { https } = await import('../src/probes/https.ts')
   const { icmp } = await import('../src/probes/icmp.ts')
-  const icmpProbe = icmp.create()
-  const httpsProbe = https.create()
+  const icmpProbe = await icmp.create()
+  const httpsProbe = await https.create()
   const signal = new AbortController().signal
   for (let i = 0; i < 5; i += 1) {
     const answers = await Promise.all([

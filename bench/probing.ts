@@ -40,7 +40,7 @@ export async function probing(): Promise<(BenchRow | BenchSkip)[]> {
 }
 
 async function icmpCpu(): Promise<BenchRow> {
-  const probe = icmp.create()
+  const probe = await icmp.create()
   const targets = icmpTargets(ICMP_TARGETS)
   await mustLive(probe, targets.slice(0, 100))
   let seconds = 0
@@ -73,7 +73,7 @@ async function fpingAlone(): Promise<void> {
 }
 
 async function httpsCpu(port: number): Promise<BenchRow> {
-  const probe = https.create()
+  const probe = await https.create()
   const targets = httpsTargets(HTTPS_TARGETS, port)
   // So that neither of the two has all of the warming up.
   await cpuOf(() => bareConnects(port, 100))

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import type { Intent } from '../src/core/power/types.ts'
+import type { PowerOperation } from '../src/core/power/types.ts'
 import { openStore } from '../src/store/open.ts'
-import { intent, told } from '../src/store/samples.ts'
+import { operation, sampleEvent } from '../src/store/samples.ts'
 
 /** One line of the table: ours beside a peer measured in the same run. */
 export type BenchRow = {
@@ -21,7 +21,7 @@ export type BenchRow = {
 const COMMITS = 500
 const ROUNDS = 5
 const EVENTS = 200_000
-/** A commit of the engine (an intent, a host, an event) may take this share of what one bare row takes. */
+/** A commit of the engine (a power operation, a host, an event) may take this share of what one bare row takes. */
 const MIN_RATE_RATIO = 0.4
 const MAX_OPEN_MS = 500
 
@@ -39,7 +39,7 @@ function bareRows(directory: string): (index: number) => void {
   database.exec('pragma locking_mode = exclusive; pragma journal_mode = wal; pragma synchronous = full')
   database.exec('create table row (key text primary key, value text)')
   const insert = database.prepare('insert or replace into row values (?, ?)')
-  const value = JSON.stringify(intent)
+  const value = JSON.stringify(operation)
   return (index) => insert.run(`i${index % 50}`, value)
 }
 
@@ -54,16 +54,18 @@ function engineCommits(directory: string): { commit: (index: number) => void; fi
   return {
     commit(index) {
       const key = `i${index % 50}`
-      const value: Intent = { ...intent, id: key }
+      const value: PowerOperation = { ...operation, id: key }
       const host = { host: 'pve1', cycleTimes: [] }
       const changes = [
         { collection: 'intents', key, value },
         { collection: 'hosts', key: 'pve1', value: host },
       ] as const
-      put(changes, [told('A power cycle of pve1 is planned; nothing has been switched yet.')])
+      put(changes, [sampleEvent('A power cycle of pve1 is planned; nothing has been switched yet.')])
     },
     fill() {
-      const batch = Array.from({ length: 5_000 }, () => told('pve1 did not answer this round: 2 of 3 failures so far.'))
+      const batch = Array.from({ length: 5_000 }, () =>
+        sampleEvent('pve1 did not answer this round: 2 of 3 failures so far.'),
+      )
       for (let count = 0; count < EVENTS; count += batch.length) put([], batch)
     },
     close: () => store.close(),

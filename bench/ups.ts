@@ -22,7 +22,7 @@ export async function ups(): Promise<readonly BenchRow[]> {
   return [...(await reaction()), await cpu()]
 }
 
-/** From the moment in which mains fails until that is committed and told, at the usual poll of a second. */
+/** From the moment in which mains fails until that is committed and reported, at the usual poll of a second. */
 async function reaction(): Promise<readonly BenchRow[]> {
   const spec = { ...smallLab(), upses: [{ name: 'ups', strips: ['strip'], capacityWattHours: 165 }] }
   const site = await LabSite.open({ spec })
@@ -35,9 +35,9 @@ async function reaction(): Promise<readonly BenchRow[]> {
     await running.seesAllUp()
     const polled = await failures(site, running, () => {})
     // What `ups notify` does, as the NOTIFYCMD of an upsmon.
-    const notified = await failures(site, running, () => running.daemon.upsDesk()?.look())
+    const notified = await failures(site, running, () => running.daemon.upsControl()?.look())
     return [
-      row('a UPS on battery is told, by poll, slowest', Math.max(...polled)),
+      row('a UPS on battery is reported, by poll, slowest', Math.max(...polled)),
       row('by poll, median', median(polled)),
       row('by a notification, slowest', Math.max(...notified)),
     ]
@@ -52,14 +52,14 @@ async function failures(site: LabSite, running: InProcess, notify: () => void): 
   for (let run = 0; run < RUNS; run += 1) {
     // At any moment between two polls.
     await sleep((run * 1_000) / RUNS)
-    running.told.length = 0
+    running.reported.length = 0
     const beganMs = performance.now()
     await site.lab.act({ kind: 'mains-off' })
     notify()
-    await running.tells('ups-on-battery')
+    await running.reports('ups-on-battery')
     took.push(performance.now() - beganMs)
     await site.lab.act({ kind: 'mains-on' })
-    await running.tells('ups-on-mains')
+    await running.reports('ups-on-mains')
   }
   return took
 }

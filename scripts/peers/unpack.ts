@@ -23,14 +23,14 @@ const PROGRAM_DIRS = ['lib/nut', 'usr/bin', 'usr/sbin', 'bin', 'sbin', 'usr/libe
 
 /**
  * Unpacks one peer into `cache/NAME/`; a small wrapper `cache/NAME/run/PROGRAM` points each program at its own libraries. Nothing
- * outside `cache` is changed. Quick where it is there already: a stamp tells whether the recipe and the system are the same.
+ * outside `cache` is changed. Quick where it is there already: a stamp shows whether the recipe and the system are the same.
  */
 export async function unpack(
   recipe: Recipe,
   cache: string,
   apt: Apt,
   signal: AbortSignal,
-  tell: (line: string) => void,
+  report: (line: string) => void,
 ): Promise<Found> {
   const home = join(cache, recipe.name)
   const stamp = stampOf(recipe)
@@ -42,7 +42,7 @@ export async function unpack(
   if (!executable('/usr/bin/apt-get') || !executable('/usr/bin/dpkg-deb')) {
     return { reason: `${recipe.name} is not installed, and without apt it cannot be brought` }
   }
-  tell(`test peers: unpacking ${recipe.name} into the cache (once)`)
+  report(`test peers: unpacking ${recipe.name} into the cache (once)`)
   const work = mkdtempSync(join(cache, 'unpacking-'))
   try {
     const fetched = await fetchDebs(recipe, apt, work)

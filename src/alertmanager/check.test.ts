@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { readDocument } from '../config/document.ts'
+import { readDocument } from '../config/yaml/document.ts'
 import { checkAlertmanager } from './check.ts'
 import { FINDING_CODES } from './finding.ts'
 import { everyRoute, periodMs, resolve } from './routes.ts'

@@ -1,3 +1,4 @@
+import type { Result } from '../core/result.ts'
 import { goRegExp } from './go/regexp.ts'
 import { readUtf8Matchers } from './matcher-utf8.ts'
 
@@ -13,12 +14,8 @@ export type Matcher = {
 }
 
 /** `since`: the Alertmanager that first took what is written there, where 0.25 does not. */
-export type ParsedMatcher =
-  | { readonly ok: true; readonly matcher: Matcher; readonly since?: string }
-  | { readonly ok: false; readonly sentence: string }
-export type ParsedMatchers =
-  | { readonly ok: true; readonly matchers: readonly Matcher[]; readonly since?: string }
-  | { readonly ok: false; readonly sentence: string }
+export type ParsedMatcher = Result<{ matcher: Matcher; since?: string }>
+export type ParsedMatchers = Result<{ matchers: readonly Matcher[]; since?: string }>
 
 export type RawMatcher = Pick<Matcher, 'name' | 'operator' | 'value'>
 
@@ -30,7 +27,8 @@ export function matcher(name: string, operator: Operator, value: string): Parsed
     return { ok: true, matcher: { name, operator, value, test: (found) => (found === value) === (operator === '=') } }
   }
   const expression = goRegExp(value)
-  if (!expression.ok) return { ok: false, sentence: `its regular expression is none of Go: ${expression.sentence}` }
+  if (!expression.ok)
+    return { ok: false, sentence: `its regular expression is not valid in Go: ${expression.sentence}` }
   const { test, since } = expression
   return {
     ok: true,
@@ -38,9 +36,9 @@ export function matcher(name: string, operator: Operator, value: string): Parsed
       name,
       operator,
       value,
-      ...(test === undefined ? {} : { test: (found) => test(found) === (operator === '=~') }),
+      test: test && ((found) => test(found) === (operator === '=~')),
     },
-    ...(since === undefined ? {} : { since }),
+    since,
   }
 }
 
@@ -59,7 +57,7 @@ export function parseMatchers(text: string): ParsedMatchers {
   const newer = readUtf8Matchers(text)
   if (newer === undefined) return classic
   const made = compiled(newer)
-  return made.ok ? { since: '0.27', ...made } : made
+  return made.ok ? { ...made, since: made.since ?? '0.27' } : made
 }
 
 function compiled(raw: readonly RawMatcher[]): ParsedMatchers {
@@ -71,18 +69,18 @@ function compiled(raw: readonly RawMatcher[]): ParsedMatchers {
     matchers.push(made.matcher)
     since ??= made.since
   }
-  return { ok: true, matchers, ...(since === undefined ? {} : { since }) }
+  return { ok: true, matchers, since }
 }
 
-type Raw = { readonly ok: true; readonly matchers: readonly RawMatcher[] } | { readonly ok: false; sentence: string }
+type Raw = Result<{ matchers: readonly RawMatcher[] }>
 
 function readClassic(text: string): Raw {
   const matchers: RawMatcher[] = []
   for (const part of partsOf(text.replace(/^\{/, '').replace(/\}$/, ''))) {
     const [, name = '', operator, raw = ''] = MATCHER.exec(part) ?? []
-    if (operator === undefined) return { ok: false, sentence: 'this is no matcher, such as severity="critical"' }
+    if (operator === undefined) return { ok: false, sentence: 'this is not a matcher, such as severity="critical"' }
     const value = unquoted(raw)
-    if (value === undefined) return { ok: false, sentence: 'a double quote stands where none may, or one is missing' }
+    if (value === undefined) return { ok: false, sentence: 'a double quote is misplaced or missing' }
     matchers.push({ name, operator: operator as Operator, value })
   }
   return { ok: true, matchers }

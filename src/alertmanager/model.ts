@@ -1,9 +1,9 @@
 import { Entry, type Source } from './entry.ts'
 import type { Finding } from './finding.ts'
-import type { Need } from './grammar/notes.ts'
+import type { Need, Notes } from './grammar/notes.ts'
 import { needsNewer, readGrammar } from './grammar/refusals.ts'
-import { type Inhibition, inhibitionsOf } from './inhibitions.ts'
-import type { Labels } from './matcher.ts'
+import type { Labels, Matcher } from './matcher.ts'
+import { matchersOf, pairs } from './read-matchers.ts'
 import { type Receiver, receiversOf, type Webhook, webhooksOf } from './receivers.ts'
 import { type Route, resolve, routesOf } from './routes.ts'
 
@@ -28,14 +28,14 @@ export type Model = {
 
 export type Check = (model: Model) => readonly Finding[]
 
-/** What could not be read is told in `told`, and left out of the model. */
-export function modelOf(source: Source, options: CheckOptions, told: Finding[]): Model {
+/** What could not be read is reported in `findings`, and left out of the model. */
+export function modelOf(source: Source, options: CheckOptions, findings: Finding[]): Model {
   const root = new Entry(source.data)
   const receivers = receiversOf(root)
   const notes = readGrammar(root)
   const route = routesOf(root.get('route'), notes)
   const inhibitions = inhibitionsOf(root, notes)
-  told.push(...notes.findings, ...needsNewer(notes.needs))
+  findings.push(...notes.findings, ...needsNewer(notes.needs))
   return { options, root, route, receivers, webhooks: webhooksOf(receivers, root), inhibitions, needs: notes.needs }
 }
 
@@ -53,13 +53,13 @@ export function integrationsOf({ receivers }: Model, { receiver }: Route): Recei
   return receivers.find(({ name }) => name === receiver)?.integrations ?? []
 }
 
-/** The routes of an alert, apart by whether anybody is told there. */
+/** The routes of an alert, apart by whether anybody is notified there. */
 export function waysOf(
   model: Model,
   labels: Labels,
-): { readonly all: readonly Route[]; readonly told: readonly Route[] } {
+): { readonly all: readonly Route[]; readonly notifying: readonly Route[] } {
   const all = resolve(model.route, labels)
-  return { all, told: all.filter((route) => integrationsOf(model, route).some(({ isDeaf }) => !isDeaf)) }
+  return { all, notifying: all.filter((route) => integrationsOf(model, route).some(({ isDeaf }) => !isDeaf)) }
 }
 
 /** Where the receiver of a route is written: with the route, or with the nearest one above it that names it. */
@@ -75,4 +75,32 @@ export function receiverEntry(route: Route, root: Entry): Entry {
 
 function step(entry: Entry, key: string | number): Entry {
   return typeof key === 'string' ? entry.get(key) : (entry.items()[key] ?? new Entry(undefined, [...entry.path, key]))
+}
+
+type Inhibition = {
+  readonly entry: Entry
+  readonly source: readonly Matcher[]
+  readonly target: readonly Matcher[]
+  readonly equal: readonly string[]
+}
+
+function inhibitionsOf(root: Entry, notes: Notes): readonly Inhibition[] {
+  return root
+    .get('inhibit_rules')
+    .items()
+    .filter(({ isMap }) => isMap)
+    .map((entry) => ({
+      entry,
+      source: side(entry, 'source', notes),
+      target: side(entry, 'target', notes),
+      equal: entry.get('equal').texts(),
+    }))
+}
+
+function side(entry: Entry, which: 'source' | 'target', notes: Notes): readonly Matcher[] {
+  return [
+    ...pairs(entry.get(`${which}_match`), '=', notes),
+    ...pairs(entry.get(`${which}_match_re`), '=~', notes),
+    ...matchersOf(entry.get(`${which}_matchers`), notes),
+  ]
 }

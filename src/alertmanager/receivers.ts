@@ -1,11 +1,11 @@
-import { deafAddress } from './deaf.ts'
+import { deafAddress } from './address.ts'
 import { Entry } from './entry.ts'
 
 export type Integration = {
   /** `webhook`, `email`, `slack`, ... */
   readonly kind: string
   readonly entry: Entry
-  /** A webhook whose address takes no notifications: nobody is told there. */
+  /** A webhook whose address takes no notifications: nobody is notified there. */
   readonly isDeaf: boolean
 }
 
@@ -52,7 +52,7 @@ export function webhooksOf(receivers: readonly Receiver[], root: Entry): readonl
       .map(({ entry }) => {
         const url = entry.get('url').text()
         const own = entry.get('http_config')
-        return { receiver, entry, httpConfig: own.isMap ? own : everywhere, ...(url === undefined ? {} : { url }) }
+        return { receiver, entry, httpConfig: own.isMap ? own : everywhere, url }
       }),
   )
 }

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { REBOOT_CAUSES, type RebootCause } from '../core/reboots/types.ts'
-import { past } from './moments.ts'
+import type { Route } from './route.ts'
+import { past } from './values.ts'
 
 const causes = Object.keys(REBOOT_CAUSES) as [RebootCause, ...RebootCause[]]
 const cause = z.enum(causes)
@@ -16,12 +17,14 @@ export const rebootVerdict = z.object({
       z.object({
         source: z
           .enum(['previous', 'current', 'copy', 'netconsole', 'peers', 'watchdog'])
-          .describe('`previous` and `current`: the journals of the boot that ended and of the next. `copy`: ours'),
+          .describe(
+            '`previous` and `current`: the journals of the boot that ended and of the next. `copy`: the watchdog’s copy',
+          ),
         text: z.string(),
       }),
     )
     .describe('what shows it'),
-  missing: z.array(z.string()).describe('evidence that there is not, and that would have told more'),
+  missing: z.array(z.string()).describe('missing evidence that would have shown more'),
   couldBe: z.array(cause).describe('causes that leave the same record'),
   before: cause.optional().describe('why it was dead or down before its power was cut'),
 })
@@ -46,3 +49,17 @@ export type Reboots = z.infer<typeof reboots>
 export const rebootsQuery = z.strictObject({
   boot: z.coerce.number().int().min(-50).max(-1).optional().describe('only this one: -1 is the newest'),
 })
+
+/** Lines of a journal may hold anything: whoever may open the socket may read them. */
+export const REBOOT_ROUTES = {
+  reboots: {
+    method: 'GET',
+    path: '/api/v1/nodes/:node/reboots',
+    on: 'socket',
+    says:
+      'Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or the host that it is. ' +
+      'Looks into the newest reboot where nobody has, which may take some seconds.',
+    query: rebootsQuery,
+    answer: reboots,
+  },
+} as const satisfies Record<string, Route>

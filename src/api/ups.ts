@@ -1,14 +1,14 @@
 import { z } from 'zod'
-import { instant, past } from './moments.ts'
 import type { Route } from './route.ts'
+import { instant, past } from './values.ts'
 
 const unit = z.object({
   name: z.string(),
   supply: z.enum(['mains', 'battery', 'unknown']),
   since: past.optional().describe('since when it is that'),
-  heard: z.boolean().describe('whether it was heard lately'),
-  why: z.string().optional().describe('why it is not heard'),
-  status: z.array(z.string()).describe('as NUT tells it: OL, OB, LB ...'),
+  heard: z.boolean().describe('whether it responded recently'),
+  why: z.string().optional().describe('why it is not responding'),
+  status: z.array(z.string()).describe('as NUT reports it: OL, OB, LB ...'),
   chargePercent: z.number().optional(),
   runtimeMs: z.number().optional(),
   loadPercent: z.number().optional(),
@@ -30,9 +30,9 @@ const outage = z.object({
   id: z.string(),
   started: instant,
   ended: instant.optional(),
-  phase: z.enum(['on-battery', 'returning', 'over']),
+  stage: z.enum(['on-battery', 'returning', 'over']).describe('of the power failure as a whole'),
   dryRun: z.boolean(),
-  stages: z.array(stage),
+  stages: z.array(stage).describe('of the shutdown plan'),
   hosts: z.array(z.object({ host: z.string(), step: z.string(), since: past, error: z.string().optional() })),
   guests: z.array(z.object({ guest: z.string(), name: z.string(), node: z.string(), step: z.string() })),
   clusters: z.array(z.object({ cluster: z.string(), ha: z.string(), ceph: z.string() })),
@@ -44,7 +44,7 @@ export type UpsOutage = z.infer<typeof outage>
 export const upsAnswer = z.object({
   configured: z.boolean(),
   units: z.array(unit),
-  outage: outage.optional().describe('the power failure that is not over'),
+  outage: outage.optional().describe('the current power failure'),
   ended: z.array(outage).describe('those that are over, the newest first'),
 })
 export type UpsAnswer = z.infer<typeof upsAnswer>
@@ -76,14 +76,14 @@ export const UPS_ROUTES = {
     method: 'GET',
     path: '/api/v1/ups',
     on: 'both',
-    says: 'UPSes, the power failure that is not over with every step of its plan, and those that were.',
+    says: 'UPSes, the current power failure with every step of its plan, and past ones.',
     answer: upsAnswer,
   },
   lookAtUps: {
     method: 'POST',
     path: '/api/v1/ups/look',
     on: 'socket',
-    says: 'Somebody has heard that a UPS has changed: each is looked at now. What was heard is not believed by itself.',
+    says: 'Polls every UPS now, for example after upsmon saw a change. Only the readings count, not the call.',
     answer: z.object({ ok: z.boolean() }),
   },
   rehearseUps: {
@@ -97,7 +97,7 @@ export const UPS_ROUTES = {
     method: 'GET',
     path: '/api/v1/ups/commands',
     on: 'socket',
-    says: 'Commands that a UPS takes at once.',
+    says: 'The instant commands of a UPS.',
     query: upsCommandsQuery,
     answer: upsAnswerOf.extend({ commands: z.array(z.string()) }),
     noWith: 409,
@@ -106,7 +106,7 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/command',
     on: 'socket',
-    says: 'Lets a UPS carry out a command, such as a test of its battery, and follows it until its driver has taken it.',
+    says: 'Runs a command on a UPS, such as a test of its battery, and waits until its driver has accepted it.',
     body: upsCommandRequest,
     answer: upsAnswerOf,
     noWith: 409,
@@ -115,7 +115,7 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/set',
     on: 'socket',
-    says: 'Sets a variable of a UPS, and follows it until its driver has taken it.',
+    says: 'Sets a variable of a UPS, and waits until its driver has accepted it.',
     body: upsSetRequest,
     answer: upsAnswerOf,
     noWith: 409,
@@ -124,7 +124,7 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/fsd',
     on: 'socket',
-    says: 'Says FSD at upsd as the primary of a UPS: everybody who watches it shuts down now, mains or not.',
+    says: 'Sets FSD at upsd as the primary of a UPS: everybody who watches it shuts down now, mains or not.',
     body: upsForceRequest,
     answer: upsAnswerOf,
     noWith: 409,

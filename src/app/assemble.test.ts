@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { loadConfiguration } from '../config/load.ts'
 import { withGateway } from './assemble.ts'
-import { REGISTRIES } from './registry/registries.ts'
+import { REGISTRIES } from './registry.ts'
 
 const GATEWAY = '192.168.1.1'
 const hosts = (...addresses: string[]) => {

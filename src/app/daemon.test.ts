@@ -4,8 +4,9 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { AlertingConfiguration } from '../config/alerting.ts'
 import type { Configuration } from '../config/configuration.ts'
+import { DEFAULT_ALERTING, DEFAULT_POLICY } from '../config/testing/defaults.ts'
 import type { Policy } from '../core/policy.ts'
-import type { Told } from '../core/state/types.ts'
+import type { Event } from '../core/state/types.ts'
 import { ProbeRounds } from '../engine/probe-rounds.ts'
 import type { OutletReading, PowerDevice } from '../ports/power-device.ts'
 import { breadcrumbsIn } from '../store/breadcrumbs.ts'
@@ -15,18 +16,15 @@ import type { Assembly } from './assemble.ts'
 import { type DaemonParts, RunningDaemon } from './daemon.ts'
 import { SystemClock } from './system-clock.ts'
 
-/** Nobody is told. */
+/** Nobody is notified. */
 const NO_ALERTING: AlertingConfiguration = {
   channels: [],
   alerts: {
-    receivers: [],
-    routes: [],
-    inhibit: [],
+    ...DEFAULT_ALERTING.alerts,
     groupWaitMs: 0,
     groupBy: [],
     remindEveryMs: 0,
     expireAfterMs: 60_000,
-    disable: [],
     drill: { everyMs: 0 },
   },
   heartbeats: [],
@@ -37,27 +35,18 @@ const NO_ALERTING: AlertingConfiguration = {
 const NOTHING_ELSE = { alerting: NO_ALERTING, proxmox: [], hosts: [] } as unknown as Configuration
 
 const POLICY: Policy = {
+  ...DEFAULT_POLICY,
   mode: 'act',
   intervalMs: 1_000,
-  failureThreshold: 3,
-  offHoldMs: 600_000,
-  bootGraceMs: 600_000,
   startupGraceMs: 0,
-  maxCyclesPerOutage: 5,
-  maxCyclesPerDay: 8,
-  clearAfterHealthyMs: 1_800_000,
   cycleSpacingMs: 0,
-  onWedged: 'alert',
-  heldAlertAfterMs: 900_000,
   standbyWatts: 0,
-  stormCanaryAfterMs: 1_800_000,
-  deviceCheckMs: 60_000,
   hosts: [],
   references: [],
   devices: [{ name: 'strip', driver: 'fake', slowestCommandMs: 100, outlets: [{ outlet: '0', protected: false }] }],
 }
 
-/** A strip of one outlet that does at once what it is told. */
+/** A strip of one outlet that obeys at once. */
 class PromptStrip implements PowerDevice {
   readonly name = 'strip'
   readonly driver = 'fake'
@@ -92,7 +81,7 @@ function daemonOn(strip: PowerDevice, part: Partial<DaemonParts> = {}, directory
   const clock = new SystemClock()
   const opened = openStore({ directory, now: () => clock.now() })
   if (!opened.ok) throw new Error(opened.sentence)
-  const probing = new ProbeRounds({ channels: [], probes: {}, clock, vantage: 'here' })
+  const probing = new ProbeRounds({ targets: [], probes: {}, clock, vantage: 'here' })
   const assembly: Assembly = { policy: POLICY, probing, devices: [strip], configuration: NOTHING_ELSE }
   const daemon = new RunningDaemon({
     about: { version: '0', startedAt: clock.now(), pid: 1, configuration: 'test', stateDirectory: directory },
@@ -106,6 +95,7 @@ function daemonOn(strip: PowerDevice, part: Partial<DaemonParts> = {}, directory
     ...part,
   })
   daemon.start(undefined)
+  daemon.watch()
   onTestFinished(async () => {
     const hurry = new AbortController()
     hurry.abort()
@@ -116,12 +106,12 @@ function daemonOn(strip: PowerDevice, part: Partial<DaemonParts> = {}, directory
   return daemon
 }
 
-function tells(daemon: RunningDaemon, code: string): Promise<Told> {
+function reports(daemon: RunningDaemon, code: string): Promise<Event> {
   return new Promise((resolve) => {
-    const stop = daemon.subscribe((told) => {
-      if (told.code !== code) return
+    const stop = daemon.subscribe((event) => {
+      if (event.code !== code) return
       stop()
-      resolve(told)
+      resolve(event)
     })
   })
 }
@@ -129,11 +119,11 @@ function tells(daemon: RunningDaemon, code: string): Promise<Told> {
 test('a listener that throws keeps nothing from happening, and no answer from its order', async () => {
   const strip = new PromptStrip()
   const daemon = daemonOn(strip)
-  await tells(daemon, 'identity-pinned')
+  await reports(daemon, 'identity-pinned')
   daemon.subscribe(() => {
     throw new Error('a full disk under the log')
   })
-  const isOff = tells(daemon, 'outlets-off')
+  const isOff = reports(daemon, 'outlets-off')
   const order = { by: 'test', order: 'switch', target: 'strip/0', reason: 'test', protected: false } as const
   expect(await daemon.order({ ...order, goal: 'off', untilMs: 'release' })).toMatchObject({ code: 'turning-off' })
   await isOff
@@ -141,31 +131,31 @@ test('a listener that throws keeps nothing from happening, and no answer from it
   expect(await daemon.order({ ...order, goal: 'on' })).toMatchObject({ code: 'turning-on' })
 })
 
-test('a reload that meets a mistake of ours is refused, and the watchdog goes on', async () => {
+test('a reload that meets an internal error is refused, and the watchdog goes on', async () => {
   const daemon = daemonOn(new PromptStrip(), {
     reassemble: () => {
       throw new TypeError('clumsy')
     },
   })
-  const refused = tells(daemon, 'configuration-refused')
+  const refused = reports(daemon, 'configuration-refused')
   expect(await daemon.reload()).toMatchObject({ ok: false, sentence: expect.stringContaining('clumsy') })
   await refused
 })
 
-test('marks by the hundred are paid while it watches, and none is left', async () => {
+test('breadcrumbs by the hundred are paid while it watches, and none is left', async () => {
   const directory = temporary()
-  const marks = breadcrumbsIn(directory)
+  const breadcrumbs = breadcrumbsIn(directory)
   const folder = join(directory, 'breadcrumbs')
   mkdirSync(folder)
   for (let index = 0; index < 120; index++) {
-    const mark = breadcrumb({ intent: `cycle-${index}`, device: 'strip', outlet: '0', offAtWallMs: index })
-    writeFileSync(join(folder, `i-cycle-${index}.x.json`), JSON.stringify(mark))
+    const left = breadcrumb({ intent: `cycle-${index}`, device: 'strip', outlet: '0', offAtWallMs: index })
+    writeFileSync(join(folder, `i-cycle-${index}.x.json`), JSON.stringify(left))
   }
   const strip = new PromptStrip()
   strip.on = false
   const daemon = daemonOn(strip, {}, directory)
   expect(strip.on).toBe(false)
-  await expect.poll(() => marks.names(), { timeout: 120_000 }).toEqual([])
+  await expect.poll(() => breadcrumbs.names(), { timeout: 120_000 }).toEqual([])
   await expect.poll(() => Object.keys(daemon.state().intents), { timeout: 120_000 }).toEqual([])
   expect(strip.on).toBe(true)
   expect(daemon.state().outlets['strip/0']?.personOffSince).toBeUndefined()

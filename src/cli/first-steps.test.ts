@@ -99,7 +99,7 @@ describe('init', () => {
     expect([code, err]).toEqual([0, expect.stringMatching(/no outlet is called pve9 \(there are socket 0, .*by hand/i)])
   })
 
-  it('writes to standard output where that is wanted, and nothing after a mistake', async () => {
+  it('writes to standard output where that is wanted, and nothing after an error', async () => {
     const { out } = await run(['init', '127.0.0.1', ...ports(), ...account, '-o', '-'], withPassword)
     expect(out).toContain('mode: dry-run')
     const file = join(directory, 'other.yaml')
@@ -132,14 +132,14 @@ describe('config', () => {
     writeFileSync(file, JSON.stringify({ stateDirectory, powerDevices: [{ ...device, ...login }], hosts }))
     const asked = strip.handshakes
     const plain = await run(['config', 'check', file], withPassword)
-    expect(plain).toMatchObject({ code: 0, out: expect.stringMatching(/^note: .*`config check --devices` asks it/m) })
+    expect(plain).toMatchObject({ code: 0, out: expect.stringMatching(/^note: .*run `config check --devices`/m) })
     expect(strip.handshakes).toBe(asked)
     const { code, out } = await run(['config', 'check', '--devices', file], withPassword)
     expect(code).toBe(0)
     expect(out).toMatch(
-      /^risk: Outlet strip\/1 is called “socket 1” on the device but feeds socket-0 here; .*count from 0/m,
+      /^risk: Outlet strip\/1 is called “socket 1” on the device but is configured for socket-0; .*count from 0/m,
     )
-    expect(out).toMatch(/^risk: There is no outlet strip\/6, which feeds socket-5 here: .*\[outlet-missing\]$/m)
+    expect(out).toMatch(/^risk: There is no outlet strip\/6, which is configured for socket-5: .*\[outlet-missing\]$/m)
     expect(out).not.toContain('note:')
   })
 

@@ -1,13 +1,14 @@
 import { checkAlertmanager } from '../alertmanager/check.ts'
 import { Unquoted } from '../alertmanager/entry.ts'
-import { readDocument, type SourceDocument } from '../config/document.ts'
-import { isMap } from '../config/path.ts'
 import { formatProblems, type Problem } from '../config/problem.ts'
 import { asSeen } from '../config/slips/as-seen.ts'
 import { explainSlips, unseenProblem } from '../config/slips/explain.ts'
-import type { ReadScalar } from '../config/yaml-plain.ts'
+import { readDocument, type SourceDocument } from '../config/yaml/document.ts'
+import type { ReadScalar } from '../config/yaml/plain.ts'
+import { isRecord } from '../core/json.ts'
+import type { Result } from '../core/result.ts'
 
-type Read = { readonly ok: true; readonly source: SourceDocument } | { readonly ok: false; readonly sentence: string }
+type Read = Result<{ source: SourceDocument }>
 
 /** What gopkg.in/yaml.v2 reads (readerc.go): UTF-8, and UTF-16 with its mark; undefined where it is neither. */
 export function textOfBytes(bytes: Uint8Array): string | undefined {
@@ -33,7 +34,8 @@ function firstDocument(text: string): string {
 
 /** The text of an alertmanager.yml as data with places; or why it is none. */
 export function readAlertmanager(whole: string, file: string): Read {
-  if (!READABLE.test(whole)) return { ok: false, sentence: `${file} holds a control character, which YAML cannot.` }
+  if (!READABLE.test(whole))
+    return { ok: false, sentence: `${file} holds a control character, which YAML does not allow.` }
   const text = firstDocument(whole)
   // What a file without a word in it should hold, the reader of our own configuration would say of that.
   if (text.replaceAll(/^\s*#.*$/gm, '').trim() === '') return { ok: false, sentence: `${file} is empty.` }
@@ -42,8 +44,11 @@ export function readAlertmanager(whole: string, file: string): Read {
     return { ok: false, sentence: explained(text, file, problems) }
   }
   const { data } = document
-  if (!isMap(data) || !(Object.hasOwn(data, 'route') || Object.hasOwn(data, 'receivers'))) {
-    return { ok: false, sentence: `${file} is no configuration of Alertmanager: it has neither a route nor receivers.` }
+  if (!isRecord(data) || !(Object.hasOwn(data, 'route') || Object.hasOwn(data, 'receivers'))) {
+    return {
+      ok: false,
+      sentence: `${file} is not an Alertmanager configuration: it has neither a route nor receivers.`,
+    }
   }
   return { ok: true, source: document }
 }
@@ -67,11 +72,11 @@ const REFUSED: ReadonlySet<string> = new Set([
   'receiver-undefined',
   'receiver-unnamed',
 ])
-const LONGEST_EXPLAINED = 64 * 1024
+const MAX_EXPLAINED = 64 * 1024
 
 /** What is wrong, with the line to write. Alertmanager takes a text as it is, so what only looks right is wrong, too. */
 function explained(text: string, file: string, problems: readonly Problem[]): string {
-  if (text.length > LONGEST_EXPLAINED) return formatProblems(problems)
+  if (text.length > MAX_EXPLAINED) return formatProblems(problems)
   const judge = {
     parse(changed: string) {
       const read = readDocument(changed, file, scalarOf)
@@ -91,11 +96,11 @@ function explained(text: string, file: string, problems: readonly Problem[]): st
   }
   const unseen = judge.parse(asSeen(text)).problems.length === 0 ? unseenProblem(text, file, KNOWN_KEYS) : undefined
   if (unseen !== undefined) return formatProblems([unseen])
-  // The check itself tells the rest, once it can read the file.
-  const told = explainSlips(text, { file, judge, knownKeys: KNOWN_KEYS }).filter(
+  // The check itself reports the rest, once it can read the file.
+  const problemsFound = explainSlips(text, { file, judge, knownKeys: KNOWN_KEYS }).filter(
     (problem) => problem.file !== undefined,
   )
-  return formatProblems(told)
+  return formatProblems(problemsFound)
 }
 
 /** As it is written: gopkg.in/yaml.v2, which Alertmanager uses, keeps `0123` as text and takes `yes` for true. */

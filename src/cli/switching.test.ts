@@ -10,8 +10,8 @@ let daemon: FakeDaemon
 const running: CommandLine[] = []
 beforeEach(async () => {
   daemon = new FakeDaemon(calm())
-  daemon.tell('watchdog-started', 'long ago')
-  daemon.tell('cycle-done', 'An earlier cycle.', { host: 'pve2', intent: 'plan-1' })
+  daemon.report('watchdog-started', 'long ago')
+  daemon.report('cycle-done', 'An earlier cycle.', { host: 'pve2', intent: 'plan-1' })
   served = await serving(daemon)
 })
 afterEach(async () => {
@@ -31,17 +31,17 @@ function start(...args: string[]): CommandLine {
 const about = { host: 'pve2', intent: 'plan-9' }
 
 describe('switching by hand', () => {
-  it('says what will happen, orders it and tells each step until the end', async () => {
+  it('says what will happen, orders it and prints each step until the end', async () => {
     daemon.answer = () => {
       daemon.current = cycling()
-      daemon.tell('cycle-planned', 'A power cycle of pve2 is planned.', about)
+      daemon.report('cycle-planned', 'A power cycle of pve2 is planned.', about)
       return { ok: true, code: 'cycling', sentence: 'The power cycle of pve2 begins.' }
     }
     const line = start('outlets', 'cycle', 'pve2', '--yes', '--reason', 'it hangs', '--hold', '5m')
     await until(() => line.out.includes('is planned'))
-    daemon.tell('outlets-off', 'Outlet strip/1 of pve2 is verified off.', about)
+    daemon.report('outlets-off', 'Outlet strip/1 of pve2 is verified off.', about)
     await until(() => line.out.includes('verified off'))
-    daemon.tell('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about)
+    daemon.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about)
     daemon.current = calm()
     const { code, out, err } = await line.ended
     expect(code).toBe(0)
@@ -55,7 +55,7 @@ describe('switching by hand', () => {
       ].join('\n'),
     )
     expect(err).toContain('Outlet strip/1 (pve2) is on, 61.0 W.')
-    expect(err).toContain('pve2 answers: everything that runs on it will be cut off.')
+    expect(err).toContain('pve2 is responding: everything that runs on it will lose power.')
     expect(err).toContain('held off for 5m0s, and turned on')
     expect(daemon.orders).toEqual([
       {
@@ -76,8 +76,8 @@ describe('switching by hand', () => {
     ['cycle-failed', 5],
   ] as const)('ends with another code after %s', async (end, code) => {
     daemon.answer = () => {
-      daemon.tell('cycle-planned', 'Planned.', about)
-      daemon.tell(end, 'The end.', about)
+      daemon.report('cycle-planned', 'Planned.', about)
+      daemon.report(end, 'The end.', about)
       return { ok: true, code: 'cycling', sentence: 'It begins.', intent: 'plan-9' }
     }
     expect(await start('outlets', 'cycle', 'strip/1', '--yes').ended).toMatchObject({ code })
@@ -95,7 +95,7 @@ describe('switching by hand', () => {
     expect(err).toContain('hosts with a power device: pve1, pve2, pve3, pve4')
   })
 
-  it('tells a refusal', async () => {
+  it('shows a refusal', async () => {
     daemon.answer = () => ({ ok: false, code: 'protected-outlet', sentence: 'Outlet 4 is protected.' })
     const { code, err } = await start('outlets', 'cycle', 'strip/4', '--yes').ended
     expect(code).toBe(1)
@@ -106,7 +106,8 @@ describe('switching by hand', () => {
   it('warns of an outlet that bears another host’s name, as status does, and orders it all the same', async () => {
     const pin = { device: 'strip', deviceId: '8006AF01', model: 'HS300(US)', at: daemon.clock }
     daemon.current = calm({ pins: { strip: { ...pin, aliases: { '0': 'pve1', '1': 'pve3 server' } } } })
-    const sentence = 'Outlet strip/1 is called “pve3 server” on the device but feeds pve2 here; outlets count from 0.'
+    const sentence =
+      'Outlet strip/1 is called “pve3 server” on the device but is configured for pve2; outlets count from 0.'
     const status = await start('status').ended
     expect(status.out).toContain(`outlet-name-mismatch: ${sentence}`)
     const { code, err } = await start('outlets', 'on', 'pve2', '--yes').ended
@@ -114,24 +115,24 @@ describe('switching by hand', () => {
     expect(err).toContain(`WARNING: ${sentence} Follow the cable first.`)
   })
 
-  it('follows a plan over a restart of the watchdog', async () => {
+  it('follows a power operation over a restart of the watchdog', async () => {
     daemon.answer = () => {
       daemon.current = cycling()
-      daemon.tell('cycle-planned', 'Planned.', about)
+      daemon.report('cycle-planned', 'Planned.', about)
       return { ok: true, code: 'cycling', sentence: 'It begins.' }
     }
     const line = start('outlets', 'cycle', 'pve2', '--yes')
     await until(() => line.out.includes('Planned.'))
     await served.http.close()
     await until(() => line.err.includes('Waiting for it'))
-    daemon.tell('cycle-done', 'Done while nobody looked.', about)
+    daemon.report('cycle-done', 'Done while nobody looked.', about)
     daemon.current = calm()
     const again = await serveHttp({ daemon, socketPath: served.socketPath, port: 0, host: '127.0.0.1' })
     expect(await line.ended).toMatchObject({ code: 0, out: expect.stringContaining('Done while nobody looked.') })
     await again.close()
   })
 
-  it('is not stopped by stopping the telling', async () => {
+  it('continues when the command is interrupted', async () => {
     daemon.answer = () => {
       daemon.current = cycling()
       return { ok: true, code: 'cycling', sentence: 'It begins.' }
@@ -143,7 +144,10 @@ describe('switching by hand', () => {
     await call(served.socketPath, 'GET', '/api/v1/health')
     await new Promise((resolve) => setTimeout(resolve, 300))
     line.child.kill('SIGINT')
-    expect(await line.ended).toMatchObject({ code: 130, err: expect.stringContaining('the watchdog carries it on') })
+    expect(await line.ended).toMatchObject({
+      code: 130,
+      err: expect.stringContaining('the watchdog continues the operation'),
+    })
   })
 })
 
@@ -151,11 +155,11 @@ describe('watching', () => {
   it('follows events over a restart, each once, until interrupted', async () => {
     const line = start('events', '--follow', '--code', 'host-up')
     await until(() => daemon.listeners > 1)
-    daemon.tell('host-up', 'pve1 answers.', { host: 'pve1' })
-    daemon.tell('host-down', 'pve2 is dead.', { host: 'pve2' })
+    daemon.report('host-up', 'pve1 answers.', { host: 'pve1' })
+    daemon.report('host-down', 'pve2 is dead.', { host: 'pve2' })
     await until(() => line.out.includes('pve1 answers.'))
     await served.http.close()
-    daemon.tell('host-up', 'pve2 answers.', { host: 'pve2' })
+    daemon.report('host-up', 'pve2 answers.', { host: 'pve2' })
     const again = await serveHttp({ daemon, socketPath: served.socketPath, port: 0, host: '127.0.0.1' })
     await until(() => line.out.includes('pve2 answers.'))
     line.child.kill('SIGINT')

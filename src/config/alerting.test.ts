@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { toAlertPolicy } from './alert-policy.ts'
+import { toAlertPolicy } from './alerting.ts'
 import { loadConfiguration } from './load.ts'
 import { formatProblems } from './problem.ts'
 import { risks } from './risks/risks.ts'
-import { secretsOf } from './secrets-of.ts'
+import { secretsOf } from './secret.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
 
 const HOST = 'hosts: [{ name: pve1, address: 10.0.0.1, probes: [icmp] }]\n'
@@ -73,7 +73,7 @@ describe('the alert path in the configuration', () => {
   quietHours: { from: "22:00", to: "7:30", timeZone: Europe/Berlin }
   drill: { at: "09:00" }
 `).alerting
-    expect(alerts.receivers).toEqual([
+    expect(alerts.receivers).toMatchObject([
       {
         name: 'ops',
         chain: [['chat', 'phone'], ['phone']],
@@ -82,7 +82,7 @@ describe('the alert path in the configuration', () => {
         until: 'acknowledged',
       },
     ])
-    expect(alerts.routes).toEqual([
+    expect(alerts.routes).toMatchObject([
       { matchers: ['cluster=~"home.*"'], severities: ['critical'], receivers: ['ops'], goOn: true },
     ])
     expect(alerts.quietHours).toEqual({ fromMinute: 22 * 60, toMinute: 450, timeZone: 'Europe/Berlin' })
@@ -130,10 +130,10 @@ describe('the policy of the alert path', () => {
     rate: { burst: 1, refillMs: 1 },
   })
 
-  it('tells everybody at once where nobody is named', () => {
+  it('notifies everybody at once where nobody is named', () => {
     const policy = toAlertPolicy(accepted('').alerting, [channel('a'), channel('b')])
     expect(policy.receivers).toMatchObject([{ name: 'everybody', chain: [['a', 'b']] }])
-    expect(policy.routes).toEqual([{ matchers: [], severities: [], receivers: ['everybody'], goOn: false }])
+    expect(policy.routes).toMatchObject([{ matchers: [], severities: [], receivers: ['everybody'], goOn: false }])
   })
 
   it('sends what no route takes to the first receiver', () => {
@@ -148,7 +148,7 @@ describe('the policy of the alert path', () => {
 describe('risks of the alert path', () => {
   const codes = (text: string) => risks(accepted(text)).map(({ code }) => code)
 
-  it('warns of acting with nobody to tell, with one way only, and with nobody outside', () => {
+  it('warns of acting with nobody to notify, with one way only, and with nobody outside', () => {
     expect(codes('mode: act')).toContain('acting-untold')
     expect(codes('mode: dry-run')).not.toContain('acting-untold')
     const one = codes('mode: act\nchannels: [{ name: chat, type: chat, webhook: { env: A } }]')

@@ -1,28 +1,25 @@
-import { alertingMistakes } from './checks/alerting.ts'
-import { strangeClusters } from './checks/clusters.ts'
-import { duplicateNames } from './checks/duplicates.ts'
+import { isRecord } from '../core/json.ts'
 import type { Finding } from './checks/finding.ts'
 import { inlineSecrets } from './checks/inline-secrets.ts'
-import { mappingMistakes } from './checks/mapping.ts'
+import { mappingFindings } from './checks/mapping.ts'
+import { clustersWithoutHosts, duplicateNames, unknownAlertingNames } from './checks/names.ts'
 import { sketch } from './checks/sketch.ts'
 import type { Configuration } from './configuration.ts'
-import { corrected } from './corrections.ts'
-import { readDocument, type SourceDocument } from './document.ts'
 import { overlayEnvironment } from './environment/overlay.ts'
 import type { Environment } from './environment/variables.ts'
-import { issueProblems } from './issues.ts'
-import { configurationJsonSchema, type JsonSchema } from './json-schema.ts'
-import { type Origins, type Places, placeWords, problemAt } from './origins.ts'
-import { isMap } from './path.ts'
+import { allKeys, configurationJsonSchema, type JsonSchema } from './json-schema.ts'
 import { type Problem, sortProblems, type Warning } from './problem.ts'
+import { corrected } from './problems/corrections.ts'
+import { issueProblems } from './problems/issues.ts'
+import { type Origins, type Places, placeWords, problemAt } from './problems/origins.ts'
+import { sentenceOf } from './problems/sentences.ts'
 import type { Registries } from './registry.ts'
 import { resolveConfiguration } from './resolve.ts'
 import { configurationSchema } from './schema/configuration.ts'
-import { allKeys } from './schema-walk.ts'
-import { sentenceOf } from './sentences.ts'
 import { asSeen } from './slips/as-seen.ts'
 import { explainSlips } from './slips/explain.ts'
 import type { Judge } from './slips/find.ts'
+import { readDocument, type SourceDocument } from './yaml/document.ts'
 
 /** What was written, file and environment merged, in the form of a file; secrets are references in it too. */
 export type Written = { readonly data: Record<string, unknown>; readonly origins: Origins }
@@ -44,8 +41,8 @@ export type Source = {
   readonly env: Environment
 }
 
-/** Longer files are told as they are: who has one did not type it. */
-const LONGEST_EXPLAINED = 64 * 1024
+/** Longer files are not searched for slips: whoever has one did not type it. */
+const MAX_EXPLAINED = 64 * 1024
 
 /**
  * Loads a configuration: everything wrong with it at once, or all of it. Pure: the text is given, and secrets are not
@@ -60,7 +57,7 @@ export function loadConfiguration(source: Source, registries: Registries): Loade
   if (written.ok || text === undefined) return written
   const seen = asSeen(text)
   const loaded = seen === text.replaceAll('\r\n', '\n') ? written : loadText({ ...source, text: seen }, registries)
-  if (loaded.ok || seen.length > LONGEST_EXPLAINED) return loaded
+  if (loaded.ok || seen.length > MAX_EXPLAINED) return loaded
   const judge: Judge = {
     parse(changed) {
       const { document, problems } = readDocument(changed, file)
@@ -100,13 +97,13 @@ function loadText({ file, text, env }: Source, registries: Registries): Loaded {
   return { ok: false, problems: sortProblems(problems) }
 }
 
-const MOST_CORRECTIONS = 3
+const MAX_CORRECTIONS = 3
 
 /** With values that are clear beyond doubt in the form that is expected; one may only show once another is right. */
 function validated(given: unknown, schema: Composed['schema']) {
   let data = given
   let parsed = schema.safeParse(data, { error: sentenceOf })
-  for (let round = 0; !parsed.success && round < MOST_CORRECTIONS; round += 1) {
+  for (let round = 0; !parsed.success && round < MAX_CORRECTIONS; round += 1) {
     const meant = corrected(data, parsed.error.issues)
     if (meant === undefined) break
     data = meant
@@ -117,7 +114,7 @@ function validated(given: unknown, schema: Composed['schema']) {
 
 /** `hosts:` with nothing but comments under it means none, as in any file that is being written. */
 function withoutEmptySections(data: unknown): unknown {
-  if (!isMap(data)) return data
+  if (!isRecord(data)) return data
   return Object.fromEntries(Object.entries(data).filter(([, value]) => value !== null))
 }
 
@@ -125,9 +122,9 @@ function findContradictions(data: unknown, registries: Registries): Finding[] {
   const drawn = sketch(data)
   return [
     ...duplicateNames(drawn),
-    ...alertingMistakes(drawn),
-    ...strangeClusters(drawn),
-    ...mappingMistakes(drawn, registries),
+    ...unknownAlertingNames(drawn),
+    ...clustersWithoutHosts(drawn),
+    ...mappingFindings(drawn, registries),
     ...inlineSecrets(data),
   ]
 }

@@ -18,10 +18,6 @@ export function valueAt(data: unknown, path: Path): unknown {
   return value
 }
 
-export function isMap(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
-
 export function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : []
 }

@@ -2,8 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
-import { Secret, SecretMissing } from './secret.ts'
-import { oddityOf, type SecretForm } from './secret-text.ts'
+import { oddityOf, Secret, type SecretForm, SecretMissing } from './secret.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'secret-'))
 const file = join(directory, 'secret')
@@ -70,7 +69,7 @@ describe('what is odd about a secret', () => {
     ['pässwörd', 'text', undefined, ''],
     ['s3cret ', 'text', true, 'ends with a blank'],
     [' s3cret', 'text', true, 'begins with a blank'],
-    ['"s3cret"', 'text', true, 'stands in quotes'],
+    ['"s3cret"', 'text', true, 'is in quotes'],
     ['s3cret # of the strip', 'text', true, 'looks like a comment'],
     ['s3\u00A0cret', 'text', true, 'U+00A0'],
     ['s3\u200Bcret', 'text', true, 'U+200B'],

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { POLICY } from '../../test/faces/situation.ts'
+import { DEFAULT_HOST } from '../config/testing/defaults.ts'
 import type { Evidence } from './evidence/types.ts'
 import { planSituation } from './plan/plan.ts'
 import { SITUATION_FORMAT, SITUATION_VERSION } from './plan/situation.ts'
@@ -7,7 +8,7 @@ import type { DevicePolicy, HostPolicy, Policy } from './policy.ts'
 import { apply } from './state/apply.ts'
 import { decide } from './state/decide.ts'
 import { EMPTY_SNAPSHOT, initialState } from './state/initial.ts'
-import type { Event, State } from './state/types.ts'
+import type { Input, State } from './state/types.ts'
 
 const INTERVAL_MS = 30_000
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
@@ -15,16 +16,13 @@ const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', mo
 function siteOf(count: number): Policy {
   const hosts = Array.from({ length: count }, (_, index): HostPolicy => {
     return {
+      ...DEFAULT_HOST,
       name: `host-${index}`,
       address: '192.0.2.1',
       cluster: 'main',
       channels: [{ name: 'icmp', proves: 'kernel' }],
       levels: [[{ device: 'strip', outlet: `${index}` }], [{ device: `bmc-${index}`, outlet: '' }]],
       mappingHash: `${index}`,
-      runsHere: false,
-      offHoldMs: 600_000,
-      bootGraceMs: 600_000,
-      onWedged: 'alert',
     }
   })
   const outlets = hosts.map((_, outlet) => ({ outlet: `${outlet}`, protected: false }))
@@ -43,7 +41,7 @@ function siteOf(count: number): Policy {
   }
 }
 
-function roundOf(policy: Policy, round: number, says: 'life' | 'silence', atMs: number): Event {
+function roundOf(policy: Policy, round: number, says: 'life' | 'silence', atMs: number): Input {
   const times = { sentAt: at(atMs - 500), receivedAt: at(atMs - 100) }
   const answer = (host: string, word: 'life' | 'silence'): Evidence => {
     const proves = word === 'life' ? 'kernel' : 'none'
@@ -53,7 +51,7 @@ function roundOf(policy: Policy, round: number, says: 'life' | 'silence', atMs: 
   return { kind: 'round', round, evidence }
 }
 
-/** Work is counted by what is read of hosts, devices and rows, since time on a busy machine tells nothing. */
+/** Work is counted by what is read of hosts, devices and rows, since time on a busy machine says nothing. */
 class Counter {
   count = 0
 
@@ -88,8 +86,8 @@ class Site {
     this.take({ kind: 'started', breadcrumbs: [] })
   }
 
-  take(event: Event): void {
-    this.state = apply(this.state, decide(this.state, event, at(this.nowMs)).changes)
+  take(input: Input): void {
+    this.state = apply(this.state, decide(this.state, input, at(this.nowMs)).changes)
   }
 
   look(): void {
@@ -99,7 +97,7 @@ class Site {
     }
   }
 
-  fallSilent(): void {
+  stopResponding(): void {
     for (let round = 1; round <= 8; round += 1) {
       this.nowMs += INTERVAL_MS
       this.take(roundOf(this.policy, round, round <= 4 ? 'life' : 'silence', this.nowMs))
@@ -124,7 +122,7 @@ test.each<[string, (site: Site) => number]>([
   const workOf = (count: number) => {
     const site = new Site(count)
     site.look()
-    site.fallSilent()
+    site.stopResponding()
     return work(site)
   }
   expect(workOf(500)).toBeLessThan(MAX_GROWTH * workOf(50))

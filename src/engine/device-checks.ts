@@ -1,6 +1,6 @@
 import type { DeviceLook } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { DeviceDesk } from './device-desk.ts'
+import type { DeviceQueues } from './device-queues.ts'
 import type { Engine } from './engine.ts'
 
 /** Taking in what the looks have found may use so much of the time: one part of so many. */
@@ -10,18 +10,18 @@ const REST = 20
 export class DeviceChecks {
   readonly #engine: Engine
   readonly #clock: Clock
-  readonly #desk: DeviceDesk
+  readonly #queues: DeviceQueues
   readonly #isOwed: (device: string) => boolean
   readonly #closing = new AbortController()
   #found: DeviceLook[] = []
   #isHandingOver = false
 
-  /** `isOwed`: an outlet of the device may be off because of us, and no plan says so yet. */
-  constructor(engine: Engine, clock: Clock, desk: DeviceDesk, isOwed: (device: string) => boolean = () => false) {
+  /** `isOwed`: an outlet of the device may be off because of us, and no operation says so yet. */
+  constructor(engine: Engine, clock: Clock, queues: DeviceQueues, isOwed: (device: string) => boolean = () => false) {
     this.#engine = engine
     this.#isOwed = isOwed
     this.#clock = clock
-    this.#desk = desk
+    this.#queues = queues
   }
 
   async run(): Promise<void> {
@@ -36,10 +36,10 @@ export class DeviceChecks {
     this.#closing.abort()
   }
 
-  /** A device that a plan is using is left to the plan: its own commands tell how it is. */
+  /** A device that a power operation is using is left to the operation: its own commands show how it is. */
   async #check(device: string): Promise<void> {
     if (this.#isOwed(device) || this.#inUse(device)) return
-    const look = await this.#desk.look(device)
+    const look = await this.#queues.look(device)
     if (this.#closing.signal.aborted || (!look.ok && look.code === 'aborted')) return
     if (look.ok) {
       const { identity, readings, areAll } = look

@@ -1,8 +1,8 @@
 import { type ClientRequest, request as plainRequest, type RequestOptions } from 'node:http'
 import { request as tlsRequest } from 'node:https'
 import type { TLSSocket } from 'node:tls'
+import type { Failure } from '../core/result.ts'
 import { loadPin, type Pin, type Pinning } from '../tls/pinning.ts'
-import { retryAfterMs } from './retry-after.ts'
 
 export type HttpCall = {
   readonly url: string
@@ -22,12 +22,10 @@ export type HttpCall = {
  * Why there is no answer. `mayHaveArrived`: the request had left when it failed. The sentence never holds the address,
  * a header or the body, since each may be or hold a secret.
  */
-export type HttpFailure = {
-  readonly ok: false
-  readonly code: 'unreachable' | 'timeout' | 'tls' | 'malformed-answer' | 'aborted'
-  readonly sentence: string
-  readonly mayHaveArrived: boolean
-}
+export type HttpFailure = Failure<{
+  code: 'unreachable' | 'timeout' | 'tls' | 'malformed-answer' | 'aborted'
+  mayHaveArrived: boolean
+}>
 
 /** Any status is an answer, a redirect too: it is never followed, since a followed POST becomes an empty GET. */
 export type HttpAnswer = {
@@ -57,7 +55,7 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer | HttpFailure> {
   }
   const pin = call.tls === undefined || url.protocol === 'http:' ? undefined : loadPin(call.tls)
   if (pin?.ok === false) return Promise.resolve(failed('tls', pin.sentence, false))
-  if (call.signal?.aborted === true) return Promise.resolve(failed('aborted', 'it was given up', false))
+  if (call.signal?.aborted === true) return Promise.resolve(failed('aborted', 'the call was cancelled', false))
   return new Promise((resolve) => run(call, url, pin?.pin, resolve))
 }
 
@@ -70,9 +68,9 @@ function run(call: HttpCall, url: URL, pin: Pin | undefined, resolve: (end: Http
     resolve(end)
     outgoing?.destroy()
   }
-  const abort = () => finish(failed('aborted', 'it was given up', sent))
+  const abort = () => finish(failed('aborted', 'the call was cancelled', sent))
   const clock = setTimeout(
-    () => finish(failed('timeout', `no whole answer in ${call.timeoutMs} ms`, sent)),
+    () => finish(failed('timeout', `no complete answer in ${call.timeoutMs} ms`, sent)),
     call.timeoutMs,
   )
   call.signal?.addEventListener('abort', abort, { once: true })
@@ -102,7 +100,7 @@ function run(call: HttpCall, url: URL, pin: Pin | undefined, resolve: (end: Http
         headers: incoming.headers,
         text: Buffer.concat(chunks).toString('utf8'),
         ...(call.body === undefined ? {} : { sentBytes: Buffer.byteLength(call.body) }),
-        ...(wait === undefined ? {} : { retryAfterMs: wait }),
+        retryAfterMs: wait,
       })
     })
   })
@@ -154,4 +152,17 @@ function codeOf(error: unknown): string {
 
 function failed(code: HttpFailure['code'], sentence: string, mayHaveArrived: boolean): HttpFailure {
   return { ok: false, code, sentence, mayHaveArrived }
+}
+
+/** Longer than this nobody means; it is taken for this. */
+const MAX_MS = 24 * 3_600_000
+
+/** Milliseconds of a `Retry-After` header (RFC 9110: seconds, or a date); undefined where it says nothing usable. */
+export function retryAfterMs(header: string | undefined, nowMs: number): number | undefined {
+  if (header === undefined) return undefined
+  const text = header.trim()
+  // Some services send fractions of a second.
+  const ms = /^\d+(?:\.\d+)?$/.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs
+  if (Number.isNaN(ms)) return undefined
+  return Math.min(Math.max(0, Math.ceil(ms)), MAX_MS)
 }

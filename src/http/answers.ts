@@ -1,13 +1,26 @@
 import type { Context } from 'hono'
 import type { z } from 'zod'
 import { API_ERRORS, type ApiError, type ApiErrorCode } from '../api/errors.ts'
+import { withBothNames } from '../api/former-names.ts'
+import type { RouteName } from '../api/routes.ts'
+import type { Result } from '../core/result.ts'
+
+/** The answer of a route as JSON, with the former names of its fields. */
+export function routeAnswer(
+  context: Context,
+  route: RouteName,
+  value: object,
+  status: 200 | 409 | 503 = 200,
+): Response {
+  return context.json(withBothNames(route, value), status)
+}
 
 export function errorAnswer(context: Context, code: ApiErrorCode, sentence: string): Response {
   const body: ApiError = { error: { code, sentence } }
   return context.json(body, API_ERRORS[code][0])
 }
 
-export type Parsed<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly sentence: string }
+export type Parsed<T> = Result<{ value: T }>
 
 /** What came from outside, or a sentence that names the field that is wrong. */
 export function parse<T>(schema: z.ZodType<T>, input: unknown): Parsed<T> {
@@ -28,4 +41,16 @@ export async function bodyOf<T>(context: Context, schema: z.ZodType<T>): Promise
     return { ok: false, sentence: 'The body is not JSON.' }
   }
   return parse(schema, body)
+}
+
+/** Why a body is too large: how large it is, where that is known, and what is taken. */
+export function bodyTooLarge(bytes: number | undefined, maxBytes: number): string {
+  const max = grouped(maxBytes)
+  if (bytes === undefined) return `The body of the request is larger than ${max} bytes`
+  return `The body of the request has ${grouped(bytes)} bytes, and at most ${max} are taken`
+}
+
+/** `4,194,304` */
+export function grouped(count: number): string {
+  return count.toLocaleString('en')
 }

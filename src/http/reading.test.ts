@@ -2,7 +2,11 @@ import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type Serving, serving } from '../../test/faces/serving.ts'
 import { cycling } from '../../test/faces/situation.ts'
-import { apiError, events, health, hostReport, outlets, status } from '../api/api.ts'
+import { apiError } from '../api/errors.ts'
+import { events } from '../api/events.ts'
+import { withBothNames } from '../api/former-names.ts'
+import { outlets } from '../api/power.ts'
+import { health, hostReport, status } from '../api/status.ts'
 
 let served: Serving
 beforeAll(async () => {
@@ -15,35 +19,37 @@ const get = (path: string, init?: RequestInit) => fetch(`${served.url}${path}`, 
 describe('the read-only side', () => {
   it('answers what the schemas promise, and nothing that they would drop', async () => {
     served.daemon.current = cycling()
-    served.daemon.tell('host-down', 'pve2 is dead by all its probes.', { host: 'pve2', guards: ['storm'] })
+    served.daemon.report('host-down', 'pve2 is dead by all its probes.', { host: 'pve2', guards: ['storm'] })
     const cases = [
-      ['/api/v1/status', status],
-      ['/api/v1/hosts/pve2', hostReport],
-      ['/api/v1/events', events],
-      ['/api/v1/outlets', outlets],
-      ['/api/v1/health', health],
+      ['/api/v1/status', status, 'status'],
+      ['/api/v1/hosts/pve2', hostReport, 'host'],
+      ['/api/v1/events', events, 'events'],
+      ['/api/v1/outlets', outlets, 'outlets'],
+      ['/api/v1/health', health, 'health'],
     ] as const
-    for (const [path, schema] of cases) {
+    for (const [path, schema, route] of cases) {
       const answer = await get(path)
       const body = await answer.json()
       expect(answer.status, path).toBe(200)
-      expect(schema.parse(body), path).toEqual(body)
+      expect(withBothNames(route, schema.parse(body)), path).toEqual(body)
       expect(answer.headers.get('cache-control')).toBe('no-store')
     }
   })
 
-  it('shows a plan with its countdown', async () => {
+  it('shows a power operation with its countdown', async () => {
     const body = status.parse(await (await get('/api/v1/status')).json())
-    const [plan] = body.plans
-    expect(plan).toMatchObject({ target: 'pve2', barrier: 'holding', holdEnds: { inMs: 7 * 60_000 } })
-    expect(plan?.legs).toMatchObject([{ outlet: '1', step: 'off', owesOn: true, deviceTimer: { inMs: 9 * 60_000 } }])
+    const [operation] = body.operations
+    expect(operation).toMatchObject({ target: 'pve2', barrier: 'holding', holdEnds: { inMs: 7 * 60_000 } })
+    expect(operation?.legs).toMatchObject([
+      { outlet: '1', step: 'off', owesOn: true, deviceTimer: { inMs: 9 * 60_000 } },
+    ])
     const host = body.hosts.find(({ name }) => name === 'pve2')
     expect(host).toMatchObject({ verdict: 'down', cyclesInDay: 2, outage: { cycles: 2 }, maxCycles: 5 })
     expect(body.otherOutlets.map(({ outlet }) => outlet)).toEqual(['3', '4'])
   })
 
   it('filters events and says what is wrong with a question', async () => {
-    served.daemon.tell('host-up', 'pve1 answers.', { host: 'pve1' })
+    served.daemon.report('host-up', 'pve1 answers.', { host: 'pve1' })
     const some = events.parse(await (await get('/api/v1/events?host=pve1&limit=5')).json())
     expect(some.events.map(({ code }) => code)).toEqual(['host-up'])
     for (const query of ['limit=0', 'limit=x', 'since=yesterday', 'nonsense=1', 'after=-1']) {
@@ -121,7 +127,7 @@ describe('the read-only side', () => {
     expect((await get('/healthz')).status).toBe(200)
   })
 
-  it('turns a mistake of ours into a 500 that hides its details, and goes on', async () => {
+  it('turns an internal error into a 500 that hides its details, and goes on', async () => {
     const real = served.daemon.state
     served.daemon.state = () => {
       throw new TypeError('inside')

@@ -1,16 +1,14 @@
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import type { CodedFailure, Result } from '../core/result.ts'
 import type { HookGate } from '../ports/alerting.ts'
 import type { Daemon } from '../ports/daemon.ts'
+import { socketApp, tcpApp } from './apps.ts'
 import type { ConnectionRules } from './connections.ts'
 import { EventStreams } from './event-stream.ts'
 import { isForHooks, serveHooks } from './hooks/serve-hooks.ts'
-import { closeServer, type ListenFailureCode } from './listen.ts'
-import { listenSocket } from './listen-socket.ts'
-import { listenTcp } from './listen-tcp.ts'
+import { closeServer, type ListenFailureCode, listenSocket, listenTcp } from './listen.ts'
 import { createMetrics } from './metrics/metrics.ts'
-import { socketApp } from './socket-app.ts'
-import { tcpApp } from './tcp-app.ts'
 
 export { SOCKET_NAME } from '../api/socket-name.ts'
 
@@ -23,15 +21,13 @@ export type HttpOptions = {
   readonly host?: string
   /** Who may hand alerts and heartbeats in, on the TCP side; asked at each call. Without it nobody may. */
   readonly hooks?: () => HookGate
-  /** Told of each mistake of ours that became a 500. */
+  /** Called with each internal error that became a 500. */
   readonly onFault?: (error: unknown) => void
-  /** Told, in a sentence for the log, of what others do that keeps them or somebody else from being heard. */
+  /** Called with a sentence for the log when a client keeps itself or others from being served. */
   readonly onNotice?: (sentence: string) => void
 }
 
-export type Side<Value> =
-  | ({ readonly ok: true } & Value)
-  | { readonly ok: false; readonly code: ListenFailureCode; readonly sentence: string }
+export type Side<Value> = Result<Value, CodedFailure<ListenFailureCode>>
 
 export type Http = {
   /** Each side stands on its own: a port in use must not keep the watchdog from watching, nor from being ordered. */

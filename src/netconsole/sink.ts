@@ -1,5 +1,6 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
+import type { CodedFailure, Result } from '../core/result.ts'
 import { readDatagram } from './datagram.ts'
 import { Fragments } from './fragments.ts'
 import { HostLines } from './host-lines.ts'
@@ -9,23 +10,21 @@ import type { KnownHost, NetconsoleLine, NetconsoleSettings, NetconsoleStats } f
 export type NetconsoleParts = {
   /** By the wall clock, milliseconds. */
   readonly wallMs: () => number
-  /** Told of each line once. Must not throw. */
+  /** Called once for each line. Must not throw. */
   readonly onLine?: (host: string, line: NetconsoleLine) => void
   /** The socket failed after it was opened: nothing is received any more. */
   readonly onFailure?: (sentence: string) => void
   readonly lookup?: Lookup
 }
 
-export type NetconsoleOpening =
-  | { readonly ok: true; readonly sink: NetconsoleSink }
-  | { readonly ok: false; readonly code: string; readonly sentence: string }
+export type NetconsoleOpening = Result<{ sink: NetconsoleSink }, CodedFailure>
 
 const RESOLVE_EVERY_MS = 300_000
 /** How often messages are looked for of which a part was lost. */
 const GIVE_EVERY_MS = 1_000
 /** A burst at a panic must not be lost while the loop is busy. */
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024
-const MOST_UNKNOWN_SENDERS = 8
+const MAX_UNKNOWN_SENDERS = 8
 
 /** Listens for the last words of kernels. Never throws; what cannot be opened is a value. */
 export function openNetconsole(settings: NetconsoleSettings, parts: NetconsoleParts): Promise<NetconsoleOpening> {
@@ -48,11 +47,11 @@ export function openNetconsole(settings: NetconsoleSettings, parts: NetconsolePa
 function why(code: string): string {
   switch (code) {
     case 'EADDRINUSE':
-      return 'something else listens there'
+      return 'the port is already in use'
     case 'EADDRNOTAVAIL':
       return 'this machine has no such address'
     case 'EACCES':
-      return 'this user may not (ports below 1024 need a privilege)'
+      return 'permission denied (ports below 1024 are privileged)'
     default:
       return code
   }
@@ -128,7 +127,7 @@ export class NetconsoleSink {
     if (host === undefined) {
       this.#unknown += 1
       if (!this.#unknownSenders.includes(address)) {
-        this.#unknownSenders = [...this.#unknownSenders, address].slice(-MOST_UNKNOWN_SENDERS)
+        this.#unknownSenders = [...this.#unknownSenders, address].slice(-MAX_UNKNOWN_SENDERS)
       }
       return
     }
@@ -163,7 +162,7 @@ export class NetconsoleSink {
   }
 
   #failed(error: Error): void {
-    this.#parts.onFailure?.(`netconsole receives nothing any more: ${error.message}.`)
+    this.#parts.onFailure?.(`netconsole has stopped receiving: ${error.message}.`)
     void this.close()
   }
 }

@@ -1,4 +1,4 @@
-import type { UpsReading } from '../core/ups/reading.ts'
+import type { UpsReading } from '../core/ups/battery/reading.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { UpsAnswer, UpsWatch } from '../ports/ups.ts'
 import { forceShutdown, listCommands, runCommand, setVariable } from './commanding.ts'
@@ -71,11 +71,11 @@ class NutWatch implements UpsWatch {
     const unit = this.#unit(ups)
     if (unit === undefined) return { ...unknown(ups), commands: [] }
     const listed = await listCommands(unit, this.#settings.timeoutMs)
-    if (!listed.ok) return { ok: false, code: listed.code, sentence: listed.sentence, commands: [] }
+    if (!listed.ok) return { ...listed, commands: [] }
     return {
       ok: true,
       code: 'listed',
-      sentence: `${ups} takes ${listed.value.length} commands.`,
+      sentence: `${ups} supports ${listed.value.length} ${listed.value.length === 1 ? 'command' : 'commands'}.`,
       commands: listed.value,
     }
   }

@@ -1,12 +1,13 @@
 import type { Finding } from '../core/audit/types.ts'
 import type { Says, Verdict } from '../core/evidence/types.ts'
-import type { Order, State, Told } from '../core/state/types.ts'
+import type { CodedFailure, Result } from '../core/result.ts'
+import type { Event, Order, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { Alerting, Proof } from './alerting.ts'
 import type { ClusterWatch } from './cluster.ts'
 import type { NodeWatchdogs } from './node-watchdog.ts'
 import type { RebootsAnswer } from './reboots.ts'
-import type { UpsDesk } from './ups-desk.ts'
+import type { UpsControl } from './ups.ts'
 
 /** Everything that a face (HTTP, the command line, the web page) may ask of the running watchdog. */
 export interface Daemon {
@@ -22,9 +23,9 @@ export interface Daemon {
   /** Puts an operator's order to the core and answers what it said, after the commit. Never rejects. */
   order(order: Order): Promise<OrderAnswer>
   health(): DaemonHealth
-  /** Whether all is well by what was seen to work, as the heartbeats tell it; missing where nobody asks for that. */
+  /** Whether everything was seen to work, as reported in heartbeats; missing where nobody asks for that. */
   proof?(): Proof
-  /** One entry for each channel of each host, each channel of each reference, and the loopback canary. */
+  /** One entry for each probe of each host, each probe of each reference, and the loopback canary. */
   probeStats(): readonly ProbeStat[]
   /** The Proxmox clusters that are asked; missing where none is configured. */
   clusters?(): readonly ClusterWatch[]
@@ -33,20 +34,20 @@ export interface Daemon {
    * `CLUSTER/NODE`, or the host that it is. Missing where no cluster is configured.
    */
   reboots?(node: string, boot?: number): Promise<RebootsAnswer>
-  /** What would reset a node, what the next loss costs, and what our own alarm hangs on. Looks now; never rejects. */
+  /** What would reset a node, what the next loss costs, and what alerting depends on. Looks now; never rejects. */
   audit?(): Promise<readonly Finding[]>
   /** Who disarms and arms the watchdogs of nodes; answers undefined where no cluster is configured. */
   nodeWatchdogs?(): NodeWatchdogs | undefined
   /** What may be asked about UPSes; answers undefined where none is configured. */
-  upsDesk?(): UpsDesk | undefined
+  upsControl?(): UpsControl | undefined
   /** Reads the configuration again, as SIGHUP does. A refused one leaves the old in force. */
   reload(): Promise<ReloadAnswer>
   /** Writes a consistent copy of the store to `file`, an absolute path that must not exist yet. */
   backup(file: string): Promise<BackupOutcome>
   /** The situation as `plan FILE` reads it. Holds no secret. */
   exportState(): unknown
-  /** Called with each thing told, after its commit (or its failure to commit). Answers how to stop. */
-  subscribe(listener: (told: Told) => void): () => void
+  /** Called with each event, after its commit (or its failure to commit). Answers how to stop. */
+  subscribe(listener: (event: Event) => void): () => void
 }
 
 export type About = {
@@ -70,7 +71,7 @@ export type Explanation = {
 }
 
 /** `id` grows by one with each event and never repeats. */
-export type StoredEvent = Told & { readonly id: number }
+export type StoredEvent = Event & { readonly id: number }
 
 /** The newest `limit` that match, in the order of their ids; with `afterId` the first `limit` after it. */
 export type EventQuery = {
@@ -83,7 +84,7 @@ export type EventQuery = {
   readonly limit: number
 }
 
-/** `code` is stable; `intent` is the plan that carries the order out, where it is already made. */
+/** `code` is stable; `intent` is the power operation that carries the order out, where it is already made. */
 export type OrderAnswer = {
   readonly ok: boolean
   readonly code: string
@@ -91,7 +92,7 @@ export type OrderAnswer = {
   readonly intent?: string
 }
 
-/** `live`: the loop turns and the store can be written. `ready`: a first round is done besides. */
+/** `live`: the loop is running and the store can be written. `ready`: the first round has also finished. */
 export type DaemonHealth = {
   readonly live: boolean
   readonly ready: boolean
@@ -110,7 +111,7 @@ export type ProbeStat = {
   readonly of: 'host' | 'reference' | 'canary'
   /** The name of the host or the reference; `loopback` for the canary. */
   readonly target: string
-  /** The channel within the target, such as `icmp` or `https:8006`. */
+  /** The probe within the target, such as `icmp` or `https:8006`. */
   readonly channel: string
   /** The kind of the probe, such as `icmp` or `https`. */
   readonly kind: string
@@ -128,6 +129,4 @@ export type ProbeStat = {
 
 export type ReloadAnswer = { readonly ok: boolean; readonly sentence: string }
 
-export type BackupOutcome =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly code: string; readonly sentence: string }
+export type BackupOutcome = Result<unknown, CodedFailure>

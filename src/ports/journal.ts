@@ -1,21 +1,20 @@
 import type { Incoming } from '../core/alerts/types.ts'
-import type { Change, Snapshot, Told } from '../core/state/types.ts'
+import type { CodedFailure, Result } from '../core/result.ts'
+import type { Change, Event, Snapshot } from '../core/state/types.ts'
 
 /** Why the state could not be written: `full`, `io`, `corrupt`, `closed`. */
-export type CommitOutcome =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly code: string; readonly sentence: string }
+export type CommitOutcome = Result<unknown, CodedFailure>
 
 /** The durable memory. One writer; a commit is all or nothing and on disk before it answers. */
 export interface Journal {
   /** Everything durable, as it was at the last commit. */
   load(): Snapshot
-  /** Writes the durable changes, the told events and what goes to the alerts' inbox in one transaction. */
-  commit(changes: readonly Change[], told: readonly Told[], incoming?: readonly Incoming[]): CommitOutcome
+  /** Writes the durable changes, the events and what goes to the alerts' inbox in one transaction. */
+  commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly Incoming[]): CommitOutcome
   close(): void
 }
 
-/** One durable mark outside the database: an OFF of ours that owes an ON. */
+/** One durable record outside the database: an OFF of the watchdog that owes an ON. */
 export type Breadcrumb = {
   readonly intent: string
   readonly target: string
@@ -33,7 +32,7 @@ export type Breadcrumb = {
 export interface Breadcrumbs {
   /** Written and fsynced, file and directory, before it answers. */
   put(breadcrumb: Breadcrumb): CommitOutcome
-  remove(intent: string): CommitOutcome
-  /** Readable marks; unreadable files are reported by name and left where they are. */
+  remove(operation: string): CommitOutcome
+  /** Readable breadcrumbs; unreadable files are reported by name and left where they are. */
   list(): { readonly marks: readonly Breadcrumb[]; readonly unreadable: readonly string[] }
 }

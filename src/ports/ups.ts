@@ -1,4 +1,5 @@
-import type { UpsReading } from '../core/ups/reading.ts'
+import type { ActionResult, PlanAction } from '../core/cluster/actions.ts'
+import type { UpsReading } from '../core/ups/battery/reading.ts'
 
 export type UpsAnswer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
@@ -23,4 +24,26 @@ export interface UpsWatch {
   /** Says FSD as the primary: everybody who watches the UPS shuts down, and so do we. */
   forceShutdown(ups: string): Promise<UpsAnswer>
   close(): Promise<void>
+}
+
+/** Something of the plan for power failures that was tried without doing it. */
+export type RehearsedPart = {
+  /** The UPS, cluster or host that it is about. */
+  readonly about: string
+  /** `hint`: it is no trouble, but worth knowing. */
+  readonly result: 'ok' | 'hint' | 'failed'
+  readonly sentence: string
+}
+
+/** What people may ask about UPSes. Nothing here throws. */
+export interface UpsControl extends Pick<UpsWatch, 'variables' | 'commands' | 'command' | 'set' | 'forceShutdown'> {
+  /** Reads each UPS now, since something may have changed. */
+  look(): void
+  /** Checks on the real systems whether each part of the plan could be done, and changes nothing. */
+  rehearse(): Promise<readonly RehearsedPart[]>
+}
+
+/** Carries out what the plan for a power failure asks of the world. Never throws; ends by the action's limit. */
+export interface PlanActions {
+  run(action: PlanAction): Promise<ActionResult>
 }

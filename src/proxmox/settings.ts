@@ -16,7 +16,7 @@ export type ProxmoxAuth =
   /** `username`: `user@realm`. A user with a second factor cannot log in like this. */
   | { readonly kind: 'ticket'; readonly username: string; readonly password: Revealable }
 
-/** One Proxmox cluster. Only nodes with an endpoint are asked; other members are told of by `endpoints()`. */
+/** One Proxmox cluster. Only nodes with an endpoint are asked; other members are listed by `endpoints()`. */
 export type ProxmoxSettings = {
   /** Our name for it, as hosts carry it. */
   readonly cluster: string
@@ -29,6 +29,3 @@ export type ProxmoxSettings = {
   /** For one call, from its start to the last byte. */
   readonly timeoutMs: number
 }
-
-export const DEFAULT_POLL_MS = 15_000
-export const DEFAULT_TIMEOUT_MS = 10_000

@@ -2,11 +2,11 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { parseInside } from '../core/node-watchdog/inside.ts'
 import { spell } from '../core/phrase.ts'
-import type { NodeAct, NodeShell, ShellFailure } from '../ports/node-shell.ts'
+import type { Result } from '../core/result.ts'
+import type { NodeAct, NodeShell, ShellFailure, ShellFailureCode } from '../ports/node-shell.ts'
 import { type ChildOutcome, runChild } from '../process/run-child.ts'
 import { ACT_SCRIPTS } from './act-scripts.ts'
 import { isAddress, sshArguments } from './arguments.ts'
-import { connectionTrouble } from './connection-trouble.ts'
 import { LOOK_SCRIPT } from './look-script.ts'
 import type { SshSettings } from './settings.ts'
 
@@ -66,10 +66,10 @@ class Shell implements NodeShell {
     script: string,
     limitMs: number,
     signal: AbortSignal | undefined,
-  ): Promise<{ readonly ok: true; readonly stdout: string } | ShellFailure> {
+  ): Promise<Result<{ stdout: string }, ShellFailure>> {
     const address = this.#addressOf(node)
     if (address === undefined) {
-      const sentence = `No address is configured at which ${node} can be reached by SSH.`
+      const sentence = `No SSH address is configured for ${node}.`
       return { ok: false, code: 'not-configured', sentence, mayHaveHappened: false }
     }
     const trouble = keepKnownHosts(this.#settings.knownHostsFile)
@@ -81,7 +81,7 @@ class Shell implements NodeShell {
       stdin: script,
       timeoutMs,
       maxOutputBytes: MAX_OUTPUT_BYTES,
-      ...(signal === undefined ? {} : { signal }),
+      signal,
     })
     return outcome.end.kind === 'exited' && outcome.end.exitCode === 0 && !outcome.timedOut && !outcome.aborted
       ? { ok: true, stdout: outcome.stdout }
@@ -94,39 +94,44 @@ function failureOf(node: string, address: string, outcome: ChildOutcome, timeout
   const place = `${node} (${address})`
   if (end.kind === 'not-started') {
     const code = end.code === 'ENOENT' ? 'not-installed' : end.code === 'ABORTED' ? 'aborted' : 'failed'
-    return { ok: false, code, sentence: `${place} was not looked at: ${end.sentence}.`, mayHaveHappened: false }
+    return { ok: false, code, sentence: `Cannot run SSH to ${place}: ${end.sentence}.`, mayHaveHappened: false }
   }
   if (outcome.aborted) {
-    return { ok: false, code: 'aborted', sentence: `${place} was not waited for.`, mayHaveHappened: true }
+    return { ok: false, code: 'aborted', sentence: `The SSH command on ${place} was cancelled.`, mayHaveHappened: true }
   }
   if (outcome.timedOut) {
-    const sentence = `${place} did not end what it was asked by SSH within ${spell(timeoutMs)}.`
+    const sentence = `The SSH command on ${place} did not finish within ${spell(timeoutMs)}.`
     return { ok: false, code: 'timeout', sentence, mayHaveHappened: true }
   }
   if (end.kind === 'exited' && end.exitCode === REFUSED) {
-    const why = /^refused (.{1,200})$/m.exec(stdout)?.[1] ?? 'it did not say why'
+    const why = /^refused (.{1,200})$/m.exec(stdout)?.[1] ?? 'no reason given'
     return { ok: false, code: 'refused', sentence: `${place} refused: ${plain(why)}.`, mayHaveHappened: false }
   }
   if (end.kind === 'exited' && end.exitCode === CONNECTION_FAILED) return connectionTrouble(place, plain(stderr))
-  const how = end.kind === 'exited' ? `with ${end.exitCode}` : end.kind === 'signalled' ? `by ${end.signal}` : 'never'
+  const how =
+    end.kind === 'exited'
+      ? `exited with status ${end.exitCode}`
+      : end.kind === 'signalled'
+        ? `was killed by ${end.signal}`
+        : 'did not exit'
   const words = plain(stderr)
-  const sentence = `What was asked of ${place} by SSH ended ${how}${words === '' ? '' : `: ${words}`}.`
+  const sentence = `The SSH command on ${place} ${how}${words === '' ? '' : `: ${words}`}.`
   return { ok: false, code: 'failed', sentence, mayHaveHappened: true }
 }
 
 function strange(node: string): ShellFailure {
-  const sentence = `What ${node} answered by SSH is not what the script prints: does its shell greet with words?`
+  const sentence = `Unexpected SSH output from ${node}. Check whether its login shell prints anything.`
   return { ok: false, code: 'malformed-answer', sentence, mayHaveHappened: true }
 }
 
-/** ssh does not make the folder, and would take an unknown host anew each time. */
+/** ssh does not make the folder, and would take an unknown host again each time. */
 function keepKnownHosts(file: string): string | undefined {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
     return undefined
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
-    return `The folder of ${file}, in which known hosts are kept, cannot be made (${code}).`
+    return `Cannot create the directory of the known hosts file ${file} (${code}).`
   }
 }
 
@@ -137,4 +142,37 @@ function plain(text: string): string {
     .trim()
     .replace(/\.$/, '')
     .slice(-300)
+}
+
+/** Words of OpenSSH 8 to 10 on standard error, with LC_ALL=C. */
+const KNOWN: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
+  [
+    /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed/i,
+    'host-key',
+    'presented a different host key. If it was reinstalled, remove its lines from the known hosts file',
+  ],
+  [
+    /UNPROTECTED PRIVATE KEY|bad permissions/i,
+    'unauthorized',
+    'cannot be logged in to: other users can read the private key file. Restrict it with chmod 600',
+  ],
+  [/Permission denied|Too many authentication failures|no mutual signature/i, 'unauthorized', 'rejected the SSH key'],
+  [
+    /Connection refused|timed out|No route to host|Network is unreachable|Could not resolve|Connection (?:closed|reset)|Connection to .* closed/i,
+    'unreachable',
+    'cannot be reached by SSH',
+  ],
+]
+
+/** ssh ends with 255 for all that is its own. `place`: the node with its address. */
+function connectionTrouble(place: string, words: string): ShellFailure {
+  for (const [pattern, code, sentence] of KNOWN) {
+    // A connection may also break in the middle of what was asked.
+    if (pattern.test(words)) {
+      const detail = code === 'unreachable' && words !== '' ? ` (${words})` : ''
+      return { ok: false, code, sentence: `${place} ${sentence}${detail}.`, mayHaveHappened: code === 'unreachable' }
+    }
+  }
+  const sentence = `SSH to ${place} failed${words === '' ? '' : `: ${words}`}.`
+  return { ok: false, code: 'failed', sentence, mayHaveHappened: true }
 }

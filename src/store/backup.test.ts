@@ -4,7 +4,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { openOffline } from './offline.ts'
-import { atOf, hostRecord, openOrFail, putHost, removeDirectory, temporaryDirectory, told } from './samples.ts'
+import { atOf, hostRecord, openOrFail, putHost, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
 
 let directory: string
 let state: string
@@ -21,7 +21,7 @@ describe('backup', () => {
     const store = openOrFail(state)
     store.commit(
       [],
-      Array.from({ length: 20_000 }, (_, index) => told(`old ${index}`)),
+      Array.from({ length: 20_000 }, (_, index) => sampleEvent(`old ${index}`)),
     )
     const running = store.backup(join(directory, 'copy', '..', 'copy.sqlite'))
     let done = false
@@ -33,7 +33,7 @@ describe('backup', () => {
       commits += 1
       const outcome = store.commit(
         [putHost('pve1', commits % 32), putHost('pve2', commits % 32)],
-        [told(`new ${commits}`)],
+        [sampleEvent(`new ${commits}`)],
       )
       expect(outcome).toEqual({ ok: true })
       await turn()
@@ -70,7 +70,7 @@ describe('backup', () => {
     const store = openOrFail(state)
     store.commit(
       [],
-      Array.from({ length: 20_000 }, (_, index) => told(`old ${index}`)),
+      Array.from({ length: 20_000 }, (_, index) => sampleEvent(`old ${index}`)),
     )
     const both = [store.backup(join(directory, 'a')), store.backup(join(directory, 'b'))]
     store.close()
@@ -82,7 +82,7 @@ describe('backup', () => {
 
   test('put in the place of the state, it is the state', async () => {
     const store = openOrFail(state)
-    store.commit([putHost('pve1', 2)], [told('x')])
+    store.commit([putHost('pve1', 2)], [sampleEvent('x')])
     await store.backup(join(directory, 'state2.sqlite'))
     store.close()
     const restored = join(directory, 'restored')
@@ -97,7 +97,7 @@ describe('backup', () => {
 describe('a state that is not in use', () => {
   test('is read, exported and copied without a change to it', async () => {
     const store = openOrFail(state)
-    store.commit([putHost('pve1', 2)], [told('x')])
+    store.commit([putHost('pve1', 2)], [sampleEvent('x')])
     store.close()
     const before = readFileSync(join(state, 'state.sqlite'))
     const opening = offline()

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Told } from '../core/state/types.ts'
+import type { Event } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { EventQuery } from './event-history.ts'
-import { atOf, openOrFail, removeDirectory, temporaryDirectory, told } from './samples.ts'
+import { atOf, openOrFail, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
 import type { Store } from './store.ts'
 
 const DAY = 86_400_000
@@ -25,9 +25,9 @@ function sentences(query: Partial<EventQuery> = {}): string[] {
   return answer.events.map((event) => event.sentence)
 }
 
-describe('what is told is found again', () => {
+describe('what is reported is found again', () => {
   test('with every field, newest first', () => {
-    const full: Told = {
+    const full: Event = {
       code: 'refused',
       severity: 'debug',
       at: { wallMs: 12.5, bootId: 'b', monoMs: 0.125 },
@@ -38,7 +38,7 @@ describe('what is told is found again', () => {
       guards: ['storm', 'host-alive'],
       sentence: 'Held: “storm” — ünïcode 🦫 \u0000 \n and "quotes".',
     }
-    const bare: Told = { code: 'host-up', severity: 'info', at: atOf(1), sentence: 'up' }
+    const bare: Event = { code: 'host-up', severity: 'info', at: atOf(1), sentence: 'up' }
     store.commit([], [full, bare])
     expect(store.events({ limit: 10 })).toEqual({
       ok: true,
@@ -53,10 +53,10 @@ describe('what is told is found again', () => {
     store.commit(
       [],
       [
-        told('a', { host: 'pve1', at: atOf(10), intent: 'i1' }),
-        told('b', { host: 'pve2', at: atOf(20), severity: 'info', code: 'host-up' }),
-        told('c', { host: 'pve1', at: atOf(30), severity: 'info', code: 'host-up' }),
-        told('d', { host: undefined, at: atOf(40), code: 'storm' }),
+        sampleEvent('a', { host: 'pve1', at: atOf(10), intent: 'i1' }),
+        sampleEvent('b', { host: 'pve2', at: atOf(20), severity: 'info', code: 'host-up' }),
+        sampleEvent('c', { host: 'pve1', at: atOf(30), severity: 'info', code: 'host-up' }),
+        sampleEvent('d', { host: undefined, at: atOf(40), code: 'storm' }),
       ],
     )
     expect(sentences()).toEqual(['d', 'c', 'b', 'a'])
@@ -83,7 +83,7 @@ describe('retention', () => {
   const many = (count: number, at: At) =>
     store.commit(
       [],
-      Array.from({ length: count }, (_, index) => told(`${index}`, { at })),
+      Array.from({ length: count }, (_, index) => sampleEvent(`${index}`, { at })),
     )
   const prune = () => {
     const answer = store.prune()
@@ -130,7 +130,7 @@ describe('retention', () => {
     expect(sentences()).toHaveLength(11)
   })
 
-  test('what was told while the clock stood in 1970 goes with its neighbours', () => {
+  test('what was reported while the clock stood in 1970 goes with its neighbours', () => {
     many(3, atOf(-100 * DAY))
     many(2, atOf(-1 * DAY))
     many(4, { wallMs: 5_000, bootId: 'b', monoMs: 5 })

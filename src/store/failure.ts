@@ -1,3 +1,6 @@
+import type { CodedFailure } from '../core/result.ts'
+import { failure, type Result } from '../core/result.ts'
+
 /**
  * Why the state could not be opened, read or written.
  * `full`: no room. `io`: the disk or the file system failed. `corrupt`: the file holds nonsense. `closed`: after `close`.
@@ -26,11 +29,9 @@ export type StoreFailureCode =
   | 'missing'
   | 'busy'
 
-export type StoreFailure = { readonly ok: false; readonly code: StoreFailureCode; readonly sentence: string }
+export type StoreFailure = CodedFailure<StoreFailureCode>
 
-export function failure(code: StoreFailureCode, sentence: string): StoreFailure {
-  return { ok: false, code, sentence }
-}
+export type StoreResult<Value = unknown> = Result<Value, StoreFailure>
 
 /**
  * An error of SQLite or of the file system as a value. `what` begins the sentence: `The state cannot be written`.

@@ -5,7 +5,7 @@ import { commandIdentity } from '../process/configured-words.ts'
 import { alertUpdate } from './alerts/samples.ts'
 import { breadcrumbsIn } from './breadcrumbs.ts'
 import { renewIds } from './former-ids.ts'
-import { atOf, breadcrumb, openOrFail, removeDirectory, temporaryDirectory, told } from './samples.ts'
+import { atOf, breadcrumb, openOrFail, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
 
 const WORDS = ['/usr/local/bin/outlet', '--password', 'hunter2 "x"', 'it\\s']
 const FORMER = `command ${JSON.stringify(WORDS)}`
@@ -30,7 +30,10 @@ function bytes(folder = directory): string {
 test('a command that was pinned by its words stays pinned, and its words are nowhere any more', () => {
   const pin = { device: 'shed', deviceId: FORMER, model: 'command', at: atOf(0), aliases: {} }
   const before = openOrFail(directory)
-  before.commit([{ collection: 'pins', key: 'shed', value: pin }], [told(`shed is command with id ${FORMER}: pinned.`)])
+  before.commit(
+    [{ collection: 'pins', key: 'shed', value: pin }],
+    [sampleEvent(`shed is command with id ${FORMER}: pinned.`)],
+  )
   const sentence = `It does not say that it is ${FORMER}: nothing is switched on it.`
   before.commit([], [], [{ ...alertUpdate('Exchanged'), annotations: { summary: 'Exchanged', description: sentence } }])
   // What is removed lies on in the free pages of the file.

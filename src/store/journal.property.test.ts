@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PURPOSES } from '../core/power/types.ts'
-import type { Change, Snapshot, Told } from '../core/state/types.ts'
-import { openOrFail, removeDirectory, temporaryDirectory, told } from './samples.ts'
+import type { Change, Event, Snapshot } from '../core/state/types.ts'
+import { openOrFail, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
 
 const number = fc.double({ noNaN: true, noDefaultInfinity: true }).map((value) => value + 0)
 const at = fc.record({ wallMs: number, bootId: fc.string(), monoMs: number })
@@ -17,7 +17,7 @@ const host = fc.record({
   lockout: optional(fc.record({ at, sentence: fc.string({ unit: 'binary' }) })),
   bootGraceUntil: optional(at),
 })
-const claim = fc.record({
+const request = fc.record({
   id: fc.string(),
   revision: fc.nat(),
   target: fc.string(),
@@ -50,21 +50,25 @@ const pin = fc.record({
 const key = fc.constantFrom('a', 'b', '__proto__', 'strip/0', 'ünï🦫')
 const put = <C extends Change['collection']>(collection: C, value: fc.Arbitrary<unknown>) =>
   fc.record({ collection: fc.constant(collection), key, value: optional(value) }) as unknown as fc.Arbitrary<Change>
-const change = fc.oneof(put('hosts', host), put('claims', claim), put('commands', command), put('pins', pin))
+const change = fc.oneof(put('hosts', host), put('claims', request), put('commands', command), put('pins', pin))
 
-type Step = { readonly changes: Change[]; readonly told: number; readonly next: 'go on' | 'restart' | 'crash' | 'fail' }
+type Step = {
+  readonly changes: Change[]
+  readonly events: number
+  readonly next: 'go on' | 'restart' | 'crash' | 'fail'
+}
 const step: fc.Arbitrary<Step> = fc.record({
   changes: fc.array(change, { maxLength: 6 }),
-  told: fc.nat(3),
+  events: fc.nat(3),
   next: fc.constantFrom('go on' as const, 'go on' as const, 'restart' as const, 'crash' as const, 'fail' as const),
 })
 
-/** The same fold, in memory. */
+/** The same changes, applied in memory. */
 class Model {
   readonly collections = new Map<string, Map<string, unknown>>()
   sentences: string[] = []
 
-  fold(changes: readonly Change[], happenings: readonly Told[]): void {
+  apply(changes: readonly Change[], happenings: readonly Event[]): void {
     for (const { collection, key: name, value } of changes) {
       const rows = this.collections.get(collection) ?? new Map()
       this.collections.set(collection, rows)
@@ -99,14 +103,14 @@ test('whatever was committed is what is loaded, through restarts, crashes and fa
       let store = openOrFail(directory)
       const model = new Model()
       try {
-        for (const [index, { changes, told: count, next }] of steps.entries()) {
-          const happenings = Array.from({ length: count }, (_, nth) => told(`${index}.${nth}`))
+        for (const [index, { changes, events: count, next }] of steps.entries()) {
+          const happenings = Array.from({ length: count }, (_, nth) => sampleEvent(`${index}.${nth}`))
           if (next === 'fail') {
-            const bad = told('never', { at: { wallMs: Number.NaN, bootId: 'b', monoMs: 0 } })
+            const bad = sampleEvent('never', { at: { wallMs: Number.NaN, bootId: 'b', monoMs: 0 } })
             expect(store.commit(changes, [...happenings, bad]).ok).toBe(false)
           } else {
             expect(store.commit(changes, happenings)).toEqual({ ok: true })
-            model.fold(changes, happenings)
+            model.apply(changes, happenings)
           }
           if (next === 'crash') {
             const copy = copyOf(directory, join(root, `${index + 1}`))

@@ -18,7 +18,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { alertUpdate } from './alerts/samples.ts'
 import { APPLICATION_ID, shippedMigrations } from './migrate.ts'
 import { openStore } from './open.ts'
-import { atOf, hostRecord, openOrFail, putHost, removeDirectory, temporaryDirectory, told } from './samples.ts'
+import { atOf, hostRecord, openOrFail, putHost, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
 
 let directory: string
 let file: string
@@ -36,11 +36,11 @@ function crashed(): void {
   const first = openOrFail(directory)
   first.commit(
     [],
-    Array.from({ length: 2_000 }, (_, index) => told(`event ${index}`)),
+    Array.from({ length: 2_000 }, (_, index) => sampleEvent(`event ${index}`)),
   )
   first.close()
   const store = openOrFail(directory)
-  store.commit([putHost('pve1', 3)], [told('last')])
+  store.commit([putHost('pve1', 3)], [sampleEvent('last')])
   const saved = ['state.sqlite', 'state.sqlite-wal'].map((name) => [
     join(directory, name),
     join(directory, `${name}.kept`),
@@ -70,7 +70,7 @@ function expectRecovered(kept: Record<string, Buffer>): void {
     expect(readFileSync(join(directory, name)).equals(content), name).toBe(true)
   }
   expect(store.load().hosts).toEqual({})
-  expect(store.commit([putHost('pve9')], [told('new')])).toEqual({ ok: true })
+  expect(store.commit([putHost('pve9')], [sampleEvent('new')])).toEqual({ ok: true })
   store.close()
   const again = open()
   if (!again.ok) throw new Error(again.sentence)
@@ -316,7 +316,7 @@ describe('migrations', () => {
     const opening = open({ migrations: [...shipped, next] })
     if (!opening.ok) throw new Error(opening.sentence)
     expect(opening.store.load().hosts).toEqual({ pve1: hostRecord('pve1', 3) })
-    expect(opening.store.commit([], [told('after')])).toEqual({ ok: true })
+    expect(opening.store.commit([], [sampleEvent('after')])).toEqual({ ok: true })
     opening.store.close()
     expect(open()).toMatchObject({ ok: false, code: 'newer-schema' })
   })
@@ -338,7 +338,7 @@ describe('migrations', () => {
     const store = openOrFail(directory)
     expect(store.load().hosts).toEqual({ pve1: hostRecord('pve1', 3) })
     expect(store.events({ limit: 1 })).toMatchObject({ events: [{ id: 7, sentence: 'before the alerts' }] })
-    expect(store.commit([putHost('pve2')], [told('after')])).toEqual({ ok: true })
+    expect(store.commit([putHost('pve2')], [sampleEvent('after')])).toEqual({ ok: true })
     expect(await store.alerts.accept([alertUpdate()], 1)).toEqual({ ok: true })
     store.close()
     const again = openOrFail(directory)

@@ -8,14 +8,14 @@ import { openStore } from './open.ts'
 import { openDatabase } from './open-database.ts'
 import {
   atOf,
-  claim,
   hostRecord,
-  intent,
   openOrFail,
+  operation,
   putHost,
   removeDirectory,
+  request,
+  sampleEvent,
   temporaryDirectory,
-  told,
 } from './samples.ts'
 import { SqliteStore, StateUnreadable } from './store.ts'
 
@@ -69,19 +69,19 @@ describe('commit and load', () => {
     const changes: Change[] = [
       putHost('pve1', 2),
       putHost('pve2'),
-      { collection: 'claims', key: 'c1', value: claim },
-      { collection: 'intents', key: 'i1', value: intent },
+      { collection: 'claims', key: 'c1', value: request },
+      { collection: 'intents', key: 'i1', value: operation },
       { collection: 'meta', key: 'meta', value: { key: 'meta', epoch: 3, nextId: 17 } },
     ]
-    expect(store.commit(changes, [told('planned')])).toEqual({ ok: true })
+    expect(store.commit(changes, [sampleEvent('planned')])).toEqual({ ok: true })
     expect(store.commit([{ collection: 'hosts', key: 'pve2', value: undefined }], [])).toEqual({ ok: true })
     store.close()
     const again = openOrFail(directory)
     expect(again.load()).toEqual({
       ...EMPTY,
       hosts: { pve1: hostRecord('pve1', 2) },
-      claims: { c1: claim },
-      intents: { i1: intent },
+      claims: { c1: request },
+      intents: { i1: operation },
       meta: { meta: { key: 'meta', epoch: 3, nextId: 17 } },
     })
     expect(eventsOf(again)).toEqual(['planned'])
@@ -124,8 +124,11 @@ describe('commit and load', () => {
 describe('a commit that cannot be', () => {
   test('a record that could not be read back is refused before it is written', () => {
     const store = openOrFail(directory)
-    const broken = { ...intent, holdMs: Number.NaN }
-    const outcome = store.commit([putHost('pve1'), { collection: 'intents', key: 'i1', value: broken }], [told('x')])
+    const broken = { ...operation, holdMs: Number.NaN }
+    const outcome = store.commit(
+      [putHost('pve1'), { collection: 'intents', key: 'i1', value: broken }],
+      [sampleEvent('x')],
+    )
     expect(outcome).toMatchObject({ ok: false, code: 'invalid' })
     expect(outcome).toHaveProperty('sentence', expect.stringContaining('intents i1: holdMs'))
     expect(store.load()).toEqual(EMPTY)
@@ -134,8 +137,8 @@ describe('a commit that cannot be', () => {
 
   test('one bad event takes the whole commit with it', () => {
     const store = openOrFail(directory)
-    const bad = told('bad', { at: { ...atOf(0), wallMs: Number.NaN } })
-    expect(store.commit([putHost('pve1')], [told('good'), bad])).toMatchObject({ ok: false, code: 'invalid' })
+    const bad = sampleEvent('bad', { at: { ...atOf(0), wallMs: Number.NaN } })
+    expect(store.commit([putHost('pve1')], [sampleEvent('good'), bad])).toMatchObject({ ok: false, code: 'invalid' })
     expect(store.load()).toEqual(EMPTY)
     expect(eventsOf(store)).toEqual([])
     expect(store.commit([putHost('pve1')], [])).toEqual({ ok: true })
@@ -180,10 +183,10 @@ test('without room a commit fails whole, and the next one with room succeeds', (
   const { database } = opening
   const settings = { file: file(), retentionMs: 1, maxEvents: 10, now: () => atOf(0), unreadable: [] }
   const store = new SqliteStore(database, settings)
-  store.commit([putHost('pve1', 1)], [told('before')])
+  store.commit([putHost('pve1', 1)], [sampleEvent('before')])
   const { page_count: pages } = database.prepare('pragma page_count').get() as { page_count: number }
   database.exec(`pragma max_page_count = ${pages}`)
-  const large = Array.from({ length: 100 }, () => told('x'.repeat(1_000)))
+  const large = Array.from({ length: 100 }, () => sampleEvent('x'.repeat(1_000)))
   for (let attempt = 0; attempt < 3; attempt += 1) {
     expect(store.commit([putHost('pve1', 9), putHost('pve2')], large)).toMatchObject({ ok: false, code: 'full' })
     expect(store.load().hosts).toEqual({ pve1: hostRecord('pve1', 1) })
@@ -201,7 +204,7 @@ test('without room a commit fails whole, and the next one with room succeeds', (
 describe('unreadable rows', () => {
   const damage = (sql: string) => {
     const store = openOrFail(directory)
-    store.commit([putHost('pve1'), putHost('pve2'), { collection: 'intents', key: 'i1', value: intent }], [])
+    store.commit([putHost('pve1'), putHost('pve2'), { collection: 'intents', key: 'i1', value: operation }], [])
     store.close()
     edit(sql)
   }
@@ -218,7 +221,7 @@ describe('unreadable rows', () => {
     expect(opening.found.unreadable).toMatchObject([{ collection: 'hosts', key: 'pve1' }])
     expect(opening.found.unreadable[0]?.reason).toContain(reason)
     expect(opening.found.recovered).toBeUndefined()
-    expect(opening.store.load()).toEqual({ ...EMPTY, hosts: { pve2: hostRecord('pve2') }, intents: { i1: intent } })
+    expect(opening.store.load()).toEqual({ ...EMPTY, hosts: { pve2: hostRecord('pve2') }, intents: { i1: operation } })
     expect(opening.store.commit([putHost('pve1', 1)], [])).toEqual({ ok: true })
     opening.store.close()
     const database = new DatabaseSync(file())
@@ -246,7 +249,7 @@ describe('unreadable rows', () => {
 
 test('nothing but the state is left behind after a clean close', () => {
   const store = openOrFail(directory)
-  store.commit([putHost('pve1')], [told('x')])
+  store.commit([putHost('pve1')], [sampleEvent('x')])
   store.close()
   expect(readdirSync(directory)).toEqual(['state.sqlite'])
   rmSync(file())

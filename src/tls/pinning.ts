@@ -1,7 +1,8 @@
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
+import type { SecureContext, TLSSocket } from 'node:tls'
 import { z } from 'zod'
+import type { Result } from '../core/result.ts'
 
 const FINGERPRINT = /^[0-9a-f]{2}(?::?[0-9a-f]{2}){31}$/i
 
@@ -34,7 +35,7 @@ export type Pin = {
   refusal(socket: TLSSocket): string | undefined
 }
 
-export type PinOutcome = { readonly ok: true; readonly pin: Pin } | { readonly ok: false; readonly sentence: string }
+export type PinOutcome = Result<{ pin: Pin }>
 
 /**
  * Classic curves in place of the post-quantum hybrid that Node would offer first: a tenth less CPU a connection, and
@@ -48,7 +49,7 @@ let anyone: SecureContext | undefined
 export function loadPin(settings: Pinning): PinOutcome {
   if ('ca' in settings) return loadCa(settings.ca)
   // An empty list of authorities: loading the system's hundred and more costs memory and is of no use here.
-  anyone ??= createSecureContext({ ca: [], ecdhCurve: CURVES })
+  anyone ??= contextTrusting([])
   if (!('fingerprint' in settings)) return { ok: true, pin: { context: anyone, refusal: () => undefined } }
   const wanted = bare(settings.fingerprint)
   return {
@@ -78,8 +79,13 @@ function loadCa(path: string): PinOutcome {
   } catch {
     return { ok: false, sentence: `the CA file ${path} does not begin with a certificate in PEM form` }
   }
-  const context = createSecureContext({ ca: pem, ecdhCurve: CURVES })
+  const context = contextTrusting(pem)
   return { ok: true, pin: { context, refusal: caRefusal } }
+}
+
+/** Every configuration needs the schema above, but not TLS. Whoever connects has imported `node:tls` already. */
+function contextTrusting(ca: Buffer | Buffer[]): SecureContext {
+  return process.getBuiltinModule('node:tls').createSecureContext({ ca, ecdhCurve: CURVES })
 }
 
 function caRefusal(socket: TLSSocket): string | undefined {

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { InboxRow } from '../../src/ports/alert-store.ts'
 import { alertUpdate, delivery, eventOn, incident, notification } from '../../src/store/alerts/samples.ts'
 import { openStore } from '../../src/store/open.ts'
-import { told } from '../../src/store/samples.ts'
+import { sampleEvent } from '../../src/store/samples.ts'
 
 /**
  * Takes alerts in from many callers at once, and by commits of the engine, while a dispatcher moves them on from the
@@ -33,7 +33,7 @@ async function engine(): Promise<void> {
     const number = next++
     const meta = { key: 'meta', epoch: number, nextId: number } as const
     const changes = [{ collection: 'meta', key: 'meta', value: meta }] as const
-    const outcome = store.commit(changes, [told(`${number}`)], [alertUpdate(`${number}`, { source: 'own' })])
+    const outcome = store.commit(changes, [sampleEvent(`${number}`)], [alertUpdate(`${number}`, { source: 'own' })])
     if (!outcome.ok) fail(outcome.sentence)
     writeSync(1, `${number}\n`)
     await pause(2)

@@ -2,7 +2,7 @@ import { closeSync, openSync, truncateSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CommitOutcome } from '../../src/ports/journal.ts'
 import { alertUpdate, delivery, eventOn, incident, note } from '../../src/store/alerts/samples.ts'
-import { openOrFail, putHost, told } from '../../src/store/samples.ts'
+import { openOrFail, putHost, sampleEvent } from '../../src/store/samples.ts'
 
 /** Runs in a mount namespace of its own, on a small disk that it fills while alerts come in; prints what came of each. */
 const disk = process.argv[2] as string
@@ -29,7 +29,7 @@ const accepted: string[] = []
 const refused = new Map<string, CommitOutcome>()
 const mixedGroups: string[][] = []
 
-/** One group of callers; which of them were told that their alert is written. */
+/** One group of callers; which of them got the answer that their alert is written. */
 async function group(): Promise<number> {
   const names = Array.from({ length: TOGETHER }, () => `${++number}`)
   const large = { summary: 'x'.repeat(2_000) }
@@ -48,7 +48,7 @@ let last = await group()
 for (let tries = 0; last > 0 && tries < 100; tries += 1) last = await group()
 const whileFull = {
   again: [await group(), await group()],
-  commit: store.commit([putHost('pve1')], [told('x'.repeat(60_000))], [note]),
+  commit: store.commit([putHost('pve1')], [sampleEvent('x'.repeat(60_000))], [note]),
   transact: alerts.transact((rows) => {
     for (let index = 0; index < 50; index += 1) {
       const { id } = rows.insertIncident(incident(`f${index}`, { annotations: { summary: 'x'.repeat(2_000) } }))

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
-import type { Told } from '../../src/core/state/types.ts'
+import type { Event } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { InProcess } from './site/in-process.ts'
 import { HOLD_MS, openSite } from './site/lab-site.ts'
@@ -29,10 +29,10 @@ describe.concurrent('a wall clock that jumps', () => {
     context.onTestFinished(() => daemon.stop())
     await daemon.seesAllUp()
     await site.lab.act({ kind: 'hang', host: 'pve2' })
-    await daemon.tells('outlets-off')
+    await daemon.reports('outlets-off')
     clock.offsetMs = jumpMs
-    await daemon.tells('outlets-turning-on')
-    await daemon.tells('cycle-done')
+    await daemon.reports('outlets-turning-on')
+    await daemon.reports('cycle-done')
     const [off, on] = site.lab.state().switchings
     expect([off, on]).toMatchObject([
       { outlet: 1, on: false },
@@ -44,21 +44,21 @@ describe.concurrent('a wall clock that jumps', () => {
     expect(site.marks()).toEqual([])
   })
 
-  test('before the verdict: ahead voids what was seen and begins the grace anew, back changes nothing', async (context) => {
+  test('before the verdict: ahead voids what was seen and restarts the grace, back changes nothing', async (context) => {
     const site = await openSite(context)
     const clock = new JumpingClock()
     const daemon = await InProcess.start(site, clock)
     context.onTestFinished(() => daemon.stop())
     await daemon.seesAllUp()
     clock.offsetMs = 3_600_000
-    const anHour = ({ sentence }: Told) => /stood still for 1 h/.test(sentence)
-    await daemon.tells('watchdog-suspended', anHour)
+    const anHour = ({ sentence }: Event) => /was suspended for 1 h/.test(sentence)
+    await daemon.reports('watchdog-suspended', anHour)
     await daemon.seesAllUp()
     clock.offsetMs = -YEARS_MS
     await site.lab.act({ kind: 'hang', host: 'pve1' })
-    await daemon.tells('cycle-done')
+    await daemon.reports('cycle-done')
     expect(site.lab.state().cuts).toMatchObject([{ host: 'pve1', byOutlet: 'strip/0' }])
-    expect(daemon.told.filter(anHour)).toHaveLength(1)
+    expect(daemon.reported.filter(anHour)).toHaveLength(1)
   })
 
   test('a machine that restarts in 1970 in mid-cycle: the hold never lasts longer than from the start', async (context) => {
@@ -66,7 +66,7 @@ describe.concurrent('a wall clock that jumps', () => {
     const first = await InProcess.start(site, new SystemClock())
     await first.seesAllUp()
     await site.lab.act({ kind: 'hang', host: 'pve3' })
-    await first.tells('outlets-off')
+    await first.reports('outlets-off')
     await first.stop()
     expect(site.outlet(2)?.on).toBe(false)
     const rebooted = new JumpingClock()
@@ -75,7 +75,7 @@ describe.concurrent('a wall clock that jumps', () => {
     rebooted.now = () => ({ ...now(), bootId: 'another-boot', monoMs: now().monoMs % 1e9 })
     const second = await InProcess.start(site, rebooted)
     context.onTestFinished(() => second.stop())
-    await second.tells('cycle-done')
+    await second.reports('cycle-done')
     await second.seesAllUp()
     expect(site.outlet(2)?.on).toBe(true)
     expect(site.lab.state().cuts).toHaveLength(1)

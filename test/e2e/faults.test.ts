@@ -19,7 +19,7 @@ describe.concurrent('places that are taken', () => {
     await first.sees(({ round }) => round.number > before.round.number + 2, 'more rounds')
     expect((await first.get('/healthz')).status).toBe(200)
     await site.lab.act({ kind: 'hang', host: 'pve1' })
-    await first.tells('cycle-done')
+    await first.reports('cycle-done')
     expect(site.lab.state().cuts).toHaveLength(1)
   })
 
@@ -28,14 +28,14 @@ describe.concurrent('places that are taken', () => {
     const squatter = createServer().listen(8000, site.address)
     context.onTestFinished(() => void squatter.close())
     const daemon = await site.startWatching()
-    expect((await daemon.tells('http-unavailable')).sentence).toMatch(/8000.*in use.*tried again/)
+    expect((await daemon.reports('http-unavailable')).sentence).toMatch(/8000.*in use.*tried again/)
     await site.lab.act({ kind: 'hang', host: 'pve1' })
-    await daemon.tells('cycle-begun')
+    await daemon.reports('cycle-begun')
     squatter.close()
-    await daemon.tells('http-available')
+    await daemon.reports('http-available')
     const ready = async () => (await daemon.get('/readyz')).status === 200
     expect(await until(ready)).toBe(true)
-    await daemon.tells('cycle-done')
+    await daemon.reports('cycle-done')
   })
 })
 
@@ -67,23 +67,23 @@ function program(file: string, lines: string): void {
 }
 
 describe.concurrent('fping', () => {
-  test('missing, and ping too: told once, no OFF, no crash; there again, it is used', async (context) => {
+  test('missing, and ping too: reported once, no OFF, no crash; there again, it is used', async (context) => {
     const { site, path, fping } = await byIcmp(context, 2_500)
     const daemon = site.start({ env: { PATH: path } })
-    expect((await daemon.tells('probe-broken')).sentence).toMatch(
-      /icmp cannot work: neither fping nor ping is installed/,
+    expect((await daemon.reports('probe-broken')).sentence).toMatch(
+      /icmp is not working: neither fping nor ping is installed/,
     )
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     const status = await daemon.sees(({ round }) => round.number > 3, 'more rounds')
     expect(status.hosts.map(({ verdict }) => verdict)).toEqual(['unknown', 'unknown', 'unknown'])
-    expect(status.brokenChannels).toEqual(['icmp'])
+    expect(status.brokenProbes).toEqual(['icmp'])
     expect((await daemon.codes()).filter((code) => code === 'probe-broken')).toHaveLength(1)
     expect((await daemon.get('/metrics')).text).toMatch(/probe_broken_total\{host="pve1",[^}]*kind="icmp"\} [1-9]/)
     expect(site.lab.state().switchings).toEqual([])
     const real = peer('fping')
     if ('missing' in real) return context.skip(`the rest needs fping: ${real.missing}`)
     symlinkSync(real.path, fping)
-    await daemon.tells('probe-mended')
+    await daemon.reports('probe-mended')
     await daemon.sees(({ hosts }) => hosts.every(({ verdict }) => verdict === 'up'), 'answers to the echoes')
   })
 
@@ -92,12 +92,12 @@ describe.concurrent('fping', () => {
     ['fails', 'echo "fping: can\'t create socket (must run as root?)" >&2; exit 4'],
     ['says something odd', 'while :; do echo "what is this"; sleep 0.01; done'],
     ['never ends', 'exec sleep 1000'],
-  ] as const)('that %s: told, no OFF, and no process is left behind', async ([, lines], context) => {
+  ] as const)('that %s: reported, no OFF, and no process is left behind', async ([, lines], context) => {
     const { site, path, fping } = await byIcmp(context)
     const pids = join(site.directory, 'pids')
     program(fping, `echo $$ >> "${pids}"\n${lines}`)
     const daemon = site.start({ env: { PATH: path } })
-    expect((await daemon.tells('probe-broken')).sentence).toMatch(/icmp cannot work/)
+    expect((await daemon.reports('probe-broken')).sentence).toMatch(/icmp is not working/)
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await daemon.sees(({ round }) => round.number > 5, 'more rounds')
     expect(site.lab.state().switchings).toEqual([])

@@ -42,7 +42,7 @@ const healthIs = (daemon: DaemonProcess, status: number) =>
   until(async () => (await daemon.get('/healthz')).status === status)
 
 describe.skipIf(reason !== undefined)('a full disk', () => {
-  test.concurrent('no cycle begins, and says why; what is off comes on all the same; with room again all is well', async (context) => {
+  test.concurrent('no cycle begins, and says why; what is off comes on all the same; with room again it is healthy', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching({ wrapper: onSmallDisk(site.stateDirectory), ownMounts: true })
     fill(daemon)
@@ -61,16 +61,16 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
     expect(site.lab.state().switchings).toEqual([])
 
     free(daemon)
-    await daemon.tells('store-recovered')
+    await daemon.reports('store-recovered')
     await site.lab.until(({ strips }) => strips[0]?.outlets[0]?.on === false, PATIENCE_MS)
-    await daemon.sees(({ plans }) => plans[0]?.barrier === 'holding', 'the hold')
+    await daemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
     fill(daemon)
     expect(await site.lab.until(({ strips }) => strips[0]?.outlets[0]?.on === true, PATIENCE_MS)).toBe(true)
-    await daemon.sees(({ plans, hosts }) => plans.length === 0 && hosts[0]?.verdict === 'up', 'pve1 up')
+    await daemon.sees(({ operations, hosts }) => operations.length === 0 && hosts[0]?.verdict === 'up', 'pve1 up')
 
     free(daemon)
     expect(await healthIs(daemon, 200)).toBe(true)
-    await daemon.tells('cycle-done')
+    await daemon.reports('cycle-done')
     const marks = () => readdirSync(join(daemon.stateDirectory, 'breadcrumbs'))
     expect(await until(() => marks().length === 0)).toBe(true)
     expect(site.lab.state().cuts).toMatchObject([{ host: 'pve1', hostWas: 'hung' }])

@@ -34,8 +34,8 @@ async function stateOf(daemon: DaemonProcess): Promise<State> {
 async function settles(site: LabSite, daemon: DaemonProcess, what: string): Promise<void> {
   const { lab } = site
   await daemon.sees(
-    ({ hosts, plans, round }) =>
-      round.number > 1 && plans.length === 0 && hosts.every(({ verdict }) => verdict === 'up'),
+    ({ hosts, operations, round }) =>
+      round.number > 1 && operations.length === 0 && hosts.every(({ verdict }) => verdict === 'up'),
     `rest after ${what}`,
   )
   const { hosts, strips, violations } = lab.state()
@@ -80,8 +80,8 @@ async function lane(number: number, moments: readonly number[]): Promise<void> {
       await settles(site, daemon, what)
       const cuts = site.lab.state().cuts.slice(cutsBefore)
       expect(cuts, what).toMatchObject([{ host, by: 'command', hostWas: 'hung' }])
-      const { intents, commands, hosts } = await stateOf(daemon)
-      expect({ intents, commands }, what).toEqual({ intents: {}, commands: {} })
+      const { intents: operations, commands, hosts } = await stateOf(daemon)
+      expect({ intents: operations, commands }, what).toEqual({ intents: {}, commands: {} })
       const everCut = site.lab.state().cuts.filter((cut) => cut.host === host).length
       // A cycle that was counted and then given up before its OFF spends budget; none is ever forgotten.
       expect(hosts[host]?.outage?.cycles, what).toBeGreaterThanOrEqual(everCut)
@@ -112,7 +112,7 @@ async function loses(moment: number, damage: (site: LabSite) => void, check?: (s
     const daemon = site.start()
     await settles(site, daemon, 'the loss of the state')
     expect(await daemon.codes()).toContain('store-corrupt')
-    expect(await daemon.tells('breadcrumb-honoured')).toMatchObject({ host: 'pve2', device: 'strip', outlet: '1' })
+    expect(await daemon.reports('breadcrumb-honoured')).toMatchObject({ host: 'pve2', device: 'strip', outlet: '1' })
     const status = await daemon.status()
     expect(status).toMatchObject({
       mode: 'dry-run',
@@ -127,7 +127,7 @@ async function loses(moment: number, damage: (site: LabSite) => void, check?: (s
 
 async function staysDryUntilResumed(site: LabSite, daemon: DaemonProcess): Promise<void> {
   await site.lab.act({ kind: 'hang', host: 'pve3' })
-  await daemon.tells('cycle-would-begin', ({ host }) => host === 'pve3')
+  await daemon.reports('cycle-would-begin', ({ host }) => host === 'pve3')
   expect(site.lab.state().cuts).toHaveLength(1)
   expect(await daemon.order({ by: 'test', order: 'resume', target: '*' })).toMatchObject({ ok: true })
   await settles(site, daemon, 'the word of an operator')

@@ -1,10 +1,10 @@
 import { afterEach, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
-import { type ErrandWork, OLD_CEPH_FLAGS } from '../../src/core/ups/errands.ts'
+import type { AddressedAction } from '../../src/core/cluster/actions.ts'
+import { OLD_CEPH_FLAGS } from '../../src/core/ups/ha/ceph-flags.ts'
 import { KeptStore } from '../../src/engine/alerting/heartbeats/testing/kept-store.ts'
-import { NodeWatchdogDesk } from '../../src/engine/node-watchdog/desk.ts'
-import { keptDisarms } from '../../src/engine/node-watchdog/kept-disarms.ts'
-import { ErrandDesk } from '../../src/engine/ups/errand-desk.ts'
+import { DisarmService, keptDisarms } from '../../src/engine/node-watchdog/disarm-service.ts'
+import { ActionRunner } from '../../src/engine/ups/action-runner.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../src/lab/world/index.ts'
@@ -34,31 +34,39 @@ async function site(over: Partial<ClusterSpec> = {}) {
   const watch = watchCluster(settings, { clock, random: () => 0 })
   cleanup.push(() => watch.close())
   await expect.poll(() => Object.keys(watch.views().views).length).toBe(nodes.length)
-  const errands = new ErrandDesk({ clock, watches: () => [watch], shells: () => [], wake: async () => ({ ok: false }) })
-  const run = (work: ErrandWork) => errands.run({ id: 'errand-1', limitMs: 60_000, ...work })
+  const actions = new ActionRunner({
+    clock,
+    watches: () => [watch],
+    shells: () => [],
+    wake: async () => ({ ok: false }),
+  })
+  const run = (work: AddressedAction) => actions.run({ id: 'action-1', limitMs: 60_000, ...work })
   return { lab, clock, watch, run }
 }
 
 test.each([
   ['9.2', {}],
   ['9.1 with its updates', { version: '9.1', disarmsHa: true }],
-] as const)('the watchdog of a node is disarmed with Proxmox %s, and that work may begin is told', async (_, over) => {
-  const { clock, watch } = await site(over)
-  const told: string[] = []
-  const desk = new NodeWatchdogDesk({
-    clock,
-    store: keptDisarms(new KeptStore()),
-    watches: () => [watch],
-    shells: () => [],
-    told: (_row, sentence, kind) => told.push(`${kind}: ${sentence}`),
-    late: () => {},
-  })
-  desk.start()
-  cleanup.push(() => desk.stop())
-  const request = { node: 'pve1', by: 'test', forMs: 3_600_000, mode: 'freeze', acceptsQuorumLoss: false } as const
-  expect(await desk.disarm(request)).toMatchObject({ ok: true })
-  await expect.poll(() => told.at(-1)).toMatch(/^disarmed: /)
-})
+] as const)(
+  'the watchdog of a node is disarmed with Proxmox %s, and that work may begin is reported',
+  async (_, over) => {
+    const { clock, watch } = await site(over)
+    const events: string[] = []
+    const disarms = new DisarmService({
+      clock,
+      store: keptDisarms(new KeptStore()),
+      watches: () => [watch],
+      shells: () => [],
+      report: (_row, sentence, kind) => events.push(`${kind}: ${sentence}`),
+      late: () => {},
+    })
+    disarms.start()
+    cleanup.push(() => disarms.stop())
+    const request = { node: 'pve1', by: 'test', forMs: 3_600_000, mode: 'freeze', acceptsQuorumLoss: false } as const
+    expect(await disarms.disarm(request)).toMatchObject({ ok: true })
+    await expect.poll(() => events.at(-1)).toMatch(/^disarmed: /)
+  },
+)
 
 test('an HA that only ignores its services has let go of them, and not of its watchdogs', async () => {
   const { lab, watch, run } = await site({ version: '8.4' })

@@ -16,7 +16,10 @@ const callOutletsByHosts = (strip: ReturnType<typeof smallLab>['strips'][number]
 })
 
 async function rests(site: LabSite, daemon: DaemonProcess): Promise<void> {
-  await daemon.sees(({ plans, hosts }) => plans.length === 0 && hosts.every(({ verdict }) => verdict === 'up'), 'rest')
+  await daemon.sees(
+    ({ operations, hosts }) => operations.length === 0 && hosts.every(({ verdict }) => verdict === 'up'),
+    'rest',
+  )
   const { violations, strips } = site.lab.state()
   expect(violations).toEqual([])
   expect(strips[0]?.outlets.map(({ on }) => on)).toEqual([true, true, true, true])
@@ -24,10 +27,10 @@ async function rests(site: LabSite, daemon: DaemonProcess): Promise<void> {
 }
 
 const refusedBecause = (daemon: DaemonProcess, guard: string) =>
-  daemon.tells('refused', ({ guards }) => guards?.includes(guard) === true)
+  daemon.reports('refused', ({ guards }) => guards?.includes(guard) === true)
 
 describe.concurrent('a strip that cannot be used', () => {
-  test('wrong credentials: told at once as such, nothing is switched; put right, it is used', async (context) => {
+  test('wrong credentials: reported at once as such, nothing is switched; put right, it is used', async (context) => {
     const site = await openSite(context)
     // Enough for the pauses between handshakes, since a strip that throttles them looks the same.
     site.configure((configuration) => ({
@@ -36,7 +39,7 @@ describe.concurrent('a strip that cannot be used', () => {
     }))
     writeFileSync(site.passwordFile, 'not-it\n')
     const daemon = site.start()
-    const { sentence } = await daemon.tells('power-device-unreachable')
+    const { sentence } = await daemon.reports('power-device-unreachable')
     expect(sentence).toMatch(/strip.*(?:credentials|password|account)/i)
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'power-device-unreachable')
@@ -45,16 +48,16 @@ describe.concurrent('a strip that cannot be used', () => {
       /guard_holding\{host="pve1",cluster="main",guard="power-device-unreachable"\} 1/,
     )
     writeFileSync(site.passwordFile, `${LAB_CREDENTIALS.password}\n`)
-    await daemon.tells('power-device-back')
+    await daemon.reports('power-device-back')
     await rests(site, daemon)
     expect(site.lab.state().cuts).toMatchObject([{ host: 'pve1' }])
   })
 
-  test('another device at its address: told, and nothing is switched until an operator accepts it', async (context) => {
+  test('another device at its address: reported, and nothing is switched until an operator accepts it', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     await site.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: OTHER })
-    const { sentence } = await daemon.tells('identity-mismatch')
+    const { sentence } = await daemon.reports('identity-mismatch')
     expect(sentence).toMatch(new RegExp(`says it is ${OTHER}.*Nothing is switched on it`))
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'identity-mismatch')
@@ -66,16 +69,16 @@ describe.concurrent('a strip that cannot be used', () => {
     await rests(site, daemon)
   })
 
-  test('outlets counted from 1: told at the first look, and no healthy host is cut', async (context) => {
+  test('outlets counted from 1: reported at the first look, and no healthy host is cut', async (context) => {
     const site = await openSite(context, { spec: { ...smallLab(), strips: smallLab().strips.map(callOutletsByHosts) } })
     site.configure((configuration) => ({
       ...configuration,
       hosts: configuration.hosts.map((host, index) => ({ ...host, power: [{ device: 'strip', outlet: index + 2 }] })),
     }))
     const daemon = await site.startWatching()
-    const { sentence } = await daemon.tells('outlet-name-mismatch', ({ host }) => host === 'pve1')
-    expect(sentence).toContain('is called “PVE3 server” on the device but feeds pve1 here; outlets count from 0')
-    expect(await daemon.tells('outlet-missing')).toMatchObject({ host: 'pve3', severity: 'critical' })
+    const { sentence } = await daemon.reports('outlet-name-mismatch', ({ host }) => host === 'pve1')
+    expect(sentence).toContain('is called “PVE3 server” on the device but is configured for pve1; outlets count from 0')
+    expect(await daemon.reports('outlet-missing')).toMatchObject({ host: 'pve3', severity: 'critical' })
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'outlet-name-mismatch')
     expect(site.lab.state().switchings).toEqual([])
@@ -86,32 +89,32 @@ describe.concurrent('a strip that cannot be used', () => {
     const daemon = await site.startWatching()
     const { deviceId } = site.lab.state().strips[0]!
     await site.lab.act({ kind: 'hang', host: 'pve1' })
-    await daemon.tells('outlets-off')
+    await daemon.reports('outlets-off')
     await site.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: OTHER })
-    await daemon.tells('identity-mismatch')
+    await daemon.reports('identity-mismatch')
     expect(site.outlet(0)?.on).toBe(false)
     await site.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId })
-    await daemon.tells('cycle-done')
+    await daemon.reports('cycle-done')
     await rests(site, daemon)
     expect(site.lab.state().cuts).toHaveLength(1)
   })
 
-  test('answers that make no sense: told, nothing begun; when it comes to its senses, it is used', async (context) => {
+  test('answers that make no sense: reported, nothing begun; when it comes to its senses, it is used', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     site.lab.strip('strip').plan({ kind: 'garbage-answer', garbage: 'not-json', count: 100_000, of: 'any' })
     await daemon.sees(({ devices }) => /JSON/.test(devices[0]?.lastError?.sentence ?? ''), 'what is wrong')
-    await daemon.tells('power-device-unreachable')
+    await daemon.reports('power-device-unreachable')
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'power-device-unreachable')
     expect(site.lab.state().switchings).toEqual([])
     site.lab.strip('strip').clearMishaps()
-    await daemon.tells('cycle-done')
+    await daemon.reports('cycle-done')
     await rests(site, daemon)
     expect(site.lab.state().cuts).toHaveLength(1)
   })
 
-  test('it acknowledges every OFF and does nothing: no success is claimed', async (context) => {
+  test('it acknowledges every OFF and does nothing: no success is reported', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     site.lab.strip('strip').set({ ackWithoutApplying: true })
@@ -124,9 +127,9 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(await until(() => acknowledged().length > 0)).toBe(true)
     expect(await daemon.codes()).not.toContain('outlets-off')
     site.lab.strip('strip').set({ ackWithoutApplying: false })
-    await daemon.tells('outlets-off')
+    await daemon.reports('outlets-off')
     expect(site.outlet(0)?.on).toBe(false)
-    await daemon.tells('cycle-done')
+    await daemon.reports('cycle-done')
     await rests(site, daemon)
     expect(site.lab.state().cuts).toHaveLength(1)
   })
@@ -136,8 +139,8 @@ describe.concurrent('a strip that cannot be used', () => {
     const daemon = await site.startWatching()
     site.lab.strip('strip').plan({ kind: 'lose-answer', count: 9 })
     await site.lab.act({ kind: 'hang', host: 'pve1' })
-    await daemon.tells('outlets-off')
-    await daemon.tells('cycle-done')
+    await daemon.reports('outlets-off')
+    await daemon.reports('cycle-done')
     await rests(site, daemon)
     expect(site.lab.state().cuts).toHaveLength(1)
   })
@@ -160,25 +163,25 @@ async function inPacedTime(context: Parameters<typeof openSite>[0], timers: bool
   context.onTestFinished(() => daemon.stop())
   await daemon.seesAllUp()
   await site.lab.act({ kind: 'hang', host: 'pve2' })
-  await daemon.tells('outlets-off')
+  await daemon.reports('outlets-off')
   await site.lab.act({ kind: 'strip-offline', strip: 'strip' })
   return { site, daemon }
 }
 
 describe.concurrent('a strip that vanishes between OFF and ON', () => {
-  test('is told as loudly as can be, tried for ever, and turned on when it is back', async (context) => {
+  test('is reported as loudly as can be, tried for ever, and turned on when it is back', async (context) => {
     const { site, daemon } = await inPacedTime(context, false)
-    const failed = await daemon.tells('on-failed')
+    const failed = await daemon.reports('on-failed')
     expect(failed).toMatchObject({
       severity: 'critical',
       host: 'pve2',
-      sentence: expect.stringMatching(/tried for ever.*Go there/),
+      sentence: expect.stringMatching(/keeps trying.*Go there/),
     })
-    expect(await daemon.tells('on-overdue')).toMatchObject({ severity: 'critical', host: 'pve2' })
+    expect(await daemon.reports('on-overdue')).toMatchObject({ severity: 'critical', host: 'pve2' })
     expect(site.outlet(1)?.on).toBe(false)
     expect(site.marks()).toHaveLength(1)
     await site.lab.act({ kind: 'strip-online', strip: 'strip' })
-    await daemon.tells('cycle-done')
+    await daemon.reports('cycle-done')
     await daemon.seesAllUp()
     expect(site.lab.state().switchings.map(({ on, by }) => [on, by])).toEqual([
       [false, 'command'],
@@ -193,7 +196,7 @@ describe.concurrent('a strip that vanishes between OFF and ON', () => {
     expect(await site.lab.until(({ strips }) => strips[0]?.outlets[1]?.on === true, PATIENCE_MS)).toBe(true)
     await site.lab.act({ kind: 'strip-online', strip: 'strip' })
     // A test machine that stands still for a second meanwhile finds the host up before its outlet.
-    await daemon.tells(['cycle-done', 'cycle-cut-short'])
+    await daemon.reports(['cycle-done', 'cycle-cut-short'])
     await daemon.seesAllUp()
     expect(site.lab.state().switchings.map(({ on, by }) => [on, by])).toEqual([
       [false, 'command'],

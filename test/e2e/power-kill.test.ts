@@ -17,7 +17,7 @@ const DOWN = [
 ] as const
 const BACK = ['power-mains-back', 'power-returning', 'power-node-starting', 'outlets-off', 'power-node-back'] as const
 
-test('a watchdog that is killed in every phase of a power failure brings everything down and back', async (context) => {
+test('a watchdog that is killed in every step of a power failure brings everything down and back', async (context) => {
   const spec = homeLabWithUps()
   // HA takes ten minutes to let go: a usual battery would be low by then, and every node would go.
   const upses = spec.upses?.map((ups) => ({ ...ups, capacityWattHours: 20 * ups.capacityWattHours }))
@@ -33,7 +33,7 @@ test('a watchdog that is killed in every phase of a power failure brings everyth
   const before = ran()
   let daemon = await site.startWatching()
   const killedAfter = async (code: string) => {
-    await daemon.tells(code)
+    await daemon.reports(code)
     await daemon.kill()
     daemon = site.start()
     await daemon.sees(() => true, `life after ${code}`)
@@ -41,11 +41,11 @@ test('a watchdog that is killed in every phase of a power failure brings everyth
 
   await site.lab.act({ kind: 'mains-off' })
   for (const code of DOWN) await killedAfter(code)
-  for (const host of ['pve3', 'pve4']) await daemon.tells('power-node-off', (event) => event.host === host)
+  for (const host of ['pve3', 'pve4']) await daemon.reports('power-node-off', (event) => event.host === host)
   await site.lab.act({ kind: 'mains-on' })
   for (const code of BACK) await killedAfter(code)
-  for (const host of ['pve3', 'pve4']) await daemon.tells('power-node-back', (event) => event.host === host)
-  await daemon.tells('power-ha-armed')
+  for (const host of ['pve3', 'pve4']) await daemon.reports('power-node-back', (event) => event.host === host)
+  await daemon.reports('power-ha-armed')
 
   const { hosts, strips, clusters, cuts, violations } = site.lab.state()
   expect(hosts.filter(({ name }) => NODES.includes(name)).map(({ state }) => state)).toEqual(NODES.map(() => 'up'))

@@ -4,11 +4,11 @@ import type { DaemonProcess } from './site/daemon-process.ts'
 import { HOLD_MS, type LabSite, openSite, smallLab } from './site/lab-site.ts'
 import { PATIENCE_MS, until } from './site/until.ts'
 
-/** The sequence of what was told of one host, without what any other run might add. */
+/** The sequence of what was reported of one host, without what any other run might add. */
 async function story(daemon: DaemonProcess, host: string): Promise<string[]> {
-  const told = await daemon.events('limit=1000')
+  const reported = await daemon.events('limit=1000')
   const quiet = new Set(['host-silent', 'refused', 'host-wedged', 'host-unknown'])
-  return told.filter((event) => event.host === host && !quiet.has(event.code)).map(({ code }) => code)
+  return reported.filter((event) => event.host === host && !quiet.has(event.code)).map(({ code }) => code)
 }
 
 const switchings = (site: LabSite) =>
@@ -36,8 +36,8 @@ describe.concurrent('the real program on real sockets', () => {
     }
     await site.lab.act({ kind: 'hang', host: 'pve2' })
 
-    const holding = await daemon.sees(({ plans }) => plans[0]?.barrier === 'holding', 'the hold')
-    expect(holding.plans).toMatchObject([{ target: 'pve2', kind: 'cycle', legs: [{ outlet: '1', owesOn: true }] }])
+    const holding = await daemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
+    expect(holding.operations).toMatchObject([{ target: 'pve2', kind: 'cycle', legs: [{ outlet: '1', owesOn: true }] }])
     expect(site.outlet(1)).toMatchObject({
       on: false,
       timer: { on: true, delaySeconds: Math.ceil(site.here(HOLD_MS) / 1_000) + 60 },
@@ -45,13 +45,13 @@ describe.concurrent('the real program on real sockets', () => {
     expect(site.marks()).toHaveLength(1)
     expect(await metric(daemon, 'proxmox_watchdog_host_up{host="pve2",cluster="main"}')).toBe(0)
 
-    await daemon.sees(({ plans, hosts }) => plans.length === 0 && hosts[1]?.verdict === 'up', 'the recovery')
+    await daemon.sees(({ operations, hosts }) => operations.length === 0 && hosts[1]?.verdict === 'up', 'the recovery')
     expect(site.lab.state().cuts).toMatchObject([{ host: 'pve2', by: 'command', byOutlet: 'strip/1', hostWas: 'hung' }])
     expect(switchings(site)).toEqual(['1 off by command', '1 on by command'])
     expect(site.outlet(1)?.timer).toBeUndefined()
     orderly(site)
 
-    const told = await story(daemon, 'pve2')
+    const reported = await story(daemon, 'pve2')
     const steps = [
       'host-up',
       'host-down',
@@ -61,8 +61,8 @@ describe.concurrent('the real program on real sockets', () => {
       'outlets-turning-on',
       'cycle-done',
     ]
-    expect(told.filter((code) => code !== 'host-recovered')).toEqual(steps)
-    expect(told.indexOf('host-recovered')).toBeGreaterThan(told.indexOf('outlets-turning-on'))
+    expect(reported.filter((code) => code !== 'host-recovered')).toEqual(steps)
+    expect(reported.indexOf('host-recovered')).toBeGreaterThan(reported.indexOf('outlets-turning-on'))
     expect(await metric(daemon, 'proxmox_watchdog_host_power_cycles_total{host="pve2",cluster="main"}')).toBe(1)
     expect(await metric(daemon, 'proxmox_watchdog_host_power_cycles_total{host="pve1",cluster="main"}')).toBe(0)
     expect(await metric(daemon, 'proxmox_watchdog_host_up{host="pve2",cluster="main"}')).toBe(1)
@@ -71,21 +71,21 @@ describe.concurrent('the real program on real sockets', () => {
     expect(daemon.stderr).toBe('')
   })
 
-  test('in mode dry-run it tells the cycle and switches nothing', async (context) => {
+  test('in mode dry-run it reports the cycle and switches nothing', async (context) => {
     const site = await openSite(context)
     site.configure((configuration) => ({ ...configuration, mode: 'dry-run' }))
     const daemon = await site.startWatching()
     await site.lab.act({ kind: 'hang', host: 'pve1' })
-    const { sentence } = await daemon.tells('cycle-would-begin')
+    const { sentence } = await daemon.reports('cycle-would-begin')
     expect(sentence).toMatch(/DRY RUN: pve1 would be power-cycled now by outlet strip\/0/)
     expect(await metric(daemon, 'proxmox_watchdog_host_would_power_cycles_total{host="pve1",cluster="main"}')).toBe(1)
     await site.lab.act({ kind: 'heal', host: 'pve1' })
-    await daemon.tells('host-recovered')
+    await daemon.reports('host-recovered')
     expect(switchings(site)).toEqual([])
     orderly(site)
   })
 
-  test('a wedged host is told, and cycled only where that is configured', async (context) => {
+  test('a wedged host is reported, and cycled only where that is configured', async (context) => {
     const site = await openSite(context)
     site.configure((configuration) => ({
       ...configuration,
@@ -93,12 +93,12 @@ describe.concurrent('the real program on real sockets', () => {
     }))
     const daemon = await site.startWatching()
     await site.lab.act({ kind: 'wedge', host: 'pve1' })
-    await daemon.tells('refused', ({ host, guards }) => host === 'pve1' && guards?.includes('wedged') === true)
+    await daemon.reports('refused', ({ host, guards }) => host === 'pve1' && guards?.includes('wedged') === true)
     await site.lab.act({ kind: 'heal', host: 'pve1' })
-    await daemon.tells('host-recovered', ({ host }) => host === 'pve1')
+    await daemon.reports('host-recovered', ({ host }) => host === 'pve1')
     expect(switchings(site)).toEqual([])
     await site.lab.act({ kind: 'wedge', host: 'pve3' })
-    await daemon.tells('cycle-done', ({ host }) => host === 'pve3')
+    await daemon.reports('cycle-done', ({ host }) => host === 'pve3')
     expect(site.lab.state().cuts).toMatchObject([{ host: 'pve3', hostWas: 'wedged' }])
     await daemon.sees(({ hosts }) => hosts[2]?.verdict === 'up', 'pve3 up')
     orderly(site)
@@ -113,18 +113,18 @@ describe.concurrent('the real program on real sockets', () => {
     const daemon = await site.startWatching()
     await site.lab.act({ kind: 'break-boot', host: 'pve1', boots: 9 })
     await site.lab.act({ kind: 'hang', host: 'pve1' })
-    await daemon.tells('cycle-limit')
+    await daemon.reports('cycle-limit')
     expect(site.lab.state().cuts).toHaveLength(1)
     expect(await daemon.stop()).toMatchObject({ code: 0 })
     const next = site.start()
-    const held = await next.tells('refused', ({ guards }) => guards?.join() === 'cycle-limit')
+    const held = await next.reports('refused', ({ guards }) => guards?.join() === 'cycle-limit')
     expect(held.sentence).toMatch(/did not come back after 1 power cycle/)
     expect(site.lab.state().cuts).toHaveLength(1)
     expect(site.outlet(0)?.on).toBe(true)
     expect(await next.order({ by: 'test', order: 'clear-lockout', host: 'pve1' })).toMatchObject({ ok: true })
     await site.lab.until(({ cuts }) => cuts.length === 2, PATIENCE_MS)
     await site.lab.act({ kind: 'heal', host: 'pve1' })
-    await next.sees(({ plans, hosts }) => plans.length === 0 && hosts[0]?.verdict === 'up', 'pve1 up')
+    await next.sees(({ operations, hosts }) => operations.length === 0 && hosts[0]?.verdict === 'up', 'pve1 up')
     expect(site.lab.state().cuts).toHaveLength(2)
     orderly(site)
   })
@@ -143,12 +143,12 @@ describe.concurrent('the real program on real sockets', () => {
     const site = await openSite(context, { spec })
     const daemon = await site.startWatching()
     await site.lab.act({ kind: 'hang', host: 'twin' })
-    await daemon.tells('cycle-done')
+    await daemon.reports('cycle-done')
     const { cuts, switchings: moved } = site.lab.state()
     expect(cuts).toMatchObject([{ host: 'twin', by: 'command' }])
     expect(moved.map(({ on }) => on)).toEqual([false, false, true, true])
     expect(moved.map(({ outlet }) => outlet).sort()).toEqual([2, 2, 3, 3])
-    await daemon.sees(({ plans, hosts }) => plans.length === 0 && hosts[2]?.verdict === 'up', 'twin up')
+    await daemon.sees(({ operations, hosts }) => operations.length === 0 && hosts[2]?.verdict === 'up', 'twin up')
     orderly(site)
   })
 
@@ -165,10 +165,10 @@ describe.concurrent('the real program on real sockets', () => {
       reason: 'a look',
     })
     expect(paused).toMatchObject({ ok: true })
-    await daemon.sees(({ plans, hosts }) => plans.length === 0 && hosts[0]?.verdict === 'up', 'pve1 up')
+    await daemon.sees(({ operations, hosts }) => operations.length === 0 && hosts[0]?.verdict === 'up', 'pve1 up')
     expect(site.outlet(0)?.on).toBe(true)
     await site.lab.act({ kind: 'hang', host: 'pve1' })
-    await daemon.tells('refused', ({ guards }) => guards?.includes('paused') === true)
+    await daemon.reports('refused', ({ guards }) => guards?.includes('paused') === true)
     expect(site.lab.state().cuts).toHaveLength(1)
     await site.lab.act({ kind: 'heal', host: 'pve1' })
     await daemon.sees(({ hosts }) => hosts[0]?.verdict === 'up', 'pve1 up again')

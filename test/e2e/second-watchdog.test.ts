@@ -27,7 +27,7 @@ test('two watchdogs by mistake, each with a state of its own, cut a dead host on
   await site.lab.act({ kind: 'hang', host: 'pve2' })
   await Promise.all(both.map((daemon) => daemon.sees(({ hosts }) => hosts[1]?.verdict === 'down', 'the outage')))
   for (const daemon of both) {
-    await daemon.sees(({ plans, hosts }) => plans.length === 0 && hosts[1]?.verdict === 'up', 'the recovery')
+    await daemon.sees(({ operations, hosts }) => operations.length === 0 && hosts[1]?.verdict === 'up', 'the recovery')
   }
   const { cuts, violations } = site.lab.state()
   expect(violations).toEqual([])

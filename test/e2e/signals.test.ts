@@ -6,7 +6,7 @@ import { until } from './site/until.ts'
 
 /** Long enough for what is done meanwhile. */
 const HOLD = '4s'
-/** A file is read anew in a process of its own, which has to come up first. */
+/** A file is reloaded in a process of its own, which has to come up first. */
 const HOLD_OVER_RELOAD = '15s'
 
 async function cutsPower(context: Parameters<typeof openSite>[0], timers: boolean, hold = HOLD) {
@@ -15,7 +15,7 @@ async function cutsPower(context: Parameters<typeof openSite>[0], timers: boolea
   await site.lab.act({ kind: 'set-timers', strip: 'strip', supported: timers })
   const daemon = await site.startWatching()
   await site.lab.act({ kind: 'hang', host: 'pve2' })
-  await daemon.sees(({ plans }) => plans[0]?.barrier === 'holding', 'the hold')
+  await daemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
   return { site, daemon }
 }
 
@@ -25,7 +25,10 @@ const holding = (offHold: string) => (configuration: Configuration) => ({
 })
 
 async function rests(site: LabSite, daemon: DaemonProcess): Promise<void> {
-  await daemon.sees(({ plans, hosts }) => plans.length === 0 && hosts.every(({ verdict }) => verdict === 'up'), 'rest')
+  await daemon.sees(
+    ({ operations, hosts }) => operations.length === 0 && hosts.every(({ verdict }) => verdict === 'up'),
+    'rest',
+  )
   expect(site.lab.state().violations).toEqual([])
   expect(site.marks()).toEqual([])
 }
@@ -38,7 +41,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
     expect(site.outlet(1)).toMatchObject({ on: false, timer: { on: true, fired: false } })
     expect(site.marks()).toHaveLength(1)
     const next = site.start()
-    await next.tells('cycle-done')
+    await next.reports('cycle-done')
     await rests(site, next)
     expect(site.lab.state().cuts).toHaveLength(1)
   })
@@ -46,7 +49,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
   test('without timers it turns the outlet on first, and exits 0', async (context) => {
     const { site, daemon } = await cutsPower(context, false)
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
-    expect(daemon.stdout).toMatch(/pve2 is turned on now: the watchdog is stopping/)
+    expect(daemon.stdout).toMatch(/pve2 is being turned on now: the watchdog is stopping/)
     expect(site.outlet(1)?.on).toBe(true)
     expect(site.marks()).toEqual([])
     const next = site.start()
@@ -69,7 +72,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
     const { site, daemon } = await cutsPower(context, false)
     await site.lab.act({ kind: 'strip-offline', strip: 'strip' })
     daemon.signal('SIGTERM')
-    await daemon.logs('is turned on now: the watchdog is stopping')
+    await daemon.logs('is being turned on now: the watchdog is stopping')
     daemon.signal('SIGTERM')
     const { round } = await daemon.status()
     expect(round.number).toBeGreaterThan(0)
@@ -100,9 +103,11 @@ describe.concurrent('SIGHUP', () => {
     for (const [index, text] of wrong.entries()) {
       writeFileSync(site.configurationFile, text)
       daemon.signal('SIGHUP')
-      await daemon.tellsTimes('configuration-refused', index + 1)
+      await daemon.reportsTimes('configuration-refused', index + 1)
     }
-    const { sentence } = await daemon.tells('configuration-refused', (told) => told.sentence.includes('sometimes'))
+    const { sentence } = await daemon.reports('configuration-refused', (reported) =>
+      reported.sentence.includes('sometimes'),
+    )
     expect(sentence).toMatch(/the old one stays in force: .*proxmox-watchdog\.yaml:1:7/)
     expect(await daemon.status()).toMatchObject({ mode: 'dry-run', hosts: [{}, {}, {}] })
     site.configure()
@@ -130,9 +135,9 @@ describe.concurrent('SIGHUP', () => {
     site.configure((configuration) => change(holding(HOLD_OVER_RELOAD)(configuration) as Configuration))
     const loaded = (await daemon.codes()).filter((code) => code === 'configuration-loaded').length
     daemon.signal('SIGHUP')
-    await daemon.tellsTimes('configuration-loaded', loaded + 1)
+    await daemon.reportsTimes('configuration-loaded', loaded + 1)
     expect(site.outlet(1)?.on).toBe(false)
-    await daemon.tells('cycle-done')
+    await daemon.reports('cycle-done')
     await rests(site, daemon)
     expect(site.lab.state().switchings.map(({ outlet, on }) => [outlet, on])).toEqual([
       [1, false],

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { breadcrumbsIn } from '../../src/store/breadcrumbs.ts'
 import { acquireLock } from '../../src/store/lock.ts'
 import { openStore } from '../../src/store/open.ts'
-import { atOf, breadcrumb, openOrFail, putHost, told } from '../../src/store/samples.ts'
+import { atOf, breadcrumb, openOrFail, putHost, sampleEvent } from '../../src/store/samples.ts'
 
 /** Runs in a mount namespace of its own, on a small disk that it fills; prints what the store answered. */
 const disk = process.argv[2] as string
@@ -23,11 +23,11 @@ function fill(): void {
 }
 const free = () => truncateSync(ballast, 0)
 const open = () => openStore({ directory, now: () => atOf(0) })
-const big = (name: string) => told(name.padEnd(60_000, '.'))
+const big = (name: string) => sampleEvent(name.padEnd(60_000, '.'))
 
 const store = openOrFail(directory)
 const marks = breadcrumbsIn(directory)
-const before = [store.commit([putHost('pve1', 1)], [told('before')]), marks.put(breadcrumb())]
+const before = [store.commit([putHost('pve1', 1)], [sampleEvent('before')]), marks.put(breadcrumb())]
 store.close()
 fill()
 
@@ -62,7 +62,7 @@ const reopened = openOrFail(directory)
 const events = reopened.events({ limit: 10 })
 const atLast = {
   hosts: reopened.load().hosts,
-  told: events.ok && events.events.map(({ sentence }) => sentence.replace(/\.+$/, '')),
+  reported: events.ok && events.events.map(({ sentence }) => sentence.replace(/\.+$/, '')),
   names: readdirSync(disk).toSorted(),
 }
 reopened.close()

@@ -49,7 +49,7 @@ describe.skipIf(reason !== undefined)('on a full disk', () => {
     expect(afterwards).toEqual({ commit: { ok: true }, put: { ok: true } })
     expect(atLast).toEqual({
       hosts: { pve1: hostRecord('pve1', 2), pve3: hostRecord('pve3') },
-      told: ['after', 'before'],
+      reported: ['after', 'before'],
       names: ['ballast', 'state'],
     })
   })

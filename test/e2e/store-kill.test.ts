@@ -51,8 +51,8 @@ test('SIGKILL at any moment: what was acknowledged is there, whole, and nothing 
     }
     for (let back = 0; back < 3 && last >= 7; back += 1) expect(hosts[`h${(last + 3 - back) % 7}`]).toBeUndefined()
     const events = store.events({ limit: 100 })
-    const told = events.ok ? events.events.map(({ sentence }) => Number(sentence)) : []
-    expect(told).toEqual(told.map((_, index) => last - Math.floor(index / 2)))
+    const reported = events.ok ? events.events.map(({ sentence }) => Number(sentence)) : []
+    expect(reported).toEqual(reported.map((_, index) => last - Math.floor(index / 2)))
     store.close()
     const { marks, unreadable } = breadcrumbsIn(directory).list()
     expect(unreadable).toEqual([])

@@ -67,19 +67,7 @@ export class FakeCluster implements ClusterWatch {
     return REFUSED
   }
 
-  async startGuest(): Promise<ApiOutcome<TaskEnd>> {
-    return REFUSED
-  }
-
-  async disarmHa() {
-    return REFUSED
-  }
-
-  async armHa() {
-    return REFUSED
-  }
-
-  async actOnPower() {
+  async act(): Promise<ApiOutcome<TaskEnd>> {
     return REFUSED
   }
 

@@ -1,3 +1,4 @@
+import { DEFAULT_HOST, DEFAULT_POLICY } from '../../src/config/testing/defaults.ts'
 import type { Verdict } from '../../src/core/evidence/types.ts'
 import type { HostPolicy, OutletPolicy, Policy } from '../../src/core/policy.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
@@ -6,21 +7,10 @@ import { ago, BOOT, HOUR, MINUTE, NOON, SECOND } from './clock.ts'
 
 /** The original lab: four Proxmox hosts and a NAS on a strip with six outlets. */
 export const POLICY: Policy = {
+  ...DEFAULT_POLICY,
   mode: 'act',
-  intervalMs: 30 * SECOND,
-  failureThreshold: 3,
-  offHoldMs: 10 * MINUTE,
-  bootGraceMs: 10 * MINUTE,
-  startupGraceMs: 90 * SECOND,
-  maxCyclesPerOutage: 5,
-  maxCyclesPerDay: 8,
-  clearAfterHealthyMs: 30 * MINUTE,
   cycleSpacingMs: 2 * MINUTE,
-  onWedged: 'alert',
-  heldAlertAfterMs: 15 * MINUTE,
   standbyWatts: 0,
-  stormCanaryAfterMs: 30 * MINUTE,
-  deviceCheckMs: MINUTE,
   hosts: [
     hostPolicy('pve1', '192.168.1.105', '0'),
     hostPolicy('pve2', '192.168.1.106', '1'),
@@ -51,6 +41,7 @@ export const POLICY: Policy = {
 
 function hostPolicy(name: string, address: string, outlet: string): HostPolicy {
   return {
+    ...DEFAULT_HOST,
     name,
     address,
     cluster: 'home',
@@ -60,10 +51,6 @@ function hostPolicy(name: string, address: string, outlet: string): HostPolicy {
     ],
     levels: [[{ device: 'strip', outlet }]],
     mappingHash: `${name}@${outlet}`,
-    runsHere: false,
-    offHoldMs: 10 * MINUTE,
-    bootGraceMs: 10 * MINUTE,
-    onWedged: 'alert',
   }
 }
 
@@ -120,7 +107,7 @@ export function stripNow(over: Partial<DeviceNow> = {}): DeviceNow {
   }
 }
 
-/** All is well: everybody answers, nothing is being switched. */
+/** All healthy: everybody answers, nothing is being switched. */
 export function calm(over: Partial<State> = {}): State {
   const state = initialState(EMPTY_SNAPSHOT, POLICY, ago(50 * HOUR))
   return {

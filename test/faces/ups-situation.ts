@@ -1,12 +1,14 @@
+import { DEFAULT_UPS } from '../../src/config/testing/defaults.ts'
 import type { State } from '../../src/core/state/types.ts'
+import type { UpsReading } from '../../src/core/ups/battery/reading.ts'
 import type { UpsPolicy } from '../../src/core/ups/policy.ts'
-import type { UpsReading } from '../../src/core/ups/reading.ts'
 import type { HostProgress, PowerOutage } from '../../src/core/ups/types.ts'
 import { ago, MINUTE, SECOND } from './clock.ts'
 import { POLICY } from './situation.ts'
 
 /** One UPS that feeds all three hosts, which go in two stages. */
 export const UPS: UpsPolicy = {
+  ...DEFAULT_UPS,
   units: [{ name: 'rack', deadMs: 15 * SECOND }],
   hosts: ['pve1', 'pve2', 'pve3'].map((host) => ({
     host,
@@ -19,18 +21,7 @@ export const UPS: UpsPolicy = {
     { name: 'secondaries', afterMs: 5 * MINUTE, shedTags: [], hosts: ['pve2', 'pve3'] },
     { name: 'last', afterMs: 15 * MINUTE, shedTags: [], hosts: ['pve1'] },
   ],
-  debounceMs: 30 * SECOND,
-  marginMs: 2 * MINUTE,
-  guestDownMs: 3 * MINUTE,
-  guestDeadlineMs: 5 * MINUTE,
-  nodeDownMs: 2 * MINUTE,
-  nodeDeadlineMs: 5 * MINUTE,
-  haDeadlineMs: 2 * MINUTE,
-  stableMs: 5 * MINUTE,
-  returnChargePercent: 20,
-  firmwareWaitMs: 2 * MINUTE,
   bootPatienceMs: 5 * MINUTE,
-  outletHoldMs: 10 * SECOND,
 }
 
 /** On battery for six minutes: the first stage runs, and pve2 is being shut down. */

@@ -125,8 +125,8 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
         image,
         ...config.Cmd,
       )
-      expect(await answer(id, /^Healthy/, ...config.Healthcheck.Test.slice(1))).toContain('0 of them late')
-      expect(await answer(id, /^Evidence/m, 'proxmox-watchdog', 'explain', 'pve1')).toMatch(/icmp +life/)
+      expect(await answer(id, /^Healthy/, ...config.Healthcheck.Test.slice(1))).toContain(', 0 late')
+      expect(await answer(id, /^Evidence/m, 'proxmox-watchdog', 'explain', 'pve1')).toMatch(/icmp +ok/)
       expect(await containers.run('podman', 'exec', id, 'id', '-un')).toBe('proxmox-watchdog')
       await containers.run('podman', 'stop', '--time=60', id)
       expect(await containers.run('podman', 'inspect', '--format={{.State.ExitCode}}', id)).toBe('0')

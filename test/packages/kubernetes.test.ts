@@ -112,7 +112,7 @@ describe.skipIf(why !== '')(`the manifests${why}`, () => {
     expect(Object.keys(env)).toEqual(['KASA_PASSWORD', 'KASA_USERNAME'])
     const text = named(objects, 'ConfigMap', 'watchdog-config').data['config.yaml']
     const problems = said(loadConfiguration({ text, env: {} }))
-    expect(problems).toEqual([expect.stringContaining('ADDRESS is a place holder')])
+    expect(problems).toEqual([expect.stringContaining('ADDRESS is a placeholder')])
     expect(said(loadConfiguration({ text: text.replaceAll('ADDRESS', '10.0.0.1'), env: {} }))).toEqual([])
   })
 

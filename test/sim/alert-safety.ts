@@ -2,7 +2,7 @@ import { fingerprintOf } from '../../src/core/alerts/fingerprint.ts'
 import { OWN_ALERTS, type OwnAlertName } from '../../src/core/alerts/own/table.ts'
 import type { AlertUpdate } from '../../src/core/alerts/types.ts'
 import type { HostPolicy } from '../../src/core/policy.ts'
-import { type Command, type Intent, outletKey } from '../../src/core/power/types.ts'
+import { type Command, outletKey, type PowerOperation } from '../../src/core/power/types.ts'
 import { feedsOf } from '../../src/core/state/initial.ts'
 import type { Decision, State } from '../../src/core/state/types.ts'
 import { type At, elapsedMs, reached } from '../../src/core/time.ts'
@@ -36,9 +36,9 @@ export class AlertSafety {
   #onDisk = new Map<string, AlertUpdate>()
   /** Fingerprint and begin of everything that ever fired. */
   readonly #begun = new Set<string>()
-  /** Targets whose OFF on order was announced since it was planned. */
-  readonly #offTold = new Set<string>()
-  /** When each host was last silent for a good reason. */
+  /** Targets whose OFF on request was announced since it was planned. */
+  readonly #offReported = new Set<string>()
+  /** When each host was last down for a good reason. */
   readonly #excusedMs = new Map<string, number>()
   readonly #overdueSinceMs = new Map<string, number>()
 
@@ -63,21 +63,21 @@ export class AlertSafety {
     if (!this.#sim.diskFull && decision.incoming.length + this.firing.size + this.#onDisk.size > 0) {
       this.#onDisk = new Map(this.firing)
     }
-    for (const { command } of offsOf(decision)) this.#cutIsTold(command, after)
+    for (const { command } of offsOf(decision)) this.#cutIsReported(command, after)
     if (before.intents !== after.intents) this.#forgetEnded(before, after)
     if (before.alerts !== after.alerts) this.#recordsAgree(after)
-    this.#hostsAreTold(after, now)
-    this.#overdueIsTold(after, now)
+    this.#hostsAreReported(after, now)
+    this.#overdueIsReported(after, now)
   }
 
   /** On the wire: whoever reads the disk knows of it. */
   sent(command: Command): void {
-    const intent = this.#sim.durable.intents[command.intent]
-    if (command.op !== 'off' || intent?.kind !== 'cycle' || isDisabled(this.#sim, 'ProxmoxPowerCycle')) return
-    const told = this.#sim.inbox.rows.findLast(
-      ({ incoming }) => incoming.kind === 'alert' && isAbout(incoming, 'ProxmoxPowerCycle', intent.target),
+    const operation = this.#sim.durable.intents[command.intent]
+    if (command.op !== 'off' || operation?.kind !== 'cycle' || isDisabled(this.#sim, 'ProxmoxPowerCycle')) return
+    const last = this.#sim.inbox.rows.findLast(
+      ({ incoming }) => incoming.kind === 'alert' && isAbout(incoming, 'ProxmoxPowerCycle', operation.target),
     )
-    if (told?.incoming.kind !== 'alert' || told.incoming.status !== 'firing')
+    if (last?.incoming.kind !== 'alert' || last.incoming.status !== 'firing')
       this.#fail(`the OFF of ${outletKey(command.ref)} left, and its announcement is not on the disk`)
   }
 
@@ -113,18 +113,19 @@ export class AlertSafety {
     }
     if (known !== undefined) this.#fail(`${what} fires a second time`)
     const begin = `${fingerprint}:${status}:${startsMs}`
-    if (this.#begun.has(begin)) this.#fail(`${what} cannot be told from an earlier one`)
+    if (this.#begun.has(begin)) this.#fail(`${what} cannot be distinguished from an earlier one`)
     this.#begun.add(begin)
     if (status === 'firing') this.firing.set(fingerprint, update)
-    if (name === 'ProxmoxSwitchedOff') this.#offTold.add(targetOf(labels))
+    if (name === 'ProxmoxSwitchedOff') this.#offReported.add(targetOf(labels))
   }
 
   /** In the decision that hands out an OFF, or before it. */
-  #cutIsTold(command: Command, after: State): void {
-    const intent = after.intents[command.intent] as Intent
-    const { target, kind } = intent
+  #cutIsReported(command: Command, after: State): void {
+    const operation = after.intents[command.intent] as PowerOperation
+    const { target, kind } = operation
     const key = outletKey(command.ref)
-    if (kind === 'off' && !this.#offTold.has(nameOf(target))) this.#fail(`the OFF of ${key} on order is not announced`)
+    if (kind === 'off' && !this.#offReported.has(nameOf(target)))
+      this.#fail(`the OFF of ${key} on request is not announced`)
     if (kind !== 'cycle' || isDisabled(this.#sim, 'ProxmoxPowerCycle')) return
     if (!this.fires('ProxmoxPowerCycle', target)) this.#fail(`the OFF of ${key} in a cycle is not announced`)
   }
@@ -132,20 +133,20 @@ export class AlertSafety {
   #forgetEnded(before: State, after: State): void {
     for (const { id, target } of Object.values(before.intents)) {
       if (after.intents[id] !== undefined) continue
-      this.#offTold.delete(nameOf(target))
+      this.#offReported.delete(nameOf(target))
       this.#overdueSinceMs.delete(id)
     }
   }
 
-  /** What the core remembers to fire is what people were told. */
+  /** What the core remembers to fire is what people were notified of. */
   #recordsAgree(after: State): void {
     const records = Object.values(after.alerts).filter(({ state }) => state === 'firing')
     const lost = records.find(({ fired }) => fired === undefined || !this.firing.has(fired.fingerprint))
-    if (lost !== undefined) this.#fail(`${lost.key} fires, and nobody was told`)
+    if (lost !== undefined) this.#fail(`${lost.key} fires, and nobody was notified`)
     if (records.length !== this.firing.size) this.#fail('an alert fires that the core has forgotten')
   }
 
-  #hostsAreTold(after: State, now: At): void {
+  #hostsAreReported(after: State, now: At): void {
     const { policy } = this.#sim
     for (const host of policy.hosts) {
       if (isInHands(after, host)) {
@@ -154,22 +155,21 @@ export class AlertSafety {
         if (alarm !== undefined) this.#fail(`${alarm} fires for ${host.name}, which is in somebody’s hands`)
         continue
       }
-      if (isSilencedByUs(after, host, now) || isStoppedInOrder(after, host, now))
-        this.#excusedMs.set(host.name, now.monoMs)
+      if (isDownByUs(after, host, now) || isStoppedInOrder(after, host, now)) this.#excusedMs.set(host.name, now.monoMs)
       const heard = this.#ledger.heard.get(host.name)
       if (heard === undefined || heard.deadSinceMs === 0) continue
       const sinceMs = Math.max(heard.deadSinceMs, this.#excusedMs.get(host.name) ?? Number.NEGATIVE_INFINITY)
       if (now.monoMs - sinceMs < 2 * policy.intervalMs || isDisabled(this.#sim, 'ProxmoxHostDown')) continue
-      if (!this.fires('ProxmoxHostDown', host.name)) this.#fail(`${host.name} is dead, and nobody was told`)
+      if (!this.fires('ProxmoxHostDown', host.name)) this.#fail(`${host.name} is dead, and nobody was notified`)
     }
   }
 
   /** An outlet of ours that is off for longer than was promised has everybody's attention. */
-  #overdueIsTold(after: State, now: At): void {
-    for (const intent of Object.values(after.intents)) {
-      const { id, target, barrier, mustBeOnBy, onFailedTold } = intent
+  #overdueIsReported(after: State, now: At): void {
+    for (const operation of Object.values(after.intents)) {
+      const { id, target, barrier, mustBeOnBy, onFailedTold } = operation
       const turningOn = barrier === 'all-on' || barrier === 'stuck'
-      const overdue = turningOn && mustBeOnBy !== undefined && reached(mustBeOnBy, now) && this.#hasOff(intent)
+      const overdue = turningOn && mustBeOnBy !== undefined && reached(mustBeOnBy, now) && this.#hasOff(operation)
       if (!overdue) this.#overdueSinceMs.delete(id)
       else if (!this.#overdueSinceMs.has(id)) this.#overdueSinceMs.set(id, now.monoMs)
       const sinceMs = this.#overdueSinceMs.get(id) ?? now.monoMs
@@ -178,7 +178,7 @@ export class AlertSafety {
     }
   }
 
-  #hasOff({ legs }: Intent): boolean {
+  #hasOff({ legs }: PowerOperation): boolean {
     return legs.some(({ ref, offCommittedAt }) => {
       return offCommittedAt !== undefined && findOutlet(this.#sim.world, ref.device, Number(ref.outlet))?.on === false
     })
@@ -229,7 +229,7 @@ function isStoppedInOrder(state: State, host: HostPolicy, now: At): boolean {
   return elapsedMs(stop.at, now) < (stop.kind === 'rebooting' ? host.bootGraceMs : 60 * MINUTE)
 }
 
-function isSilencedByUs(state: State, host: HostPolicy, now: At): boolean {
+function isDownByUs(state: State, host: HostPolicy, now: At): boolean {
   const grace = state.hosts[host.name]?.bootGraceUntil
   if (grace !== undefined && !reached(grace, now)) return true
   const keys = new Set(host.levels.flat().map(outletKey))

@@ -1,6 +1,6 @@
 import { edit, type Mutant } from './mutant.ts'
 
-/** Mistakes in how the words of a cluster's nodes are judged. */
+/** Bugs in how the words of a cluster's nodes are judged. */
 export const CLUSTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'the word of a node without quorum is taken',
@@ -21,7 +21,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
       ),
       ...edit('recovery/guards/cluster.ts', 'VIEW_FRESH_MS = 60_000', 'VIEW_FRESH_MS = 60_000_000'),
     ],
-    first: 'cluster: all endpoints silent',
+    first: 'cluster: all endpoints unresponsive',
   },
   {
     name: 'the first view is enough, whatever the others say',

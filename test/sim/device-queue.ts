@@ -1,5 +1,5 @@
-import type { Command, CommandResult, Intent, Reading } from '../../src/core/power/types.ts'
-import type { Event } from '../../src/core/state/types.ts'
+import type { Command, CommandResult, PowerOperation, Reading } from '../../src/core/power/types.ts'
+import type { Input } from '../../src/core/state/types.ts'
 import { type At, reached } from '../../src/core/time.ts'
 import type { Backend } from './backends.ts'
 import type { Mishap, Mishaps } from './mishaps.ts'
@@ -17,9 +17,9 @@ export type Around = {
   after(ms: number, run: () => void): void
   /** Runs `run` after `ms`, come what may: what was sent was sent. */
   afterAnyway(ms: number, run: () => void): void
-  deliver(event: Event): void
+  deliver(input: Input): void
   sent(command: Command): void
-  plan(id: string): Intent | undefined
+  operation(id: string): PowerOperation | undefined
   /** How much later than it was taken the answer to a routine look is handed over. */
   readonly pollDelayMs: number
 }
@@ -62,10 +62,10 @@ export class DeviceQueue {
     else this.#run(job.command)
   }
 
-  #done(afterMs: number, event: () => Event, deliverMs = 0): void {
+  #done(afterMs: number, input: () => Input, deliverMs = 0): void {
     this.#around.after(afterMs, () => {
       this.#busy = false
-      const made = event()
+      const made = input()
       if (deliverMs === 0) this.#around.deliver(made)
       else this.#around.after(deliverMs, () => this.#around.deliver(made))
       this.#next()
@@ -77,7 +77,7 @@ export class DeviceQueue {
     const device = this.#name
     if (!this.#backend.reachable()) {
       return this.#done(TIMEOUT_MS, () => {
-        return { kind: 'device-failed', device, code: 'unreachable', sentence: `${device} does not answer.` }
+        return { kind: 'device-failed', device, code: 'unreachable', sentence: `${device} is not responding.` }
       })
     }
     const readings: Record<string, Reading> = {}
@@ -141,10 +141,10 @@ export class DeviceQueue {
     })
   }
 
-  /** Whether the plan behind an OFF under way still wants it. */
-  #isWanted({ id, intent, leg }: Command): boolean {
-    const plan = this.#around.plan(intent)
-    return plan?.aborted === undefined && plan?.legs[leg]?.command === id && plan.barrier === 'all-off'
+  /** Whether the operation behind an OFF under way still wants it. */
+  #isWanted({ id, intent: operationId, leg }: Command): boolean {
+    const operation = this.#around.operation(operationId)
+    return operation?.aborted === undefined && operation?.legs[leg]?.command === id && operation.barrier === 'all-off'
   }
 
   /** As a fence agent that takes its time, and can be ended. */

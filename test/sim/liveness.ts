@@ -28,9 +28,9 @@ export function healAndDemand(sim: Simulation, setup: Setup, safety: Safety): vo
   if (!sim.runUntilTrue(() => owed(sim).length === 0, recoverMs)) safety.fail(`in the end: ${owed(sim).join('; ')}`)
   sim.runFor(3 * MINUTE)
   if (owed(sim).length > 0) safety.fail(`it did not last: ${owed(sim).join('; ')}`)
-  // What flapped keeps firing until it was quiet for ten minutes.
+  // What flapped keeps firing until it has been quiet for ten minutes.
   if (!sim.runUntilTrue(() => safety.alerts.firing.size === 0, 12 * MINUTE)) {
-    safety.fail(`all is well, and still fires: ${[...safety.alerts.firing.values()].map(summaryOf).join('; ')}`)
+    safety.fail(`all is healthy, and still fires: ${[...safety.alerts.firing.values()].map(summaryOf).join('; ')}`)
   }
 }
 
@@ -55,7 +55,7 @@ function healWorld(sim: Simulation, setup: Setup): void {
       }
     }
   }
-  const silent = new Set<string>()
+  const unresponsive = new Set<string>()
   for (const host of sim.world.hosts) {
     host.netCut = false
     host.failingBoots = 0
@@ -65,7 +65,7 @@ function healWorld(sim: Simulation, setup: Setup): void {
     const mapped = setup.policy.hosts.some(({ name, levels }) => name === host.name && levels.length > 0)
     const guarded = host.name === 'nas' || host.state === 'wedged' || keptDown(sim, host.name)
     // One host of the cluster stays dead, to be recovered without a storm.
-    if (mapped && !guarded && !silent.has(host.cluster)) silent.add(host.cluster)
+    if (mapped && !guarded && !unresponsive.has(host.cluster)) unresponsive.add(host.cluster)
     else act(sim.world, { kind: 'heal', host: host.name })
   }
 }
@@ -88,9 +88,9 @@ function restore(sim: Simulation, setup: Setup, safety: Safety): void {
     sim.order({ by, order: 'maintenance-end', host: name })
     sim.order({ by, order: 'clear-lockout', host: name })
   }
-  for (const claim of Object.values(sim.state.claims)) {
-    if (claim.goal !== 'off') continue
-    const target = claim.target.replace(/^outlet:/, '')
+  for (const request of Object.values(sim.state.claims)) {
+    if (request.goal !== 'off') continue
+    const target = request.target.replace(/^outlet:/, '')
     sim.order({ by, order: 'switch', target, goal: 'on', reason: 'morning', protected: true })
   }
   for (const { key, personOffSince } of Object.values(sim.state.outlets)) {
@@ -121,7 +121,7 @@ function owed(sim: Simulation): string[] {
     ...sim.crumbs.map(({ device, outlet }) => `a breadcrumb of ${device}/${outlet} is left`),
     ...Object.values(state.claims)
       .filter(({ goal }) => goal !== 'hands-off')
-      .map(({ id, goal, target }) => `claim ${id} (${goal} ${target}) is left`),
+      .map(({ id, goal, target }) => `request ${id} (${goal} ${target}) is left`),
   ]
 }
 

@@ -7,7 +7,7 @@ import { liveThrough } from './night.ts'
 const RUNS = Number(process.env.SIM_RUNS ?? 1_200)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test(`${RUNS} random nights: safe at every step, and well in the end`, { timeout: 3_600_000 }, () => {
+test(`${RUNS} random nights: safe at every step, and healthy in the end`, { timeout: 3_600_000 }, () => {
   fc.assert(
     fc.property(arbitraryNight, (night) => {
       liveThrough(night)
@@ -19,7 +19,7 @@ test(`${RUNS} random nights: safe at every step, and well in the end`, { timeout
 test('the same night twice is the same story', () => {
   for (const night of fc.sample(arbitraryNight, { numRuns: 20, seed: SEED })) {
     const [first, second] = [liveThrough(night), liveThrough(night)]
-    expect(second.told).toEqual(first.told)
+    expect(second.events).toEqual(first.events)
     expect(second.durable).toEqual(first.durable)
     expect(second.inbox.rows).toEqual(first.inbox.rows)
   }

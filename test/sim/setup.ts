@@ -1,3 +1,4 @@
+import { DEFAULT_HOST, DEFAULT_POLICY } from '../../src/config/testing/defaults.ts'
 import type { DevicePolicy, HostPolicy, OutletPolicy, Policy } from '../../src/core/policy.ts'
 import type { DeviceRef } from '../../src/core/power/types.ts'
 import type { HostSpec, StripSpec, WorldSpec } from '../../src/lab/world/index.ts'
@@ -33,6 +34,7 @@ export function host(
   over: Partial<HostPolicy> = {},
 ): HostPolicy {
   return {
+    ...DEFAULT_HOST,
     name,
     address: '192.0.2.1',
     cluster: 'main',
@@ -42,10 +44,6 @@ export function host(
     ],
     levels,
     mappingHash: mapping(levels),
-    runsHere: false,
-    offHoldMs: 10 * MINUTE,
-    bootGraceMs: 10 * MINUTE,
-    onWedged: 'alert',
     ...over,
   }
 }
@@ -68,21 +66,9 @@ export function policyOf(
   over: Partial<Policy> = {},
 ): Policy {
   return {
+    ...DEFAULT_POLICY,
     mode: 'act',
-    intervalMs: 30 * SECOND,
-    failureThreshold: 3,
-    offHoldMs: 10 * MINUTE,
-    bootGraceMs: 10 * MINUTE,
-    startupGraceMs: 90 * SECOND,
-    maxCyclesPerOutage: 5,
-    maxCyclesPerDay: 8,
-    clearAfterHealthyMs: 30 * MINUTE,
-    cycleSpacingMs: MINUTE,
-    onWedged: 'alert',
-    heldAlertAfterMs: 15 * MINUTE,
     standbyWatts: 0,
-    stormCanaryAfterMs: 30 * MINUTE,
-    deviceCheckMs: MINUTE,
     hosts,
     references: [{ name: 'gateway', address: '192.0.2.254', channels: ['icmp'] }],
     devices,

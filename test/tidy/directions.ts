@@ -16,7 +16,7 @@ const INNER = new Set([
   'main.ts',
 ])
 /** Their subfolders are adapters of their own. */
-const FAMILIES = new Set(['power-devices', 'notify', 'heartbeats'])
+const FAMILIES = new Set(['power-devices', 'notify'])
 /** What adapters may share, besides core and ports. */
 const LEAVES = ['config/secret.ts', 'config/values.ts', 'tls/', 'process/', 'http-client/', 'api/']
 
@@ -39,6 +39,8 @@ export function forbidden(path: string, specifier: string): string | undefined {
   const target = posix.join(posix.dirname(own), specifier)
   if (own === 'version.ts' && specifier === '../package.json') return undefined
   if (target.startsWith('../')) return 'src imports nothing outside itself'
+  // Fixtures start from the defaults of the schema, so that none has to list every key.
+  if (own.includes('/testing/') && target === 'config/testing/defaults.ts') return undefined
   const to = part(target)
   if (to === from) return undefined
   if (to === 'main.ts') return 'nothing imports main'
@@ -74,7 +76,7 @@ export function forbidden(path: string, specifier: string): string | undefined {
 function forbiddenPackage(from: string, specifier: string): string | undefined {
   const node = specifier.startsWith('node:')
   if (from === 'core') return 'core imports nothing outside itself'
-  if (from === 'ports') return 'ports are types: they import no package'
+  if (from === 'ports' && specifier !== 'zod') return 'ports import no package but zod, for the schemas of drivers'
   if (from === 'api' && node) return 'api runs in a browser too: no node:'
   return undefined
 }

@@ -16,7 +16,7 @@ spec:
             severity: critical
           annotations:
             summary: Proxmox host {{ $labels.host }} is unreachable
-            description: "{{ $labels.host }} of cluster {{ $labels.cluster }} has not been up for 5 minutes by any of its probes. `proxmox-watchdog explain {{ $labels.host }}` says what is being done about it, or what holds that back."
+            description: "{{ $labels.host }} of cluster {{ $labels.cluster }} has not been up for 5 minutes, according to its probes. `proxmox-watchdog explain {{ $labels.host }}` says what is being done about it, or what holds that back."
             runbook_url: docs/runbook.md#proxmoxhostdown
         - alert: ProxmoxMaxPowerCycles
           expr: |
@@ -40,7 +40,7 @@ spec:
             severity: warning
           annotations:
             summary: The Proxmox watchdog is down
-            description: Prometheus has had no answer from the watchdog {{ $labels.instance }} for 5 minutes, or does not know it at all. Nobody watches the hosts now.
+            description: Prometheus has had no reply from the watchdog {{ $labels.instance }} for 5 minutes, or does not know it at all. The hosts are not being watched.
             runbook_url: docs/runbook.md#proxmoxwatchdogdown
         - alert: KasaOutletHighPower
           expr: proxmox_watchdog_outlet_power_watts > proxmox_watchdog_outlet_power_limit_watts
@@ -58,7 +58,7 @@ spec:
             severity: warning
           annotations:
             summary: Alerts cannot be delivered by {{ $labels.channel }}
-            description: The channel {{ $labels.channel }} ({{ $labels.type }}) of the watchdog has taken nothing for 15 minutes. Messages for it wait, and go by the next channel of their receiver where there is one.
+            description: The channel {{ $labels.channel }} ({{ $labels.type }}) of the watchdog has accepted no messages for 15 minutes. Messages for it wait, and go by the next channel of their receiver where there is one.
             runbook_url: docs/runbook.md#watchdogchannelfailing
         - alert: WatchdogDeadLetters
           expr: proxmox_watchdog_channel_dead_letters > 0
@@ -66,7 +66,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $value }} alerts were never delivered by {{ $labels.channel }}"
-            description: The channel {{ $labels.channel }} ({{ $labels.type }}) refused {{ $value }} messages for good, or did not take them before they expired. `proxmox-watchdog alerts dead` shows them.
+            description: The channel {{ $labels.channel }} ({{ $labels.type }}) refused {{ $value }} messages permanently, or did not accept them before they expired. `proxmox-watchdog alerts dead` shows them.
             runbook_url: docs/runbook.md#watchdogdeadletters
         - alert: WatchdogDrillStale
           expr: |
@@ -76,7 +76,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The way of the watchdog's alerts to people is not proved
+            summary: Delivery of the watchdog's alerts has not been verified
             description: The last drill of {{ $labels.instance }} failed, or none has run when it was due. The next real alert may reach nobody.
             runbook_url: docs/runbook.md#watchdogdrillstale
         - alert: WatchdogHeartbeatMissing
@@ -86,7 +86,7 @@ spec:
             severity: critical
           annotations:
             summary: The heartbeat of {{ $labels.heartbeat }} is {{ $labels.state }}
-            description: "{{ $labels.heartbeat }}, whose sign of life the watchdog expects, has fallen silent or says that it is ill."
+            description: "{{ $labels.heartbeat }} has stopped sending heartbeats, or reports that it is unhealthy."
             runbook_url: docs/runbook.md#watchdogheartbeatmissing
         - alert: WatchdogInboxStuck
           expr: min_over_time(proxmox_watchdog_alert_inbox_size[5m]) > 0
@@ -94,8 +94,8 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: The watchdog takes alerts in and does not pass them on
-            description: "{{ $value }} or more alerts have waited in the inbox of {{ $labels.instance }} for 10 minutes. They are on disk and are told once it goes on."
+            summary: The watchdog is receiving alerts but not dispatching them
+            description: "{{ $value }} or more alerts have waited in the inbox of {{ $labels.instance }} for 10 minutes. They are on disk and will be sent once dispatching resumes."
             runbook_url: docs/runbook.md#watchdoginboxstuck
     - name: proxmox-cluster
       rules:
@@ -108,8 +108,8 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: The node {{ $labels.node }} of {{ $labels.cluster }} is no member of its cluster
-            description: By the view of the nodes that have quorum, {{ $labels.node }} has been away for 2 minutes.
+            summary: "{{ $labels.node }} is offline in cluster {{ $labels.cluster }}"
+            description: According to the quorate nodes, {{ $labels.node }} has been offline for 2 minutes.
             runbook_url: docs/runbook.md#pvenodeoffline
         - alert: PveQuorumLost
           expr: proxmox_watchdog_cluster_quorate == 0
@@ -132,7 +132,7 @@ spec:
             severity: warning
           annotations:
             summary: The cluster {{ $labels.cluster }} cannot lose another vote
-            description: "{{ $labels.cluster }} has quorum, and the loss of one more node takes it. Reboot and update nothing now."
+            description: "{{ $labels.cluster }} will lose quorum if it loses one more node. Do not reboot or update any node now."
             runbook_url: docs/runbook.md#pvemarginzero
         - alert: PveQDeviceDown
           expr: proxmox_watchdog_cluster_qdevice_up == 0
@@ -140,8 +140,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The QDevice of {{ $labels.cluster }} does not vote
-            description: The QDevice of {{ $labels.cluster }} has been away for 2 minutes. The cluster still says that it is quorate; its margin is smaller.
+            summary: The QDevice of {{ $labels.cluster }} is not voting
+            description: The QDevice of {{ $labels.cluster }} has been offline for 2 minutes. The cluster still says that it is quorate; its margin is smaller.
             runbook_url: docs/runbook.md#pveqdevicedown
         - alert: PveVotesMissing
           expr: proxmox_watchdog_cluster_votes_present < proxmox_watchdog_cluster_votes_expected
@@ -150,7 +150,7 @@ spec:
             severity: warning
           annotations:
             summary: Votes of the cluster {{ $labels.cluster }} are missing
-            description: Only {{ $value }} of the expected votes of {{ $labels.cluster }} have been there for 15 minutes.
+            description: Only {{ $value }} of the expected votes of {{ $labels.cluster }} have been present for 15 minutes.
             runbook_url: docs/runbook.md#pvevotesmissing
         - alert: PveViewsDisagree
           expr: proxmox_watchdog_cluster_views_agree == 0
@@ -158,7 +158,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The nodes of {{ $labels.cluster }} do not agree with each other
+            summary: The nodes of {{ $labels.cluster }} disagree about its state
             description: The nodes of {{ $labels.cluster }} differ on who is a member or who has quorum. `proxmox-watchdog cluster` names who disagrees with whom.
             runbook_url: docs/runbook.md#pveviewsdisagree
         - alert: PveViewStale
@@ -169,8 +169,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $labels.node }} does not tell its view of the cluster {{ $labels.cluster }}"
-            description: The API of {{ $labels.node }} has not told its view for {{ $value | humanizeDuration }}.
+            summary: "{{ $labels.node }} is not reporting its view of the cluster {{ $labels.cluster }}"
+            description: The API of {{ $labels.node }} has not reported its view for {{ $value | humanizeDuration }}.
             runbook_url: docs/runbook.md#pveviewstale
         - alert: PveStorageFull
           expr: proxmox_watchdog_cluster_storage_used_ratio > 0.9
@@ -218,7 +218,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The replication {{ $labels.exported_job }} of {{ $labels.cluster }} fails
+            summary: The replication {{ $labels.exported_job }} of {{ $labels.cluster }} is failing
             description: The replication job has failed {{ $value }} times in a row.
             runbook_url: docs/runbook.md#pvereplicationfailed
         - alert: PveReplicationStale
@@ -256,7 +256,7 @@ spec:
             severity: info
           annotations:
             summary: "{{ $labels.node }} of {{ $labels.cluster }} needs a reboot for its new kernel"
-            description: A newer kernel is installed on {{ $labels.node }} than the one that runs.
+            description: A newer kernel is installed on {{ $labels.node }} than the running one.
             runbook_url: docs/runbook.md#pverebootrequired
         - alert: PveUpdatesPending
           expr: proxmox_watchdog_cluster_updates_pending > 0
@@ -278,7 +278,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The clock of {{ $labels.node }} of {{ $labels.cluster }} is off
+            summary: The clock of {{ $labels.node }} of {{ $labels.cluster }} is out of sync
             description: The clock of {{ $labels.node }} differs from the others by {{ $value | humanizeDuration }}.
             runbook_url: docs/runbook.md#pvetimeskew
         - alert: PveCertificateExpiring
@@ -287,8 +287,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: A certificate of {{ $labels.node }} of {{ $labels.cluster }} ends soon
-            description: "{{ $labels.file }} of {{ $labels.node }} ends in {{ $value | humanizeDuration }}."
+            summary: A certificate of {{ $labels.node }} of {{ $labels.cluster }} expires soon
+            description: "{{ $labels.file }} of {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
             runbook_url: docs/runbook.md#pvecertificateexpiring
         - alert: PveApiUnreadable
           expr: |
@@ -303,7 +303,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The API of {{ $labels.endpoint }} does not let us read everything
+            summary: The API of {{ $labels.endpoint }} cannot be read in full
             description: "{{ $labels.endpoint }} of {{ $labels.cluster }} answers {{ $labels.code }}. `proxmox-watchdog proxmox check` says what is missing."
             runbook_url: docs/runbook.md#pveapiunreadable
         - alert: PveGuestNotStarted
@@ -313,7 +313,7 @@ spec:
             severity: critical
           annotations:
             summary: Guests of {{ $labels.node }} have not started since it booted
-            description: Guests that are to start with {{ $labels.node }} do not run. `proxmox-watchdog guests --down` names them.
+            description: Guests that are set to start with {{ $labels.node }} do not run. `proxmox-watchdog guests --down` names them.
             runbook_url: docs/runbook.md#pveguestnotstarted
         - alert: PveFenceCountdown
           expr: proxmox_watchdog_node_fence_countdown == 1
@@ -321,15 +321,15 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.node }} is about to be reset by its watchdog"
-            description: "By its journal {{ $labels.node }} of {{ $labels.cluster }} counts down to its own reset: its LRM has lost its lock or does not feed the watchdog."
+            description: "According to its journal, {{ $labels.node }} of {{ $labels.cluster }} counts down to its own reset: its LRM has lost its lock or does not feed the watchdog."
             runbook_url: docs/runbook.md#pvefencecountdown
         - alert: PveNodeRebooted
           expr: proxmox_watchdog_node_rebooted_unexpectedly == 1
           labels:
             severity: critical
           annotations:
-            summary: "{{ $labels.node }} has rebooted, and nobody wanted that"
-            description: "`proxmox-watchdog why {{ $labels.node }}` says why, as far as the journals tell."
+            summary: "{{ $labels.node }} has rebooted unexpectedly"
+            description: "`proxmox-watchdog why {{ $labels.node }}` says why, as far as the journals show."
             runbook_url: docs/runbook.md#pvenoderebooted
     - name: proxmox-guests
       rules:
@@ -352,7 +352,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "{{ $labels.name }} ({{ $labels.id }}) is down and should run"
+            summary: "{{ $labels.name }} ({{ $labels.id }}) is down but should be running"
             description: "{{ $labels.name }} on {{ $labels.node }} has been stopped for 5 minutes, and is meant to run. The tags no-alert and maintenance silence this."
             runbook_url: docs/runbook.md#pveguestdown
         - alert: PveGuestMaintenanceTagStale
@@ -362,7 +362,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $labels.name }} ({{ $labels.id }}) has been tagged maintenance for a day"
-            description: Nobody is told while {{ $labels.name }} is down. Take the tag away when you are done.
+            description: Nobody is notified while {{ $labels.name }} is down. Remove the tag when you are done.
             runbook_url: docs/runbook.md#pveguestmaintenancetagstale
         - alert: PveGuestLockStuck
           expr: pve_lock_state{state!="suspended"} == 1
@@ -371,7 +371,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $labels.id }} has been locked for three hours"
-            description: "{{ $labels.id }} is locked ({{ $labels.state }}). If nothing works on it, the lock was left behind."
+            description: "{{ $labels.id }} is locked ({{ $labels.state }}). If no task is running on it, the lock was left behind."
             runbook_url: docs/runbook.md#pveguestlockstuck
     - name: proxmox-power
       rules:
@@ -382,7 +382,7 @@ spec:
             severity: warning
           annotations:
             summary: UPS {{ $labels.ups }} is on battery
-            description: The UPS {{ $labels.ups }} has carried its hosts for half a minute. The plan for power failures runs.
+            description: The UPS {{ $labels.ups }} has been on battery for half a minute. The power failure plan is running.
             runbook_url: docs/runbook.md#upsonbattery
         - alert: UpsLowBattery
           expr: proxmox_watchdog_ups_low_battery == 1
@@ -390,7 +390,7 @@ spec:
             severity: critical
           annotations:
             summary: The battery of UPS {{ $labels.ups }} is low
-            description: Everything on the UPS {{ $labels.ups }} is shut down now, in order.
+            description: Everything on the UPS {{ $labels.ups }} is being shut down now, in order.
             runbook_url: docs/runbook.md#upslowbattery
         - alert: UpsNotHeard
           expr: proxmox_watchdog_ups_heard == 0
@@ -398,8 +398,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: UPS {{ $labels.ups }} is not heard
-            description: Nothing was heard of the UPS {{ $labels.ups }} for a minute. A power failure would not be noticed.
+            summary: UPS {{ $labels.ups }} is not responding
+            description: There has been no data from the UPS {{ $labels.ups }} for a minute. A power failure would not be noticed.
             runbook_url: docs/runbook.md#upsnotheard
         - alert: UpsLoginRefused
           expr: proxmox_watchdog_ups_login_refused == 1
@@ -407,8 +407,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: UPS {{ $labels.ups }} would not wait for our hosts
-            description: "The upsd of {{ $labels.ups }} refuses our LOGIN: its primary may cut the power while hosts shut down."
+            summary: UPS {{ $labels.ups }} would not wait for the hosts to shut down
+            description: "The upsd of {{ $labels.ups }} refuses the watchdog’s LOGIN: its primary may cut the power while hosts shut down."
             runbook_url: docs/runbook.md#upsloginrefused
         - alert: UpsReplaceBattery
           expr: network_ups_tools_ups_status{flag="RB"} == 1
@@ -416,8 +416,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: UPS {{ $labels.ups }} asks for a new battery
-            description: By its own test the battery of the UPS {{ $labels.ups }} is worn. Do not count on its runtime.
+            summary: UPS {{ $labels.ups }} needs a new battery
+            description: According to its self-test, the battery of the UPS {{ $labels.ups }} is worn. Do not count on its runtime.
             runbook_url: docs/runbook.md#upsreplacebattery
         - alert: UpsOverload
           expr: network_ups_tools_ups_status{flag="OVER"} == 1
@@ -425,8 +425,8 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: UPS {{ $labels.ups }} carries more than it can
-            description: The UPS {{ $labels.ups }} may drop everything at once. Move something elsewhere.
+            summary: UPS {{ $labels.ups }} is overloaded
+            description: The UPS {{ $labels.ups }} may drop everything at once. Move some of the load elsewhere.
             runbook_url: docs/runbook.md#upsoverload
         - alert: UpsBypass
           expr: |
@@ -436,7 +436,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "UPS {{ $labels.ups }} protects nothing: it is on bypass"
+            summary: UPS {{ $labels.ups }} is on bypass and gives no protection
             description: "Mains passes through the UPS {{ $labels.ups }}: a power failure would cut its hosts at once."
             runbook_url: docs/runbook.md#upsbypass
         - alert: UpsOff
@@ -447,8 +447,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: UPS {{ $labels.ups }} says that it is off
-            description: The UPS {{ $labels.ups }} says that it gives no power to what hangs on it.
+            summary: UPS {{ $labels.ups }} reports that it is off
+            description: The UPS {{ $labels.ups }} reports that it is not supplying power to its load.
             runbook_url: docs/runbook.md#upsoff
         - alert: UpsAlarm
           expr: network_ups_tools_ups_status{flag="ALARM"} == 1
@@ -456,7 +456,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: UPS {{ $labels.ups }} has an alarm of its own
+            summary: UPS {{ $labels.ups }} reports an alarm
             description: "The UPS {{ $labels.ups }} has an alarm: its variable ups.alarm says which."
             runbook_url: docs/runbook.md#upsalarm
         - alert: UpsTestFailed
@@ -465,7 +465,7 @@ spec:
             severity: warning
           annotations:
             summary: UPS {{ $labels.ups }} did not pass its self-test
-            description: "The last self-test of the UPS {{ $labels.ups }} did not end well: ups.test.result says how."
+            description: "The last self-test of the UPS {{ $labels.ups }} did not pass: ups.test.result says how."
             runbook_url: docs/runbook.md#upstestfailed
         - alert: UpsBudgetTooSmall
           expr: |
@@ -475,16 +475,16 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The battery of UPS {{ $labels.ups }} lasts for too short a time
-            description: On the UPS {{ $labels.ups }} more has to be brought down than its battery lasts for.
+            summary: The battery of UPS {{ $labels.ups }} would not last through a shutdown
+            description: On the UPS {{ $labels.ups }} the shutdown would take longer than the battery lasts.
             runbook_url: docs/runbook.md#upsbudgettoosmall
         - alert: PowerStageBegun
           expr: proxmox_watchdog_power_failure_stage_begun == 1
           labels:
             severity: critical
           annotations:
-            summary: The stage {{ $labels.stage }} of the power failure has begun
-            description: Guests and hosts of the stage {{ $labels.stage }} are shut down for a power failure.
+            summary: The stage {{ $labels.stage }} of the power failure plan has started
+            description: Guests and hosts of the stage {{ $labels.stage }} are being shut down because of a power failure.
             runbook_url: docs/runbook.md#powerstagebegun
         - alert: PowerNodeNotOff
           expr: proxmox_watchdog_power_failure_host_step{step="not-off"} == 1
@@ -492,22 +492,22 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.host }} did not shut down in time"
-            description: "{{ $labels.host }} of {{ $labels.cluster }} was ordered down in a power failure and is not off: it may lose its power while it runs."
+            description: "{{ $labels.host }} of {{ $labels.cluster }} was asked to shut down in a power failure and is not off: it may lose its power while it runs."
             runbook_url: docs/runbook.md#powernodenotoff
         - alert: PowerHostNotBack
           expr: proxmox_watchdog_power_failure_host_not_back == 1
           labels:
             severity: critical
           annotations:
-            summary: "{{ $labels.host }} does not come back after the power failure"
-            description: Every way to start {{ $labels.host }} of {{ $labels.cluster }} was tried in vain. Go there.
+            summary: "{{ $labels.host }} has not come back after the power failure"
+            description: Every way to start {{ $labels.host }} of {{ $labels.cluster }} was tried without success. Go there.
             runbook_url: docs/runbook.md#powerhostnotback
         - alert: PowerReturnStuck
           expr: proxmox_watchdog_power_failure_return_stuck == 1
           labels:
             severity: critical
           annotations:
-            summary: The cluster is not back whole after the power failure
+            summary: The cluster has not fully recovered after the power failure
             description: "Hosts, HA, guests or replication are missing long after mains is back: proxmox-watchdog ups status says what."
             runbook_url: docs/runbook.md#powerreturnstuck
         - alert: PowerPlanImpossible
@@ -516,6 +516,6 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The plan for power failures cannot be carried out as it is meant
-            description: "Something is in its way: proxmox-watchdog ups plan says what."
+            summary: The power failure plan cannot be carried out as configured
+            description: "Something blocks the plan: proxmox-watchdog ups plan says what."
             runbook_url: docs/runbook.md#powerplanimpossible

@@ -1,10 +1,10 @@
+import type { Result } from '../../core/result.ts'
+
 /**
  * What `url.Parse` of Go makes of an address (net/url/url.go of Go 1.22): its scheme and host, or why it is none. It takes
  * what ours refuses and the other way round: `http://host:99999/` and a blank in the path are fine to it.
  */
-export type GoUrl =
-  | { readonly ok: true; readonly scheme: string; readonly host: string }
-  | { readonly ok: false; readonly sentence: string }
+export type GoUrl = Result<{ scheme: string; host: string }>
 
 const no = (sentence: string): GoUrl => ({ ok: false, sentence })
 
@@ -35,7 +35,7 @@ function authorityTrouble(authority: string): string | undefined {
     return 'its user or password holds a character that must be encoded'
   const port = host.startsWith('[') ? host.slice(host.lastIndexOf(']') + 1) : (/:[^:]*$/.exec(host)?.[0] ?? '')
   if (host.startsWith('[') && !host.includes(']')) return 'the bracket of its IPv6 address is not closed'
-  if (!/^(?::[0-9]*)?$/.test(port)) return 'its port is no number'
+  if (!/^(?::[0-9]*)?$/.test(port)) return 'its port is not a number'
   // Percent signs encode what is not ASCII, or begin the zone of an IPv6 address.
   const plain = host.replace(/%(?:25|[89A-Fa-f][0-9A-Fa-f])/g, '')
   if (/[^A-Za-z0-9\-_.~!$&'()*+,;=:[\]<>"\u0080-\u{10ffff}]/u.test(plain)) {

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { type Environment, givenVariables } from '../../config/environment/variables.ts'
 import { type Loaded, loadConfiguration as load } from '../../config/load.ts'
 import { locateFile, USUAL_FILES } from '../../config/locate.ts'
-import { REGISTRIES } from '../registry/registries.ts'
+import { REGISTRIES } from '../registry.ts'
 import { readConfigurationFile } from './read-file.ts'
 import { addServiceEnvironment } from './service.ts'
 
@@ -16,7 +16,7 @@ export type LoadOptions = {
 
 /** Finds, reads and loads the configuration, file and environment together. Everything wrong with it at once. */
 export function loadConfiguration({ file, text, env }: LoadOptions): Loaded {
-  if (text !== undefined) return load({ ...(file === undefined ? {} : { file }), text, env }, REGISTRIES)
+  if (text !== undefined) return load({ file, text, env }, REGISTRIES)
   const located = locateFile(file, env, existsSync)
   if (located.how === 'none') {
     if (givenVariables(env).length > 0) return load({ env }, REGISTRIES)

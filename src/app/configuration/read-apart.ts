@@ -5,16 +5,15 @@ import type { Loaded } from '../../config/load.ts'
 import type { Path } from '../../config/path.ts'
 import { formatProblem, type Problem } from '../../config/problem.ts'
 import { Secret } from '../../config/secret.ts'
+import type { Result } from '../../core/result.ts'
 
 /** A configuration that was read while others went on with their work. */
-export type ReadAgain =
-  | { readonly ok: true; readonly configuration: Configuration }
-  | { readonly ok: false; readonly sentence: string }
+export type ReadAgain = Result<{ configuration: Configuration }>
 
-type Answer = { readonly addedEnv: Readonly<Record<string, string>> } & (
-  | { readonly ok: true; readonly configuration: Configuration; readonly secrets: readonly Path[] }
-  | { readonly ok: false; readonly sentence: string }
-)
+type Answer = { readonly addedEnv: Readonly<Record<string, string>> } & Result<{
+  configuration: Configuration
+  secrets: readonly Path[]
+}>
 
 /** 20,000 hosts take half a minute on a small machine. */
 const MAX_READ_MS = 300_000
@@ -45,7 +44,7 @@ export function readApart(file: string | undefined, env: NodeJS.ProcessEnv, sign
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   })
   const late = setTimeout(() => {
-    refuse(`reading it took longer than ${MAX_READ_MS / 1000} s and was given up.`)
+    refuse(`reading it took longer than ${MAX_READ_MS / 1000} s and was aborted.`)
   }, MAX_READ_MS)
   const stopped = () => refuse('the watchdog is stopping.')
   signal.addEventListener('abort', stopped, { once: true })
@@ -54,8 +53,10 @@ export function readApart(file: string | undefined, env: NodeJS.ProcessEnv, sign
     Object.assign(env, answer.addedEnv)
     resolve(takeAnswer(answer))
   })
-  child.on('error', ({ message }) => refuse(`it could not be read apart from the rounds (${message}).`))
-  child.on('exit', () => refuse(`reading it took more than ${MAX_HEAP_MIB} MiB of memory, or was ended from outside.`))
+  child.on('error', ({ message }) => refuse(`it could not be read in a separate process (${message}).`))
+  child.on('exit', () =>
+    refuse(`reading it took more than ${MAX_HEAP_MIB} MiB of memory, or the reading process was killed.`),
+  )
   return promise.finally(() => {
     clearTimeout(late)
     signal.removeEventListener('abort', stopped)
@@ -79,14 +80,14 @@ export function takeAnswer(answer: Answer): ReadAgain {
 
 /** For one sentence in the log: a hopeless file has a problem a line. */
 export function briefly(problems: readonly Problem[]): string {
-  const told = problems.slice(0, MAX_PROBLEMS).map((problem) => {
+  const sentences = problems.slice(0, MAX_PROBLEMS).map((problem) => {
     const sentence = formatProblem(problem)
     return sentence.length > MAX_PROBLEM_CHARACTERS ? `${sentence.slice(0, MAX_PROBLEM_CHARACTERS)}...` : sentence
   })
   if (problems.length > MAX_PROBLEMS) {
-    told.push(`And ${problems.length - MAX_PROBLEMS} more; \`proxmox-watchdog config check\` names them.`)
+    sentences.push(`And ${problems.length - MAX_PROBLEMS} more; \`proxmox-watchdog config check\` names them.`)
   }
-  return told.join(' ')
+  return sentences.join(' ')
 }
 
 function placesOfSecrets(value: unknown, path: Path): Path[] {

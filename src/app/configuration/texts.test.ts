@@ -66,7 +66,7 @@ describe('examples', () => {
 describe('what the manual says to add to the file that `init` writes', () => {
   it.each([
     ['proxmox.md', 'Set it up'],
-    ['alerting.md', 'The least that is enough'],
+    ['alerting.md', 'A minimal setup'],
   ])('%s: %s', (page, title) => {
     const section = readFileSync(join(root, 'docs', page), 'utf8').split(`\n## ${title}\n`)[1] ?? ''
     const [, shown = 'missing'] = /```yaml\n(.*?)```/s.exec(section) ?? []

@@ -3,7 +3,7 @@ import { configurationJsonSchema } from '../../config/json-schema.ts'
 import type { Written } from '../../config/load.ts'
 import { renderReference } from '../../config/reference/reference.ts'
 import { showConfiguration as show } from '../../config/show.ts'
-import { REGISTRIES } from '../registry/registries.ts'
+import { REGISTRIES } from '../registry.ts'
 
 /** `config schema`, and `examples/proxmox-watchdog.schema.json`. */
 export function schemaText(): string {

@@ -1,30 +1,33 @@
 import type { Configuration } from '../../config/configuration.ts'
 import { audit } from '../../core/audit/audit.ts'
 import type { Finding } from '../../core/audit/types.ts'
+import type { CleanStop } from '../../core/cluster/clean-stops.ts'
+import type { Clues } from '../../core/cluster/conditions/rule.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
 import type { RebootWindow } from '../../core/reboots/corroborate.ts'
+import type { RebootVerdict } from '../../core/reboots/types.ts'
 import { feedsOf } from '../../core/state/initial.ts'
-import type { Event, State, Told } from '../../core/state/types.ts'
-import { powerPlanAtWork } from '../../core/ups/at-work.ts'
-import { ClusterDesk } from '../../engine/cluster/cluster-desk.ts'
-import type { RebootTelling } from '../../engine/reboots/parts.ts'
+import type { Event, Input, State } from '../../core/state/types.ts'
+import type { At } from '../../core/time.ts'
+import { powerPlanAtWork } from '../../core/ups/hosts/progress.ts'
+import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
+import type { RebootReporting } from '../../engine/reboots/parts.ts'
 import { RebootWatch } from '../../engine/reboots/reboot-watch.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { StoredEvent } from '../../ports/daemon.ts'
-import type { JournalTails } from '../../ports/journal-tails.ts'
+import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
 import type { RebootsAnswer } from '../../ports/reboots.ts'
+import { watchCluster } from '../../proxmox/watch.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
 import { gatherAudit } from './gather-audit.ts'
 import { NetconsoleService } from './netconsole-service.ts'
-import { NodeClues } from './node-clues.ts'
 import { NodeWatchdogService } from './node-watchdog-service.ts'
-import { Watches } from './watches.ts'
 
 export type ClusterServiceParts = {
   readonly clock: Clock
@@ -33,19 +36,19 @@ export type ClusterServiceParts = {
   /** Where the small durable records are. */
   readonly store: Pick<AlertStore, 'transact'>
   readonly alerting: () => AlertingStatus
-  readonly feed: (event: Event) => void
+  readonly feed: (input: Input) => void
   readonly state: () => State
-  /** What was told from then on, oldest first. */
+  /** Events from then on, oldest first. */
   readonly eventsSince: (wallMs: number) => readonly StoredEvent[]
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
 
-/** The Proxmox clusters of the configuration: asked, judged, their reboots explained; made anew where it changes. */
+/** The Proxmox clusters of the configuration: asked, judged, their reboots explained; rebuilt where it changes. */
 export class ClusterService {
   readonly #parts: ClusterServiceParts
   readonly #watches: Watches
-  /** Made with the first watches: a desk without clusters would end what an earlier process began about them. */
-  #desk: ClusterDesk | undefined
+  /** Made with the first watches: a monitor without clusters would end what an earlier process began about them. */
+  #disarms: ClusterMonitor | undefined
   readonly #clues: NodeClues
   readonly #netconsole: NetconsoleService
   readonly #nodeWatchdogs: NodeWatchdogService
@@ -66,12 +69,12 @@ export class ClusterService {
 
   async start(): Promise<void> {
     this.#watches.use(this.#clusters)
-    this.#desk = this.#newDesk()
-    this.#desk.start()
+    this.#disarms = this.#newMonitor()
+    this.#disarms.start()
     this.#reboots = this.#rebootWatch()
     this.#reboots.start()
     this.#nodeWatchdogs.use(this.#clusters)
-    this.#nodeWatchdogs.desk.start()
+    this.#nodeWatchdogs.disarms.start()
     await this.#netconsole.use(this.#configuration)
   }
 
@@ -81,7 +84,7 @@ export class ClusterService {
     const gone = this.#watches.use(this.#clusters)
     this.#nodeWatchdogs.use(this.#clusters)
     await this.#reboots?.stop()
-    await this.#desk?.reconfigure(this.#deskClusters())
+    await this.#disarms?.reconfigure(this.#monitoredClusters())
     await Promise.all(gone.map((watch) => watch.close()))
     this.#reboots = this.#rebootWatch()
     this.#reboots.start()
@@ -89,8 +92,8 @@ export class ClusterService {
   }
 
   async stop(): Promise<void> {
-    const { desk } = this.#nodeWatchdogs
-    await Promise.all([this.#reboots?.stop(), this.#desk?.close(), this.#netconsole.close(), desk.stop()])
+    const { disarms } = this.#nodeWatchdogs
+    await Promise.all([this.#reboots?.stop(), this.#disarms?.close(), this.#netconsole.close(), disarms.stop()])
     await this.#watches.close()
   }
 
@@ -109,27 +112,27 @@ export class ClusterService {
   }
 
   nodeWatchdogs(): NodeWatchdogs | undefined {
-    return this.#clusters.length === 0 ? undefined : this.#nodeWatchdogs.desk
+    return this.#clusters.length === 0 ? undefined : this.#nodeWatchdogs.disarms
   }
 
   /** Looks now. */
   async audit(): Promise<readonly Finding[]> {
-    const { shells, desk } = this.#nodeWatchdogs
+    const { shells, disarms } = this.#nodeWatchdogs
     return audit(
       await gatherAudit({
         configuration: this.#configuration,
         clock: this.#parts.clock,
         watches: this.#watches.all(),
         shells,
-        disarmed: desk.rows(),
+        disarmed: disarms.rows(),
         alerting: this.#parts.alerting(),
       }),
     )
   }
 
-  #newDesk(): ClusterDesk {
+  #newMonitor(): ClusterMonitor {
     const { clock, feed, state } = this.#parts
-    return new ClusterDesk(
+    return new ClusterMonitor(
       {
         clock,
         feed,
@@ -142,11 +145,11 @@ export class ClusterService {
         clues: (cluster) => this.#clues.of(cluster),
         cleanStops: (cluster) => this.#clues.cleanStops(cluster),
       },
-      this.#deskClusters(),
+      this.#monitoredClusters(),
     )
   }
 
-  #deskClusters() {
+  #monitoredClusters() {
     return this.#clusters.flatMap(({ settings, features }) => {
       const watch = this.#watches.of(settings.cluster)
       if (watch === undefined) return []
@@ -166,12 +169,12 @@ export class ClusterService {
         const hostOf = (node: string) => this.hostOf(settings.cluster, node)
         return [{ watch, journals: features.includes('journals'), hostOf }]
       }),
-      telling: this.#telling(),
+      reporting: this.#reporting(),
       history: (window) => this.#history(window),
     })
   }
 
-  #telling(): RebootTelling {
+  #reporting(): RebootReporting {
     return {
       rebooted: ({ cluster, node, host, verdict, severity, atMs }) => {
         this.#clues.rebooted({ cluster, node }, verdict, atMs)
@@ -181,7 +184,7 @@ export class ClusterService {
           code: 'node-rebooted',
           sentence,
           severity,
-          ...(host === undefined ? {} : { host }),
+          host,
         })
       },
       remembered: ({ cluster, node, verdict, atMs }) => this.#clues.rebooted({ cluster, node }, verdict, atMs),
@@ -203,11 +206,97 @@ export class ClusterService {
     return hosts.find(({ address }) => address === ip)?.name
   }
 
-  #history(window: RebootWindow): readonly Told[] {
+  #history(window: RebootWindow): readonly Event[] {
     return this.#parts.eventsSince(window.fromMs).filter(({ at }) => at.wallMs <= window.untilMs)
   }
 }
 
 function hostsInHands(state: State): readonly string[] {
   return state.policy.hosts.filter((host) => isInHands(state, host)).map(({ name }) => name)
+}
+
+/** One watch for each configured cluster. A reload leaves those alone whose settings stay. */
+class Watches {
+  readonly #clock: Clock
+  #watches = new Map<string, { readonly watch: ClusterWatch; readonly settings: string }>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Answers those that are of no use any more, for the caller to close. */
+  use(clusters: readonly ConfiguredCluster[]): readonly ClusterWatch[] {
+    const before = this.#watches
+    const kept = new Set<ClusterWatch>()
+    this.#watches = new Map(
+      clusters.map(({ settings }) => {
+        // Secrets are in it by reference, so a secret that was changed in its file takes effect by itself.
+        const text = JSON.stringify(settings)
+        const known = before.get(settings.cluster)
+        const watch =
+          known?.settings === text ? known.watch : watchCluster(settings, { clock: this.#clock, random: Math.random })
+        kept.add(watch)
+        return [settings.cluster, { watch, settings: text }]
+      }),
+    )
+    return [...before.values()].map(({ watch }) => watch).filter((watch) => !kept.has(watch))
+  }
+
+  of(cluster: string): ClusterWatch | undefined {
+    return this.#watches.get(cluster)?.watch
+  }
+
+  all(): readonly ClusterWatch[] {
+    return [...this.#watches.values()].map(({ watch }) => watch)
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.all().map((watch) => watch.close()))
+  }
+}
+
+type Fence = NonNullable<Clues['fences']>[string]
+type Reboot = NonNullable<Clues['reboots']>[string]
+
+/** What journals showed about nodes, as it is handed on to those who judge the clusters. */
+class NodeClues {
+  readonly #clock: Clock
+  readonly #fences = new Map<string, Record<string, Fence>>()
+  readonly #reboots = new Map<string, Record<string, Reboot>>()
+  readonly #stops = new Map<string, Record<string, CleanStop>>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  fence({ cluster, node }: NodeKey, holds: boolean, sentence: string): void {
+    const { [node]: _over, ...others } = this.#fences.get(cluster) ?? {}
+    this.#fences.set(cluster, holds ? { ...others, [node]: { at: this.#clock.now(), sentence } } : others)
+  }
+
+  rebooted({ cluster, node }: NodeKey, verdict: RebootVerdict, atMs: number): void {
+    const now = this.#clock.now()
+    const agoMs = Math.max(0, now.wallMs - atMs)
+    const at: At = { wallMs: atMs, bootId: now.bootId, monoMs: now.monoMs - agoMs }
+    this.#reboots.set(cluster, { ...this.#reboots.get(cluster), [node]: { at, verdict } })
+    // It is back: whatever announced its stop has come to its end.
+    this.stopOver({ cluster, node })
+  }
+
+  stopOver({ cluster, node }: NodeKey): void {
+    const { [node]: _over, ...others } = this.#stops.get(cluster) ?? {}
+    this.#stops.set(cluster, others)
+  }
+
+  stopped({ cluster, node }: NodeKey, stop: CleanStop): void {
+    this.#stops.set(cluster, { ...this.#stops.get(cluster), [node]: stop })
+  }
+
+  of(cluster: string): Omit<Clues, 'inHands' | 'powerFailure'> {
+    return { fences: this.#fences.get(cluster) ?? {}, reboots: this.#reboots.get(cluster) ?? {} }
+  }
+
+  cleanStops(cluster: string): Readonly<Record<string, CleanStop>> {
+    return this.#stops.get(cluster) ?? {}
+  }
 }

@@ -1,11 +1,10 @@
 import type { Configuration } from '../../config/configuration.ts'
-import { given } from '../../config/given.ts'
-import type { AuditedCluster, AuditInput, UpsPhase } from '../../core/audit/types.ts'
+import type { AuditedCluster, AuditInput, UpsStage } from '../../core/audit/types.ts'
 import { hostsByNode } from '../../core/cluster/feeds.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { DisarmRow } from '../../core/node-watchdog/types.ts'
 import type { PowerSite } from '../../core/ups/site.ts'
-import { siteOf } from '../../core/ups/site-of.ts'
+import { siteOf } from '../../core/ups/site.ts'
 import { nodeFacts } from '../../engine/node-watchdog/facts.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -53,7 +52,7 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
   await watch.refresh(['status', 'votes', 'qdevice', 'ha', 'node'])
   const now = parts.clock.now()
   const model = judgeCluster(watch.views(), now, settings.pollMs)
-  const looks = { watch, model, nowS: now.wallMs / 1000, ...(shell === undefined ? {} : { shell }) }
+  const looks = { watch, model, nowS: now.wallMs / 1000, shell }
   const [permissions, nodes] = await Promise.all([
     watch.permissions(),
     Promise.all(model.nodes.map(({ name }) => nodeFacts(name, looks))),
@@ -63,18 +62,18 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
     model.nodes,
     parts.configuration.hosts.filter((host) => host.cluster === cluster),
   )
-  const upsPhases = phasesOf(
+  const upsStages = stagesOf(
     parts.configuration,
     siteOf(model, (node) => hosts.get(node), had),
   )
-  return { ...base, model, nodes, ...given({ permissions: had, upsPhases }) }
+  return { ...base, model, nodes, permissions: had, upsStages }
 }
 
-/** What each phase of the plan for power failures has stopped by its end, in this cluster. */
-function phasesOf({ ups }: Configuration, { nodes, ha }: PowerSite): readonly UpsPhase[] | undefined {
+/** What each stage of the plan for power failures has stopped by its end, in this cluster. */
+function stagesOf({ ups }: Configuration, { nodes, ha }: PowerSite): readonly UpsStage[] | undefined {
   const stops: string[] = []
   return ups?.policy.stages.map(({ name, hosts }) => {
     stops.push(...nodes.flatMap(({ node, host }) => (host !== undefined && hosts.includes(host) ? [node] : [])))
-    return { name, stops: [...stops], disarmsHa: ha.way !== 'none', ...given({ why: ha.why }) }
+    return { name, stops: [...stops], disarmsHa: ha.way !== 'none', why: ha.why }
   })
 }

@@ -13,8 +13,8 @@ export function clusterCommand(cli: Cli): Command {
       'a Proxmox cluster on one screen: nodes, quorum and its margin, HA, guests, storage, replication, tasks',
     )
     .argument('[name]', 'only this one')
-    .option('-w, --watch', 'draw again every second, until Ctrl-C')
-    .option('--json', 'as JSON; with --watch one line for each look')
+    .option('-w, --watch', 'refresh every second, until Ctrl-C')
+    .option('--json', 'as JSON; with --watch one line per refresh')
     .addHelpText('after', '\nExamples:\n  proxmox-watchdog cluster\n  proxmox-watchdog cluster home --watch')
     .action(async (name: string | undefined, options: Options) => cli.end(await cluster(cli, name, options)))
 }
@@ -48,16 +48,15 @@ async function asked(client: Client, name: string | undefined): Promise<Reply<Cl
   const reply = await client.call('clusters')
   if (!reply.ok) return reply
   const all = reply.value.clusters
-  const { clustersCalled } = await import('../no-such-cluster.ts')
+  const { clustersCalled, noSuchCluster } = await import('../names.ts')
   const clusters = clustersCalled(all, name)
   if (clusters.length > 0) return { ok: true, value: { clusters } }
-  const { noSuchCluster } = await import('../no-such-cluster.ts')
   return noSuchCluster(all, name)
 }
 
-/** A watchdog that is away is told and waited for. */
+/** A watchdog that is unreachable is reported and waited for. */
 async function watch(cli: Cli, client: Client, name: string | undefined, draw: Draw): Promise<Exit> {
-  const { redraw } = await import('../redraw.ts')
+  const { redraw } = await import('../interruption.ts')
   await redraw(cli, async (canvas) => {
     const reply = await asked(client, name)
     return reply.ok ? draw(reply.value, canvas) : reply.sentence

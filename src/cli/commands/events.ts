@@ -20,11 +20,11 @@ const RETRY_MS = 1_000
 export function eventsCommand(cli: Cli): Command {
   return new Command('events')
     .description('what happened, and why')
-    .option('--host <host>', 'only of this host')
+    .option('--host <host>', 'only for this host')
     .option('--code <code>', 'only with this code, such as cycle-begun (docs/codes.md)')
     .option('--since <time>', 'only from then on: 2h, "yesterday 22:00" or 2025-03-01T12:00, as for `history`')
-    .option('--limit <count>', 'at most so many', numberArgument(1, MAX_EVENTS), 50)
-    .option('-f, --follow', 'go on with what happens, until Ctrl-C')
+    .option('--limit <count>', 'at most this many', numberArgument(1, MAX_EVENTS), 50)
+    .option('-f, --follow', 'keep printing new events, until Ctrl-C')
     .option('--json', 'one JSON object a line')
     .addHelpText(
       'after',
@@ -41,19 +41,13 @@ async function events(cli: Cli, options: Options): Promise<Exit> {
   if (!found.ok) return fail(cli, found)
   const show = await showing(cli, options)
   const { code, limit } = options
-  const { spelled } = await import('../spelled.ts')
+  const { spelled } = await import('../names.ts')
   const host = await spelled(found.client, 'host', options.host)
   const reply = await found.client.call('events', { query: { host, code, limit, since: since.at } })
   if (!reply.ok) return fail(cli, reply)
   for (const event of reply.value.events) show(event)
   return options.follow === true
-    ? follow(
-        cli,
-        found.client,
-        { ...options, ...(host === undefined ? {} : { host }) },
-        reply.value.events.at(-1)?.id,
-        show,
-      )
+    ? follow(cli, found.client, { ...options, host }, reply.value.events.at(-1)?.id, show)
     : 'ok'
 }
 
@@ -65,7 +59,7 @@ async function showing(cli: Cli, options: Options): Promise<(event: Event) => vo
   return (event) => terminal.out(eventLine(event, canvasOf(terminal)))
 }
 
-/** Reconnects for as long as it takes: what happens while the watchdog is restarted is told when it is back. */
+/** Reconnects for as long as it takes: what happens while the watchdog is restarted is printed when it is back. */
 async function follow(
   cli: Cli,
   client: Client,
@@ -77,10 +71,10 @@ async function follow(
   const { interruption, pause } = await import('../interruption.ts')
   const stop = interruption()
   let after = last ?? (await newestId(client))
-  let told = false
+  let warned = false
   const handlers = {
     opened: () => {
-      told = false
+      warned = false
     },
     event: (event: Event) => {
       after = event.id ?? after
@@ -90,8 +84,8 @@ async function follow(
   while (!stop.aborted) {
     const end = await readEvents(client.path, { host, code, after }, handlers, stop)
     if (stop.aborted) break
-    if (!told && !end.ok) cli.terminal.err(`${end.sentence} Waiting for it.`)
-    told = told || !end.ok
+    if (!warned && !end.ok) cli.terminal.err(`${end.sentence} Waiting for it.`)
+    warned = warned || !end.ok
     await pause(RETRY_MS, stop)
   }
   return 'ok'
@@ -106,7 +100,7 @@ async function newestId(client: Client): Promise<number | undefined> {
 async function sinceOf(text: string | undefined) {
   if (text === undefined) return { ok: true as const, at: undefined }
   const { MOMENT_EXPECTED, parseMoment } = await import('../../core/history/moment.ts')
-  const { localCalendar } = await import('../local-calendar.ts')
+  const { localCalendar } = await import('../arguments.ts')
   const moment = parseMoment(text, Date.now(), localCalendar)
   if (moment !== undefined) return { ok: true as const, at: new Date(moment.wallMs).toISOString() }
   return { ok: false as const, exit: 'usage' as const, sentence: `--since ${text}: ${MOMENT_EXPECTED}.` }

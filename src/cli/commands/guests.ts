@@ -1,7 +1,7 @@
 import { Command } from 'commander'
-import type { Guest, Guests, GuestsBrief } from '../../api/guests.ts'
+import type { Guest, Guests, GuestsBrief } from '../../api/cluster.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Client, Failure, Reply } from '../client.ts'
+import type { Client, CliFailure, Reply } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
 
 type Options = {
@@ -16,11 +16,11 @@ type Options = {
 export function guestsCommand(cli: Cli): Command {
   return new Command('guests')
     .description('the guests of the Proxmox clusters: where they run, whether they should, locks, HA, tags, backups')
-    .option('--cluster <name>', 'only of this cluster')
-    .option('--all', 'templates, too, with --json')
+    .option('--cluster <name>', 'only for this cluster')
+    .option('--all', 'include templates in --json')
     .option('--node <name>', 'only on this node')
     .option('--tag <tag>', 'only with this tag')
-    .option('--down', 'only those that do not run, and those of which nobody knows')
+    .option('--down', 'only guests that are stopped or in an unknown state')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
@@ -35,9 +35,9 @@ async function guests(cli: Cli, options: Options): Promise<Exit> {
   if (!found.ok) return fail(cli, found)
   const reply = await everywhere(found.client, options.cluster)
   if (!reply.ok) return fail(cli, reply)
-  const { spelled } = await import('../spelled.ts')
+  const { spelled } = await import('../names.ts')
   const node = await spelled(found.client, 'node', options.node)
-  const wanted = { ...options, ...(node === undefined ? {} : { node }) }
+  const wanted = { ...options, node }
   const shown = reply.value.map((each) => ({ ...each, guests: each.guests.filter((guest) => fits(guest, wanted)) }))
   await show(cli, shown, options)
   return 'ok'
@@ -49,11 +49,11 @@ async function everywhere(client: Client, only: string | undefined): Promise<Rep
   const known = await client.call('clusters')
   if (!known.ok) return known
   const all = known.value.clusters
-  const { clustersCalled, noSuchCluster } = await import('../no-such-cluster.ts')
+  const { clustersCalled, noSuchCluster } = await import('../names.ts')
   const wanted = clustersCalled(all, only)
   if (wanted.length === 0) return noSuchCluster(all, only)
   const replies = await Promise.all(wanted.map(({ name }) => client.call('guests', { cluster: name })))
-  const failed = replies.find((reply): reply is Failure => !reply.ok)
+  const failed = replies.find((reply): reply is CliFailure => !reply.ok)
   return (
     failed ?? {
       ok: true,

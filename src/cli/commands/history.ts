@@ -2,9 +2,9 @@ import { Argument, Command, Option } from 'commander'
 import { HISTORY_METRICS } from '../../core/history/metrics.ts'
 import { windowOf } from '../../core/history/window.ts'
 import { wrap } from '../../core/layout.ts'
+import { localCalendar } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
-import { localCalendar } from '../local-calendar.ts'
 
 type Options = {
   readonly at?: string
@@ -17,7 +17,7 @@ type Options = {
 }
 
 const EXAMPLES = `
-Times are in the time zone of this machine: 15:00 (the last time that it was), "yesterday 15:00", "2 days ago",
+Times are in the time zone of this machine: 15:00 (the most recent one), "yesterday 15:00", "2 days ago",
 "monday 03:00", 2h (ago), 2025-03-01, 2025-03-01T12:00, 2025-03-01T12:00Z. A day alone with --at is the whole day.
 
 Examples:
@@ -30,9 +30,9 @@ const TIMEOUT_MS = 40_000
 
 export function historyCommand(cli: Cli): Command {
   return new Command('history')
-    .description('how something was, from the data that Proxmox itself keeps, as a small chart')
-    .addArgument(new Argument('[metric]', 'which one; without it they are listed').choices(HISTORY_METRICS))
-    .argument('[target]', 'a node, a guest by number or name, or storage/NODE/NAME; without it the whole cluster')
+    .description('chart a metric from the history that Proxmox keeps')
+    .addArgument(new Argument('[metric]', 'which one; by default they are listed').choices(HISTORY_METRICS))
+    .argument('[target]', 'a node, a guest by number or name, or storage/NODE/NAME; by default the whole cluster')
     .option('--at <time>', 'around this time')
     .option('--from <time>', 'from this time')
     .option('--to <time>', 'to this time')
@@ -51,7 +51,7 @@ const METRICS: Readonly<Record<(typeof HISTORY_METRICS)[number], string>> = {
   mem: 'memory in use',
   disk: 'how full the disks of nodes and storages were; of guests what was read and written',
   net: 'network, in and out',
-  load: 'load average; of nodes alone',
+  load: 'load average; nodes only',
 }
 
 function listMetrics({ terminal }: Cli, { json }: Options): Exit {
@@ -73,7 +73,7 @@ async function history(cli: Cli, metric: string, target: string | undefined, opt
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
-  const { spelled } = await import('../spelled.ts')
+  const { spelled } = await import('../names.ts')
   const cluster = await spelled(found.client, 'cluster', options.cluster)
   const query = {
     ...{ metric, target, cluster, cf: options.max === true ? 'MAX' : 'AVERAGE' },
@@ -89,7 +89,7 @@ async function history(cli: Cli, metric: string, target: string | undefined, opt
   }
   const { renderHistory } = await import('../render/history.ts')
   const { canvasOf } = await import('../text/canvas.ts')
-  const plain = options.ascii === true || !(await import('../text/encoding.ts')).drawsBlocks(cli.env)
-  terminal.out(renderHistory(reply.value, { ...canvasOf(terminal), plain, ...(atMs === undefined ? {} : { atMs }) }))
+  const plain = options.ascii === true || !(await import('../text/canvas.ts')).drawsBlocks(cli.env)
+  terminal.out(renderHistory(reply.value, { ...canvasOf(terminal), plain, atMs }))
   return 'ok'
 }

@@ -1,5 +1,4 @@
 import { Command } from 'commander'
-import { given } from '../../config/given.ts'
 import type { Cli } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 
@@ -24,5 +23,5 @@ export function runCommand(cli: Cli): Command {
 export async function run(cli: Cli): Promise<Exit> {
   const { runDaemon } = await import('../../app/run.ts')
   const { config, stateDirectory } = cli.globals()
-  return EXIT_OF[await runDaemon({ env: cli.env, ...given({ config, stateDirectory }) })]
+  return EXIT_OF[await runDaemon({ env: cli.env, config, stateDirectory })]
 }

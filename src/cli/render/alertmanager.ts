@@ -1,8 +1,9 @@
 import type { PlacedFinding, Way } from '../../alertmanager/check.ts'
+import { withBothNames } from '../../api/former-names.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
+import { span } from '../text/format.ts'
 import { type Style, tame } from '../text/paint.ts'
-import { span } from '../text/span.ts'
 
 export type Checked = {
   readonly file: string
@@ -46,7 +47,7 @@ function counts(findings: readonly PlacedFinding[]): string {
     const count = findings.filter((found) => found.severity === severity).length
     return count === 0 ? [] : [`${count} ${severity}${count === 1 ? '' : 's'}`]
   })
-  return words.length === 0 ? 'no trap was found' : words.join(', ')
+  return words.length === 0 ? 'no problems found' : words.join(', ')
 }
 
 function waysWords(ways: readonly Way[]): string {
@@ -54,7 +55,7 @@ function waysWords(ways: readonly Way[]): string {
   return ways
     .map(({ receiver, tellsSomebody, everyMs }) => {
       if (receiver === '') return 'nobody'
-      const remark = tellsSomebody ? `again every ${span(everyMs)}` : 'which tells nobody'
+      const remark = tellsSomebody ? `again every ${span(everyMs)}` : 'which notifies nobody'
       return `${tame(receiver)} (${remark})`
     })
     .join(' and to ')
@@ -62,13 +63,14 @@ function waysWords(ways: readonly Way[]): string {
 
 /** The same for programs. */
 export function checkAsJson({ file, findings, deadMan, critical, receiver }: Checked): object {
-  return {
+  return withBothNames('alertmanager check --json', {
     file,
     ok: findings.every(({ severity }) => severity !== 'error'),
     findings: findings.map(({ code, severity, line, column, path, sentence, why, remedy }) => ({
       code,
       severity,
-      ...(line === undefined ? {} : { line, column }),
+      line,
+      column,
       path: pathWords(path),
       sentence,
       why,
@@ -76,7 +78,7 @@ export function checkAsJson({ file, findings, deadMan, critical, receiver }: Che
     })),
     routes: { deadMan, critical },
     receiver,
-  }
+  })
 }
 
 /** `route.routes[0].receiver`. */

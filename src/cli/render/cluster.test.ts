@@ -2,12 +2,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
 import { cutOffViews, healthyViews, nodeDownViews } from '../../../test/faces/cluster-situation.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
-import { cluster as clusterSchema } from '../../api/cluster.ts'
-import { guests as guestsSchema } from '../../api/guests.ts'
+import { cluster as clusterSchema, guests as guestsSchema } from '../../api/cluster.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { ClusterViews, GuestRow, NodeView } from '../../core/cluster/types.ts'
-import { clusterOf } from '../../http/views/cluster.ts'
-import { guestsBriefOf, guestsOf } from '../../http/views/guests.ts'
+import { clusterOf, guestsBriefOf, guestsOf } from '../../http/views/cluster.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { painter } from '../text/paint.ts'
 import { quorumWords, renderCluster } from './cluster.ts'
@@ -71,10 +69,10 @@ describe('a cluster on one screen', () => {
       ...{ quorate: true, votesPresent: 2, votesNeeded: 2, votesExpected: 3, survivesFailures: 0 },
       ...{ qdevice: 'none' as const, qdeviceVotes: 0 },
     }
-    expect(quorumWords(quorum, paint)).toBe('2 of 3 votes, 2 needed; survives NO more failure')
+    expect(quorumWords(quorum, paint)).toBe('2 of 3 votes, 2 needed; CANNOT survive another failure')
   })
 
-  it('takes nothing that it is told as a command to the terminal', () => {
+  it('takes nothing from a node as a command to the terminal', () => {
     const views = withGuests((row) => ({ ...row, name: 'x\u001b[2J\u202ey\nz', lock: '\u0007', tags: ['\u001b]0;a'] }))
     const odd = { ...views, ownName: '\u001b[31mlab' }
     const texts = [screen(odd), guestList(odd)].map((draw) => draw({ paint, columns: 0 }))

@@ -1,8 +1,8 @@
 import type { Event } from '../../api/events.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
+import { clockTime, localTime } from '../text/format.ts'
 import { SEVERITY_STYLE, tame } from '../text/paint.ts'
-import { clockTime, localTime } from '../text/span.ts'
 
 /** With less than this a sentence beside all the rest would have no room. */
 const MIN_WIDE = 110

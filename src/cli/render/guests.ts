@@ -1,9 +1,8 @@
-import type { Guest, Guests, GuestsBrief } from '../../api/guests.ts'
+import type { Guest, Guests, GuestsBrief } from '../../api/cluster.ts'
 import { wrap } from '../../core/layout.ts'
-import { count, percent, share } from '../text/amount.ts'
 import type { Canvas } from '../text/canvas.ts'
+import { count, percent, share, span } from '../text/format.ts'
 import { type Paint, tame } from '../text/paint.ts'
-import { span } from '../text/span.ts'
 import { type Cell, table } from '../text/table.ts'
 
 const COLUMNS = [
@@ -55,13 +54,13 @@ function stateOf({ template, running, shouldRun }: Guest): Cell {
 function haOf({ haState, haRequested }: Guest): Cell {
   if (haState === undefined) return ''
   if (haRequested === undefined || haRequested === haState) return haState
-  return { text: `${haState}, wanted ${haRequested}`, style: haState === 'error' ? 'red' : 'yellow' }
+  return { text: `${haState}, should be ${haRequested}`, style: haState === 'error' ? 'red' : 'yellow' }
 }
 
 function remarks(guest: Guest): string[] {
   return [
     guest.lock === undefined ? '' : `locked: ${guest.lock}`,
-    guest.task === undefined ? '' : `${guest.task} runs`,
+    guest.task === undefined ? '' : `${guest.task} running`,
     guest.backedUp === false && !guest.template ? 'in no enabled backup job' : '',
   ].filter((text) => text !== '')
 }
@@ -84,11 +83,11 @@ export function guestsLine(guests: GuestsBrief, paint: Paint): string {
   ].join('; ')
 }
 
-const MOST = 8
+const MAX = 8
 
 function some(ids: readonly string[]): string {
-  const shown = ids.slice(0, MOST).map(tame).join(', ')
-  return ids.length > MOST ? `${shown} and ${ids.length - MOST} more` : shown
+  const shown = ids.slice(0, MAX).map(tame).join(', ')
+  return ids.length > MAX ? `${shown} and ${ids.length - MAX} more` : shown
 }
 
 /** The guests of each cluster, counted as `cluster` counts them, and what is known only from before. */
@@ -103,7 +102,7 @@ export function renderGuests(
       : [
           paint(
             'red',
-            wrap(`Cluster ${cluster} has no quorum that is seen: this is only what was last known.`, columns, '  '),
+            wrap(`No node of cluster ${cluster} reports quorum. This is the last known state.`, columns, '  '),
           ),
         ]),
     ...(brief === undefined

@@ -2,9 +2,8 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { ago, HOUR, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { atEveryWidth } from '../../../test/faces/screens.ts'
-import type { AuditFinding } from '../../api/audit.ts'
+import type { AuditFinding, NodeWatchdogStatusAnswer } from '../../api/audit.ts'
 import type { Event } from '../../api/events.ts'
-import type { NodeWatchdogStatusAnswer } from '../../api/node-watchdogs.ts'
 import { parseSituation } from '../../api/situation.ts'
 import type { UpsAnswer } from '../../api/ups.ts'
 import { planSituation } from '../../core/plan/plan.ts'
@@ -35,21 +34,21 @@ const since = (ms: number) => pastOf(ago(ms), NOON)
 const fence = (node: string): AuditFinding => ({
   ...{ code: 'self-fence-active', severity: 'info', cluster: 'home', node },
   sentence: `${node} resets itself when it loses quorum for about a minute: HA is active on it.`,
-  why: 'That is what HA is for. It is worth knowing before a switch is restarted.',
+  why: 'This is normal with HA. Keep it in mind before you restart a network switch.',
   remedy: `Before work on its network: proxmox-watchdog node-watchdog disarm ${node} --for 2h.`,
 })
 const FINDINGS: readonly AuditFinding[] = [
   {
-    ...{ code: 'no-drill', severity: 'warning', sentence: 'No drill has proved the channels yet.' },
-    why: 'A channel that was not proved lately may have stopped working.',
-    remedy: 'proxmox-watchdog alerts drill proves every channel, and says which fails.',
+    ...{ code: 'no-drill', severity: 'warning', sentence: 'No drill has tested the channels yet.' },
+    why: 'A channel that has not been tested recently may have stopped working.',
+    remedy: 'Run proxmox-watchdog alerts drill to test every channel.',
   },
   fence('pve1'),
   fence('pve2'),
 ]
 
 const outage: NonNullable<UpsAnswer['outage']> = {
-  ...{ id: 'power-1', started: iso(12 * MINUTE), phase: 'on-battery', dryRun: false, guests: [], clusters: [] },
+  ...{ id: 'power-1', started: iso(12 * MINUTE), stage: 'on-battery', dryRun: false, guests: [], clusters: [] },
   stages: [
     { name: 'secondaries', begun: since(7 * MINUTE), why: 'on battery for 5 min', committed: true },
     { name: 'last', committed: false, waits: 'until the guests of the stage before are down' },
@@ -63,7 +62,7 @@ const outage: NonNullable<UpsAnswer['outage']> = {
       error: 'https://10.0.0.2:8006 did not answer within 10 s.',
     },
   ],
-  story: [{ at: iso(7 * MINUTE), sentence: 'The stage secondaries begins: pve2 and pve3 go down, guests first.' }],
+  story: [{ at: iso(7 * MINUTE), sentence: 'Stage secondaries begins: pve2 and pve3 go down, guests first.' }],
 }
 const UPS: UpsAnswer = {
   configured: true,
@@ -79,7 +78,7 @@ const UPS: UpsAnswer = {
   ],
   outage,
   ended: [
-    { ...outage, phase: 'over', report: 'UPS rack was on battery for 23 min 5 s, down to 52 %. Nothing was lost.' },
+    { ...outage, stage: 'over', report: 'UPS rack was on battery for 23 min 5 s, down to 52 %. Nothing was lost.' },
   ],
 }
 
@@ -118,9 +117,9 @@ const FORECAST = {
   timeline: [
     {
       ...{ afterMs: 5 * MINUTE, code: 'ups-stage-begun' },
-      sentence: 'The stage secondaries begins (on battery for 5 min): pve2, pve3 and pve4 go down, guests first.',
+      sentence: 'Stage secondaries begins (on battery for 5 min): pve2, pve3 and pve4 go down, guests first.',
     },
-    { afterMs: 20 * MINUTE, code: 'supposed', sentence: 'Mains is back, as is supposed.' },
+    { afterMs: 20 * MINUTE, code: 'supposed', sentence: 'Mains is back (assumed).' },
   ],
 } as unknown as Forecast
 const RISKS = [
@@ -161,7 +160,7 @@ function plan(canvas: Canvas): string {
 const way = (receiver: string) => ({ receiver, tellsSomebody: true, everyMs: 4 * HOUR })
 const trap = {
   ...{ code: 'dead-man-slow', severity: 'warning', path: ['route'], line: 12, column: 5 },
-  sentence: 'The dead man is told again only every 4 hours.',
+  sentence: 'The dead man is repeated only every 4 hours.',
   why: 'Whoever waits for it hears of a dead Prometheus after four hours at the earliest.',
   remedy: 'Give it a route of its own with repeat_interval: 1m.',
 } as const

@@ -1,14 +1,12 @@
-import type { Host } from '../../api/hosts.ts'
-import type { Status } from '../../api/status.ts'
+import type { AlertingBrief } from '../../api/alerts.ts'
+import type { Host, Status } from '../../api/status.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
+import { count, span, until, withDue } from '../text/format.ts'
 import { type Paint, type Style, VERDICT_STYLE } from '../text/paint.ts'
-import { span, until, withDue } from '../text/span.ts'
 import { type Cell, tableRows } from '../text/table.ts'
-import { alertsBrief } from './alerts-brief.ts'
 import { eventLine } from './events.ts'
-import { deviceLines, outletName, outletRemarks, watts } from './outlets.ts'
-import { claimLines, planLines } from './plans.ts'
+import { deviceLines, operationLines, outletName, outletRemarks, requestLines, watts } from './power.ts'
 
 export type { Canvas } from '../text/canvas.ts'
 
@@ -21,8 +19,8 @@ export function renderStatus(status: Status, canvas: Canvas): string {
   const sections = [
     [...site(status, canvas), ...watchdog(status, canvas)],
     hosts(status, canvas),
-    status.plans.flatMap((plan) => planLines(plan, canvas)),
-    titled('Requests', claimLines(status.claims), canvas),
+    status.operations.flatMap((operation) => operationLines(operation, canvas)),
+    titled('Requests', requestLines(status.requests), canvas),
     titled('References', references(status, paint), canvas),
     titled('Power devices', deviceLines(status.devices.filter(isOdd), { paint, columns: 0 }), canvas),
     titled('Other outlets', otherOutlets(status, paint), canvas),
@@ -37,32 +35,46 @@ export function renderStatus(status: Status, canvas: Canvas): string {
 
 /** How the site is: what is wrong with it, the worst first, or that nothing is. */
 function site(status: Status, { paint, columns }: Canvas): string[] {
-  const { troubles = [], hosts, round, selfIsolated } = status
+  const { hosts, round, selfIsolated, troubles = hostsNotUp(hosts) } = status
   const isolated =
     selfIsolated === undefined
       ? []
-      : [`No reference has answered for ${span(selfIsolated.agoMs)}: the trouble may be ours. No cycle begins.`]
+      : [
+          `No reference has responded for ${span(selfIsolated.agoMs)}: the watchdog itself may be cut off. Automatic power cycles are on hold.`,
+        ]
   const critical = troubles.filter(({ severity }) => severity === 'critical').map(({ sentence }) => sentence)
   const warnings = troubles.filter(({ severity }) => severity === 'warning').map(({ sentence }) => sentence)
   const all = [
     ...[...isolated, ...critical].map((sentence) => ({ style: 'red' as const, sentence })),
     ...warnings.map((sentence) => ({ style: 'yellow' as const, sentence })),
   ]
-  if (all.length === 0) return [paint('green', wrap(wellSentence(hosts, round.started !== undefined), columns, '  '))]
+  if (all.length === 0)
+    return [paint('green', wrap(healthySentence(hosts, round.started !== undefined), columns, '  '))]
   const shown = all.slice(0, MAX_TROUBLES).map(({ style, sentence }) => paint(style, wrap(sentence, columns, '  ')))
   return all.length > MAX_TROUBLES ? [...shown, `and ${all.length - MAX_TROUBLES} more`] : shown
 }
 
-function wellSentence(hosts: readonly Host[], hasLooked: boolean): string {
+/** An older watchdog sends no `troubles`, which does not mean that there are none. */
+function hostsNotUp(hosts: readonly Host[]): NonNullable<Status['troubles']> {
+  return hosts
+    .filter(({ verdict }) => verdict !== 'up')
+    .map(({ name, verdict }) =>
+      verdict === 'unknown'
+        ? { severity: 'warning', sentence: `The state of ${name} is unknown.` }
+        : { severity: 'critical', sentence: `${name} is ${verdict}.` },
+    )
+}
+
+function healthySentence(hosts: readonly Host[], hasLooked: boolean): string {
   if (hosts.length === 0) return 'No host is watched.'
-  if (!hasLooked) return 'Nothing is known yet: the first round is under way.'
+  if (!hasLooked) return 'Nothing is known yet: the first round is in progress.'
   return hosts.length === 1 ? `${hosts[0]?.name} is up.` : `All ${hosts.length} hosts are up.`
 }
 
 /** How the watchdog is, and whether anybody hears of it. */
 function watchdog(status: Status, { paint, columns }: Canvas): string[] {
   const { round, health, version, started, mode } = status
-  const turn = round.started === undefined ? 'no round yet' : `round ${span(round.started.agoMs)} ago`
+  const turn = round.started === undefined ? 'no round yet' : `last round ${span(round.started.agoMs)} ago`
   const state = health.live
     ? health.ready
       ? paint('green', 'healthy')
@@ -71,9 +83,10 @@ function watchdog(status: Status, { paint, columns }: Canvas): string[] {
   const troubles = [
     ...health.reasons,
     ...status.storms.map(
-      ({ cluster, since }) => `Storm in ${cluster} for ${span(since.agoMs)}: too many hosts do not respond at once.`,
+      ({ cluster, since }) =>
+        `Storm in ${cluster} for ${span(since.agoMs)}: too many hosts stopped responding at the same time.`,
     ),
-    ...status.brokenChannels.map((channel) => `The probe ${channel} cannot work.`),
+    ...status.brokenProbes.map((probe) => `The ${probe} probe is broken.`),
   ]
   return [
     wrap(`Watchdog ${state}, mode ${mode}, ${turn}, up ${span(started.agoMs)} (${version})`, columns, '  '),
@@ -87,7 +100,7 @@ function dryRun({ mode, dryRunForced, configuration }: Status): string[] {
   if (mode === 'act') return []
   const where = configuration === 'environment' ? 'a configuration file' : configuration
   const why = dryRunForced === undefined ? `Set mode: act in ${where} to act.` : `${dryRunForced} \`resume\` ends this.`
-  return [`DRY RUN: no host is power-cycled, it is only reported. ${why}`]
+  return [`DRY RUN: power cycles are only reported, not carried out. ${why}`]
 }
 
 const COLUMNS = [
@@ -103,7 +116,7 @@ const COLUMNS = [
 ] as const
 
 function hosts(status: Status, canvas: Canvas): string[] {
-  if (status.hosts.length === 0) return ['No host is watched.']
+  if (status.hosts.length === 0) return []
   const severalClusters = new Set(status.hosts.map(({ cluster }) => cluster)).size > 1
   const remarksOf = new Map(status.hosts.map((host) => [host, remarks(host, canvas)]))
   const ordered = status.hosts.toSorted((a, b) => rankOf(a, remarksOf) - rankOf(b, remarksOf))
@@ -113,8 +126,8 @@ function hosts(status: Status, canvas: Canvas): string[] {
     host.address,
     { text: host.verdict, style: VERDICT_STYLE[host.verdict] },
     host.since === undefined ? '' : span(host.since.agoMs),
-    { text: String(host.failures), style: host.failures > 0 ? 'yellow' : undefined },
-    host.watchedOnly ? '' : { text: `${host.outage?.cycles ?? 0}/${host.maxCycles}`, style: cyclesStyle(host) },
+    host.failures === 0 ? '' : { text: String(host.failures), style: 'yellow' },
+    cycles(host),
     host.outlets.map((outlet) => `${outletName(outlet)} ${outlet.state}`).join(', '),
     power(host),
   ])
@@ -130,8 +143,11 @@ function rankOf(host: Host, remarksOf: ReadonlyMap<Host, readonly string[]>): nu
   return host.verdict === 'up' && isOdd ? 3 : ORDER[host.verdict]
 }
 
-function cyclesStyle(host: Host): Style | undefined {
-  return host.lockout === undefined ? ((host.outage?.cycles ?? 0) > 0 ? 'yellow' : undefined) : 'red'
+function cycles({ watchedOnly, outage, lockout, maxCycles }: Host): Cell {
+  if (watchedOnly || (outage === undefined && lockout === undefined)) return ''
+  const done = outage?.cycles ?? 0
+  const style: Style | undefined = done > 0 ? 'yellow' : undefined
+  return { text: `${done}/${maxCycles}`, style: lockout === undefined ? style : 'red' }
 }
 
 function power(host: Host): Cell {
@@ -141,28 +157,28 @@ function power(host: Host): Cell {
   return { text: watts(total), style: metered.some(({ overLimit }) => overLimit) ? 'red' : undefined }
 }
 
-/** Only what is worth attention: a host that is well has its one line. */
+/** Only what is worth attention: a healthy host has its one line. */
 function remarks(host: Host, { paint, columns }: Canvas): string[] {
-  const well = host.verdict === 'up'
+  const healthy = host.verdict === 'up'
   const doubts = host.mapping.doubts ?? []
-  const nameless = host.channels.find(({ noSuchName }) => noSuchName === true)
-  const graceTold = host.holds.some(({ code }) => code === 'boot-grace')
+  const nameless = host.probes.find(({ noSuchName }) => noSuchName === true)
+  const graceShown = host.holds.some(({ code }) => code === 'boot-grace')
   const isNews = ({ code, sentence }: { readonly code: string; readonly sentence: string }) =>
     sentence !== host.lockout?.sentence && !doubts.some((doubt) => doubt.code === code)
   const holds = host.holds.filter(isNews)
   const lines = [
-    ...(host.lockout === undefined ? [] : [`lockout: ${host.lockout.sentence}`]),
+    ...(host.lockout === undefined ? [] : [`locked out: ${host.lockout.sentence}`]),
     ...(host.mapping.suspect === undefined ? [] : [`mapping suspect: ${host.mapping.suspect.sentence}`]),
     ...(nameless?.detail === undefined ? [] : [`address: ${nameless.detail}`]),
     ...doubts.map(({ code, sentence }) => `${code}: ${sentence}`),
     ...host.outlets
       .map((outlet) => ({ outlet, says: outletRemarks(outlet) }))
       .flatMap(({ outlet, says }) => (says === '' ? [] : [`${outletName(outlet)}: ${says}`])),
-    ...(well ? [] : holds.map(({ code, sentence }) => `${code}: ${sentence}`)),
-    ...(host.bootGraceUntil === undefined || well || graceTold
+    ...(healthy ? [] : holds.map(({ code, sentence }) => `${code}: ${sentence}`)),
+    ...(host.bootGraceUntil === undefined || healthy || graceShown
       ? []
       : [`boot grace ends ${until(host.bootGraceUntil.inMs)}`]),
-    ...(well || host.next === undefined ? [] : [`next: ${withDue(host.next.sentence, host.next.due)}`]),
+    ...(healthy || host.next === undefined ? [] : [`next: ${withDue(host.next.sentence, host.next.due)}`]),
   ]
   return lines.map((line, index) => {
     const branch = index === lines.length - 1 ? '└' : '├'
@@ -174,9 +190,9 @@ function remarks(host: Host, { paint, columns }: Canvas): string[] {
 function references(status: Status, paint: Paint): string[] {
   const odd = status.references.filter(({ answers }) => answers !== true)
   const width = Math.max(0, ...odd.map(({ name }) => name.length))
-  return odd.map(({ name, address, answers, channels }) => {
-    const state = answers === null ? paint('yellow', 'not asked yet') : paint('red', 'no reply')
-    const details = channels.map((each) => (each.detail === undefined ? each.name : `${each.name} ${each.detail}`))
+  return odd.map(({ name, address, answers, probes }) => {
+    const state = answers === null ? paint('yellow', 'not checked yet') : paint('red', 'no reply')
+    const details = probes.map((each) => (each.detail === undefined ? each.name : `${each.name} ${each.detail}`))
     return `${name.padEnd(width)}  ${state}  ${address}  ${details.join(', ')}`
   })
 }
@@ -220,5 +236,40 @@ function titled(title: string, lines: readonly string[], { paint, columns }: Can
   return [
     paint('bold', title),
     ...lines.flatMap((line) => line.split('\n').flatMap((part) => `  ${wrap(part, inside, '      ')}`)),
+  ]
+}
+
+const LOUDEST_FIRST = ['emergency', 'critical', 'warning', 'info']
+
+/** The alert path in one line, for the status: what fires, and what keeps anybody from hearing of it. */
+export function alertsBrief(brief: AlertingBrief, paint: Paint): string {
+  const trouble = deliveryTroubles(brief)
+  const grave = trouble.length > 0 || firingOf(brief) > 0
+  return paint(grave ? 'yellow' : undefined, `Alerts: ${[firing(brief), ...trouble].join('; ')}.`)
+}
+
+export function firingOf({ firing }: AlertingBrief): number {
+  return Object.values(firing).reduce((sum, each) => sum + each, 0)
+}
+
+function firing(brief: AlertingBrief): string {
+  const kinds = LOUDEST_FIRST.flatMap((severity) =>
+    (brief.firing[severity] ?? 0) > 0 ? [`${brief.firing[severity]} ${severity}`] : [],
+  )
+  return kinds.length === 0 ? 'none' : `${kinds.join(', ')}`
+}
+
+function deliveryTroubles({ channels, failing, away = [], queued, dead, drill }: AlertingBrief): string[] {
+  return [
+    ...(channels === 0 ? ['nobody is notified, since no channel is configured'] : []),
+    ...failing.map(({ channel, since }) => `channel ${channel} has been failing for ${span(since.agoMs)}`),
+    ...away.map(
+      ({ channel, server, since }) => `${server} of ${channel} has been unreachable for ${span(since.agoMs)}`,
+    ),
+    ...(queued === 0 || failing.length === 0
+      ? []
+      : [`${count(queued, 'message')} ${queued === 1 ? 'is waiting' : 'are waiting'}`]),
+    ...(dead === 0 ? [] : [`${count(dead, 'message')} never arrived (\`alerts dead\`)`]),
+    ...(drill?.ok === false ? [`the last drill, ${span(drill.started.agoMs)} ago, FAILED`] : []),
   ]
 }

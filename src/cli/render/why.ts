@@ -4,17 +4,17 @@ import { ADVICE, WOULD_SHOW } from '../../core/reboots/advice.ts'
 import { REBOOT_CAUSES, type RebootCause } from '../../core/reboots/types.ts'
 import { isExpected, severityOf } from '../../core/reboots/weight.ts'
 import type { Canvas } from '../text/canvas.ts'
+import { localTime, span } from '../text/format.ts'
 import { type Style, tame } from '../text/paint.ts'
-import { localTime, span } from '../text/span.ts'
 import { table } from '../text/table.ts'
 
 /** As many of the reboots before are named. */
-const MOST_EARLIER = 5
+const MAX_EARLIER = 5
 
 const SOURCES: Readonly<Record<RebootVerdictReport['lines'][number]['source'], string>> = {
-  previous: 'the boot that ended',
+  previous: 'the previous boot',
   current: 'the next boot',
-  copy: 'our copy',
+  copy: 'the watchdog’s copy',
   netconsole: 'netconsole',
   peers: 'its peers',
   watchdog: 'the watchdog',
@@ -28,14 +28,14 @@ export function renderWhy({ cluster, node, host, reboots }: Reboots, boot: numbe
   const name = host === undefined || host === node ? '' : `, host ${host}`
   const began = `rebooted ${span(reboot.began.agoMs)} ago, at ${localTime(reboot.began.at)}`
   const heading = `${paint('bold', tame(node))} (cluster ${tame(cluster)}${tame(name)}) ${began}`
-  const earlier = reboots.filter((each) => each.boot < boot).slice(0, MOST_EARLIER)
+  const earlier = reboots.filter((each) => each.boot < boot).slice(0, MAX_EARLIER)
   const parts = [heading, ...verdictSections(reboot, canvas), ...earlierSection(earlier, canvas)]
   return wrapLines(parts.join('\n\n'), canvas.columns)
 }
 
 /** The same of files, of which nobody knows when that was. */
 export function renderVerdict(node: string, verdict: RebootVerdictReport, canvas: Canvas): string {
-  const parts = [`${canvas.paint('bold', tame(node))}, by the files given`, ...verdictSections(verdict, canvas)]
+  const parts = [`${canvas.paint('bold', tame(node))}, from the given files`, ...verdictSections(verdict, canvas)]
   return wrapLines(parts.join('\n\n'), canvas.columns)
 }
 
@@ -84,7 +84,7 @@ function earlierSection(reboots: readonly Reboot[], canvas: Canvas): string[] {
   if (reboots.length === 0) return []
   const columns = [
     { title: 'BOOT', right: true },
-    { title: 'BEGAN' },
+    { title: 'STARTED' },
     { title: 'CAUSE' },
     { title: 'CONFIDENCE', spare: 1 },
   ]

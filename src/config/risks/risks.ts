@@ -1,10 +1,26 @@
 import type { Configuration } from '../configuration.ts'
-import { actingUntold, channelUrl, criticalToNobody, nobodyOutside, oneChannel, unusedChannel } from './alerting.ts'
-import { addressMistyped, namesAlike } from './alike.ts'
-import { carrierUnknown, noHosts, nothingToCycle, runsHere, sharedAddress, weakProbes } from './hosts.ts'
-import { neverRecovered } from './never-recovered.ts'
+import {
+  actingWithoutChannel,
+  channelUrl,
+  criticalToNobody,
+  nobodyOutside,
+  oneChannel,
+  unusedChannel,
+} from './alerting.ts'
+import {
+  addressMistyped,
+  carrierUnknown,
+  namesAlike,
+  neverRecovered,
+  noHosts,
+  noReference,
+  nothingToCycle,
+  referenceIsHost,
+  runsHere,
+  sharedAddress,
+  weakProbes,
+} from './hosts.ts'
 import { apiOpen, secretInClear } from './plain.ts'
-import { noReference, referenceIsHost } from './references.ts'
 import type { Risk, RiskRule, Surroundings } from './risk.ts'
 import { environmentPassedOver, fileOutOfReach, stateOutOfReach } from './service.ts'
 import { bootGraceShort, dayLimitFirst, offHoldShort, quickToCut } from './timing.ts'
@@ -17,7 +33,7 @@ const RULES: readonly RiskRule[] = [
   environmentPassedOver,
   noHosts,
   nothingToCycle,
-  actingUntold,
+  actingWithoutChannel,
   oneChannel,
   nobodyOutside,
   criticalToNobody,

@@ -1,8 +1,7 @@
 import { dirname, resolve, sep } from 'node:path'
 import { SERVICE_FILE, USUAL_STATE_DIRECTORY } from '../locate.ts'
-import { secretsOf } from '../secrets-of.ts'
-import { configured } from './configured.ts'
-import type { Risk, RiskRule } from './risk.ts'
+import { secretsOf } from '../secret.ts'
+import { configured, type Risk, type RiskRule } from './risk.ts'
 
 /** Hidden from the service by its unit (ProtectHome, PrivateTmp). */
 const HIDDEN = ['/home', '/root', '/run/user', '/tmp', '/var/tmp']
@@ -16,7 +15,7 @@ export const stateOutOfReach: RiskRule = ({ file, stateDirectory }) => {
   return [
     {
       code: 'state-out-of-reach',
-      sentence: `The state is kept in ${stateDirectory}: that does for a first look, but the service cannot write there and does not start.`,
+      sentence: `The state is kept in ${stateDirectory}: that is fine for a first look, but the service cannot write there and does not start.`,
       remedy: `For the service remove \`stateDirectory\`: it keeps its state in ${USUAL_STATE_DIRECTORY}.`,
     },
   ]
@@ -51,8 +50,8 @@ export const environmentPassedOver: RiskRule = ({ file }, { environmentTrouble }
   return [
     {
       code: 'environment-passed-over',
-      sentence: `The service is without variables of ${trouble.file}: systemd passes over ${trouble.words}.`,
-      remedy: 'Save it anew as UTF-8 without a byte order mark.',
+      sentence: `The service is missing variables from ${trouble.file}: systemd ignores ${trouble.words}.`,
+      remedy: 'Save it again as UTF-8 without a byte order mark.',
     },
   ]
 }

@@ -1,9 +1,7 @@
-import { isMap, listOf } from '../path.ts'
-import { type Secret, SecretMissing } from '../secret.ts'
-import { oddityOf } from '../secret-text.ts'
-import { secretsOf } from '../secrets-of.ts'
-import { configured } from './configured.ts'
-import type { Risk, RiskRule } from './risk.ts'
+import { isRecord } from '../../core/json.ts'
+import { listOf } from '../path.ts'
+import { oddityOf, type Secret, SecretMissing, secretsOf } from '../secret.ts'
+import { configured, type Risk, type RiskRule } from './risk.ts'
 
 const OTHERS_WRITE = 0o002
 const OTHERS_READ = 0o004
@@ -23,10 +21,10 @@ export const tlsUnverified: RiskRule = (configuration) => {
 
 /** `tls: { verify: false }` of our own clients, `ssl_insecure` of the fence agents. */
 function skipsVerification(settings: unknown): boolean {
-  if (!isMap(settings)) return false
+  if (!isRecord(settings)) return false
   if (listOf(settings.endpoints).some(skipsVerification)) return true
-  if (isMap(settings.tls) && settings.tls.verify === false) return true
-  const options = isMap(settings.options) ? settings.options : {}
+  if (isRecord(settings.tls) && settings.tls.verify === false) return true
+  const options = isRecord(settings.options) ? settings.options : {}
   return ['ssl_insecure', 'ssl-insecure'].some((key) => ['1', 'true', 'yes', 'on'].includes(String(options[key])))
 }
 

@@ -1,6 +1,7 @@
 import { z } from 'zod'
-import type { ChannelDeclaration } from '../registry.ts'
+import type { Registries } from '../registry.ts'
 import { duration, entryName, secret } from '../values.ts'
+import { section } from './section.ts'
 
 /** The channel that is written as one URL; which integration that is, its scheme says. */
 export const URL_CHANNEL = 'url'
@@ -14,19 +15,24 @@ const ownKeys = () => ({
     .boolean()
     .optional()
     .describe(
-      'It works without our uplink to the Internet. When that is what failed, this is said by local channels. Default: false, but for `command`.',
+      'The channel works without the Internet uplink. A failed uplink is reported through local channels. Default: false, except for `command`.',
     ),
-  rate: z
-    .strictObject({
-      burst: z.int().min(1).max(1000).describe('So many messages may leave at once.'),
-      every: duration(0, HOUR_MS).describe('Then one each.'),
-    })
+  rate: section(
+    {
+      burst: z.int().min(1).max(1000).describe('How many messages may be sent at once.'),
+      refillMs: duration(0, HOUR_MS).describe('After a burst, the time between two messages.'),
+    },
+    { refillMs: 'every' },
+  )
     .optional()
     .describe('How many messages the service lets through. Default: what it documents.'),
 })
 
-/** A way to tell a person: the keys of every channel and those of its type. */
-export function channel(channels: Readonly<Record<string, ChannelDeclaration>>) {
+/** Of a channel of the type `url`, the URL names the integration once it is revealed. */
+export type ParsedChannel = Readonly<z.output<z.ZodObject<ReturnType<typeof ownKeys>>> & { type: string }>
+
+/** A way to notify a person: the keys of every channel and those of its type. */
+export function channel(channels: Registries['channels']) {
   const variants = Object.values(channels).map((declaration) => {
     for (const key of ['name', 'type', 'local', 'rate']) {
       if (key in declaration.schema.shape) throw new TypeError(`channel ${declaration.type} declares the key ${key}`)
@@ -36,7 +42,7 @@ export function channel(channels: Readonly<Record<string, ChannelDeclaration>>) 
   })
   const byUrl = z.strictObject({
     ...ownKeys(),
-    type: z.literal(URL_CHANNEL).describe('Which integration it is, the scheme of the URL says.'),
+    type: z.literal(URL_CHANNEL).describe('The scheme of the URL selects the integration.'),
     url: secret('token').describe(
       'The whole channel as one URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. A secret as a whole, since it holds one.',
     ),

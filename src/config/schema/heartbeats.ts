@@ -1,14 +1,15 @@
 import { z } from 'zod'
-import { matcherTrouble } from '../matchers.ts'
-import type { HeartbeatDeclaration, ProbeDeclaration } from '../registry.ts'
+import type { Registries } from '../registry.ts'
 import { duration, entryName, networkAddress, secret } from '../values.ts'
+import { matcher } from './alerts.ts'
 import { probeList } from './probes.ts'
+import { section } from './section.ts'
 
 const DAY_MS = 86_400_000
-const MOST = 256
+const MAX = 256
 
-/** Somebody outside who is told regularly that all is well, and notices when that stops. */
-export function heartbeat(heartbeats: Readonly<Record<string, HeartbeatDeclaration>>) {
+/** Somebody outside who gets a regular heartbeat, and notices when it stops. */
+export function heartbeat(heartbeats: Registries['heartbeats']) {
   const variants = Object.values(heartbeats).map((declaration) => {
     for (const key of ['name', 'type', 'every']) {
       if (key in declaration.schema.shape) throw new TypeError(`heartbeat ${declaration.type} declares the key ${key}`)
@@ -19,59 +20,53 @@ export function heartbeat(heartbeats: Readonly<Record<string, HeartbeatDeclarati
       every: duration(12_000, DAY_MS)
         .prefault('60s')
         .describe(
-          'Time between two heartbeats. Services take no more than five a minute. Of `uptime-kuma` it is the heartbeat interval that the monitor has there: it is called three times in each, since it forgives no late call.',
+          'Time between two heartbeats. Services take no more than five a minute. For `uptime-kuma`, give the heartbeat interval of its monitor: it is called three times per interval, since it tolerates no late call.',
         ),
     })
   })
   return z.discriminatedUnion('type', variants as never)
 }
 
-const expectation = z.strictObject({
+const expectation = section({
   name: entryName().describe('Name of the sender: it calls /heartbeats/NAME.'),
-  every: duration(1000, 30 * DAY_MS)
+  everyMs: duration(1000, 30 * DAY_MS)
     .optional()
     .describe('The time between two heartbeats. Without it the true period is learned.'),
-  grace: duration(0, 30 * DAY_MS)
+  graceMs: duration(0, 30 * DAY_MS)
     .optional()
-    .describe('How much later than that one may come. Default: twice the period, at least 90 s.'),
+    .describe('How late a heartbeat may be. Default: twice the period, at least 90 s.'),
   alert: z
-    .array(
-      z.string().superRefine((text, context) => {
-        const message = matcherTrouble(text)
-        if (message !== undefined) context.addIssue({ code: 'custom', message })
-      }),
-    )
+    .array(matcher())
     .min(1)
     .optional()
     .describe(
-      'An alert that comes in by /hooks/alertmanager and is a sign of life, such as `[alertname=Watchdog]`. It is told to nobody.',
+      'An alert that comes in by /hooks/alertmanager and is a sign of life, such as `[alertname=Watchdog]`. Nobody is notified of it.',
     ),
   token: secret('token').optional().describe('Bearer token of this sender. Default: that of `hooks`.'),
 })
 
 /** The outside dead man's switch. */
-export function deadman(probes: Readonly<Record<string, ProbeDeclaration>>) {
-  return z
-    .strictObject({
-      expect: z
-        .array(expectation)
-        .max(MOST)
-        .prefault([])
-        .describe(
-          'Whose signs of life are expected. Who falls silent, or says that it is ill, is told by our channels.',
-        ),
-      probe: z
-        .array(
-          z.strictObject({
-            name: entryName().describe('Name of the address, in messages.'),
-            address: networkAddress().describe('A public address of the site that is watched from outside.'),
-            probes: probeList(probes, ['https']).describe('What is asked each round.'),
-          }),
-        )
-        .max(MOST)
-        .prefault([])
-        .describe('Addresses that are watched from outside, so that a site that is down as a whole still pages.'),
-    })
+export function deadman(probes: Registries['probes']) {
+  return section({
+    expect: z
+      .array(expectation)
+      .max(MAX)
+      .prefault([])
+      .describe(
+        'Senders whose heartbeats are expected. One that stops sending, or says that it is unhealthy, is reported through the channels.',
+      ),
+    probe: z
+      .array(
+        section({
+          name: entryName().describe('Name of the address, in messages.'),
+          address: networkAddress().describe('A public address of the site that is watched from outside.'),
+          probes: probeList(probes, ['https']).describe('The probes of each round.'),
+        }),
+      )
+      .max(MAX)
+      .prefault([])
+      .describe('Addresses that are watched from outside, so that a site that is down as a whole still pages.'),
+  })
     .prefault({})
     .describe(
       'The dead man’s switch for another watchdog: on a machine elsewhere this section and a channel are enough.',

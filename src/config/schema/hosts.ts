@@ -1,36 +1,39 @@
 import { z } from 'zod'
-import type { ProbeDeclaration } from '../registry.ts'
+import type { Registries } from '../registry.ts'
 import { entryName, networkAddress } from '../values.ts'
 import { outletNumber } from './power-devices.ts'
 import { probeList } from './probes.ts'
+import { section } from './section.ts'
 import { bootGrace, offHold, onWedged } from './sections.ts'
 
 export const DEFAULT_HOST_PROBES = ['icmp', 'https'] as const
 export const DEFAULT_REFERENCE_PROBES = ['icmp'] as const
-const MOST_SUPPLIES = 8
+const MAX_SUPPLIES = 8
 
 const powerRefs = () =>
   z
     .array(
-      z.strictObject({
+      section({
         device: z.string().min(1).describe('Name of a power device.'),
         outlet: outletNumber()
           .optional()
           .describe('Its outlet. Left out for a device that is one switch, such as a BMC.'),
       }),
     )
-    .max(MOST_SUPPLIES)
+    .max(MAX_SUPPLIES)
     .prefault([])
 
-export function host(probes: Readonly<Record<string, ProbeDeclaration>>) {
-  return z.strictObject({
+export function host(probes: Registries['probes']) {
+  return section({
     name: entryName().describe('Name of the host: in messages, metrics and commands.'),
     address: networkAddress().describe('Host name or IP address that is probed. An address does not depend on DNS.'),
     cluster: entryName()
       .default('default')
-      .describe('Hosts of one cluster are weighed against each other: too many silent at once is rarely the hosts.'),
+      .describe(
+        'Hosts of one cluster are judged together: when too many stop responding at once, the cause is rarely the hosts.',
+      ),
     probes: probeList(probes, DEFAULT_HOST_PROBES).describe(
-      'What is asked each round: names of kinds, or maps of a kind to its settings. Any answer is life.',
+      'The probes of each round: names of kinds, or maps of a kind to its settings. Any reply counts as a sign of life.',
     ),
     power: powerRefs().describe(
       'The outlets that feed it. All of one list switch together: two supplies are two entries. None: only watched.',
@@ -40,16 +43,16 @@ export function host(probes: Readonly<Record<string, ProbeDeclaration>>) {
       .boolean()
       .default(false)
       .describe('The watchdog itself runs on this host or on a guest of it: it is never cycled automatically.'),
-    offHold: offHold().optional().describe('Overrides `recovery.offHold` for this host.'),
-    bootGrace: bootGrace().optional().describe('Overrides `recovery.bootGrace` for this host.'),
+    offHoldMs: offHold().optional().describe('Overrides `recovery.offHold` for this host.'),
+    bootGraceMs: bootGrace().optional().describe('Overrides `recovery.bootGrace` for this host.'),
     onWedged: onWedged.optional().describe('Overrides `recovery.onWedged` for this host.'),
   })
 }
 
-export function reference(probes: Readonly<Record<string, ProbeDeclaration>>) {
-  return z.strictObject({
+export function reference(probes: Registries['probes']) {
+  return section({
     name: entryName().describe('Name of the reference, such as `gateway`.'),
     address: networkAddress().describe('Host name or IP address that is probed.'),
-    probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('What is asked each round.'),
+    probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('The probes of each round.'),
   })
 }

@@ -1,9 +1,10 @@
 import { z } from 'zod'
-import type { DriverDeclaration } from '../registry.ts'
+import type { Registries } from '../registry.ts'
 import { entryName, isUsableKey, UNUSABLE_KEY } from '../values.ts'
+import { section } from './section.ts'
 
 export const DEFAULT_MAX_WATTS = 150
-const MOST_OUTLETS = 256
+const MAX_OUTLETS = 256
 
 /** An outlet by number or by the device's own name for it; text in the program. */
 export const outletNumber = () =>
@@ -17,9 +18,9 @@ export const outletNumber = () =>
     ])
     .transform(String)
 
-const outlet = z.strictObject({
+const outlet = section({
   outlet: outletNumber().describe('Number (from 0, as the device counts) or name of the outlet.'),
-  label: z.string().max(64).optional().describe('What hangs on it, for people.'),
+  label: z.string().max(64).optional().describe('A label for what is plugged into it.'),
   protected: z
     .boolean()
     .default(false)
@@ -29,7 +30,7 @@ const outlet = z.strictObject({
     .positive('more than 0 watts are expected')
     .max(100_000)
     .default(DEFAULT_MAX_WATTS)
-    .describe('Drawing more watts than this for long is told as an alert.'),
+    .describe('Drawing more watts than this for long raises an alert.'),
 })
 
 /** What every device has, whatever its driver. */
@@ -37,13 +38,15 @@ const ownKeys = {
   name: entryName().describe('Name of the device, by which hosts refer to it.'),
   outlets: z
     .array(outlet)
-    .max(MOST_OUTLETS)
+    .max(MAX_OUTLETS)
     .prefault([])
-    .describe('Outlets worth a word. Those that hosts use need not be listed.'),
+    .describe('Outlets that need a label, protection or a limit. Those that hosts use need not be listed.'),
 }
 
+export type ParsedDevice = Readonly<z.output<z.ZodObject<typeof ownKeys>> & { driver: string }>
+
 /** One device: the keys of every device and those of its driver. */
-export function powerDevice(drivers: Readonly<Record<string, DriverDeclaration>>) {
+export function powerDevice(drivers: Registries['drivers']) {
   const variants = Object.values(drivers).map((declaration) => {
     for (const key of ['name', 'driver', 'outlets']) {
       // A driver that took one of these would silently hide it from the rest of the program.

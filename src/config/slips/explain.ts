@@ -1,9 +1,9 @@
 import type { Problem } from '../problem.ts'
+import { mayBeSecret } from '../problems/shown-value.ts'
 import { asSeen } from './as-seen.ts'
 import { type Edit, FENCE_WORDS } from './edits.ts'
-import { type Judge, type Judged, mendSlips } from './find.ts'
-import { mendHabits } from './habits.ts'
-import { shownLine } from './shown-line.ts'
+import { fixSlips, type Judge, type Judged } from './find.ts'
+import { fixHabits } from './habits.ts'
 
 export type Explaining = {
   readonly file: string
@@ -19,15 +19,15 @@ export type Explaining = {
 export function explainSlips(text: string, { file, judge, knownKeys }: Explaining): readonly Problem[] {
   const merge = mergeLeftIn(text)
   if (merge !== undefined) return [{ file, line: merge, column: 1, path: '', message: MERGE_WORDS }]
-  const mended = mendHabits(text, judge)
-  const habits = mended.habits.map(({ more, ...edit }): Problem => {
+  const fixed = fixHabits(text, judge)
+  const habits = fixed.habits.map(({ more, ...edit }): Problem => {
     const { message, ...place } = slipProblem(edit, text, file, knownKeys)
-    const others = more === 0 ? '' : more === 1 ? ' (and so in another line)' : ` (and so in ${more} other lines)`
+    const others = more === 0 ? '' : more === 1 ? ' (likewise in another line)' : ` (likewise in ${more} other lines)`
     return { ...place, message: message + others }
   })
-  const { edits, judged } = mendSlips(mended.text, judge)
-  const told = edits.map((edit) => slipProblem(edit, mended.text, file, knownKeys))
-  return [...habits, ...told, ...rest(judged)]
+  const { edits, judged } = fixSlips(fixed.text, judge)
+  const slips = edits.map((edit) => slipProblem(edit, fixed.text, file, knownKeys))
+  return [...habits, ...slips, ...rest(judged)]
 }
 
 const MERGE_WORDS =
@@ -61,4 +61,29 @@ export function unseenProblem(text: string, file: string, knownKeys: ReadonlySet
   if (index < 0) return undefined
   const line = seen[index] ?? ''
   return slipProblem({ index, line, words: line === '' ? FENCE_WORDS : UNSEEN_WORDS }, text, file, knownKeys)
+}
+
+const MAX_SHOWN = 120
+const KEY = /(?<=^|[\s{,])["']?([\w.-]+)["']?\s*:(?=\s|$)/g
+/** Addresses of channels hold their secret. */
+const SECRET_ADDRESS = /^(?:url|webhook|topic)$/
+/** What is called a secret within a value may be a line that lost its end. */
+const SECRET_WORD = /pass|secret|token|credential|community/i
+
+/**
+ * A line of a file as a message may repeat it: with the values of keys that are known to hold no secret. From anything
+ * else on there are dots, since a slip may have torn a password from its key.
+ */
+function shownLine(line: string, known: ReadonlySet<string>): string {
+  const code = line.replace(/\s+#.*$/, '').trimEnd()
+  const start = /^\s*(?:- +)*[[{\s]*/.exec(code)?.[0].length ?? 0
+  const keys = [...code.matchAll(KEY)]
+  if (keys.length === 0 && !/[^\s[\]{},]/.test(code.slice(start))) return code
+  if (keys[0]?.index !== start) return `${code.slice(0, start)}...`
+  const isSecret = (key: string) => mayBeSecret([key]) || SECRET_ADDRESS.test(key)
+  const hidden = keys.find(([, key = '']) => !known.has(key) || isSecret(key))
+  const cut = hidden === undefined ? code.length : hidden.index + (known.has(hidden[1] ?? '') ? hidden[0].length : 0)
+  const word = SECRET_WORD.exec(code.slice(0, hidden?.index))?.index ?? cut
+  const shown = code.slice(0, Math.min(cut, word, MAX_SHOWN))
+  return shown === code ? code : `${shown}${/\s$/.test(shown) ? '' : ' '}...`
 }

@@ -1,5 +1,5 @@
 import type { Problem } from '../problem.ts'
-import { NOT_YAML } from '../yaml-sentences.ts'
+import { NOT_YAML } from '../yaml/sentences.ts'
 import { balanced, CLOSING_WORDS, type Edit, editsOf } from './edits.ts'
 
 /** What a text comes to. `readable`: it can be understood, so that there is something to look at. */
@@ -7,27 +7,27 @@ export type Judged = { readonly readable: boolean; readonly problems: readonly P
 /** `parse`: only whether it is YAML, and where it stops to be. `load`: all that is wrong with it. */
 export type Judge = { parse(text: string): Judged; load(text: string): Judged }
 
-export type Mended = { readonly edits: readonly Edit[]; readonly judged: Judged }
+export type Fixed = { readonly edits: readonly Edit[]; readonly judged: Judged }
 type Step = { readonly edit: Edit; readonly lines: readonly string[]; readonly judged: Judged }
 
-const MOST_SLIPS = 6
+const MAX_SLIPS = 6
 const LINES_BEFORE = 20
 const LINES_AFTER = 3
 /** Characters that may be read in search of a better text: a fraction of a second on a small machine. */
-const MOST_READ = 150_000
+const MAX_READ = 150_000
 type Budget = { left: number }
 
 /**
  * Looks for the lines that, written otherwise, make a file what its writer meant: what YAML says of a missing dash helps
  * nobody. An edit counts only where it takes problems away and brings none; a text that stays broken has none.
  */
-export function mendSlips(text: string, judge: Judge): Mended {
+export function fixSlips(text: string, judge: Judge): Fixed {
   const first = judge.load(text)
-  const budget = { left: MOST_READ }
+  const budget = { left: MAX_READ }
   const edits: Edit[] = []
   let lines: readonly string[] = text.split('\n')
   let judged = first
-  while (edits.length < MOST_SLIPS && judged.problems.length > 0) {
+  while (edits.length < MAX_SLIPS && judged.problems.length > 0) {
     const step = isYaml(judged) ? rearranged(lines, judged, judge, budget) : readable(lines, judged, judge, budget)
     if (step === undefined) break
     edits.push(step.edit)
@@ -47,7 +47,7 @@ function readable(lines: readonly string[], judged: Judged, judge: Judge, budget
     const [from, to] = sectionAt(edited, edit.index)
     const section = edited.slice(from, to).join('\n')
     if (!spend(budget, section.length)) break
-    // Cheaper than the whole, and most edits mend nothing.
+    // Cheaper than the whole, and most edits fix nothing.
     const part = judge.parse(section)
     if (!part.readable && from + firstLine(part) <= Math.max(brokenAt, edit.index + 1)) continue
     const changed = edited.join('\n')
@@ -76,7 +76,7 @@ function* likelyEdits(lines: readonly string[], brokenAt: number): Generator<Edi
 
 /** What is said where a line stands at the wrong place, or ran into its neighbour; a bad value alone is none of that. */
 const MISPLACED = /is not a known key|is given twice|is required|a (?:list|map)\b/
-const MOST_PLACES = 8
+const MAX_PLACES = 8
 
 /** It is YAML, and not what was meant: a list without its dash is a map. */
 function rearranged(lines: readonly string[], judged: Judged, judge: Judge, budget: Budget): Step | undefined {
@@ -86,7 +86,7 @@ function rearranged(lines: readonly string[], judged: Judged, judge: Judge, budg
     return !isUnderstood && (MISPLACED.test(message) || /\s\S+:/.test(value))
   })
   const places = misplaced.flatMap(({ line }) => (line === undefined ? [] : [line - 1, line - 2, line]))
-  for (const index of [...new Set(places)].slice(0, MOST_PLACES)) {
+  for (const index of [...new Set(places)].slice(0, MAX_PLACES)) {
     for (const edit of editsOf(lines, index)) {
       const edited = lines.with(index, edit.line)
       const changed = edited.join('\n')
@@ -95,8 +95,8 @@ function rearranged(lines: readonly string[], judged: Judged, judge: Judge, budg
       const isBetter = now.problems.length < before.size && now.problems.every((one) => before.has(keyOf(one)))
       // What is wrong further up may keep the rest of its section from being looked at.
       const [from, to] = sectionAt(edited, index)
-      const isWell = !now.problems.some(({ line = 0 }) => line > from && line <= to)
-      if (now.readable && isBetter && isWell) return { edit, lines: edited, judged: now }
+      const isHealthy = !now.problems.some(({ line = 0 }) => line > from && line <= to)
+      if (now.readable && isBetter && isHealthy) return { edit, lines: edited, judged: now }
     }
   }
   return undefined
@@ -118,7 +118,7 @@ export function isOnlyBetter(now: Judged, before: Judged): boolean {
 
 const isYaml = ({ problems }: Judged) => !problems.some(({ message }) => message.startsWith(NOT_YAML))
 const firstLine = ({ problems }: Judged) => Math.min(...problems.map(({ line }) => line ?? 1))
-/** How bad it is. Of a text that is no YAML yet nobody knows what else is wrong. */
+/** How bad it is. Of a text that is not YAML yet nobody knows what else is wrong. */
 const weight = (judged: Judged) => judged.problems.length + (isYaml(judged) ? 0 : 1000 - firstLine(judged) / 1000)
 const keyOf = ({ line, message }: Problem) => `${line} ${message}`
 

@@ -40,8 +40,8 @@ export type AuditedEndpoint = {
   readonly trust: 'fingerprint' | 'ca' | 'system' | 'nothing'
 }
 
-/** What is stopped by the end of a phase of the plan for power failures, and whether HA can be disarmed before. */
-export type UpsPhase = {
+/** What is stopped by the end of a stage of the plan for power failures, and whether HA can be disarmed before. */
+export type UpsStage = {
   readonly name: string
   readonly stops: readonly string[]
   readonly disarmsHa: boolean
@@ -58,7 +58,7 @@ export type AuditedCluster = {
   readonly features: readonly ProxmoxFeature[]
   readonly permissions?: Permissions
   readonly disarmed: readonly DisarmRow[]
-  readonly upsPhases?: readonly UpsPhase[]
+  readonly upsStages?: readonly UpsStage[]
 }
 
 /** Something on our way to a dead host or to a person. Addresses as they were resolved; empty where that failed. */
@@ -68,13 +68,13 @@ export type Relied = {
   readonly addresses: readonly string[]
 }
 
-/** What our own alarm hangs on. What is only known to the running watchdog is missing without it. */
+/** What our own alerting depends on. What is only known to the running watchdog is missing without it. */
 export type OwnPath = {
   readonly nowMs: number
   readonly ownAddresses: readonly string[]
   readonly relied: readonly Relied[]
   readonly channels: readonly string[]
-  /** Those outside who notice when we fall silent. */
+  /** Those outside who notice when the watchdog fails. */
   readonly heartbeats: readonly string[]
   readonly relay: boolean
   readonly drill?: { readonly lastMs?: number; readonly lastOk?: boolean; readonly lastOkMs?: number }

@@ -1,9 +1,9 @@
 import type { NodeBoot } from './boots.ts'
 import type { GuestModel } from './model-types.ts'
-import { endedWell, isAbout, isRunning } from './tasks.ts'
+import { endedOk, isAbout, isRunning } from './tasks.ts'
 import type { Task } from './types.ts'
 
-/** `missed`: the boot was to start it and did not. `unread`: the log that tells it is still to be read. */
+/** `missed`: the boot was to start it and did not. `unread`: the log that shows it is still to be read. */
 export type BootVerdict =
   | { readonly is: 'missed' }
   | { readonly is: 'unread' }
@@ -12,7 +12,7 @@ export type BootVerdict =
 
 /** By so much the clocks of nodes, and ours, may differ. */
 const DRIFT_S = 60
-/** A node tells its tasks that run and the newest that ended, 25 in all (pve-common, PVE/RESTEnvironment.pm). */
+/** A node reports its tasks that run and the newest that ended, 25 in all (pve-common, PVE/RESTEnvironment.pm). */
 const LISTED = 25
 /** Somebody looks at it, or it is backed up, which leaves a stopped guest as it was. */
 const HARMLESS = new Set(['vzdump', 'vncproxy', 'spiceproxy'])
@@ -29,24 +29,26 @@ type Asked = Pick<GuestModel, 'id' | 'vmid' | 'node' | 'createdS'>
 export function judgeBootStart(guest: Asked, boot: NodeBoot, tasks: readonly Task[], isWhole = false): BootVerdict {
   const own = startOf(guest.node, boot, tasks)
   const sinceS = own?.startS ?? boot.bootedS
-  if (guest.createdS !== undefined && guest.createdS >= sinceS) return unwanted('it was made since')
+  if (guest.createdS !== undefined && guest.createdS >= sinceS) return unwanted('it was created after the boot')
   const about = tasks.filter((task) => isAbout(task, guest.vmid) && (task.endS ?? Number.POSITIVE_INFINITY) >= sinceS)
   const starts = about.filter((task) => isOfBoot(task, guest.node, own))
   const other = about.find((task) => !starts.includes(task) && !HARMLESS.has(task.type))
-  if (other !== undefined) return unwanted(`somebody has had it in hand since (${other.type})`)
+  if (other !== undefined) return unwanted(`another task has run on it since (${other.type})`)
   if (tasks.some(({ node, type, startS }) => node === guest.node && OF_ALL.has(type) && startS > sinceS)) {
-    return unwanted('somebody stopped all guests of its node since')
+    return unwanted('all guests on its node have been stopped since')
   }
   if (own?.log === 'unread') return { is: 'unread' }
-  const told = own?.log?.guests[guest.vmid]
-  if (told?.ok === false || starts.some((task) => !isRunning(task) && !endedWell(task))) return { is: 'missed' }
-  if (told !== undefined || starts.length > 0) return unwanted('its node has started it, and it was stopped since')
+  const logged = own?.log?.guests[guest.vmid]
+  if (logged?.ok === false || starts.some((task) => !isRunning(task) && !endedOk(task))) return { is: 'missed' }
+  if (logged !== undefined || starts.length > 0) return unwanted('its node started it, and it was stopped later')
   if (own !== undefined && own.log?.whole !== true) {
-    return unsure(`the log of what ${guest.node} started when it booted cannot be read`)
+    return unsure(`the startall log of ${guest.node} cannot be read`)
   }
-  if (own !== undefined && endedWell(own)) return unwanted('it was not there, or not to start, when its node booted')
+  if (own !== undefined && endedOk(own))
+    return unwanted('it was not on the node, or not set to start at boot, when the node booted')
   // The boot came to no more guests, such as for lost quorum, or started none: then it counts what was seen ever since.
-  if (!boot.steady.includes(guest.id)) return unwanted('it came to its node, or was set to start with it, since')
+  if (!boot.steady.includes(guest.id))
+    return unwanted('it was moved to its node, or set to start at boot, after the boot')
   const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isWhole || node !== guest.node)
   const cut = nodes.find((node) => !isListedSince(node, sinceS, tasks))
   return cut === undefined ? { is: 'missed' } : unsure(cutShort(cut))
@@ -78,18 +80,18 @@ export function isMadeSince(guest: Asked, boot: NodeBoot, tasks: readonly Task[]
   const bootS = own?.startS ?? boot.bootedS
   const madeS = madeAtS(guest, tasks)
   if (madeS >= bootS) return isListedSince(guest.node, madeS, tasks)
-  if (own?.log === undefined || own.log === 'unread' || !own.log.whole || !endedWell(own)) return false
+  if (own?.log === undefined || own.log === 'unread' || !own.log.whole || !endedOk(own)) return false
   return own.log.guests[guest.vmid] === undefined && isListedSince(guest.node, bootS, tasks)
 }
 
-/** Why the list of tasks does not tell everything that happened on the guest's node since it booted. */
+/** Why the list of tasks does not show everything that happened on the guest's node since it booted. */
 export function whyNotWhole({ node }: Asked, boot: NodeBoot, tasks: readonly Task[]): string | undefined {
   const own = startOf(node, boot, tasks)
   const isWhole = own === undefined ? isListedSince(node, boot.bootedS, tasks) : own.past !== true
   return isWhole ? undefined : cutShort(node)
 }
 
-const cutShort = (node: string) => `the list of what ran on ${node} since then is cut short`
+const cutShort = (node: string) => `the task list of ${node} does not reach back to the boot`
 
 /** The node's own start of its guests: a later one is somebody's. */
 function startOf(node: string, { bootedS }: NodeBoot, tasks: readonly Task[]): Task | undefined {

@@ -1,8 +1,8 @@
 import type { At } from '../time.ts'
 import type { Agreement, Standing } from './agreement.ts'
 import type { BrokenBackup, GuestBackup } from './backup-results.ts'
+import type { Believed } from './believed.ts'
 import type { QuorumMargin } from './margin.ts'
-import type { Told } from './told.ts'
 import type {
   Backups,
   Ceph,
@@ -29,23 +29,23 @@ export type ClusterModel = {
   /** When it was judged. */
   readonly at: At
   readonly agreement: Agreement
-  /** A fresh view with quorum tells. Otherwise rows are only what was last known. */
+  /** There is a fresh view with quorum. Otherwise rows are only what was last known. */
   readonly trusted: boolean
   /** Of the believed view. */
   readonly margin?: QuorumMargin
-  /** Of each node; missing where nobody tells, and each then counts one. */
+  /** Of each node; missing where nobody reports it, and each then counts one. */
   readonly votes?: readonly NodeVotes[]
-  readonly qdevice?: Told<QDevice>
-  readonly ha?: Told<HaStatus>
+  readonly qdevice?: Believed<QDevice>
+  readonly ha?: Believed<HaStatus>
   readonly nodes: readonly NodeModel[]
   readonly guests: readonly GuestModel[]
   readonly storages: readonly StorageModel[]
   readonly replication: readonly ReplicationModel[]
-  readonly backups?: Told<Backups>
+  readonly backups?: Believed<Backups>
   readonly brokenBackups: readonly BrokenBackup[]
   /** All that are known, newest first; those that run have no end. */
   readonly tasks: readonly Task[]
-  readonly ceph?: Told<Ceph>
+  readonly ceph?: Believed<Ceph>
   /** Of what is the same on every node: how old the newest reading is, and whether it is about now. */
   readonly sections: Readonly<Partial<Record<Section, SectionState>>>
   /** Endpoints that gave no view. */
@@ -58,7 +58,7 @@ export type NodeModel = {
   readonly name: string
   readonly nodeId?: number
   readonly ip?: string
-  /** By the believed view; undefined where none tells. */
+  /** By the believed view; undefined where there is none. */
   readonly online?: boolean
   /** What its own view is worth; `silent` where it has no endpoint, too. */
   readonly standing: Standing
@@ -77,18 +77,18 @@ export type NodeModel = {
    * that nobody else could see, whether it answers itself. Undefined where nobody knows.
    */
   readonly isThere?: boolean
-  /** By the last word of its LRM it is being stopped in good order, or was. */
+  /** By the last word of its LRM it is being stopped cleanly, or was. */
   readonly stopping?: 'rebooting' | 'shut-down'
   /** Only while it is online. */
   readonly row?: NodeRow
-  readonly own?: Told<NodeStatus>
+  readonly own?: Believed<NodeStatus>
   readonly uptimeS?: number
   readonly version?: string
   readonly kernel?: string
-  readonly updates?: Told<Updates>
+  readonly updates?: Believed<Updates>
   readonly rebootRequired?: boolean
-  readonly certificates?: Told<readonly Certificate[]>
-  readonly services?: Told<readonly ServiceState[]>
+  readonly certificates?: Believed<readonly Certificate[]>
+  readonly services?: Believed<readonly ServiceState[]>
   /** Its clock minus ours, seconds. */
   readonly clockOffsetS?: number
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>
@@ -110,7 +110,7 @@ export type GuestModel = {
    * say `running` long after they stopped.
    */
   readonly running?: boolean
-  /** As it was last told. */
+  /** As it was last reported. */
   readonly row: GuestRow
   readonly ageMs: number
   /** As HA has it: its state and what was asked of it; undefined where HA does not manage it. */
@@ -130,7 +130,7 @@ export type GuestModel = {
   /** What runs on it now. */
   readonly task?: Task
   readonly lastBackup?: GuestBackup
-  /** The end of the last one that came well, seconds. */
+  /** The end of the last one that succeeded, seconds. */
   readonly lastGoodBackupS?: number
   /** Whether a backup job that is enabled covers it. */
   readonly backedUp?: boolean

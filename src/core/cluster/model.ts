@@ -1,15 +1,15 @@
 import type { At } from '../time.ts'
 import { agree, type Standing } from './agreement.ts'
 import { backupsByGuest, brokenBackups } from './backup-results.ts'
+import { type Asked, type Believed, believe, believeOf, type Field, type Value } from './believed.ts'
 import { USUAL_POLL_MS } from './freshness.ts'
 import { judgeGuests } from './judge-guests.ts'
 import { judgeNodes } from './judge-nodes.ts'
 import { judgeStorages } from './judge-storages.ts'
 import { quorumMargin } from './margin.ts'
 import type { ClusterModel, ReplicationModel, SectionState } from './model-types.ts'
-import { qdeviceTold } from './qdevice.ts'
+import { combinedQdevice } from './qdevice.ts'
 import { tasksOf } from './tasks.ts'
-import { type Asked, type Field, type Told, tell, tellOf, type Value } from './told.ts'
 import { type ClusterViews, type HaStatus, type QDevice, SECTIONS, type Section } from './types.ts'
 
 /** The views of one cluster, compared and merged: what faces, metrics, alerts and guards go by. */
@@ -20,14 +20,14 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_M
   const believed = views.views[agreement.believed ?? '']?.status?.value
   const online = new Set(believed?.members.filter((member) => member.online).map(({ name }) => name))
   const isOnline = (node: string) => online.has(node)
-  const ha = tell(asked, 'ha')
+  const ha = believe(asked, 'ha')
   const qdevice = qdeviceOf(asked)
-  const resources = tell(asked, 'resources') ?? lastResort(asked, 'resources')
-  const backups = tell(asked, 'backups')
+  const resources = believe(asked, 'resources') ?? lastResort(asked, 'resources')
+  const backups = believe(asked, 'backups')
   const tasks = tasksOf(asked, isOnline)
   const results = backupsByGuest(tasks)
   const guests = judgeGuests({ asked, resources, isOnline, ha, backups, tasks, results })
-  const votes = tell(asked, 'votes')?.value
+  const votes = believe(asked, 'votes')?.value
   const margin = believed && quorumMargin(believed, votes, qdevice?.value)
   return {
     cluster: views.cluster,
@@ -46,48 +46,48 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_M
     backups,
     brokenBackups: brokenBackups(tasks, guests, results),
     tasks,
-    ceph: tell(asked, 'ceph'),
+    ceph: believe(asked, 'ceph'),
     sections: sectionsOf(asked),
     unreached: views.unreached,
   }
 }
 
-/** Of the nodes with quorum, each for itself; else as it was last told. */
-function qdeviceOf(asked: Asked): Told<QDevice> | undefined {
-  const told = Object.values(asked.views.views)
+/** Of the nodes with quorum, each for itself; else as it was last reported. */
+function qdeviceOf(asked: Asked): Believed<QDevice> | undefined {
+  const reported = Object.values(asked.views.views)
     .filter(({ node }) => asked.agreement.views[node]?.standing === 'fresh')
-    .flatMap((view) => tellOf(asked, view, 'qdevice') ?? [])
+    .flatMap((view) => believeOf(asked, view, 'qdevice') ?? [])
     .filter(({ fresh }) => fresh)
-  return qdeviceTold(told) ?? tell(asked, 'qdevice')
+  return combinedQdevice(reported) ?? believe(asked, 'qdevice')
 }
 
 /** Of those that answer now: of one with quorum, else of one without, whose cluster file system stands still. */
 function lastHaOf(asked: Asked): HaStatus | undefined {
-  const told = (wanted: Standing) =>
+  const reported = (wanted: Standing) =>
     Object.values(asked.views.views)
       .filter(({ node, errors }) => asked.agreement.views[node]?.standing === wanted && errors.status === undefined)
-      .flatMap((view) => tellOf(asked, view, 'ha') ?? [])
+      .flatMap((view) => believeOf(asked, view, 'ha') ?? [])
       .filter(({ fresh }) => fresh)
       .sort((a, b) => a.ageMs - b.ageMs)[0]
-  return (told('fresh') ?? told('no-quorum'))?.value
+  return (reported('fresh') ?? reported('no-quorum'))?.value
 }
 
-/** Where no node has quorum, what was last told is shown, and said to be no more than that. */
-function lastResort<F extends Field>(asked: Asked, field: F): Told<Value<F>> | undefined {
-  const told = Object.values(asked.views.views).flatMap((view) => tellOf(asked, view, field) ?? [])
-  return told.sort((a, b) => a.ageMs - b.ageMs)[0]
+/** Where no node has quorum, what was last reported is shown, and said to be no more than that. */
+function lastResort<F extends Field>(asked: Asked, field: F): Believed<Value<F>> | undefined {
+  const reported = Object.values(asked.views.views).flatMap((view) => believeOf(asked, view, field) ?? [])
+  return reported.sort((a, b) => a.ageMs - b.ageMs)[0]
 }
 
-/** Each node tells the jobs whose source it is; after a migration another one does, and the newest word counts. */
+/** Each node reports the jobs whose source it is; after a migration another one does, and the newest word counts. */
 function replicationOf(asked: Asked): readonly ReplicationModel[] {
   const jobs = new Map<string, ReplicationModel>()
   for (const view of Object.values(asked.views.views)) {
-    const told = tellOf(asked, view, 'replication')
-    if (told === undefined) continue
-    for (const job of told.value) {
+    const reported = believeOf(asked, view, 'replication')
+    if (reported === undefined) continue
+    for (const job of reported.value) {
       const known = jobs.get(job.id)
-      if (known === undefined || told.ageMs < known.ageMs) {
-        jobs.set(job.id, { ...job, ageMs: told.ageMs, fresh: told.fresh })
+      if (known === undefined || reported.ageMs < known.ageMs) {
+        jobs.set(job.id, { ...job, ageMs: reported.ageMs, fresh: reported.fresh })
       }
     }
   }
@@ -96,9 +96,9 @@ function replicationOf(asked: Asked): readonly ReplicationModel[] {
 
 function sectionsOf(asked: Asked): ClusterModel['sections'] {
   const states = SECTIONS.flatMap((section: Section) => {
-    const told = tell(asked, section === 'node' ? 'own' : section)
+    const reported = believe(asked, section === 'node' ? 'own' : section)
     const state: SectionState =
-      told === undefined ? { fresh: false } : { node: told.node, ageMs: told.ageMs, fresh: told.fresh }
+      reported === undefined ? { fresh: false } : { node: reported.node, ageMs: reported.ageMs, fresh: reported.fresh }
     return [[section, state] as const]
   })
   return Object.fromEntries(states)

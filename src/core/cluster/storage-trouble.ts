@@ -14,7 +14,7 @@ export function storageTrouble({ storages, ceph }: Pick<ClusterModel, 'storages'
   const gone = [...sharedOfGuests(storages)].filter(([, those]) => isGone(those)).map(([storage]) => storage)
   if (gone.length > 0) {
     const many = gone.length > 1
-    return `The shared ${many ? 'storages' : 'storage'} ${list(gone)} ${many ? 'are' : 'is'} active on no node.`
+    return `Shared ${many ? 'storages' : 'storage'} ${list(gone)} ${many ? 'are' : 'is'} inactive on every node.`
   }
   return ceph?.fresh === true ? cephTrouble(ceph.value) : undefined
 }
@@ -40,8 +40,8 @@ export function holdsGuests({ content }: StorageModel): boolean {
   return /(?:^|,)\s*(?:images|rootdir)\s*(?:,|$)/.test(content)
 }
 
-/** Of those nodes that tell at all. */
+/** Of those nodes that report at all. */
 function isGone(those: readonly StorageModel[]): boolean {
-  const told = those.filter(({ active }) => active !== undefined)
-  return told.length > 0 && told.every(({ active }) => active === false)
+  const reported = those.filter(({ active }) => active !== undefined)
+  return reported.length > 0 && reported.every(({ active }) => active === false)
 }

@@ -1,19 +1,19 @@
-import { type Asked, tell, tellOf } from './told.ts'
+import { type Asked, believe, believeOf } from './believed.ts'
 import type { Task } from './types.ts'
 
 /**
- * All tasks that are known, newest first. What a node that is away was last known to run tells nothing: its tasks are
+ * All tasks that are known, newest first. What a node that is away was last known to run says nothing: its tasks are
  * left out unless it says itself, lately, that they run.
  */
 export function tasksOf(asked: Asked, isOnline: (node: string) => boolean): readonly Task[] {
   const byId = new Map<string, Task>()
-  for (const task of tell(asked, 'tasks')?.value ?? []) {
+  for (const task of believe(asked, 'tasks')?.value ?? []) {
     if (task.endS !== undefined || isOnline(task.node)) byId.set(task.upid, task)
   }
   for (const view of Object.values(asked.views.views)) {
-    const told = tellOf(asked, view, 'tasks')
-    if (told?.fresh !== true) continue
-    for (const task of told.value) {
+    const reading = believeOf(asked, view, 'tasks')
+    if (reading?.fresh !== true) continue
+    for (const task of reading.value) {
       const known = byId.get(task.upid)
       // Whoever runs it knows best, except that what has ended once does not run again.
       const isNews = task.node === view.node && known?.endS === undefined
@@ -28,7 +28,7 @@ export function isRunning({ endS }: Task): boolean {
   return endS === undefined
 }
 
-export function endedWell({ status = '' }: Task): boolean {
+export function endedOk({ status = '' }: Task): boolean {
   return status === 'OK' || status.startsWith('WARNINGS')
 }
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { DEFAULT_HOST } from '../../config/testing/defaults.ts'
 import type { HostPolicy } from '../policy.ts'
 import { conclude } from './conclude.ts'
 import type { Evidence, Proof, Says } from './types.ts'
@@ -6,16 +7,15 @@ import type { Evidence, Proof, Says } from './types.ts'
 const at = { wallMs: 0, bootId: 'boot', monoMs: 0 }
 
 const host = (channels: HostPolicy['channels']): HostPolicy => ({
+  ...DEFAULT_HOST,
   name: 'pve1',
   address: '192.0.2.1',
   cluster: 'main',
   channels,
   levels: [],
   mappingHash: '',
-  runsHere: false,
   offHoldMs: 0,
   bootGraceMs: 0,
-  onWedged: 'alert',
 })
 
 const usual = host([
@@ -38,14 +38,14 @@ describe('what one round says of a host', () => {
   test.each<[string, string, Evidence[]]>([
     ['all answer', 'up', [icmp, https]],
     ['the userland alone answers', 'up', [noIcmp, https]],
-    ['the kernel answers, the userland is silent', 'kernel-only', [icmp, noHttps]],
+    ['the kernel answers, the userland is not responding', 'kernel-only', [icmp, noHttps]],
     ['the port is accepted without a word', 'kernel-only', [icmp, said('https', 'life', 'kernel')]],
     ['the kernel answers, the other probe is broken', 'up', [icmp, brokenHttps]],
-    ['all are silent', 'silent', [noIcmp, noHttps]],
+    ['all are not responding', 'silent', [noIcmp, noHttps]],
     ['a BMC lives on after its host', 'silent', [noIcmp, noHttps, said('bmc', 'life')]],
     ['a broken BMC probe takes nothing away from silence', 'silent', [noIcmp, noHttps, said('bmc', 'probe-broken')]],
-    ['one is silent, the other broken', 'unknown', [noIcmp, brokenHttps]],
-    ['one is silent, the other was not asked', 'unknown', [noIcmp]],
+    ['one is not responding, the other broken', 'unknown', [noIcmp, brokenHttps]],
+    ['one is not responding, the other was not asked', 'unknown', [noIcmp]],
     ['only the BMC was asked', 'unknown', [said('bmc', 'silence')]],
     ['nobody was asked', 'unknown', []],
     ['an answer of a probe that is not configured proves no death', 'unknown', [said('other', 'silence')]],

@@ -20,7 +20,7 @@ describe('hosts that a reload asks elsewhere', () => {
     expect(movedHosts(POLICY, POLICY)).toEqual([])
   })
 
-  it('are not cycled for what was silent at the old address', () => {
+  it('are not cycled for what was not responding at the old address', () => {
     const dead = { ...calm(), policy: moved, hostsNow: { ...calm().hostsNow, pve2: hostNow('pve2', 'down', 3) } }
     const decision = decide(dead, { kind: 'configured', policy: moved, moved: ['pve2'] }, NOON)
     expect(decision.effects).toEqual([])
@@ -28,6 +28,6 @@ describe('hosts that a reload asks elsewhere', () => {
     expect(after.hostsNow.pve2).toBeUndefined()
     const round = [{ ...hostNow('pve2', 'down').latest.icmp, sentAt: ago(0), receivedAt: NOON, round: 121 }]
     const next = decide(after, { kind: 'round', round: 121, evidence: round as never }, NOON)
-    expect(next.told.map(({ code }) => code)).not.toContain('cycle-planned')
+    expect(next.events.map(({ code }) => code)).not.toContain('cycle-planned')
   })
 })

@@ -1,12 +1,11 @@
+import type { Result } from '../result.ts'
 import type { Calendar } from './calendar.ts'
 import { MOMENT_EXPECTED, type Moment, parseMoment } from './moment.ts'
 
 /** What to show; `atMs` is the point that was asked about. */
 export type Window = { readonly fromMs: number; readonly toMs: number; readonly atMs?: number }
 export type Asked = { readonly at?: string; readonly from?: string; readonly to?: string }
-export type WindowAnswer =
-  | { readonly ok: true; readonly window: Window }
-  | { readonly ok: false; readonly sentence: string }
+export type WindowAnswer = Result<{ window: Window }>
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
@@ -18,7 +17,7 @@ const DAY_MS = 24 * HOUR_MS
  */
 export function windowOf({ at, from, to }: Asked, nowMs: number, calendar: Calendar): WindowAnswer {
   if (at !== undefined && (from !== undefined || to !== undefined)) {
-    return { ok: false, sentence: '--at is one point, --from and --to are a span: give one or the other.' }
+    return { ok: false, sentence: '--at cannot be combined with --from or --to.' }
   }
   const read = (option: string, text: string | undefined) => {
     const moment = text === undefined ? undefined : parseMoment(text, nowMs, calendar)
@@ -30,7 +29,7 @@ export function windowOf({ at, from, to }: Asked, nowMs: number, calendar: Calen
   for (const each of [point, begin, end]) if ('sentence' in each) return { ok: false, sentence: each.sentence }
   const moments = [point, begin, end].map((each) => ('moment' in each ? each.moment : undefined))
   if (moments.some((moment) => moment !== undefined && moment.wallMs > nowMs)) {
-    return { ok: false, sentence: 'There is no history of the future.' }
+    return { ok: false, sentence: 'That time is in the future.' }
   }
   const [around, first, last] = moments
   if (around !== undefined) return { ok: true, window: aroundPoint(around, nowMs, calendar) }

@@ -1,8 +1,7 @@
 import { list } from '../phrase.ts'
 import { elapsedMs, reached } from '../time.ts'
-import { stepForGood } from './for-good.ts'
+import { act, isMasked, LOOK_LIMIT_MS, muxRuns, stepForGood } from './for-good.ts'
 import { needsHa, refusal } from './refuse.ts'
-import { stepToArmed } from './to-armed.ts'
 import type { DisarmRow, Sight, Step } from './types.ts'
 
 /** For HA to let go; then everything is armed again. */
@@ -15,8 +14,8 @@ export function turned(row: DisarmRow, sight: Pick<Sight, 'now'>): DisarmRow {
   if (row.goal === 'armed' || row.rearmAt === undefined || !reached(row.rearmAt, sight.now)) return row
   const isLate = row.settledAt === undefined && !row.forGood
   const sentence = isLate
-    ? `The time for ${row.node} was over before HA had let go of every watchdog: work was never safe to begin. It is armed again.`
-    : 'Its time is over: it is armed again.'
+    ? `Do not start work on ${row.node}: the requested time ran out before HA had released every watchdog. It is being armed again.`
+    : 'The requested time is over. It is being armed again.'
   return armedAgain(row, sight, sentence)
 }
 
@@ -43,8 +42,8 @@ function stepToDisarmed(row: DisarmRow, sight: Sight): Step {
   const waiting = row.haAsked ? letGo(row, sight) : undefined
   if (waiting !== undefined) return waiting
   if (row.forGood) return stepForGood(row, sight)
-  const until = 'No node fences itself until then; HA neither starts nor moves anything.'
-  return { do: 'settle', sentence: `HA of ${row.cluster} is disarmed for the sake of ${node}. ${until}` }
+  const until = 'Until it is armed again, no node fences itself, and HA starts and moves no guests.'
+  return { do: 'settle', sentence: `HA in cluster ${row.cluster} is disarmed for work on ${node}. ${until}` }
 }
 
 /** What is still to be waited for until HA has let go; undefined once it has. */
@@ -52,7 +51,7 @@ function letGo(row: DisarmRow, sight: Sight): Step | undefined {
   if (row.settledAt !== undefined) return undefined
   if (sight.trusted && sight.armed === 'disarmed' && sight.holding.length === 0) return undefined
   if (elapsedMs(row.since, sight.now) > RELEASE_LIMIT_MS) {
-    const sentence = `HA of ${row.cluster} did not let go of the watchdogs: ${stand(sight)} It is armed again.`
+    const sentence = `HA in cluster ${row.cluster} did not release the watchdogs in time and is being armed again. ${stand(sight)}`
     return { do: 'turn-back', code: 'not-released', sentence }
   }
   const lost = sight.trusted && (sight.armed === 'armed' || sight.armed === 'standby')
@@ -65,7 +64,46 @@ export function mayAskAgain({ askedAt }: DisarmRow, { now }: Sight): boolean {
 }
 
 function stand({ trusted, armed, holding, busy }: Sight): string {
-  if (!trusted) return 'No fresh view with quorum tells how far it is.'
+  if (!trusted) return 'The HA status is unknown: no node with quorum has reported it recently.'
   if (armed !== 'disarmed') return `HA is ${armed}.${busy === undefined ? '' : ` ${busy}`}`
-  return `HA is disarmed, but ${list(holding)} still ${holding.length === 1 ? 'holds its' : 'hold their'} watchdog.`
+  return `HA is disarmed, but ${list(holding)} still ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}.`
+}
+
+/** First the node's own watchdog, so that HA finds it; then HA. It is never given up. */
+function stepToArmed(row: DisarmRow, sight: Sight): Step {
+  if (row.muxTouched) {
+    const step = muxBack(row, sight)
+    if (step !== undefined) return step
+  }
+  return row.haAsked ? haBack(row, sight) : done(row, 'Its watchdog is back in its previous state.')
+}
+
+function muxBack({ node }: DisarmRow, { inside, now }: Sight): Step | undefined {
+  if (inside === undefined || elapsedMs(inside.at, now) > LOOK_LIMIT_MS) return { do: 'look' }
+  if (!inside.ok) return { do: 'wait', sentence: inside.sentence }
+  const { facts } = inside
+  if (isMasked(facts)) return act('unmask-mux', `Unmasking watchdog-mux on ${node}.`)
+  if (muxRuns(facts)) return undefined
+  if (facts.marker) {
+    const sentence = `A stale /run/watchdog-mux.active keeps watchdog-mux on ${node} from starting. Reboot the node.`
+    return { do: 'wait', sentence }
+  }
+  return act('start-mux', `Starting watchdog-mux on ${node}.`)
+}
+
+function haBack(row: DisarmRow, sight: Sight): Step {
+  const { cluster } = row
+  if (sight.others.length > 0) {
+    return done(row, `HA in cluster ${cluster} stays disarmed for work on ${list(sight.others)}.`)
+  }
+  if (sight.trusted && (sight.armed === 'armed' || sight.armed === 'standby')) {
+    return done(row, `HA in cluster ${cluster} is armed again.`)
+  }
+  if (mayAskAgain(row, sight)) return { do: 'arm-ha' }
+  const stands = sight.trusted ? `its state is ${sight.armed}` : 'no node with quorum has reported its state recently'
+  return { do: 'wait', sentence: `Waiting for HA in cluster ${cluster} to be armed; ${stands}.` }
+}
+
+function done({ node }: DisarmRow, sentence: string): Step {
+  return { do: 'forget', sentence: `${node}: ${sentence}` }
 }

@@ -4,7 +4,7 @@ import type { HostPolicy, Policy } from '../policy.ts'
 import { apply } from '../state/apply.ts'
 import { decide } from '../state/decide.ts'
 import { initialState } from '../state/initial.ts'
-import type { Event, HostRecord, Pin, State } from '../state/types.ts'
+import type { HostRecord, Input, Pin, State } from '../state/types.ts'
 import { hostsCalled, type OutletFacts, outletDoubts } from './outlet-doubts.ts'
 
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
@@ -63,10 +63,10 @@ describe('what speaks against a configured outlet', () => {
   test('outlets that were counted from 1: another host, nobody, and none at all', () => {
     const hosts = { pve1: ['strip/1'], pve2: ['strip/2'], pve3: ['strip/3'], pve4: ['strip/6'] }
     expect(doubts(hosts, [strip])).toEqual([
-      'Outlet strip/1 is called “pve2” on the device but feeds pve1 here; outlets count from 0, and “pve1” is strip/0.',
-      'Outlet strip/2 is called “pve3” on the device but feeds pve2 here; outlets count from 0, and “pve2” is strip/1.',
-      'Outlet strip/3 feeds pve3 here, but the device calls another one so; outlets count from 0, and “pve3” is strip/2.',
-      'There is no outlet strip/6, which feeds pve4 here: strip has outlets 0 to 5; outlets count from 0.',
+      'Outlet strip/1 is called “pve2” on the device but is configured for pve1; outlets count from 0, and “pve1” is strip/0.',
+      'Outlet strip/2 is called “pve3” on the device but is configured for pve2; outlets count from 0, and “pve2” is strip/1.',
+      'Outlet strip/3 is configured for pve3, but another outlet has that name on the device; outlets count from 0, and “pve3” is strip/2.',
+      'There is no outlet strip/6, which is configured for pve4: strip has outlets 0 to 5; outlets count from 0.',
     ])
   })
 
@@ -92,10 +92,10 @@ describe('what speaks against a configured outlet', () => {
   })
 })
 
-const step = (state: State, event: Event): State => apply(state, decide(state, event, at(1_000)).changes)
+const step = (state: State, input: Input): State => apply(state, decide(state, input, at(1_000)).changes)
 
 test('a strip that was replaced by a smaller one has none of the outlets of the larger', () => {
-  const read = (deviceId: string, count: number): Event => {
+  const read = (deviceId: string, count: number): Input => {
     const readings = Array.from({ length: count }, (_, outlet) => {
       return [`${outlet}`, { state: 'on' as const, alias: `Plug ${outlet + 1}`, at: at(1_000) }] as const
     })
@@ -128,7 +128,7 @@ describe('a state from before outlets had to prove themselves', () => {
       pins: { strip: pin('strip', ['pve4', 'pve2']) },
       hosts: { pve1: { host: 'pve1', cycleTimes: [], ...part } },
     })
-    const started: Event = { kind: 'started', breadcrumbs: [] }
+    const started: Input = { kind: 'started', breadcrumbs: [] }
     const state = step(initialState(stored, POLICY, at(0)), started)
     expect(outletDoubts(state, MODEL)).toHaveLength(trusted ? 0 : 1)
     // What is proven from now on is noted: cycles alone count no more.

@@ -24,7 +24,7 @@ export function outletDoubt(facts: OutletFacts, host: HostPolicy, ref: DeviceRef
   if (pin === undefined) return undefined
   if (pin.outlets !== undefined && !pin.outlets.includes(ref.outlet)) {
     const has = [`${ref.device} has ${spanOf(pin.outlets)}`, ...countedFrom0(pin)].join('; ')
-    const sentence = `There is no outlet ${outletKey(ref)}, which feeds ${host.name} here: ${has}.`
+    const sentence = `There is no outlet ${outletKey(ref)}, which is configured for ${host.name}: ${has}.`
     return { code: 'outlet-missing', ref, sentence }
   }
   if (facts.hosts[host.name]?.provenOutlets?.includes(outletKey(ref)) === true) return undefined
@@ -48,13 +48,13 @@ function contradiction(policy: Policy, pin: Pin, host: HostPolicy, ref: DeviceRe
   ]
   const hint = hints.length === 0 ? '' : `; ${hints.join(', and ')}`
   if (called.length > 0) {
-    return `Outlet ${outletKey(ref)} is called “${pin.aliases[ref.outlet]}” on the device but feeds ${host.name} here${hint}.`
+    return `Outlet ${outletKey(ref)} is called “${pin.aliases[ref.outlet]}” on the device but is configured for ${host.name}${hint}.`
   }
   if (better === undefined) return undefined
-  return `Outlet ${outletKey(ref)} feeds ${host.name} here, but the device calls another one so${hint}.`
+  return `Outlet ${outletKey(ref)} is configured for ${host.name}, but another outlet has that name on the device${hint}.`
 }
 
-/** The labels printed on a strip begin with 1: whoever copied them is told why nothing fits. */
+/** The labels printed on a strip begin with 1: whoever copied them learns why nothing fits. */
 function countedFrom0({ aliases, outlets }: Pin): string[] {
   return outlets?.includes('0') === true || aliases['0'] !== undefined ? ['outlets count from 0'] : []
 }
@@ -65,8 +65,8 @@ function spanOf(outlets: readonly string[]): string {
   return `outlets ${inARow ? `${outlets[0]} to ${outlets.at(-1)}` : outlets.join(', ')}`
 }
 
-/** Tells what speaks against the outlets of all hosts, or only what did not before `pin` became what it is. */
-export function tellOutletDoubts(
+/** Reports what speaks against the outlets of all hosts, or only what did not before `pin` became what it is. */
+export function reportOutletDoubts(
   draft: Draft,
   since?: { readonly device: string; readonly pin: Pin | undefined },
 ): void {
@@ -79,14 +79,14 @@ export function tellOutletDoubts(
     for (const { code, ref, sentence } of outletDoubts(state, host)) {
       if (since !== undefined && ref.device !== since.device) continue
       if (before !== undefined && outletDoubt(before, host, ref)?.code === code) continue
-      draft.tell(code, `${sentence} ${remedyFor(code, host.name)}`, { host: host.name, ...ref })
+      draft.report(code, `${sentence} ${remedyFor(code, host.name)}`, { host: host.name, ...ref })
     }
   }
 }
 
 export function remedyFor(code: OutletDoubt['code'], host: string): string {
   if (code === 'outlet-missing') return 'It cannot be switched: correct `outlet` in the configuration.'
-  return `${host} is not power-cycled by it unasked until that is settled: correct \`outlet\` in the configuration, or the name on the device, or prove it by proxmox-watchdog outlets verify ${host}.`
+  return `${host} is not power-cycled automatically through this outlet until that is resolved: correct \`outlet\` in the configuration, or the name on the device, or run proxmox-watchdog outlets verify ${host}.`
 }
 
 /** Names as runs of letters and numbers: `PVE-02 server` is `pve 2 server`. Proxmox VE and PVE are one word. */
@@ -102,7 +102,7 @@ type Index = {
   readonly hosts: ReadonlySet<string>
   /** Hosts by the words of their names, joined by a space. */
   readonly byWords: ReadonlyMap<string, readonly string[]>
-  readonly mostWords: number
+  readonly maxWords: number
 }
 
 /** A policy and a pin never change: what is found in one is kept for as long as it is in force. */
@@ -113,27 +113,27 @@ function indexOf(policy: Policy): Index {
   const known = indexes.get(policy)
   if (known !== undefined) return known
   const byWords = new Map<string, string[]>()
-  let mostWords = 0
+  let maxWords = 0
   for (const { name } of policy.hosts) {
     // Nobody prints a whole domain on a strip.
     for (const words of new Set([name, name.split('.')[0] ?? ''].map((each) => wordsOf(each).join(' ')))) {
       if (!/\p{L}/u.test(words)) continue
       byWords.set(words, [...(byWords.get(words) ?? []), name])
-      mostWords = Math.max(mostWords, words.split(' ').length)
+      maxWords = Math.max(maxWords, words.split(' ').length)
     }
   }
-  const index = { hosts: new Set(policy.hosts.map(({ name }) => name)), byWords, mostWords }
+  const index = { hosts: new Set(policy.hosts.map(({ name }) => name)), byWords, maxWords }
   indexes.set(policy, index)
   return index
 }
 
 /** The hosts that the name of an outlet speaks of: the longest names that fit, so that `pve10` is never `pve1`. */
 export function hostsCalled(policy: Policy, alias: string): string[] {
-  const { byWords, mostWords } = indexOf(policy)
+  const { byWords, maxWords } = indexOf(policy)
   const words = wordsOf(alias)
   const found: string[] = []
   for (let from = 0; from < words.length; from += 1) {
-    for (let to = Math.min(words.length, from + mostWords); to > from; to -= 1) {
+    for (let to = Math.min(words.length, from + maxWords); to > from; to -= 1) {
       // `nas 2` is another machine than `nas`.
       if (!isNumber(words[to - 1]) && isNumber(words[to])) continue
       const hosts = byWords.get(words.slice(from, to).join(' '))

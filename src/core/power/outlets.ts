@@ -4,17 +4,17 @@ import { policyIndex } from '../policy-index.ts'
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import { recordOf } from '../state/initial.ts'
-import type { DeviceNow, Event, OutletRecord, Pin, State } from '../state/types.ts'
+import type { DeviceNow, Input, OutletRecord, Pin, State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
-import { downByPlan } from '../ups/down-by-plan.ts'
-import { endClaim } from './claims.ts'
-import { hostsCalled, tellOutletDoubts } from './outlet-doubts.ts'
+import { downByPlan } from '../ups/hosts/progress.ts'
+import { hostsCalled, reportOutletDoubts } from './outlet-doubts.ts'
+import { endRequest } from './requests.ts'
 import { type DeviceRef, outletKey, type Reading } from './types.ts'
 
-/** How long an outlet must draw too much before it is told. */
+/** How long an outlet must draw too much before it is reported. */
 const HIGH_POWER_AFTER_MS = 300_000
-/** Failures in a row before a device is called unreachable aloud; refused credentials are told at once. */
-const TELL_AFTER_FAILURES = 2
+/** Failures in a row before a device is called unreachable aloud; refused credentials are reported at once. */
+const REPORT_AFTER_FAILURES = 2
 /** Less than this is nothing: meters show a few tenths of a watt at no load. */
 const NOTHING_WATTS = 1
 
@@ -73,23 +73,23 @@ function isOffByUs(off: ReturnType<typeof offTargets>, { name, levels }: HostPol
   return off.targets.has(name) || levels.some((level) => level.some((ref) => off.keys.has(outletKey(ref))))
 }
 
-/** Whether a plan of ours is at work on an outlet. */
-export function inPlan(state: State, key: string): boolean {
-  return plannedOutlets(state.intents).has(key)
+/** Whether a power operation is at work on an outlet. */
+export function isBeingSwitched(state: State, key: string): boolean {
+  return switchedOutlets(state.intents).has(key)
 }
 
-const plannedOutlets = derived((intents: State['intents']) => {
-  return new Set(Object.values(intents).flatMap(({ legs }) => legs.map(({ ref }) => outletKey(ref))))
+const switchedOutlets = derived((operations: State['intents']) => {
+  return new Set(Object.values(operations).flatMap(({ legs }) => legs.map(({ ref }) => outletKey(ref))))
 })
 
 /** Takes in a look at a whole device: its identity, and what each outlet does. */
 export function observeDevice(
   draft: Draft,
-  { device, identity, readings: taken, areAll = false }: Extract<Event, { kind: 'device-read' }>,
+  { device, identity, readings: taken, areAll = false }: Extract<Input, { kind: 'device-read' }>,
 ): void {
   const before = deviceNowOf(draft, device)
   if (before.troubleTold) {
-    draft.tell('power-device-back', `The power device ${device} answers again.`, { device })
+    draft.report('power-device-back', `The power device ${device} answers again.`, { device })
   }
   const identityOk = identity === undefined ? before.identityOk : checkIdentity(draft, device, identity, taken, areAll)
   // What another device says of its outlets is nothing about ours.
@@ -118,7 +118,7 @@ function onlyOf(taken: Readonly<Record<string, Reading>>, before: DeviceNow, fre
   )
 }
 
-/** A look that was overtaken by a command's own reading tells nothing new: it is older. */
+/** A look that was overtaken by a command's own reading says nothing new: it is older. */
 function newerThan(
   known: Readonly<Record<string, Reading>>,
   taken: Readonly<Record<string, Reading>>,
@@ -135,9 +135,9 @@ function newerThan(
 export function observeDeviceFailure(draft: Draft, device: string, code: string, sentence: string): void {
   const before = deviceNowOf(draft, device)
   const failures = before.failures + 1
-  const loud = !before.troubleTold && (failures >= TELL_AFTER_FAILURES || code === 'credentials-refused')
+  const loud = !before.troubleTold && (failures >= REPORT_AFTER_FAILURES || code === 'credentials-refused')
   if (loud) {
-    draft.tell('power-device-unreachable', `The power device ${device} cannot be used: ${sentence}`, { device })
+    draft.report('power-device-unreachable', `The power device ${device} cannot be used: ${sentence}`, { device })
   }
   draft.put('devicesNow', device, {
     ...before,
@@ -161,13 +161,13 @@ export function checkIdentity(
   const outlets = areAll ? { outlets: Object.keys(readings) } : {}
   if (pin === undefined) {
     draft.put('pins', device, { device, ...identity, at: draft.now, aliases: aliasesOf(readings), ...outlets })
-    draft.tell('identity-pinned', `${device} is ${identity.model} with id ${identity.deviceId}: pinned.`, { device })
-    tellOutletDoubts(draft, { device, pin })
+    draft.report('identity-pinned', `${device} is ${identity.model} with id ${identity.deviceId}: pinned.`, { device })
+    reportOutletDoubts(draft, { device, pin })
     return true
   }
   if (pin.deviceId !== identity.deviceId) {
     if (draft.state.devicesNow[device]?.identityOk !== false) {
-      draft.tell(
+      draft.report(
         'identity-mismatch',
         `${device} says it is ${identity.deviceId} (${identity.model}), but ${pin.deviceId} (${pin.model}) was pinned. Nothing is switched on it. If it was replaced: proxmox-watchdog devices accept ${device}.`,
         { device },
@@ -180,7 +180,7 @@ export function checkIdentity(
   if (outlets.outlets !== undefined && outlets.outlets.join() !== known.outlets?.join()) {
     draft.put('pins', device, { ...known, ...outlets })
   }
-  tellOutletDoubts(draft, { device, pin })
+  reportOutletDoubts(draft, { device, pin })
   return true
 }
 
@@ -225,17 +225,17 @@ export function suspectMapping(draft: Draft, host: string, sentence: string): vo
     mappingVerifiedAt: undefined,
     provenOutlets: undefined,
   })
-  draft.tell(
+  draft.report(
     'mapping-suspect',
     `${sentence} ${host} is not power-cycled until the mapping is verified: proxmox-watchdog outlets verify ${host}.`,
     { host },
   )
 }
 
-/** An outlet that is off without a plan of ours was turned off by a person. */
+/** An outlet that is off without a power operation was turned off by a person. */
 function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   const key = outletKey(ref)
-  if (reading.state === 'unknown' || inPlan(draft.state, key)) return
+  if (reading.state === 'unknown' || isBeingSwitched(draft.state, key)) return
   const before: OutletRecord = draft.state.outlets[key] ?? { key }
   const about = { device: ref.device, outlet: ref.outlet, host: hostsOn(draft.state, ref)[0]?.name }
   if (reading.state === 'off') {
@@ -244,23 +244,27 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
     const mapped = about.host !== undefined || outletOf(draft.state, ref) !== undefined
     if (mapped) {
       const of = about.host === undefined ? '' : ` of ${about.host}`
-      draft.tell('person-switched-off', `Outlet ${key}${of} is off and we did not do it: it is left alone.`, about)
+      draft.report(
+        'person-switched-off',
+        `Outlet ${key}${of} was turned off by someone else: the watchdog leaves it off.`,
+        about,
+      )
     }
     return
   }
   if (before.lastState === 'on' && before.personOffSince === undefined && before.offOnPurpose === undefined) return
   const { timerUntil } = before
-  draft.put('outlets', key, { key, lastState: 'on', ...(timerUntil === undefined ? {} : { timerUntil }) })
+  draft.put('outlets', key, { key, lastState: 'on', timerUntil })
   if (before.offOnPurpose !== undefined || before.personOffSince !== undefined) letBoot(draft, ref)
   if (before.offOnPurpose !== undefined) {
-    endClaim(draft, before.offOnPurpose.claim)
-    draft.tell(
+    endRequest(draft, before.offOnPurpose.claim)
+    draft.report(
       'person-switched-on',
-      `Outlet ${key} is on again, and we did not do it: the order of ${before.offOnPurpose.by} to keep it off is over.`,
+      `Outlet ${key} was turned back on by someone else: the request by ${before.offOnPurpose.by} to keep it off has ended.`,
       about,
     )
   } else if (before.personOffSince !== undefined && about.host !== undefined) {
-    draft.tell('person-switched-on', `Outlet ${key} of ${about.host} is on again.`, about)
+    draft.report('person-switched-on', `Outlet ${key} of ${about.host} is on again.`, about)
   }
 }
 
@@ -280,7 +284,8 @@ function observeMapping(
   readings: Readonly<Record<string, Reading>>,
 ): void {
   const legs = host.levels[0] ?? []
-  if (legs.length === 0 || legs.some((leg) => leg.device !== device || inPlan(draft.state, outletKey(leg)))) return
+  if (legs.length === 0 || legs.some((leg) => leg.device !== device || isBeingSwitched(draft.state, outletKey(leg))))
+    return
   const lifeAt = draft.state.hostsNow[host.name]?.lastLifeAt
   if (lifeAt === undefined) return
   const powerless = (reading: Reading | undefined) =>
@@ -308,21 +313,21 @@ function observePower(
     const known = before.highPower[outlet]
     if (watts === undefined || maxWatts === undefined || watts <= maxWatts) {
       if (known?.told === true) {
-        draft.tell('high-power-over', `Outlet ${device}/${outlet} is within its limit again.`, { device, outlet })
+        draft.report('high-power-over', `Outlet ${device}/${outlet} is within its limit again.`, { device, outlet })
       }
       continue
     }
     const since = known?.since ?? draft.now
     const ms = elapsedMs(since, draft.now)
-    const told = known?.told === true || ms >= HIGH_POWER_AFTER_MS
-    if (told && known?.told !== true) {
-      draft.tell(
+    const isReported = known?.told === true || ms >= HIGH_POWER_AFTER_MS
+    if (isReported && known?.told !== true) {
+      draft.report(
         'high-power',
         `Outlet ${device}/${outlet} has drawn more than its limit of ${maxWatts} W for ${spell(ms)}: ${Math.round(watts)} W now.`,
         { device, outlet },
       )
     }
-    high[outlet] = { since, told }
+    high[outlet] = { since, told: isReported }
   }
   return high
 }

@@ -1,12 +1,12 @@
-import type { HappeningCode } from '../codes.ts'
-import type { Told } from '../state/types.ts'
+import type { EventCode } from '../codes.ts'
+import type { Event } from '../state/types.ts'
 import type { Corroboration } from './types.ts'
 
 /** When the reboot happened, by our own clock. */
 export type RebootWindow = {
   /** Its last sign of life, or the last line of its journal. */
   readonly fromMs: number
-  /** The begin of the present boot. */
+  /** The start of the present boot. */
   readonly untilMs: number
 }
 
@@ -16,8 +16,8 @@ const AFTER_MS = 60_000
 /** Hosts are asked in rounds: those that die together are found down within one or two of them. */
 const TOGETHER_MS = 30_000
 
-const OURS: readonly HappeningCode[] = ['cycle-begun', 'outlets-off']
-const OTHERS: readonly HappeningCode[] = ['switched-off', 'person-switched-off']
+const OURS: readonly EventCode[] = ['cycle-begun', 'outlets-off']
+const OTHERS: readonly EventCode[] = ['switched-off', 'person-switched-off']
 
 /** The part of the history that can say something about the window. */
 export function historyWindow({ fromMs, untilMs }: RebootWindow): RebootWindow {
@@ -28,7 +28,7 @@ export function historyWindow({ fromMs, untilMs }: RebootWindow): RebootWindow {
 export function corroborate(
   host: string,
   window: RebootWindow,
-  events: readonly Told[],
+  events: readonly Event[],
 ): Pick<Corroboration, 'ownCycle' | 'outletOff' | 'diedTogether'> {
   const { fromMs, untilMs } = historyWindow(window)
   const near = events.filter(({ at }) => at.wallMs >= fromMs && at.wallMs <= untilMs)
@@ -36,13 +36,13 @@ export function corroborate(
   const off = near.findLast((event) => event.host === host && OTHERS.includes(event.code))
   const together = diedTogether(host, near)
   return {
-    ...(own === undefined ? {} : { ownCycle: { intent: own.intent ?? own.code, reason: own.sentence } }),
-    ...(off === undefined ? {} : { outletOff: off.sentence }),
+    ...(own === undefined ? {} : { ownCycle: { operation: own.intent ?? own.code, reason: own.sentence } }),
+    outletOff: off?.sentence,
     ...(together.length === 0 ? {} : { diedTogether: together }),
   }
 }
 
-function diedTogether(host: string, events: readonly Told[]): readonly string[] {
+function diedTogether(host: string, events: readonly Event[]): readonly string[] {
   const downs = events.filter(({ code }) => code === 'host-down')
   const own = downs.findLast((event) => event.host === host)
   if (own === undefined) return []

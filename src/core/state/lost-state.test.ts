@@ -4,7 +4,7 @@ import type { Policy } from '../policy.ts'
 import { apply } from './apply.ts'
 import { decide } from './decide.ts'
 import { EMPTY_SNAPSHOT, initialState } from './initial.ts'
-import type { Event, FoundBreadcrumb, State } from './types.ts'
+import type { FoundBreadcrumb, Input, State } from './types.ts'
 
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
 
@@ -17,7 +17,7 @@ const HOSTLESS: Policy = {
   devices: [{ name: 'strip', driver: 'kasa', slowestCommandMs: 10_000, outlets: [{ outlet: '1', protected: false }] }],
 }
 
-const mark = (part: Partial<FoundBreadcrumb>): FoundBreadcrumb => ({
+const breadcrumb = (part: Partial<FoundBreadcrumb>): FoundBreadcrumb => ({
   intent: 'plan-41',
   target: 'pve1',
   device: 'strip',
@@ -28,41 +28,45 @@ const mark = (part: Partial<FoundBreadcrumb>): FoundBreadcrumb => ({
   ...part,
 })
 
-const step = (state: State, event: Event, monoMs: number): State =>
-  apply(state, decide(state, event, at(monoMs)).changes)
+const step = (state: State, input: Input, monoMs: number): State =>
+  apply(state, decide(state, input, at(monoMs)).changes)
 
 function started(...breadcrumbs: readonly FoundBreadcrumb[]): State {
-  const event: Event = { kind: 'started', breadcrumbs, storeLost: 'The state was lost.' }
-  return step(initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0)), event, 0)
+  const input: Input = { kind: 'started', breadcrumbs, storeLost: 'The state was lost.' }
+  return step(initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0)), input, 0)
 }
 
-test('a timer that may run inside the device is disarmed before the mark is forgotten', () => {
-  const state = started(mark({}))
-  const intent = state.intents['plan-41']
-  expect(intent?.legs[0]?.timerArmed).toBe('yes')
+test('a timer that may run inside the device is disarmed before the breadcrumb is forgotten', () => {
+  const state = started(breadcrumb({}))
+  const operation = state.intents['plan-41']
+  expect(operation?.legs[0]?.timerArmed).toBe('yes')
 })
 
-test('a number that a mark bears is given to no other plan', () => {
-  const marks = [mark({}), mark({ intent: 'plan-1000', device: 'gone' }), mark({ intent: 'odd', outlet: '2' })]
-  const state = started(...marks)
+test('a number that a breadcrumb bears is given to no other operation', () => {
+  const breadcrumbs = [
+    breadcrumb({}),
+    breadcrumb({ intent: 'plan-1000', device: 'gone' }),
+    breadcrumb({ intent: 'odd', outlet: '2' }),
+  ]
+  const state = started(...breadcrumbs)
   expect(Object.keys(state.intents).sort()).toEqual(['odd', 'plan-41'])
   expect(state.meta.meta?.nextId).toBeGreaterThan(1000)
 })
 
-test('an outlet that was found off before its mark was read is ours, and turned on', () => {
+test('an outlet that was found off before its breadcrumb was read is ours, and turned on', () => {
   const snapshot = initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0))
-  const begun = step(snapshot, { kind: 'started', breadcrumbs: [], unreadMarks: { lastId: 41 } }, 0)
+  const begun = step(snapshot, { kind: 'started', breadcrumbs: [], unreadBreadcrumbs: { lastId: 41 } }, 0)
   expect(begun.meta.meta?.nextId).toBe(42)
   expect(begun.roundNow.now?.marksUnread).toBe(true)
   const person = (monoMs: number): State => ({
     ...begun,
     outlets: { 'strip/1': { key: 'strip/1', lastState: 'off', personOffSince: at(monoMs) } },
   })
-  const found: Event = { kind: 'marks-found', breadcrumbs: [mark({})] }
+  const found: Input = { kind: 'marks-found', breadcrumbs: [breadcrumb({})] }
   const paid = step(person(5_000), found, 10_000)
   expect(paid.roundNow.now?.marksUnread).toBe(false)
   expect(Object.keys(paid.intents)).toEqual(['plan-41'])
   expect(paid.outlets['strip/1']?.personOffSince).toBeUndefined()
-  // What a person did before this process began was known to the one that left the mark.
+  // What a person did before this process began was known to the one that left the breadcrumb.
   expect(step(person(-5_000), found, 10_000).intents).toEqual({})
 })

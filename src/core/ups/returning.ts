@@ -1,25 +1,26 @@
 import { clause, list, spell } from '../phrase.ts'
 import { elapsedMs } from '../time.ts'
-import { drainingUnits } from './battery.ts'
-import { bringBack, endOwnClaims, isOutOfPatience, mayStart } from './bring-back.ts'
-import { clearCephFlags } from './ceph-flags.ts'
-import { isSettled } from './host-step.ts'
-import { isOrderedDown } from './hurry.ts'
+import { drainingUnits, isOrderedDown } from './battery/runtime.ts'
+import { onBattery, wordOfMains } from './battery/supply.ts'
+import { startGuests } from './guests/start.ts'
+import { clearCephFlags } from './ha/ceph-flags.ts'
+import { armHa } from './ha/quieting.ts'
+import { bringBack, endOwnRequests, isOutOfPatience, mayStart } from './hosts/bring-back.ts'
+import { isSettled } from './hosts/progress.ts'
 import { NOT_ASKED, type OutageEdit } from './outage-edit.ts'
-import { armHa } from './quieting.ts'
-import { catchUp } from './replicating.ts'
 import { endOutage } from './report.ts'
-import { startGuests } from './start-guests.ts'
-import { onBattery, wordOfMains } from './supply.ts'
 import type { HostProgress, OutageUnit } from './types.ts'
 
-/** After this what is not back is left to recovery and to people, who have been told long before. */
-const LONGEST_RETURN_MS = 24 * 3_600_000
+/** After this what is not back is left to recovery and to people, who have been notified long before. */
+const MAX_RETURN_MS = 24 * 3_600_000
 /** HA is armed, and guests are started, without a node that does not come, after this many times its patience. */
 const PATIENCES = 3
 
+const REPLICATE_LIMIT_MS = 20_000
+const CATCH_UP_MS = 30 * 60_000
+
 const NOBODY_SAYS =
-  'No UPS says that mains is back, and none can be on battery any more: it may be heard only once its machine runs.'
+  'No UPS reports that mains is back, but no battery can have lasted this long. The machine that runs upsd may be off.'
 
 /** Mains is there, or has failed again: the way from the plan to the return and back. */
 export function followMains(edit: OutageEdit): void {
@@ -53,8 +54,9 @@ function mayReturn(edit: OutageEdit): void {
     if (word === 'awaited') return
     edit.set({ mainsBackAt: now, urgent: undefined })
     const patience = spell(policy.stableMs)
-    if (word === 'said') edit.tell('power-mains-back', `Mains is back. If it lasts for ${patience}, it counts.`)
-    else edit.tell('power-mains-unsaid', `${NOBODY_SAYS} What was shut down is started after ${patience}.`)
+    if (word === 'said')
+      edit.report('power-mains-back', `Mains is back. Waiting ${patience} to be sure that it is stable.`)
+    else edit.report('power-mains-unsaid', `${NOBODY_SAYS} Whatever was shut down will be started in ${patience}.`)
     edit.draft.wakeIn(policy.stableMs)
     return
   }
@@ -73,22 +75,25 @@ function beginReturn(edit: OutageEdit): void {
   const what =
     down.length === 0
       ? 'no node had been shut down'
-      : `${list(down.map(({ host }) => host))} ${down.length === 1 ? 'comes' : 'come'} back, the last to go first`
+      : `starting ${list(down.map(({ host }) => host))}${down.length === 1 ? '' : ', in reverse order of shutdown'}`
   const isSaid = wordOfMains(edit.state, edit.policy, edit.outage, edit.now) === 'said'
-  const why = isSaid ? `Mains has been back for ${spell(edit.policy.stableMs)}` : 'It is tried without a word of mains'
-  edit.tell('power-returning', `${why}: ${what}.`)
+  const why = isSaid ? `Mains has been back for ${spell(edit.policy.stableMs)}` : 'Mains is assumed to be back'
+  edit.report('power-returning', `${why}: ${what}.`)
 }
 
 /** The same failure goes on: there is never a second plan beside it. */
 function relapse(edit: OutageEdit): void {
-  edit.tell('power-relapsed', 'Mains failed again before everything was back: the plan begins anew where it stands.')
+  edit.report(
+    'power-relapsed',
+    'Mains failed again before everything was back: the stages start over for whatever is running.',
+  )
   edit.set({
     phase: 'on-battery',
     mainsBackAt: undefined,
     returningAt: undefined,
     relapses: edit.outage.relapses + 1,
     stages: edit.outage.stages.map(({ name, plan }) => ({ name, plan })),
-    units: begunAnew(edit),
+    units: restartedUnits(edit),
   })
   for (const host of edit.hosts()) edit.setHost(host.host, relapsed(edit, host))
   for (const [key, guest] of Object.entries(edit.outage.guests)) {
@@ -99,7 +104,7 @@ function relapse(edit: OutageEdit): void {
 }
 
 /** The stages count from here: the battery has been charged meanwhile, and what it has left is asked besides. */
-function begunAnew({ outage, state, now }: OutageEdit): Record<string, OutageUnit> {
+function restartedUnits({ outage, state, now }: OutageEdit): Record<string, OutageUnit> {
   const units: Record<string, OutageUnit> = {}
   for (const unit of Object.values(outage.units)) {
     const since = unit.since === undefined ? {} : { since: state.upsUnits[unit.unit]?.since ?? now }
@@ -110,7 +115,7 @@ function begunAnew({ outage, state, now }: OutageEdit): Record<string, OutageUni
 
 /** What is up is watched again from the start; what was only being started may be on its way: it is looked at. */
 function relapsed(edit: OutageEdit, host: HostProgress): Partial<HostProgress> {
-  endOwnClaims(edit, host.host)
+  endOwnRequests(edit, host.host)
   const fresh = { since: edit.now, ask: NOT_ASKED, startBegunAt: undefined, way: undefined, wayAt: undefined }
   if (host.step === 'on')
     return { ...fresh, step: 'running', shutdownAt: undefined, offAt: undefined, toldLate: undefined }
@@ -128,37 +133,75 @@ export function comeBack(edit: OutageEdit): void {
   const missing = edit.hosts().filter(({ step }) => step !== 'on' && step !== 'running')
   // Who had every chance to start keeps HA and guests of the others waiting no longer.
   if (isPatient && missing.some((host) => !isOutOfPatience(edit, host))) return
-  if (missing.length > 0) tellStuck(edit, missing)
+  if (missing.length > 0) reportStuck(edit, missing)
   const clusters = Object.keys(edit.outage.clusters)
-  const areClustersWell = clusters.map((name) => [armHa(edit, name), clearCephFlags(edit, name)].every(Boolean))
+  const areClustersRestored = clusters.map((name) => [armHa(edit, name), clearCephFlags(edit, name)].every(Boolean))
   const areGuestsBack = startGuests(edit)
   const isCaughtUp = catchUp(edit)
-  const isWell = areClustersWell.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0
-  if (!isWell && !isPatient) tellStuck(edit, missing)
-  if (isWell || passedMs >= LONGEST_RETURN_MS) endOutage(edit)
+  const isHealthy = areClustersRestored.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0
+  if (!isHealthy && !isPatient) reportStuck(edit, missing)
+  if (isHealthy || passedMs >= MAX_RETURN_MS) endOutage(edit)
 }
 
-function tellStuck(edit: OutageEdit, missing: readonly HostProgress[]): void {
+/** Whether every replication job has run since the failure; those that have not are run now, one after the other. */
+function catchUp(edit: OutageEdit): boolean {
+  const { outage, now } = edit
+  const since = outage.returningAt ?? now
+  if (elapsedMs(since, now) >= CATCH_UP_MS) return true
+  let isDone = true
+  for (const cluster of clustersOf(edit)) {
+    const site = edit.site(cluster)
+    const late = site?.replication.filter(({ lastSyncMs }) => lastSyncMs < outage.startedAt.wallMs) ?? []
+    if (late.length === 0) continue
+    isDone = false
+    const { replicated, replicateAsk } = edit.cluster(cluster)
+    const next = late.find(({ job }) => !replicated.includes(job))
+    if (
+      next === undefined ||
+      site?.trusted !== true ||
+      (replicateAsk.errand !== undefined && !edit.mayAsk(replicateAsk))
+    ) {
+      continue
+    }
+    const work = { do: 'replicate', cluster, node: next.node, job: next.job } as const
+    edit.setCluster(cluster, {
+      replicated: [...replicated, next.job],
+      replicateAsk: edit.ask(NOT_ASKED, work, REPLICATE_LIMIT_MS),
+    })
+  }
+  if (!isDone) edit.draft.wakeIn(Math.max(0, CATCH_UP_MS - elapsedMs(since, now)))
+  return isDone
+}
+
+/** Only where something was shut down is there anything to catch up. */
+function clustersOf(edit: OutageEdit): readonly string[] {
+  const down = edit.hosts().filter(({ shutdownAt }) => shutdownAt !== undefined)
+  return [...new Set(down.map(({ cluster }) => cluster))]
+}
+
+function reportStuck(edit: OutageEdit, missing: readonly HostProgress[]): void {
   if (edit.outage.toldNotBack === true) return
   edit.set({ toldNotBack: true })
   const stuck = [
-    ...missing.map((host) => `${host.host} ${isSettled(host) ? waitsFor(edit, host) : 'is not alive'}`),
+    ...missing.map((host) => `${host.host} ${isSettled(host) ? waitsFor(edit, host) : 'is not responding'}`),
     ...Object.values(edit.outage.clusters).flatMap(({ cluster, ha, ceph, haAsk, cephAsk }) => [
-      ...(ha === 'quiet' || ha === 'arming' ? [`HA of ${cluster} is not armed${because(haAsk.lastError)}`] : []),
-      ...(ceph === 'clear' ? [] : [`the flags of Ceph in ${cluster} are still set${because(cephAsk.lastError)}`]),
+      ...(ha === 'quiet' || ha === 'arming'
+        ? [`HA in cluster ${cluster} is not armed${because(haAsk.lastError)}`]
+        : []),
+      ...(ceph === 'clear' ? [] : [`the Ceph flags in cluster ${cluster} are still set${because(cephAsk.lastError)}`]),
     ]),
     ...Object.values(edit.outage.guests)
       .filter(({ step }) => step !== 'running')
-      .map(({ name, guest, ask }) => `${name} (${guest}) does not run${because(ask.lastError)}`),
+      .map(({ name, guest, ask }) => `${name} (${guest}) is not running${because(ask.lastError)}`),
   ]
-  edit.tell(
+  edit.report(
     'power-return-stuck',
-    `The cluster is not back whole: ${stuck.length === 0 ? 'replication has not caught up' : list(stuck.slice(0, 8))}. It is tried on.`,
+    `The cluster is not fully back: ${stuck.length === 0 ? 'replication has not caught up' : list(stuck.slice(0, 8))}. The watchdog keeps trying.`,
   )
 }
 
 function waitsFor(edit: OutageEdit, { fed }: HostProgress): string {
-  if (mayStart(edit, fed)) return 'waits for those before it'
+  if (mayStart(edit, fed)) return 'waits for the hosts before it'
   return `waits until UPS ${list(fed.units)} is on mains and has ${edit.policy.returnChargePercent} % charge`
 }
 

@@ -1,31 +1,35 @@
-import { list } from '../phrase.ts'
+import { list, spell } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
-import type { Event } from '../state/types.ts'
+import { metaOf } from '../state/initial.ts'
+import type { Input, State } from '../state/types.ts'
+import { elapsedMs, later } from '../time.ts'
 import { takeAnswer } from './answers.ts'
-import { beginOutage } from './begin.ts'
-import { endLeases, renewLeases } from './leases.ts'
-import { meterUnits } from './metering.ts'
-import { OutageEdit } from './outage-edit.ts'
+import { meterUnits, takenPercentOf } from './battery/load.ts'
+import { drainingUnits } from './battery/runtime.ts'
+import { liveOutage } from './battery/supply.ts'
+import { watchUnits } from './battery/units.ts'
+import { endLeases, renewLeases } from './hosts/leases.ts'
+import { NOT_ASKED, OutageEdit } from './outage-edit.ts'
+import type { FedHost, UpsPolicy } from './policy.ts'
 import { missingOf } from './report.ts'
+import { takeOverOutage } from './restart.ts'
 import { comeBack, followMains } from './returning.ts'
 import { runStages } from './stages.ts'
-import { liveOutage } from './supply.ts'
-import { takeOverOutage } from './take-over.ts'
-import { watchUnits } from './watch-units.ts'
+import type { HostProgress, PowerOutage, UnitRow } from './types.ts'
 
 /**
  * The plan for power failures: it shuts down in stages what the battery cannot carry and brings it back. Runs before
- * claims are judged, so that its leases are renewed before anybody takes their place.
+ * power requests are judged, so that its leases are renewed before anybody takes their place.
  */
-export function stepPower(draft: Draft, event: Event): void {
+export function stepPower(draft: Draft, input: Input): void {
   const { ups } = draft.state.policy
-  if (ups === undefined) return event.kind === 'configured' || event.kind === 'started' ? abandon(draft) : undefined
+  if (ups === undefined) return input.kind === 'configured' || input.kind === 'started' ? abandon(draft) : undefined
   watchUnits(draft, ups)
   const live = liveOutage(draft.state)
   const edit = live === undefined ? beginOutage(draft, ups) : new OutageEdit(draft, ups, live)
   if (edit === undefined) return
-  if (event.kind === 'started') takeOverOutage(edit)
-  if (event.kind === 'errand-result') takeAnswer(edit, event.errand, event.result)
+  if (input.kind === 'started') takeOverOutage(edit)
+  if (input.kind === 'action-result') takeAnswer(edit, input.action, input.result)
   meterUnits(edit)
   followMains(edit)
   if (edit.outage.phase === 'on-battery') runStages(edit)
@@ -34,17 +38,92 @@ export function stepPower(draft: Draft, event: Event): void {
   edit.save()
 }
 
-/** Without a UPS in the configuration there is no plan that could go on. What is off is told by its own alerts. */
+/** Without a UPS in the configuration there is no plan that could go on. What is off is reported by its own alerts. */
 function abandon(draft: Draft): void {
   const live = liveOutage(draft.state)
   if (live === undefined) return
   draft.put('powerOutages', live.id, { ...live, phase: 'over', endedAt: draft.now })
   endLeases(draft)
   const missing = missingOf(live)
-  const left = missing.length === 0 ? '' : ` Look after ${list(missing)}.`
-  draft.tell(
+  const left = missing.length === 0 ? '' : ` Check ${list(missing)}.`
+  draft.report(
     'power-outage-over',
-    `No UPS is configured any more: the plan for the power failure ends where it stands. What it shut down is started by hand.${left}`,
+    `No UPS is configured any more: the power failure plan has stopped. Start whatever it shut down by hand.${left}`,
     { severity: 'critical' },
   )
+}
+
+/** A power failure begins once a host has been on battery for longer than a blip, or at once by an order or a low battery. */
+function beginOutage(draft: Draft, policy: UpsPolicy): OutageEdit | undefined {
+  const rows = new Map<string, UnitRow>()
+  let isTime = false
+  for (const host of policy.hosts) {
+    for (const row of drainingUnits(draft.state, policy, host, draft.now)) {
+      rows.set(row.unit, row)
+      const leftMs = policy.debounceMs - elapsedMs(row.since, draft.now)
+      if (leftMs <= 0 || row.low) isTime = true
+      else draft.wakeIn(leftMs)
+    }
+    for (const unit of host.units) {
+      const row = draft.state.upsUnits[unit]
+      if (row?.fsd !== 'ordered') continue
+      rows.set(unit, row)
+      isTime = true
+    }
+  }
+  if (!isTime) return undefined
+  const edit = new OutageEdit(draft, policy, freshOutage(draft, policy, [...rows.values()]))
+  edit.report('power-outage-begun', begunSentence(edit, [...rows.keys()]))
+  return edit
+}
+
+function freshOutage(draft: Draft, policy: UpsPolicy, rows: readonly UnitRow[]): PowerOutage {
+  const { state, now } = draft
+  const first = rows.filter(({ supply }) => supply === 'battery').map(({ since }) => since)
+  const startedAt = first.sort((a, b) => a.wallMs - b.wallMs)[0] ?? now
+  return {
+    id: draft.newId('outage'),
+    startedAt,
+    phase: 'on-battery',
+    dryRun: state.policy.mode === 'dry-run' || metaOf(state).forcedDryRun !== undefined,
+    relapses: 0,
+    units: {},
+    stages: policy.stages.map((plan) => ({ name: plan.name, plan })),
+    hosts: Object.fromEntries(policy.hosts.map((fed) => [fed.host, freshHost(state, policy, fed, now)])),
+    clusters: {},
+    guests: {},
+    story: [],
+  }
+}
+
+export function freshHost(state: State, policy: UpsPolicy, fed: FedHost, since: HostProgress['since']): HostProgress {
+  const site = Object.values(state.powerSites).find(({ nodes }) => nodes.some(({ host }) => host === fed.host))
+  const node = site?.nodes.find(({ host }) => host === fed.host)?.node
+  const cluster = site?.cluster ?? state.policy.hosts.find(({ name }) => name === fed.host)?.cluster
+  const takesPercent = takenPercentOf(state, policy, fed, since)
+  return {
+    host: fed.host,
+    cluster: cluster ?? '',
+    node: node ?? fed.host,
+    fed,
+    stage: policy.stages.findIndex(({ hosts }) => hosts.includes(fed.host)),
+    takesPercent,
+    step: 'running',
+    since,
+    ask: NOT_ASKED,
+  }
+}
+
+function begunSentence(edit: OutageEdit, units: readonly string[]): string {
+  const { outage, policy, now } = edit
+  const stage = outage.stages[0]
+  const afterMs = stage?.plan.afterMs
+  const next =
+    stage === undefined
+      ? ' No stage is configured: nothing is shut down.'
+      : afterMs === undefined
+        ? ''
+        : ` ${outage.dryRun ? 'The mode is dry-run: steps are reported, but not carried out.' : `If it lasts, stage ${stage.name} begins in ${spell(Math.max(0, elapsedMs(now, later(outage.startedAt, afterMs))))}.`}`
+  const on = policy.hosts.filter(({ units: own }) => own.some((unit) => units.includes(unit))).map(({ host }) => host)
+  return `Power failure: UPS ${list(units)} ${units.length === 1 ? 'is' : 'are'} powering ${list(on)}.${next}`
 }

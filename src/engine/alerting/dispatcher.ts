@@ -1,19 +1,17 @@
 import { setImmediate } from 'node:timers/promises'
-import { spell } from '../../core/phrase.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { bury } from './bury.ts'
-import type { FirstChannel } from './first-channel.ts'
-import { type Flushed, flushDue } from './flush.ts'
-import type { GoneChannels } from './gone-channels.ts'
-import { InboxSlice } from './inbox-slice.ts'
+import type { FirstChannel, GoneChannels } from './delivery/dead-letters.ts'
+import { expire } from './delivery/dead-letters.ts'
+import type { Relay } from './delivery/relay.ts'
+import { type Flushed, flushDue } from './grouping/groups.ts'
+import { takeSteps } from './grouping/notifications.ts'
+import { InboxSlice } from './intake/inbox.ts'
+import type { Sweep } from './intake/incidents.ts'
+import { remind } from './intake/incidents.ts'
+import type { Work } from './ledger.ts'
 import { type Ledger, STORE_RETRY_MS } from './ledger.ts'
 import type { AlertObservation, LogLevel } from './parts.ts'
-import type { Relay } from './relay.ts'
-import { remind } from './reminders.ts'
-import { reviewNotification } from './review-notification.ts'
 import { Sleeper } from './sleeper.ts'
-import type { Sweep } from './sweep.ts'
-import type { Work } from './work.ts'
 
 export type DispatcherParts = {
   readonly clock: Clock
@@ -26,15 +24,13 @@ export type DispatcherParts = {
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
-const MOST_STEPS = 50
-const MOST_EXPIRED = 50
 /** Of a few milliseconds each. */
-const MOST_FIRST_TURNS = 50
+const MAX_FIRST_TURNS = 50
 /** Where something is due that cannot be done yet, such as an answer of the other relay. */
-const LEAST_SLEEP_MS = 250
+const MIN_SLEEP_MS = 250
 
 /** The longest sleep: a clock that was set is noticed by then. */
-const LONGEST_SLEEP_MS = 3_600_000
+const MAX_SLEEP_MS = 3_600_000
 
 type Turn = 'more' | 'done' | 'unwritable'
 /** A part of a turn; answers whether it has more to do. */
@@ -42,14 +38,14 @@ type Slice = (work: Work) => boolean
 
 /**
  * Everything between the inbox and the queues of the channels. It works in small turns, each a few milliseconds at most,
- * and lets everything else run between them. What fails by a mistake of ours stops no other part of it.
+ * and lets everything else run between them. What fails by an internal error stops no other part of it.
  */
 export class Dispatcher {
   readonly #parts: DispatcherParts
   readonly #sleeper: Sleeper
   readonly #inbox: InboxSlice
   readonly #slices: readonly (readonly [string, Slice])[]
-  readonly #mistakes = new Set<string>()
+  readonly #internalErrors = new Set<string>()
   #closed = false
 
   constructor(parts: DispatcherParts) {
@@ -65,7 +61,7 @@ export class Dispatcher {
       ['reminders', remind],
       ['muted', (work) => parts.sweep.look(work)],
       ['gone-channels', (work) => parts.gone.clear(work)],
-      ['first-channel', (work) => parts.firstChannel.tell(work)],
+      ['first-channel', (work) => parts.firstChannel.report(work)],
     ]
   }
 
@@ -83,7 +79,7 @@ export class Dispatcher {
    * inbox keeps nobody waiting.
    */
   takeWhatCameIn(): void {
-    for (let turn = 0; turn < MOST_FIRST_TURNS; turn += 1) {
+    for (let turn = 0; turn < MAX_FIRST_TURNS; turn += 1) {
       if (this.#alone('inbox', (work) => this.#inbox.take(work)) !== 'more') return
     }
   }
@@ -98,7 +94,7 @@ export class Dispatcher {
     }
   }
 
-  /** All in one transaction; each by itself where one of them is a mistake, so that the others go on. */
+  /** All in one transaction; each by itself where one of them throws, so that the others go on. */
   async #turn(): Promise<Turn> {
     const { ledger } = this.#parts
     try {
@@ -118,7 +114,7 @@ export class Dispatcher {
       return done.value ? 'more' : 'done'
     } catch (error) {
       const row = name === 'inbox' ? this.#inbox.failed() : undefined
-      if (row !== 'looking') this.#mistake(row === undefined ? name : `inbox row ${row}`, error)
+      if (row !== 'looking') this.#internalError(row === undefined ? name : `inbox row ${row}`, error)
       return row === undefined ? 'done' : 'more'
     }
   }
@@ -137,35 +133,19 @@ export class Dispatcher {
       if (!due.ok) return STORE_RETRY_MS
       dueMs = due.value
     } catch (error) {
-      this.#mistake('next-due', error)
+      this.#internalError('next-due', error)
     }
-    const inMs = dueMs === undefined ? LONGEST_SLEEP_MS : dueMs - this.#parts.ledger.nowMs()
-    return Math.max(LEAST_SLEEP_MS, Math.min(LONGEST_SLEEP_MS, inMs))
+    const inMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#parts.ledger.nowMs()
+    return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, inMs))
   }
 
-  /** Told once for each part, since it would come again with every turn. */
-  #mistake(what: string, error: unknown): void {
+  /** Reported once for each part, since it would come again with every turn. */
+  #internalError(what: string, error: unknown): void {
     const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    if (this.#mistakes.has(what)) return
-    this.#mistakes.add(what)
-    this.#parts.log('error', `The alert path made a mistake (${what}): ${words}`)
-    const sentence = `A part of the alert path fails (${what}); the rest goes on. The log has more: please report it.`
+    if (this.#internalErrors.has(what)) return
+    this.#internalErrors.add(what)
+    this.#parts.log('error', `Internal error in the alert path (${what}): ${words}`)
+    const sentence = `A part of the alert path (${what}) has an internal error; the rest keeps working. The log has the details: please report it.`
     this.#parts.observe({ code: 'alert-path-mistake', sentence })
   }
-}
-
-function takeSteps(work: Work): boolean {
-  const due = work.rows.dueNotifications(work.nowMs, MOST_STEPS)
-  for (const { id } of due) reviewNotification(work, id)
-  return due.length === MOST_STEPS
-}
-
-function expire(work: Work): boolean {
-  const expired = work.rows.expiredDeliveries(work.nowMs, MOST_EXPIRED)
-  for (const delivery of expired) {
-    const { lastError, expiresMs, createdMs } = delivery
-    const why = lastError === undefined ? 'It waited for its turn.' : lastError.sentence
-    bury(work, delivery, 'expired', `Not delivered within ${spell(expiresMs - createdMs)}: ${why}`)
-  }
-  return expired.length === MOST_EXPIRED
 }

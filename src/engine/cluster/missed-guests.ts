@@ -11,18 +11,18 @@ import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { clause } from '../../core/phrase.ts'
 import type { At } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
-import type { ClusterDeskParts } from './parts.ts'
+import type { ClusterMonitorParts } from './parts.ts'
 
 /** Starts guests of one cluster that a boot has not started, one after the other. */
 export class MissedGuests {
-  readonly #feed: ClusterDeskParts['feed']
+  readonly #feed: ClusterMonitorParts['feed']
   readonly #watch: ClusterWatch
   readonly #onEnd: () => void
   readonly #closing = new AbortController()
   #state: MissedStarts = {}
   #running: Promise<void> | undefined
 
-  constructor(watch: ClusterWatch, feed: ClusterDeskParts['feed'], onEnd: () => void) {
+  constructor(watch: ClusterWatch, feed: ClusterMonitorParts['feed'], onEnd: () => void) {
     this.#watch = watch
     this.#feed = feed
     this.#onEnd = onEnd
@@ -69,14 +69,14 @@ export class MissedGuests {
 
   async #start(start: MissedStart): Promise<void> {
     const { guest, node } = start
-    const outcome = await this.#watch.startGuest(guest.id, node, this.#closing.signal)
+    const outcome = await this.#watch.act({ do: 'start-guest', guest: guest.id, node }, this.#closing.signal)
     if (this.#closing.signal.aborted) return
-    if (outcome.ok && outcome.value.ok) {
+    if (outcome.ok && outcome.value?.ok === true) {
       this.#feed({ kind: 'noted', code: 'guest-started', sentence: sayStarted(start) })
       return
     }
-    const why = outcome.ok ? outcome.value.exitStatus : outcome.sentence
-    const failed = `${guest.id} did not start when ${node} booted, and could not be started since: ${why}`
+    const why = outcome.ok ? (outcome.value?.exitStatus ?? 'unknown status') : outcome.sentence
+    const failed = `${guest.id} did not start when ${node} booted, and the watchdog failed to start it: ${why}`
     this.#feed({ kind: 'noted', code: 'guest-start-failed', sentence: failed })
   }
 }

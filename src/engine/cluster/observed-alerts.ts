@@ -1,17 +1,17 @@
 import { CLUSTER_ALERTS } from '../../core/alerts/own/cluster-table.ts'
 import type { Finding, OpenAlert } from '../../core/cluster/conditions/judge.ts'
-import type { ClusterDeskParts } from './parts.ts'
+import type { ClusterMonitorParts } from './parts.ts'
 
 /**
  * Says to the core how it stands with the alerts about clusters, and each thing only once. What was said before is read
  * off the core's own rows, which outlive a restart.
  */
 export class ObservedAlerts {
-  readonly #parts: Pick<ClusterDeskParts, 'alerts' | 'feed'>
+  readonly #parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>
   /** What was said to hold, with its sentence: an alert that is disabled has no row to read it off. */
   #said = new Map<string, string>()
 
-  constructor(parts: Pick<ClusterDeskParts, 'alerts' | 'feed'>) {
+  constructor(parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>) {
     this.#parts = parts
   }
 
@@ -43,7 +43,7 @@ export class ObservedAlerts {
       }
       const said = before.get(key)
       this.#said.set(key, sentence)
-      // What fires has been told: its words stay. What waits may still change them.
+      // What fires has been reported: its words stay. What waits may still change them.
       if (said === sentence || (said !== undefined && firing.has(key))) continue
       this.#parts.feed({ kind: 'observed', name, subject, holds, sentence })
     }
@@ -54,12 +54,12 @@ export class ObservedAlerts {
     for (const { name, subject } of this.open()) {
       const cluster = subject.split('/')[0] ?? ''
       if (clusters.includes(cluster)) continue
-      const sentence = `The cluster ${cluster} is no longer watched.`
+      const sentence = `Cluster ${cluster} is no longer monitored.`
       this.#parts.feed({ kind: 'observed', name: name as keyof typeof CLUSTER_ALERTS, subject, holds: false, sentence })
     }
   }
 
-  /** An alert may be enabled now that was not before: everything is said anew. */
+  /** An alert may be enabled now that was not before: everything is said again. */
   forget(): void {
     this.#said.clear()
   }

@@ -11,20 +11,20 @@ import type { DisarmStore, NodeWatchdogWork } from '../../ports/node-watchdog.ts
 
 export type RunParts = {
   readonly clock: Clock
-  /** Asked anew each time: a reload may have changed them. */
+  /** Asked again each time: a reload may have changed them. */
   readonly watch: () => ClusterWatch | undefined
   readonly shell: () => NodeShell | undefined
   readonly store: DisarmStore
   readonly others: () => readonly string[]
-  readonly told: (row: DisarmRow, sentence: string, kind: 'begun' | 'disarmed' | 'armed' | 'trouble') => void
+  readonly report: (row: DisarmRow, sentence: string, kind: 'begun' | 'disarmed' | 'armed' | 'trouble') => void
   /** It is not armed again in time; undefined once it is. */
   readonly late: (row: DisarmRow, sentence: string | undefined) => void
 }
 
 const POLL_MS = 2_000
 const LATE_MS = 300_000
-const MOST_STEPS = 100
-const LONGEST_SLEEP_MS = 3_600_000
+const MAX_STEPS = 100
+const MAX_SLEEP_MS = 3_600_000
 const SECTIONS = ['status', 'votes', 'qdevice', 'ha'] as const
 /** Trying again changes nothing about these. */
 const HARD: ReadonlySet<ApiFailure> = new Set(['not-supported', 'forbidden', 'rejected', 'not-found', 'unauthorized'])
@@ -51,7 +51,7 @@ export class DisarmRun {
     this.#loop = this.#go()
   }
 
-  /** Another wish for the same node, already on disk. */
+  /** Another request for the same node, already on disk. */
   replace(row: DisarmRow): void {
     const ended = this.#row === undefined
     this.#row = row
@@ -66,7 +66,7 @@ export class DisarmRun {
   work(): NodeWatchdogWork {
     const row = this.#row
     const working = row !== undefined && row.settledAt === undefined
-    return { ...(row === undefined ? {} : { row }), working, steps: this.#steps }
+    return { row, working, steps: this.#steps }
   }
 
   async close(): Promise<void> {
@@ -85,10 +85,10 @@ export class DisarmRun {
         this.#keep(row)
         this.#say(row.note)
         // Whoever waits for the word to begin has to know that it does not come.
-        if (before.settledAt === undefined) this.#parts.told(row, row.note, 'trouble')
+        if (before.settledAt === undefined) this.#parts.report(row, row.note, 'trouble')
       }
       const sight = await this.#look(row)
-      // Somebody may have wished for something else meanwhile.
+      // Somebody may have asked for something else meanwhile.
       if (this.#row !== row) continue
       await this.#take(nextStep(row, sight), row, sight)
     }
@@ -106,7 +106,7 @@ export class DisarmRun {
       now,
       reached: shell()?.reaches(row.node) === true,
       others: others(),
-      ...(this.#inside === undefined ? {} : { inside: this.#inside }),
+      inside: this.#inside,
     })
   }
 
@@ -129,7 +129,7 @@ export class DisarmRun {
       case 'settle':
         this.#keep({ ...row, settledAt: clock.now(), note: step.sentence })
         this.#say(step.sentence)
-        this.#parts.told(row, step.sentence, 'disarmed')
+        this.#parts.report(row, step.sentence, 'disarmed')
         return
       case 'turn-back':
         this.#turnBack(row, step.sentence)
@@ -141,30 +141,38 @@ export class DisarmRun {
 
   /** On disk before it is asked: whatever happens then, its deadline is known. */
   async #disarmHa(row: DisarmRow, sight: Sight): Promise<void> {
-    const asked = { ...row, haAsked: true, askedAt: this.#parts.clock.now(), note: 'HA is asked to let go.' }
-    if (!this.#keep(asked)) return this.#turnBack(row, 'It cannot be remembered, so it is not begun.')
+    const asked = {
+      ...row,
+      haAsked: true,
+      askedAt: this.#parts.clock.now(),
+      note: 'Asking HA to release the watchdogs.',
+    }
+    if (!this.#keep(asked)) return this.#turnBack(row, 'Disarming was cancelled: the state database cannot be written.')
     this.#say(asked.note)
     if (sight.trusted && sight.armed === 'disarmed') return
-    const outcome = await this.#parts.watch()?.disarmHa(row.mode, this.#closing.signal)
-    // Somebody may have wished for something else meanwhile.
+    const outcome = await this.#parts
+      .watch()
+      ?.act({ do: 'quiet-ha', way: 'disarm', mode: row.mode }, this.#closing.signal)
+    // Somebody may have asked for something else meanwhile.
     if (outcome === undefined || outcome.ok || this.#row !== asked) return
     this.#say(outcome.sentence)
-    // What is refused has not happened; what was there before this wish is still to be undone.
+    // What is refused has not happened; what was there before this request is still to be undone.
     if (HARD.has(outcome.code)) this.#turnBack({ ...asked, haAsked: row.haAsked }, outcome.sentence)
   }
 
   async #armHa(row: DisarmRow): Promise<void> {
-    this.#keep({ ...row, askedAt: this.#parts.clock.now(), note: 'HA is asked to arm itself again.' })
-    this.#say('HA is asked to arm itself again.')
+    this.#keep({ ...row, askedAt: this.#parts.clock.now(), note: 'Arming HA again.' })
+    this.#say('Arming HA again.')
     const watch = this.#parts.watch()
-    if (watch === undefined) return this.#say(`No cluster called ${row.cluster} is configured any more.`)
-    const outcome = await watch.armHa(this.#closing.signal)
+    if (watch === undefined) return this.#say(`Cluster ${row.cluster} is no longer configured.`)
+    const outcome = await watch.act({ do: 'arm-ha', way: 'disarm' }, this.#closing.signal)
     if (!outcome.ok) this.#say(outcome.sentence)
   }
 
   async #act(step: Extract<Step, { readonly do: 'act' }>, row: DisarmRow): Promise<void> {
     const kept = this.#keep({ ...row, muxTouched: true, note: step.sentence })
-    if (!kept && row.goal === 'disarmed') return this.#turnBack(row, 'It cannot be remembered, so it is not begun.')
+    if (!kept && row.goal === 'disarmed')
+      return this.#turnBack(row, 'Disarming was cancelled: the state database cannot be written.')
     this.#say(step.sentence)
     const shell = this.#parts.shell()
     const outcome = await shell?.act(row.node, step.act, this.#closing.signal)
@@ -179,25 +187,25 @@ export class DisarmRun {
     const back = armedAgain(row, { now: this.#parts.clock.now() }, sentence)
     this.#keep(back)
     this.#say(sentence)
-    this.#parts.told(back, sentence, 'trouble')
+    this.#parts.report(back, sentence, 'trouble')
   }
 
   async #forget(row: DisarmRow, sentence: string): Promise<void> {
     if (!this.#parts.store.remove(row)) {
-      this.#say(`${sentence} That could not be written down; it is tried again.`)
+      this.#say(`${sentence} Saving this to the state database failed; retrying.`)
       return this.#sleep(row)
     }
     this.#row = undefined
     this.#say(sentence)
     if (this.#late) this.#parts.late(row, undefined)
     this.#late = false
-    this.#parts.told(row, sentence, 'armed')
+    this.#parts.report(row, sentence, 'armed')
   }
 
   async #lookInside(node: string): Promise<Inside> {
     const looked = await this.#parts.shell()?.look(node, this.#closing.signal)
     const at = this.#parts.clock.now()
-    if (looked === undefined) return { ok: false, at, sentence: `${node} is not reached by SSH any more.` }
+    if (looked === undefined) return { ok: false, at, sentence: `SSH is no longer configured for ${node}.` }
     return looked.ok ? { ok: true, at, facts: looked.facts } : { ok: false, at, sentence: looked.sentence }
   }
 
@@ -212,22 +220,22 @@ export class DisarmRun {
     if (this.#steps.at(-1)?.sentence === sentence) return
     this.#lastId += 1
     const step = { id: this.#lastId, at: this.#parts.clock.now(), sentence }
-    this.#steps = [...this.#steps, step].slice(-MOST_STEPS)
+    this.#steps = [...this.#steps, step].slice(-MAX_STEPS)
   }
 
   #watchLateness(row: DisarmRow, sentence: string, now: At): void {
     if (row.goal !== 'armed' || elapsedMs(row.since, now) < LATE_MS) return
     this.#late = true
-    this.#parts.late(row, `${row.node} is to be armed again and is not yet: ${sentence}`)
+    this.#parts.late(row, `The watchdog of ${row.node} should be armed again by now, but is not. ${sentence}`)
   }
 
   /** What is settled sleeps until its deadline; nothing needs to be looked at before. */
   async #sleep(row: DisarmRow): Promise<void> {
     const { clock } = this.#parts
     const rests = row.settledAt !== undefined && row.goal === 'disarmed'
-    const dueMs = row.rearmAt === undefined ? LONGEST_SLEEP_MS : Math.max(0, elapsedMs(clock.now(), row.rearmAt))
+    const dueMs = row.rearmAt === undefined ? MAX_SLEEP_MS : Math.max(0, elapsedMs(clock.now(), row.rearmAt))
     this.#nap = new AbortController()
     if (this.#closing.signal.aborted) return
-    await clock.sleep(rests ? Math.min(dueMs, LONGEST_SLEEP_MS) : POLL_MS, this.#nap.signal)
+    await clock.sleep(rests ? Math.min(dueMs, MAX_SLEEP_MS) : POLL_MS, this.#nap.signal)
   }
 }

@@ -10,7 +10,7 @@ export type FollowerParts = {
   readonly watch: ClusterWatch
   readonly tails: JournalTails
   readonly followMs: number
-  /** Where it was read up to before a restart of ours. */
+  /** Where it was read up to before a restart of the watchdog. */
   readonly cursor?: string
   /** Whether the node answers: one that does not would only hold a connection. */
   readonly answers: () => boolean
@@ -23,13 +23,13 @@ export type FollowerParts = {
 
 /** At the first look, and when there is more: the end counts. */
 const FIRST_LINES = 300
-const MOST_BYTES = 512 * 1024
+const MAX_BYTES = 512 * 1024
 /** Without the privilege: it may be given some day. */
 const REFUSED_MS = 600_000
 /** What was said longer ago than this is no news. */
 const LIVE_MS = 60_000
 /** A cursor that is refused so often points to nothing any more. */
-const MOST_FAILURES = 3
+const MAX_FAILURES = 3
 
 /** Reads what is new in one node's journal, again and again, and keeps the end of it off the node. */
 export class JournalFollower {
@@ -39,7 +39,7 @@ export class JournalFollower {
   #cursor: string | undefined
   #readAt: At | undefined
   #failures = 0
-  #told: string | undefined
+  #logged: string | undefined
   #running: Promise<void> = Promise.resolve()
 
   constructor(node: NodeKey, parts: FollowerParts) {
@@ -70,27 +70,27 @@ export class JournalFollower {
     const { watch, followMs } = this.#parts
     const query: JournalQuery =
       this.#cursor === undefined
-        ? { lastEntries: FIRST_LINES, maxBytes: MOST_BYTES }
-        : { startCursor: this.#cursor, maxBytes: MOST_BYTES }
+        ? { lastEntries: FIRST_LINES, maxBytes: MAX_BYTES }
+        : { startCursor: this.#cursor, maxBytes: MAX_BYTES }
     const outcome = await watch.journal(this.#node.node, query, this.#closing.signal)
     if (this.#closing.signal.aborted) return 0
     if (outcome.ok) {
       this.#failures = 0
-      this.#told = undefined
+      this.#logged = undefined
       this.#take(outcome.value)
       return followMs
     }
-    this.#tellOnce(outcome.code, outcome.sentence)
+    this.#logOnce(outcome.code, outcome.sentence)
     if (outcome.code === 'forbidden' || outcome.code === 'not-supported') return REFUSED_MS
     this.#failures += 1
-    if (this.#failures >= MOST_FAILURES && isAboutTheQuery(outcome.code)) this.#cursor = undefined
+    if (this.#failures >= MAX_FAILURES && isAboutTheQuery(outcome.code)) this.#cursor = undefined
     return followMs
   }
 
-  #tellOnce(code: string, sentence: string): void {
-    if (code === this.#told) return
-    this.#told = code
-    this.#parts.log?.('warn', `The journal of ${this.#node.node} is not kept: ${sentence}`)
+  #logOnce(code: string, sentence: string): void {
+    if (code === this.#logged) return
+    this.#logged = code
+    this.#parts.log?.('warn', `Cannot copy the journal of ${this.#node.node}: ${sentence}`)
   }
 
   #take(part: JournalPart): void {
@@ -102,7 +102,7 @@ export class JournalFollower {
     if (boot !== undefined && newest.length > 0) tails.add(this.#node, boot, newest)
     const now = clock.now()
     const isLive = this.#readAt !== undefined && now.monoMs - this.#readAt.monoMs <= LIVE_MS
-    // What a boot says at its begin is about itself, and is judged by its own clues all the same.
+    // What a boot says at its start is about itself, and is judged by its own clues all the same.
     if (isLive) live(newest)
     this.#readAt = now
     const cursor = part.endCursor ?? part.startCursor

@@ -42,8 +42,8 @@ describe('a node that lives', () => {
     bench.pve1.say('pve-ha-lrm[144]', "successfully acquired lock 'ha_agent_pve1_lock'")
     await bench.pass(20_000)
     expect(bench.said.filter((line) => line.startsWith('fence pve1'))).toEqual([
-      'fence pve1 false: pve1: no sign of a fence was seen yet.',
-      'fence pve1 true: pve1: watchdog-mux no longer feeds the device; it resets the node within seconds.',
+      'fence pve1 false: pve1: no sign of fencing so far.',
+      'fence pve1 true: pve1: watchdog-mux has stopped feeding the watchdog device. The node will reset within seconds.',
     ])
   })
 
@@ -54,7 +54,7 @@ describe('a node that lives', () => {
     expect(bench.said.filter((line) => line.includes('true'))).toEqual([])
   })
 
-  it('tells that it is being stopped, once', async () => {
+  it('reports that it is being stopped, once', async () => {
     bench.watching()
     await bench.pass(2 * MINUTE)
     bench.pve1.say('systemd-logind[61]', 'System is rebooting.')
@@ -70,7 +70,7 @@ describe('a goodbye that its peers heard', () => {
   const formed = (words: string) => `  [TOTEM ] A new membership (1.15) was formed. Members ${words}`
   const listening = () =>
     bench.watching({
-      telling: {
+      reporting: {
         rebooted: (reboot) => bench.rebooted.push(reboot),
         fence: () => {},
         cleanStop: ({ node }, _, kind) => bench.said.push(`stop ${node} ${kind}`),
@@ -92,7 +92,7 @@ describe('a goodbye that its peers heard', () => {
     expect(bench.rebooted).toEqual([])
   })
 
-  it('is none where it was not heard, where it is back at once, and where its own journal has told', async () => {
+  it('is none where it was not heard, where it is back at once, and where its own journal has reported', async () => {
     listening()
     await bench.pass(2 * MINUTE)
     bench.pve2.say('corosync[70]', formed('left: 1'))
@@ -119,7 +119,7 @@ describe('a goodbye that its peers heard', () => {
 })
 
 describe('a question', () => {
-  it('about a node that was never seen to reboot is answered by looking into it, and tells nothing', async () => {
+  it('about a node that was never seen to reboot is answered by looking into it, and says nothing', async () => {
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
     await bench.clock.pass(MINUTE)
     bench.pve1.boot()
@@ -147,7 +147,7 @@ describe('a question', () => {
       clusters: [bench.cluster, other].map((watch) => ({ watch, journals: true, hostOf: () => undefined })),
     })
     expect(await both.reboots('pve1')).toMatchObject({
-      sentence: 'There are several nodes called pve1: say home/pve1 or away/pve1.',
+      sentence: 'There are several nodes called pve1: specify home/pve1 or away/pve1.',
     })
     expect(await both.reboots('away/pve1')).toMatchObject({ ok: true, cluster: 'away' })
   })

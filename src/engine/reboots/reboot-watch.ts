@@ -6,7 +6,7 @@ const FLUSH_MS = 10_000
 const TICK_MS = 10_000
 /** An answer is waited for no longer than a person would. */
 const ANSWER_MS = 12_000
-const MOST_REBOOTS = 50
+const MAX_REBOOTS = 50
 
 /**
  * Notices every reboot of every node and says why, keeping what a node cannot keep of itself. Reads only what the
@@ -49,10 +49,10 @@ export class RebootWatch {
     if (typeof found === 'string') return { ok: false, code: 'no-such-node', sentence: found }
     const { key, host } = found
     await this.#patiently(found.know())
-    const all = this.#parts.tails.judged(key, MOST_REBOOTS).map((each, index) => ({ ...each, boot: -1 - index }))
+    const all = this.#parts.tails.judged(key, MAX_REBOOTS).map((each, index) => ({ ...each, boot: -1 - index }))
     const reboots = boot === undefined ? all : all.filter((each) => each.boot === boot)
     if (boot !== undefined && reboots.length === 0) return noSuchBoot(key.node, all.length, found.answers)
-    return { ok: true, cluster: key.cluster, node: key.node, ...(host === undefined ? {} : { host }), reboots }
+    return { ok: true, cluster: key.cluster, node: key.node, host, reboots }
   }
 
   async #patiently(knowing: Promise<void>): Promise<void> {
@@ -71,7 +71,7 @@ export class RebootWatch {
     if (only !== undefined && found.length === 1) return only
     if (found.length > 1) {
       const paths = found.map(({ key }) => `${key.cluster}/${key.node}`).join(' or ')
-      return `There are several nodes called ${name}: say ${paths}.`
+      return `There are several nodes called ${name}: specify ${paths}.`
     }
     if (fates.length === 0) return 'No node of a Proxmox cluster has been seen yet.'
     return `No node of a Proxmox cluster is called ${name}. Seen so far: ${fates.map(({ key }) => key.node).join(', ')}.`
@@ -91,7 +91,7 @@ export class RebootWatch {
     }
   }
 
-  /** The numbers are those of corosync: the views tell whose they are. */
+  /** The numbers are those of corosync: the views show whose they are. */
   #moved({ watch }: WatchedCluster, left: readonly number[], joined: readonly number[]): void {
     const { cluster, views } = watch.views()
     const members = Object.values(views).flatMap(({ status }) => status?.value.members ?? [])
@@ -107,7 +107,7 @@ export class RebootWatch {
     const { clock, tails } = this.#parts
     while (!this.#closing.signal.aborted) {
       await clock.sleep(FLUSH_MS, this.#closing.signal)
-      // Part by part: a commit of the engine goes in between. Of a disk that fails the engine tells.
+      // Part by part: a commit of the engine goes in between. The engine reports a failing disk.
       while (!this.#closing.signal.aborted && tails.flush().more === true) await clock.sleep(0, this.#closing.signal)
     }
   }
@@ -127,6 +127,6 @@ function noSuchBoot(node: string, known: number, answers: boolean): RebootsAnswe
       ? `Only ${known} reboot${known === 1 ? '' : 's'} of ${node} ${known === 1 ? 'is' : 'are'} known.`
       : answers
         ? `No reboot of ${node} is known yet.`
-        : `No reboot of ${node} is known, and it does not answer: its journal cannot be asked.`
+        : `No reboot of ${node} is known. It is not responding, so its journal cannot be read.`
   return { ok: false, code: 'no-such-boot', sentence }
 }

@@ -1,3 +1,4 @@
+import { DEFAULT_ALERT_POLICY, DEFAULT_RECEIVER } from '../../config/testing/defaults.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
 import type { AlertUpdate, Incident, Labels } from '../../core/alerts/types.ts'
@@ -5,7 +6,7 @@ import type { AlertUpdate, Incident, Labels } from '../../core/alerts/types.ts'
 export const MINUTE = 60_000
 export const HOUR = 60 * MINUTE
 
-/** An alert as a source sends it: of ours, firing and critical, unless told otherwise. */
+/** An alert as a source sends it: by default the watchdog's own, firing and critical. */
 export function alertUpdate(name: string, more: Partial<AlertUpdate> & { readonly labels?: Labels } = {}): AlertUpdate {
   const labels = { alertname: name, ...more.labels }
   return {
@@ -32,18 +33,17 @@ export function channelPolicy(name: string, more: Partial<ChannelPolicy> = {}): 
 
 export function receiverPolicy(name: string, more: Partial<ReceiverPolicy> = {}): ReceiverPolicy {
   return {
+    ...DEFAULT_RECEIVER,
     name,
     chain: [['chat']],
-    escalateAfterMs: 5 * MINUTE,
-    criticalAllAtOnce: false,
-    until: 'delivered',
     ...more,
   }
 }
 
-/** One channel, one receiver, no waiting, unless told otherwise. */
+/** By default one channel, one receiver, no waiting. */
 export function alertPolicy(more: Partial<AlertPolicy> = {}): AlertPolicy {
   return {
+    ...DEFAULT_ALERT_POLICY,
     channels: [channelPolicy('chat')],
     receivers: [receiverPolicy('all')],
     routes: [{ matchers: [], severities: [], receivers: ['all'], goOn: false }],
@@ -51,8 +51,6 @@ export function alertPolicy(more: Partial<AlertPolicy> = {}): AlertPolicy {
     groupWaitMs: 0,
     groupBy: ['alertname'],
     remindEveryMs: 0,
-    expireAfterMs: 72 * HOUR,
-    disabled: [],
     ...more,
   }
 }

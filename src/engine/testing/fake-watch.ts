@@ -16,8 +16,8 @@ export class FakeNode {
   #count = 0
   /** How far its clock is off. */
   errorMs = 0
-  /** Whether the view tells the boot id, and the journal its borders. */
-  tellsBootId = true
+  /** Whether the view reports the boot id, and the journal its borders. */
+  reportsBootId = true
   drawsBorders = true
   kernel = '6.14.8-2-pve'
   haActive = false
@@ -93,7 +93,7 @@ export class FakeNode {
 
   view(haOf: readonly FakeNode[]): NodeView {
     const at = this.#clock.now()
-    const { present, tellsBootId, kernel } = this
+    const { present, reportsBootId, kernel } = this
     const lrms = haOf.map(({ name, haActive }): HaStatus['lrms'][number] => ({
       node: name,
       timestampS: 0,
@@ -122,7 +122,7 @@ export class FakeNode {
         at,
         value: {
           uptimeS: Math.floor((at.wallMs - present.startMs) / 1000),
-          ...(tellsBootId ? { bootId: present.id } : {}),
+          ...(reportsBootId ? { bootId: present.id } : {}),
           kernel: `Linux ${kernel} #1 SMP PREEMPT_DYNAMIC`,
           clockS: (at.wallMs + this.errorMs) / 1000,
           clockOursS: at.wallMs / 1000,
@@ -197,9 +197,6 @@ export class FakeWatch implements ClusterWatch {
   permissions = async () => NOT_HERE
   wakeAddress = async () => NOT_HERE
   lookAtGuest = async () => NOT_HERE
-  startGuest = async () => NOT_HERE
-  disarmHa = async () => NOT_HERE
-  armHa = async () => NOT_HERE
-  actOnPower = async () => NOT_HERE
+  act = async () => NOT_HERE
   close = async () => undefined
 }

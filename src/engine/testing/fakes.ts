@@ -1,11 +1,12 @@
+import { DEFAULT_HOST, DEFAULT_POLICY } from '../../config/testing/defaults.ts'
 import type { Incoming } from '../../core/alerts/types.ts'
 import type { Evidence } from '../../core/evidence/types.ts'
 import type { Policy } from '../../core/policy.ts'
 import { EMPTY_SNAPSHOT } from '../../core/state/initial.ts'
-import type { Change, Told } from '../../core/state/types.ts'
+import type { Change, Event } from '../../core/state/types.ts'
 import type { Breadcrumb, Breadcrumbs, CommitOutcome, Journal } from '../../ports/journal.ts'
 import type { DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
-import type { Probing } from '../../ports/probing.ts'
+import type { Probing } from '../../ports/probe.ts'
 import type { ManualClock } from './manual-clock.ts'
 
 /** What happened, in its order, over all the fakes of a test. */
@@ -16,8 +17,8 @@ const FULL: CommitOutcome = { ok: false, code: 'full', sentence: 'the disk is fu
 export class FakeJournal implements Journal {
   readonly #diary: Diary
   /** Whether a commit of these changes fails. */
-  refuses: (changes: readonly Change[], told: readonly Told[]) => boolean = () => false
-  readonly commits: { readonly changes: readonly Change[]; readonly told: readonly Told[] }[] = []
+  refuses: (changes: readonly Change[], events: readonly Event[]) => boolean = () => false
+  readonly commits: { readonly changes: readonly Change[]; readonly events: readonly Event[] }[] = []
   /** What went to the alerts' inbox, over all commits. */
   readonly inbox: Incoming[] = []
   /** The same by commit. */
@@ -31,12 +32,12 @@ export class FakeJournal implements Journal {
     return EMPTY_SNAPSHOT
   }
 
-  commit(changes: readonly Change[], told: readonly Told[], incoming: readonly Incoming[] = []): CommitOutcome {
-    if (this.refuses(changes, told)) {
+  commit(changes: readonly Change[], events: readonly Event[], incoming: readonly Incoming[] = []): CommitOutcome {
+    if (this.refuses(changes, events)) {
       this.#diary.push('commit failed')
       return FULL
     }
-    this.commits.push({ changes, told })
+    this.commits.push({ changes, events: events })
     this.inbox.push(...incoming)
     this.announced.push(incoming)
     for (const { collection, value } of changes) {
@@ -48,35 +49,35 @@ export class FakeJournal implements Journal {
   close(): void {}
 }
 
-export class FakeMarks implements Breadcrumbs {
+export class FakeBreadcrumbs implements Breadcrumbs {
   readonly #diary: Diary
   puts: () => CommitOutcome = () => ({ ok: true })
   removes: () => CommitOutcome = () => ({ ok: true })
-  readonly marks = new Map<string, Breadcrumb>()
+  readonly files = new Map<string, Breadcrumb>()
 
   constructor(diary: Diary) {
     this.#diary = diary
   }
 
-  put(mark: Breadcrumb): CommitOutcome {
+  put(breadcrumb: Breadcrumb): CommitOutcome {
     const outcome = this.puts()
-    this.#diary.push(outcome.ok ? 'mark put' : 'mark failed')
-    if (outcome.ok) this.marks.set(mark.intent, mark)
+    this.#diary.push(outcome.ok ? 'breadcrumb put' : 'breadcrumb failed')
+    if (outcome.ok) this.files.set(breadcrumb.intent, breadcrumb)
     return outcome
   }
 
-  remove(intent: string): CommitOutcome {
+  remove(operation: string): CommitOutcome {
     const outcome = this.removes()
-    if (outcome.ok && this.marks.delete(intent)) this.#diary.push('mark removed')
+    if (outcome.ok && this.files.delete(operation)) this.#diary.push('breadcrumb removed')
     return outcome
   }
 
   list() {
-    return { marks: [...this.marks.values()], unreadable: [] }
+    return { marks: [...this.files.values()], unreadable: [] }
   }
 }
 
-/** A device of one outlet that does as it is told, unless a test says otherwise. */
+/** A device of one outlet that obeys every command, unless a test says otherwise. */
 export class FakeDevice implements PowerDevice {
   readonly name = 'strip'
   readonly driver = 'fake'
@@ -155,40 +156,27 @@ export function untilAborted(signal: AbortSignal): Promise<Outcome<never>> {
 
 /** One host on one outlet, with one reference. */
 export const POLICY: Policy = {
+  ...DEFAULT_POLICY,
   mode: 'act',
-  intervalMs: 30_000,
   failureThreshold: 2,
-  offHoldMs: 600_000,
-  bootGraceMs: 600_000,
   startupGraceMs: 0,
-  maxCyclesPerOutage: 5,
-  maxCyclesPerDay: 8,
-  clearAfterHealthyMs: 1_800_000,
   cycleSpacingMs: 0,
-  onWedged: 'alert',
-  heldAlertAfterMs: 900_000,
-  standbyWatts: 5,
-  stormCanaryAfterMs: 1_800_000,
-  deviceCheckMs: 60_000,
   hosts: [
     {
+      ...DEFAULT_HOST,
       name: 'pve1',
       address: '192.0.2.1',
       cluster: 'main',
       channels: [{ name: 'icmp', proves: 'kernel' }],
       levels: [[{ device: 'strip', outlet: '0' }]],
       mappingHash: 'hash',
-      runsHere: false,
-      offHoldMs: 600_000,
-      bootGraceMs: 600_000,
-      onWedged: 'alert',
     },
   ],
   references: [{ name: 'gateway', address: '192.0.2.254', channels: ['icmp'] }],
   devices: [{ name: 'strip', driver: 'fake', slowestCommandMs: 10_000, outlets: [{ outlet: '0', protected: false }] }],
 }
 
-/** Answers for the one host as it is told, and for the reference always with life. */
+/** Answers for the one host as it is set to, and for the reference always with life. */
 export class FakeProbing implements Probing {
   readonly #clock: ManualClock
   alive = true

@@ -1,11 +1,10 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { isRecord } from '../../core/json.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
-import { type Converted, rejectedWhole } from './converted.ts'
-import type { Hook, HookTaking } from './hook.ts'
-import { type Convert, inParts } from './in-parts.ts'
+import { type Converted, type Part, rejectedWhole } from './converted.ts'
+import { accepted, type Excess, type Hook, type HookReply, type HookTaking, refusal, unavailable } from './hook.ts'
 import { parseBody } from './parse-body.ts'
-import { accepted, type HookReply, refusal, unavailable } from './reply.ts'
-import { type Excess, excessAlert, excessSentence, isLossy } from './too-large.ts'
-import { type Unread, unreadAlert } from './unread.ts'
+import { excessAlert, excessSentence, isLossy, type Unread, unreadAlert } from './unread.ts'
 
 type Source = Unread['hook']
 
@@ -59,7 +58,7 @@ async function takeAlerts(hook: Source, convert: Convert, comesAgain: boolean, t
     ours.push(unreadAlert({ hook, why: taken.reasons.join('; '), text, comesAgain }, call, nowMs))
   }
   if (outcome.ok && ours.length > 0) outcome = await alerting.accept(ours)
-  return outcome.ok ? replyTo(taken, excess) : unavailable(`It could not be written down: ${outcome.sentence}`)
+  return outcome.ok ? replyTo(taken, excess) : unavailable(`It could not be stored: ${outcome.sentence}`)
 }
 
 function note(taken: Taken, { incoming, rejected, reasons, unread = [] }: Converted): void {
@@ -73,8 +72,31 @@ function replyTo({ accepted: count, rejected, reasons }: Taken, excess: Excess |
   if (excess !== undefined && isLossy(excess, count)) {
     return refusal('too-large', excessSentence(excess, count), 'too-large', { connection: 'close' })
   }
-  if (count === 0) return refusal('bad-request', `${reasons.join('; ')}. It was handed on as text.`, 'invalid')
+  if (count === 0) return refusal('bad-request', `${reasons.join('; ')}. It was forwarded as text.`, 'invalid')
   const long = excess === undefined ? [] : [excessSentence(excess, count)]
   const body = { accepted: count, rejected, reasons: [...long, ...reasons] }
   return accepted(body, ...(rejected === 0 ? [] : (['invalid'] as const)))
+}
+
+/** So many alerts are converted in one turn of the loop, which has rounds to keep on time. */
+const MAX_AT_ONCE = 500
+
+type Convert = (payload: unknown, nowMs: number, part?: Part) => Converted
+
+/** The alerts of a payload, converted a part at a time. */
+async function* inParts(convert: Convert, payload: unknown, nowMs: number): AsyncGenerator<Converted> {
+  const around = isRecord(payload) ? payload : undefined
+  const alerts = around === undefined ? payload : around.alerts
+  if (!Array.isArray(alerts) || alerts.length <= MAX_AT_ONCE) {
+    yield convert(payload, nowMs)
+    return
+  }
+  for (let first = 0; first < alerts.length; first += MAX_AT_ONCE) {
+    const some = alerts.slice(first, first + MAX_AT_ONCE)
+    const isLast = first + MAX_AT_ONCE >= alerts.length
+    // What Alertmanager left out is reported once.
+    const part = around === undefined ? some : { ...around, alerts: some, ...(isLast ? {} : { truncatedAlerts: 0 }) }
+    yield convert(part, nowMs, { first, of: alerts.length })
+    await nextTurn()
+  }
 }

@@ -1,18 +1,21 @@
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import type { AlertUpdate, Labels } from '../../core/alerts/types.ts'
-import { bounded, boundedExtra } from './bounds.ts'
+import { isRecord } from '../../core/json.ts'
+import type { Result } from '../../core/result.ts'
 import {
+  bounded,
+  boundedExtra,
   type Converted,
   type Fields,
-  isFields,
+  instantOf,
   linkOf,
   type Part,
   rejectedWhole,
+  severityOf,
+  TIME_EXPECTED,
   textsOf,
   wordOf,
 } from './converted.ts'
-import { instantOf, TIME_EXPECTED } from './instants.ts'
-import { severityOf } from './severity.ts'
 
 /** Version 4 of the payload: https://prometheus.io/docs/alerting/latest/configuration/#webhook_config */
 const KNOWN_OF_PAYLOAD = new Set([
@@ -29,18 +32,16 @@ const KNOWN_OF_PAYLOAD = new Set([
 ])
 const KNOWN_OF_ALERT = new Set(['status', 'labels', 'annotations', 'startsAt', 'endsAt', 'generatorURL', 'fingerprint'])
 const FINGERPRINT = /^[0-9a-f]{16}$/
-const MOST_REASONS = 5
+const MAX_REASONS = 5
 /** Of the fields that belong to all alerts of a payload and are kept with each of them. */
 const MAX_SHARED_LENGTH = 1024 * 1024
 
 /** `notes`: what was wrong with it, and did not keep it from being taken. */
-type One =
-  | { readonly ok: true; readonly update: AlertUpdate; readonly notes: readonly string[] }
-  | { readonly ok: false; readonly reason: string }
+type One = Result<{ update: AlertUpdate; notes: readonly string[] }>
 
 /** The alerts of an Alertmanager's webhook, each by itself: one that is wrong keeps no other from its way. */
 export function fromAlertmanager(payload: unknown, nowMs: number, part?: Part): Converted {
-  if (!isFields(payload)) return rejectedWhole('an object is expected')
+  if (!isRecord(payload)) return rejectedWhole('an object is expected')
   const { alerts, truncatedAlerts } = payload
   if (!Array.isArray(alerts)) return rejectedWhole('alerts: a list is expected')
   const { first, of } = part ?? { first: 0, of: alerts.length }
@@ -50,16 +51,16 @@ export function fromAlertmanager(payload: unknown, nowMs: number, part?: Part): 
   const reasons: string[] = []
   const unread: unknown[] = []
   const reason = (index: number, why: string) => {
-    if (reasons.length < MOST_REASONS) reasons.push(`alerts.${first + index}${why}`)
+    if (reasons.length < MAX_REASONS) reasons.push(`alerts.${first + index}${why}`)
   }
   for (const [index, alert] of alerts.entries()) {
-    const one = isFields(alert) ? alertOf(alert, payload.status, shared, nowMs) : no(': an object is expected')
+    const one = isRecord(alert) ? alertOf(alert, payload.status, shared, nowMs) : no(': an object is expected')
     if (one.ok) {
       incoming.push(one.update)
       for (const note of one.notes) reason(index, note)
     } else {
       unread.push(alert)
-      reason(index, one.reason)
+      reason(index, one.sentence)
     }
   }
   if (typeof truncatedAlerts === 'number' && truncatedAlerts > 0) {
@@ -71,7 +72,7 @@ export function fromAlertmanager(payload: unknown, nowMs: number, part?: Part): 
 
 function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined, nowMs: number): One {
   const labels = textsOf(alert.labels)
-  if (labels === undefined) return no('.labels: an object of texts is expected')
+  if (labels === undefined) return no('.labels: an object of strings is expected')
   if (Object.keys(labels).length === 0) return no('.labels: at least one is expected')
   const annotations = textsOf(alert.annotations)
   const status = statusOf(alert.status ?? groupStatus)
@@ -83,7 +84,7 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
   return {
     ok: true,
     notes: [
-      ...(annotations === undefined ? ['.annotations: an object of texts is expected'] : []),
+      ...(annotations === undefined ? ['.annotations: an object of strings is expected'] : []),
       ...(status === undefined ? ['.status: firing or resolved is expected'] : []),
       ...(starts === 'wrong' ? [`.startsAt: ${TIME_EXPECTED}`] : []),
       ...(ends === 'wrong' ? [`.endsAt: ${TIME_EXPECTED}`] : []),
@@ -100,8 +101,8 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
       severity: severityOf(labels.severity),
       startsMs,
       ...(status === 'resolved' ? { endsMs: typeof ends === 'number' ? ends : Math.max(nowMs, startsMs) } : {}),
-      ...(link === undefined ? {} : { link }),
-      ...(extra === undefined ? {} : { extra }),
+      link,
+      extra,
     },
   }
 }
@@ -138,15 +139,15 @@ function unknownOf(fields: Fields, known: ReadonlySet<string>): Fields | undefin
  * `max_alerts` of the receiver cut the payload. Its time is that of the newest alert that is left, so that a repeated
  * payload is the same notice again, here and at the other relay.
  */
-function truncationOf(payload: Fields, count: number, told: readonly AlertUpdate[], nowMs: number): AlertUpdate {
+function truncationOf(payload: Fields, count: number, taken: readonly AlertUpdate[], nowMs: number): AlertUpdate {
   const group = textsOf(payload.groupLabels) ?? {}
   const labels = {
     ...group,
     alertname: 'AlertmanagerTruncated',
     ...(typeof payload.receiver === 'string' ? { receiver: payload.receiver } : {}),
   }
-  const newestMs = told.reduce((newest, { startsMs }) => Math.max(newest, startsMs), 0)
-  const summary = `Alertmanager left out ${count} alerts of a group: raise max_alerts of its webhook, or set it to 0`
+  const newestMs = taken.reduce((newest, { startsMs }) => Math.max(newest, startsMs), 0)
+  const summary = `Alertmanager left out ${count} ${count === 1 ? 'alert' : 'alerts'} of a group: raise max_alerts of its webhook, or set it to 0`
   return {
     kind: 'alert',
     source: 'alertmanager',
@@ -158,6 +159,6 @@ function truncationOf(payload: Fields, count: number, told: readonly AlertUpdate
   }
 }
 
-function no(reason: string): One {
-  return { ok: false, reason }
+function no(sentence: string): One {
+  return { ok: false, sentence }
 }

@@ -1,18 +1,18 @@
-import { type BodyForm, textOfBody } from './body-text.ts'
+import { isUtf8 } from 'node:buffer'
+import { unzipSync } from 'node:zlib'
+import { parseJson } from '../../core/json.ts'
+import type { Failure, Result } from '../../core/result.ts'
 
 /** Deeper than any payload that means something, and shallow enough for whoever walks it. */
-export const MOST_NESTING = 32
+export const MAX_NESTING = 32
 
 /** `notes`: what was wrong with it all the same. `text`: what there is, for people. */
-export type ParsedBody =
-  | { readonly ok: true; readonly value: unknown; readonly notes: readonly string[]; readonly text: string }
-  | { readonly ok: false; readonly sentence: string; readonly text: string }
+export type ParsedBody = Result<{ value: unknown; notes: readonly string[]; text: string }, Failure<{ text: string }>>
 
-const REPAIRED =
-  'the body is not JSON: within its texts are raw line breaks or lone backslashes, which were taken as they are meant'
+const REPAIRED = 'the body is not JSON: its strings contain raw line breaks or lone backslashes, which were repaired'
 
 const LOOSE =
-  'the body is not JSON: it has other quotes than ", a comma too many, or words of another language, which were taken as they are meant'
+  'the body is not JSON: it has quotes other than ", a trailing comma, or unquoted words, which were repaired'
 
 /**
  * What a body says: JSON, whatever its content type, or the fields of a form. JSON is read also where somebody put text
@@ -25,13 +25,13 @@ export function parseBody(bytes: Buffer, form: BodyForm = {}): ParsedBody {
   if (text.trim() === '') {
     return no('The body is empty. A redirect on the way turns a POST into an empty call: use the final address.')
   }
-  if (nestsTooDeep(text)) return no(`The body nests deeper than ${MOST_NESTING} levels.`)
+  if (nestsTooDeep(text)) return no(`The body nests deeper than ${MAX_NESTING} levels.`)
   try {
     return { ok: true, value: JSON.parse(text), notes: [], text }
   } catch (error) {
-    const repaired = parsed(escaped(text))
+    const repaired = parseJson(escaped(text))
     if (repaired !== undefined) return { ok: true, value: repaired, notes: [REPAIRED], text }
-    const loose = text.length <= MAX_LOOSE && /^\s*[[{]/.test(text) ? parsed(strict(text)) : undefined
+    const loose = text.length <= MAX_LOOSE && /^\s*[[{]/.test(text) ? parseJson(strict(text)) : undefined
     if (loose !== undefined) return { ok: true, value: loose, notes: [LOOSE], text }
     const fields = partsIn(text, form.type) ?? formIn(text)
     if (fields !== undefined) return { ok: true, value: fields, notes: [], text }
@@ -52,7 +52,7 @@ function nestsTooDeep(text: string): boolean {
     // With this bit set, a square bracket is its curly one.
     else if ((character | 0x20) === 0x7b) {
       depth += 1
-      if (depth > MOST_NESTING) return true
+      if (depth > MAX_NESTING) return true
     } else if ((character | 0x20) === 0x7d) depth -= 1
   }
   return false
@@ -106,14 +106,6 @@ function strict(text: string): string {
   })
 }
 
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
-}
-
 /** The fields of `multipart/form-data`, as `curl --form` sends them. */
 function partsIn(text: string, type = ''): Readonly<Record<string, unknown>> | undefined {
   const boundary = /^multipart\/form-data\b.*\bboundary="?([^";]+)/i.exec(type)?.[1]
@@ -146,10 +138,54 @@ function nested(given: Iterable<readonly [string, string]>): Readonly<Record<str
     else fields.set(outer, new Map([[inner, value]]))
   }
   const payload = fields.get('payload')
-  const inner = fields.size === 1 && typeof payload === 'string' ? parsed(payload) : undefined
+  const inner = fields.size === 1 && typeof payload === 'string' ? parseJson(payload) : undefined
   if (typeof inner === 'object' && inner !== null) return { ...inner }
   const entries = [...fields].map(([name, value]) => {
     return [name, value instanceof Map ? Object.fromEntries(value) : value] as const
   })
   return Object.fromEntries(entries)
+}
+
+/** What the headers say of a body. */
+export type BodyForm = { readonly type?: string | undefined; readonly encoding?: string | undefined }
+
+const MAX_UNPACKED_BYTES = 16 * 1024 * 1024
+
+/**
+ * The text of a body, without a byte order mark. Scripts on Windows write UTF-16, old ones Latin-1, and few say so: what
+ * is declared counts only where the bytes bear it out, and what is no UTF-8 is read as Windows-1252, in which every byte
+ * is a character.
+ */
+function textOfBody(packed: Buffer, { type = '', encoding = '' }: BodyForm): string {
+  const bytes = /gzip|deflate/i.test(encoding) ? unpacked(packed) : packed
+  const declared = /charset\s*=\s*"?([\w:.-]+)/i.exec(type)?.[1]
+  const charset = markedAs(bytes) ?? (declared === undefined || /^utf-?8$/i.test(declared) ? undefined : declared)
+  const read = charset === undefined ? undefined : decoded(bytes, charset)
+  if (read !== undefined) return read
+  return isUtf8(bytes) ? bytes.toString('utf8').replace(/^\uFEFF/, '') : (decoded(bytes, 'windows-1252') ?? '')
+}
+
+/** UTF-16 by its mark, or by the zeros that it has beside every character of ASCII. */
+function markedAs(bytes: Buffer): string | undefined {
+  const [first, second] = bytes
+  if (bytes.length < 2 || first === undefined || second === undefined) return undefined
+  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le'
+  return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0) ? 'utf-16be' : undefined
+}
+
+/** Undefined where the charset is not known, or is another one than that of the bytes. */
+function decoded(bytes: Buffer, charset: string): string | undefined {
+  try {
+    return new TextDecoder(charset, { fatal: true }).decode(bytes)
+  } catch {
+    return undefined
+  }
+}
+
+function unpacked(bytes: Buffer): Buffer {
+  try {
+    return unzipSync(bytes, { maxOutputLength: MAX_UNPACKED_BYTES })
+  } catch {
+    return bytes
+  }
 }

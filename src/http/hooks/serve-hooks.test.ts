@@ -7,8 +7,7 @@ import { type Serving, serving, until } from '../../../test/faces/serving.ts'
 import { apiError } from '../../api/errors.ts'
 import { heartbeatAnswer, hookAnswer, relayAnswer } from '../../api/hooks.ts'
 import { Disclosed } from '../../config/secret.ts'
-import { watchdogDriver } from '../../heartbeats/watchdog/driver.ts'
-import { schema as watchdogSettings } from '../../heartbeats/watchdog/settings.ts'
+import { watchdogDriver, schema as watchdogSettings } from '../../heartbeats/watchdog.ts'
 import type { HookGate } from '../../ports/alerting.ts'
 
 let served: Serving
@@ -80,7 +79,7 @@ describe('a hook for alerts', () => {
     expect(alerting.counted).toEqual({ alertmanager: { unauthorized: 1 } })
     await post(`/hooks/alertmanager${query}`, payload(alert), headers as Record<string, string>)
     const sentence =
-      '127.0.0.1 calls the hook alertmanager and is not heard: The token or the password is missing or wrong.'
+      '127.0.0.1 called the hook alertmanager and was refused: The token or the password is missing or wrong.'
     expect(served.notices).toEqual([sentence])
   })
 
@@ -93,7 +92,7 @@ describe('a hook for alerts', () => {
     expect(alerting.counted).toEqual({ alertmanager: { unavailable: 1 } })
   })
 
-  it.each(['GET', 'HEAD', 'PUT', 'DELETE', 'OPTIONS', 'PATCH'])('counts a %s as a mistake', async (method) => {
+  it.each(['GET', 'HEAD', 'PUT', 'DELETE', 'OPTIONS', 'PATCH'])('counts a %s as invalid', async (method) => {
     const answer = await fetch(`${served.url}/hooks/alertmanager`, { method, headers: BEARER })
     expect(answer.status).toBe(405)
     expect(answer.headers.get('allow')).toBe('POST')
@@ -269,7 +268,7 @@ describe('a heartbeat', () => {
       ...watchdogSettings.parse({ url: served.url, expectedAs: 'home', token: { env: 'UNUSED' } }),
       token,
     }
-    const sender = watchdogDriver.create('home', settings)
+    const sender = await watchdogDriver.create('home', settings)
     const report = { well: true, reasons: [], sender: 'attic' }
     const { signal } = new AbortController()
     expect(await sender.beat(report, signal)).toEqual({ ok: true })
@@ -376,10 +375,10 @@ describe('what is secret', () => {
   })
 
   it('is in no fault of ours that is logged', async () => {
-    alerting.accept = () => Promise.reject(new Error('a mistake of ours'))
+    alerting.accept = () => Promise.reject(new Error('a bug in the code'))
     const answer = await post('/hooks/alertmanager', payload(alert))
     expect(answer.status).toBe(500)
-    expect(await answer.text()).not.toContain('mistake of ours')
+    expect(await answer.text()).not.toContain('bug in the code')
     await until(() => served.faults.length === 1)
     expect(String((served.faults.splice(0)[0] as Error).stack)).not.toContain(HOOK_TOKEN)
   })

@@ -6,21 +6,18 @@ import { alertHook } from './alert-hook.ts'
 import { fromAlertmanager } from './alertmanager.ts'
 import { fromGeneric } from './generic.ts'
 import { heartbeatHook } from './heartbeat-hook.ts'
-import type { Hook, HookCall } from './hook.ts'
+import { type Excess, type Hook, type HookCall, type HookReply, refusal, sendReply, unavailable } from './hook.ts'
 import { fromProxmox } from './proxmox.ts'
 import { readBody } from './read-body.ts'
-import { RefusedCallers } from './refused-callers.ts'
 import { relayHook } from './relay-hook.ts'
-import { type HookReply, refusal, sendReply, unavailable } from './reply.ts'
-import type { Excess } from './too-large.ts'
 
 export type HookParts = {
   readonly daemon: Daemon
   /** Asked at each call, so that a reload takes effect. */
   readonly gate: () => HookGate
-  /** Told of a mistake of ours that became a 500. */
+  /** Called with an internal error that became a 500. */
   readonly onFault?: ((error: unknown) => void) | undefined
-  /** Told, in a sentence for the log, who is not let in. */
+  /** Called with a sentence for the log that says who was refused. */
   readonly onNotice?: ((sentence: string) => void) | undefined
 }
 
@@ -72,7 +69,7 @@ async function serve(
     }
   } catch (error) {
     parts.onFault?.(error)
-    reply = refusal('internal', 'The watchdog made a mistake while answering; its log has the details.')
+    reply = refusal('internal', 'Internal error; the log of the watchdog has the details.')
   }
   if (reply !== undefined) sendReply(outgoing, reply)
 }
@@ -94,22 +91,22 @@ async function replyOf(
   const method = incoming.method ?? ''
   if (!hook.methods.includes(method)) {
     if (admitted && alerting !== undefined && !QUESTIONS.includes(method)) {
-      const why = `It came as ${method} and without a body that is read: the method is wrong, or a redirect changed it`
+      const why = `It came as ${method}, so its body was not read: the method is wrong, or a redirect changed it`
       await hook.lost?.(taking(Buffer.alloc(0)), why, true)
     }
     const allow = hook.methods.join(', ')
-    return refusal('method-not-allowed', `Only ${allow} is taken here.`, 'invalid', { allow })
+    return refusal('method-not-allowed', `Only ${allow} is allowed here.`, 'invalid', { allow })
   }
   if (!admitted) {
     const sentence = 'The token or the password is missing or wrong.'
     const reply = refusal('unauthorized', sentence, 'unauthorized', { 'www-authenticate': CHALLENGE })
     return { ...reply, refusesCaller: sentence }
   }
-  if (alerting === undefined) return unavailable('No alert path runs here.')
+  if (alerting === undefined) return unavailable('Alerting is not running in this watchdog.')
   const maxBytes = hook.maxBodyBytes ?? doors.maxBodyBytes
   const { kind, bytes, size, skipped } = await readBody(incoming, maxBytes)
   if (kind === 'gone') {
-    if (bytes.length > 0) await hook.lost?.(taking(bytes), 'It broke off on its way', false)
+    if (bytes.length > 0) await hook.lost?.(taking(bytes), 'The request was cut off', false)
     return undefined
   }
   return hook.take(taking(bytes, kind === 'too-large' ? { size, maxBytes, skipped } : undefined))
@@ -145,5 +142,34 @@ function decoded(part: string): string | undefined {
     return decodeURIComponent(part)
   } catch {
     return undefined
+  }
+}
+
+const HOUR_MS = 3_600_000
+/** Anybody who reaches the port can be refused: the log must not fill with them. */
+const MAX_AN_HOUR = 50
+
+/**
+ * Says in the log, once an hour for each, who calls a hook and is not let in. What was to be handed in is lost, and most
+ * callers have nobody who reads what they are answered.
+ */
+class RefusedCallers {
+  readonly #onNotice: ((sentence: string) => void) | undefined
+  #known = new Set<string>()
+  #sinceMs = Number.NEGATIVE_INFINITY
+
+  constructor(onNotice: ((sentence: string) => void) | undefined) {
+    this.#onNotice = onNotice
+  }
+
+  note(hook: string, { from = 'Somebody' }: HookCall, why: string, nowMs: number): void {
+    if (nowMs - this.#sinceMs >= HOUR_MS) {
+      this.#known = new Set()
+      this.#sinceMs = nowMs
+    }
+    const caller = `${hook} ${from} ${why}`
+    if (this.#known.has(caller) || this.#known.size >= MAX_AN_HOUR) return
+    this.#known.add(caller)
+    this.#onNotice?.(`${from} called the hook ${hook} and was refused: ${why}`)
   }
 }

@@ -1,12 +1,12 @@
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import type { AlertSeverity, AlertUpdate } from '../../core/alerts/types.ts'
 import { withoutSecrets } from '../../process/last-words.ts'
-import { shortened } from './bounds.ts'
-import type { HookCall } from './hook.ts'
-import { severityOf } from './severity.ts'
+import { bodyTooLarge } from '../answers.ts'
+import { severityOf, shortened } from './converted.ts'
+import type { Excess, HookCall, HookTaking } from './hook.ts'
 
-const MOST_TEXT = 2000
-const MOST_TITLE = 200
+const MAX_TEXT = 2000
+const MAX_TITLE = 200
 const HOUR_MS = 3_600_000
 
 const SECRET = '(?:pass(?:word|wd|phrase)?|secret|token|api[-_]?key|private[-_]?key|credentials?|authorization|cookie)'
@@ -43,16 +43,16 @@ export function unreadAlert({ hook, why, text, comesAgain }: Unread, call: HookC
     fingerprint: fingerprintOf({ ...labels, text: clean }),
     labels,
     annotations: {
-      summary: title === '' ? what : `${what} (a call of the hook ${hook} that could not be read whole)`,
-      description: shortened([`${why}.`, clean].filter((part) => part !== '').join('\n'), MOST_TEXT),
+      summary: title === '' ? what : `${what} (a call of the hook ${hook} that could not be fully read)`,
+      description: shortened([`${why}.`, clean].filter((part) => part !== '').join('\n'), MAX_TEXT),
     },
     severity: severityIn(clean),
     startsMs: comesAgain ? hourOf(nowMs) : nowMs,
   }
 }
 
-/** What begins at the same time is the same notice: it is told once an hour. */
-export function hourOf(nowMs: number): number {
+/** What begins at the same time is the same notice: it is reported once an hour. */
+function hourOf(nowMs: number): number {
   return Math.floor(nowMs / HOUR_MS) * HOUR_MS || nowMs
 }
 
@@ -61,7 +61,7 @@ function cleaned(text: string, { authorization = '', token = '' }: HookCall): st
   const pair = /^basic /i.test(authorization) ? Buffer.from(shown, 'base64').toString('utf8') : ''
   const secrets = [shown, token, pair, pair.slice(pair.indexOf(':') + 1)].filter((secret) => secret !== '')
   // So much of it that what is shown can be cut out of it, and no more than can be looked through at once.
-  return withoutSecrets(text.slice(0, 8 * MOST_TEXT), secrets)
+  return withoutSecrets(text.slice(0, 8 * MAX_TEXT), secrets)
     .replace(KEY_BLOCK, '***')
     .replace(NAMED_SECRET, '$1***')
     .replace(IN_ADDRESS, '$1***@')
@@ -74,7 +74,7 @@ function cleaned(text: string, { authorization = '', token = '' }: HookCall): st
 function headline(text: string): string {
   const given = /["']?(?:title|subject|summary)["']?\s*[:=]\s*["']([^"\n]+)/i.exec(text)?.[1]
   const line = text.split('\n').find((one) => /\p{L}/u.test(one)) ?? ''
-  return shortened((given ?? line).trim(), MOST_TITLE)
+  return shortened((given ?? line).trim(), MAX_TITLE)
 }
 
 /** As loud as it says itself, but never less than a warning: nobody knows what was not read. */
@@ -82,4 +82,64 @@ function severityIn(text: string): AlertSeverity {
   const word = /severity["']?\s*[:=]\s*["']?([A-Za-z]+)/i.exec(text)?.[1]
   const severity = severityOf(word)
   return severity === 'info' ? 'warning' : severity
+}
+
+const REMEDIES: Readonly<Record<Unread['hook'], string>> = {
+  alertmanager:
+    'Raise hooks.maxBodyBytes of the watchdog, or let Alertmanager make smaller groups (group_by). With max_alerts in ' +
+    'its webhook_configs it limits the number of alerts sent for a group.',
+  proxmox: 'Raise hooks.maxBodyBytes of the watchdog.',
+  generic: 'Raise hooks.maxBodyBytes of the watchdog, or send fewer alerts at once.',
+}
+
+/** Whether something of it is lost, and not only the end of long texts. */
+export function isLossy({ skipped = 1 }: Excess, accepted: number): boolean {
+  return skipped > 0 || accepted === 0
+}
+
+/** How large it was, what was taken of it, and what was not. */
+export function excessSentence(excess: Excess, accepted: number): string {
+  const size = bodyTooLarge(excess.size, excess.maxBytes)
+  if (accepted === 0) return `${size}: no alert could be read in what fits.`
+  const left = isLossy(excess, accepted)
+    ? `${excess.skipped ?? 'others'} ${excess.skipped === 1 ? 'was' : 'were'} left out`
+    : 'long texts were shortened'
+  return `${size}: ${accepted} of its alerts ${accepted === 1 ? 'was' : 'were'} taken, and ${left}.`
+}
+
+/**
+ * Notifies people of a body that was too large: whoever sent it may never send it again, and may have nobody who looks at
+ * its answers. `comesAgain`: it is sent again and again, so once an hour is enough.
+ */
+export function excessAlert(
+  { hook, comesAgain }: Pick<Unread, 'hook' | 'comesAgain'>,
+  excess: Excess,
+  accepted: number,
+  { call, nowMs }: HookTaking,
+): AlertUpdate {
+  const { from = 'unknown', agent } = call
+  const labels = { alertname: 'HookCallUnreadable', hook, title: 'The body is too large', sender: from }
+  const sender = agent === undefined ? from : `${from} (${agent})`
+  const isLost = isLossy(excess, accepted)
+  const later = comesAgain
+    ? 'The group will be sent again, and will stay too large until this is changed.'
+    : 'What was left out will not be sent again.'
+  return {
+    kind: 'alert',
+    source: hook,
+    status: 'notice',
+    fingerprint: fingerprintOf(labels),
+    labels,
+    annotations: {
+      summary: `${isLost ? 'Alerts were left out' : 'Texts were shortened'}: ${from} sent too much at once to the hook ${hook}`,
+      description: [
+        `Sent by ${sender}.`,
+        excessSentence(excess, accepted),
+        ...(isLost ? [later] : []),
+        REMEDIES[hook],
+      ].join(' '),
+    },
+    severity: isLost ? 'critical' : 'warning',
+    startsMs: comesAgain ? hourOf(nowMs) : nowMs,
+  }
 }

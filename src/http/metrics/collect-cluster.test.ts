@@ -30,7 +30,7 @@ function samples(text: string, name: string): Record<string, number> {
 const of = (text: string, name: string) => samples(text, `proxmox_watchdog_cluster_${name}`)
 
 describe('metrics of a healthy cluster', () => {
-  it('tell the margin', async () => {
+  it('show the margin', async () => {
     const text = await scrape(healthyViews())
     const single = (name: string) => of(text, name)['']
     expect(single('quorate')).toBe(1)
@@ -43,7 +43,7 @@ describe('metrics of a healthy cluster', () => {
     expect(of(text, 'losing_costs_quorum')).toEqual({ 'node="pve1"': 0, 'node="pve2"': 0, 'node="pve3"': 0 })
   })
 
-  it('tell of guests, storages, backups, replication and the nodes', async () => {
+  it('show guests, storages, backups, replication and the nodes', async () => {
     const text = await scrape(healthyViews())
     expect(of(text, 'guest_running')['guest="qemu/101",name="db1",node="pve2"']).toBe(1)
     expect(of(text, 'ha_service_state')['service="vm:100",node="pve1",state="error"']).toBe(1)
@@ -67,15 +67,15 @@ describe('metrics of a healthy cluster', () => {
     const viewsWith = (maintenanceWanted: readonly string[]): ClusterViews => {
       const views = Object.values(healthy.views).map(({ replication, ha, ...view }): [string, NodeView] => {
         const jobs = replication?.value.map((job) => (job.id === '101-0' ? { ...job, target: 'pve3' } : job)) ?? []
-        const told = { ha: ha && { ...ha, value: { ...ha.value, maintenanceWanted } } }
-        return [view.node, { ...view, ...told, replication: replication && { ...replication, value: jobs } }]
+        const read = { ha: ha && { ...ha, value: { ...ha.value, maintenanceWanted } } }
+        return [view.node, { ...view, ...read, replication: replication && { ...replication, value: jobs } }]
       })
       return { ...healthy, views: Object.fromEntries(views) }
     }
     const text = await scrape(viewsWith(['pve3']))
     expect(of(text, 'replication_on_hold')).toEqual({ 'job="100-0"': 0, 'job="101-0"': 1 })
     const before = served.daemon.current
-    const claim = {
+    const request = {
       id: 'c',
       target: 'pve1',
       purpose: 'maintenance',
@@ -84,13 +84,16 @@ describe('metrics of a healthy cluster', () => {
       reason: 'disks',
     } as const
     const until = { at: served.daemon.clock }
-    const claims = { ...before.claims, c: { ...claim, revision: 1, blocks: [], until, madeAt: served.daemon.clock } }
-    served.daemon.current = { ...before, claims }
+    const requests = {
+      ...before.claims,
+      c: { ...request, revision: 1, blocks: [], until, madeAt: served.daemon.clock },
+    }
+    served.daemon.current = { ...before, claims: requests }
     expect(of(await scrape(viewsWith([])), 'replication_on_hold')).toEqual({ 'job="100-0"': 1, 'job="101-0"': 0 })
     served.daemon.current = before
   })
 
-  it('tell what the calls cost', async () => {
+  it('show what the calls cost', async () => {
     const stat = { endpoint: 'https://10.99.0.1:8006', section: 'status', calls: 9, bytes: 1, lastDurationMs: 52 }
     const text = await scrape(healthyViews(), [{ ...stat, errors: { timeout: 2 } }])
     const labels = 'endpoint="https://10.99.0.1:8006",section="status"'

@@ -3,11 +3,10 @@ import { ago, MINUTE, NOON, SECOND } from '../../../test/faces/clock.ts'
 import { calm } from '../../../test/faces/situation.ts'
 import { onBattery, outageOf, UPS } from '../../../test/faces/ups-situation.ts'
 import type { State } from '../../core/state/types.ts'
-import type { UpsDesk } from '../../ports/ups-desk.ts'
+import type { UpsControl } from '../../ports/ups.ts'
 import { labelText } from '../metric-text.ts'
-import { collectUps } from './collect-ups.ts'
-import { nutText } from './nut-text.ts'
-import type { Put } from './samples.ts'
+import { collectUps, nutText } from './collect-ups.ts'
+import type { Put } from './table.ts'
 
 function samples(state: State): Record<string, number> {
   const found: Record<string, number> = {}
@@ -18,7 +17,7 @@ function samples(state: State): Record<string, number> {
   return found
 }
 
-const silent = (state: State): State => {
+const unresponsive = (state: State): State => {
   const { rack } = state.upsNow
   if (rack === undefined) return state
   const heard = rack.heard === undefined ? {} : { heard: { ...rack.heard, at: ago(5 * MINUTE) } }
@@ -31,7 +30,7 @@ describe('metrics of UPSes', () => {
     expect(samples(calm())).toEqual({})
   })
 
-  it('tell what a UPS runs on, and what its battery is for', () => {
+  it('show what a UPS runs on, and what its battery is for', () => {
     expect(samples(onBattery(calm()))).toMatchObject({
       'ups_heard{ups="rack"}': 1,
       'ups_heard_age_seconds{ups="rack"}': 1,
@@ -46,7 +45,7 @@ describe('metrics of UPSes', () => {
     })
   })
 
-  it('tell where the plan stands', () => {
+  it('show where the plan stands', () => {
     const found = samples(onBattery(calm()))
     expect(found).toMatchObject({
       'power_failure{phase="on-battery"}': 1,
@@ -66,13 +65,13 @@ describe('metrics of UPSes', () => {
 
   it('guess nothing: last heard on battery is on battery, last heard on mains is nobody knows', () => {
     const state = onBattery(calm())
-    expect(samples(silent(state))).toMatchObject({ 'ups_heard{ups="rack"}': 0, 'ups_on_battery{ups="rack"}': 1 })
+    expect(samples(unresponsive(state))).toMatchObject({ 'ups_heard{ups="rack"}': 0, 'ups_on_battery{ups="rack"}': 1 })
     const { rack } = state.upsUnits
     const onMains = {
       ...state,
       upsUnits: { rack: { ...(rack as NonNullable<typeof rack>), supply: 'mains' as const } },
     }
-    const found = samples(silent(onMains))
+    const found = samples(unresponsive(onMains))
     expect(found['ups_on_battery{ups="rack"}']).toBeUndefined()
     expect(found['ups_heard{ups="rack"}']).toBe(0)
   })
@@ -85,8 +84,8 @@ describe('metrics of UPSes', () => {
   })
 })
 
-describe('what UPSes tell, as nut_exporter names it', () => {
-  const told: Record<string, string> = {
+describe('what UPSes report, as nut_exporter names it', () => {
+  const variables: Record<string, string> = {
     'battery.charge': '70',
     'battery.charge.low': '20',
     'input.voltage': '230.4',
@@ -100,9 +99,9 @@ describe('what UPSes tell, as nut_exporter names it', () => {
     'battery.charge-low': '21',
     'strange name': '1',
   }
-  const desk = { variables: () => told } as unknown as UpsDesk
+  const control = { variables: () => variables } as unknown as UpsControl
   const lines = (state: State) =>
-    nutText(state, NOON, desk)
+    nutText(state, NOON, control)
       .split('\n')
       .filter((line) => line !== '' && !line.startsWith('#'))
 
@@ -126,9 +125,9 @@ describe('what UPSes tell, as nut_exporter names it', () => {
     expect(new Set(names).size).toBe(names.length)
   })
 
-  it('is silent of a UPS that is not heard, and where there is none', () => {
-    expect(nutText(silent(onBattery(calm())), NOON, desk)).toBe('')
-    expect(nutText(calm(), NOON, desk)).toBe('')
+  it('leaves out a UPS that is not responding, and is empty without one', () => {
+    expect(nutText(unresponsive(onBattery(calm())), NOON, control)).toBe('')
+    expect(nutText(calm(), NOON, control)).toBe('')
     expect(nutText(onBattery(calm()), NOON, undefined)).toBe('')
     expect(UPS.units).toHaveLength(1)
   })

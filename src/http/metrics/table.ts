@@ -1,13 +1,239 @@
-import { CLUSTER_METRICS } from './cluster-table.ts'
-import type { Metric } from './metric.ts'
-import { UPS_METRICS } from './ups-table.ts'
+/** One row of the table. */
+export type Metric = {
+  readonly type: 'gauge' | 'counter'
+  /** One sentence, as Prometheus shows it. */
+  readonly help: string
+  readonly labels: readonly string[]
+  /** The name that it was released under. Its series are written under both names: not for metrics by host. */
+  readonly formerly?: string
+}
 
+const cluster = ['cluster'] as const
+const node = ['cluster', 'node'] as const
+const storage = ['cluster', 'node', 'storage'] as const
+const guest = ['cluster', 'guest'] as const
+const job = ['cluster', 'job'] as const
+const call = ['cluster', 'endpoint', 'section'] as const
+
+/** What is seen of Proxmox clusters. Whatever could not be read, or not lately, is missing. */
+const CLUSTER_METRICS = {
+  proxmox_watchdog_cluster_quorate: {
+    type: 'gauge',
+    help: 'Whether the cluster has quorum, by the view that is believed; 0 where every node that answers says no.',
+    labels: cluster,
+  },
+  proxmox_watchdog_cluster_quorum_margin: {
+    type: 'gauge',
+    help: 'How many more nodes may fail, whichever they are, without losing quorum.',
+    labels: cluster,
+  },
+  proxmox_watchdog_cluster_votes_present: { type: 'gauge', help: 'Votes present.', labels: cluster },
+  proxmox_watchdog_cluster_votes_needed: { type: 'gauge', help: 'Votes that quorum needs.', labels: cluster },
+  proxmox_watchdog_cluster_votes_expected: { type: 'gauge', help: 'Votes that are configured.', labels: cluster },
+  proxmox_watchdog_cluster_qdevice_up: {
+    type: 'gauge',
+    help: 'Whether the QDevice is connected, on every node that reports it; missing where there is none.',
+    labels: cluster,
+  },
+  proxmox_watchdog_cluster_views_agree: {
+    type: 'gauge',
+    help: 'Whether the nodes that were read lately agree on who is there and who has quorum; missing with fewer than two.',
+    labels: cluster,
+  },
+  proxmox_watchdog_cluster_view_age_seconds: {
+    type: 'gauge',
+    help: 'How old the own view of the node is; missing where it was never read.',
+    labels: node,
+  },
+  proxmox_watchdog_cluster_node_online: {
+    type: 'gauge',
+    help: 'Whether the node is a member, by the view that is believed.',
+    labels: node,
+  },
+  proxmox_watchdog_cluster_losing_costs_quorum: {
+    type: 'gauge',
+    help: 'Whether losing this node would cost quorum; missing for an offline node.',
+    labels: node,
+  },
+  proxmox_watchdog_cluster_ha_armed: {
+    type: 'gauge',
+    help: 'Whether HA is armed; missing before 9.2, which does not report it.',
+    labels: cluster,
+  },
+  proxmox_watchdog_cluster_ha_service_state: {
+    type: 'gauge',
+    help: 'The state of a service of HA: 1 for the one that holds, 0 for the others.',
+    labels: ['cluster', 'service', 'node', 'state'],
+  },
+  proxmox_watchdog_cluster_guest_running: {
+    type: 'gauge',
+    help: 'Whether the guest runs; missing if unknown, such as on an offline node.',
+    labels: ['cluster', 'guest', 'name', 'node'],
+  },
+  proxmox_watchdog_cluster_storage_active: {
+    type: 'gauge',
+    help: 'Whether the storage can be used on the node; missing if unknown.',
+    labels: storage,
+  },
+  proxmox_watchdog_cluster_storage_used_ratio: {
+    type: 'gauge',
+    help: 'Used part of the storage, 0 to 1.',
+    labels: storage,
+  },
+  proxmox_watchdog_cluster_backup_age_seconds: {
+    type: 'gauge',
+    help: 'How long ago the last backup of the guest succeeded; missing if the task lists show none, and where its jobs are disabled.',
+    labels: guest,
+  },
+  proxmox_watchdog_cluster_guest_backed_up: {
+    type: 'gauge',
+    help: 'Whether a backup job that is enabled covers the guest.',
+    labels: guest,
+  },
+  proxmox_watchdog_cluster_replication_failures: {
+    type: 'gauge',
+    help: 'Failed runs of the replication job in a row; missing while it is disabled.',
+    labels: job,
+  },
+  proxmox_watchdog_cluster_replication_on_hold: {
+    type: 'gauge',
+    help: 'Whether the replication job may fail without an alert, since one of its nodes is in maintenance; missing while the job is disabled.',
+    labels: job,
+  },
+  proxmox_watchdog_cluster_replication_age_seconds: {
+    type: 'gauge',
+    help: 'How long ago the replication job last succeeded; missing before the first time, and while it is disabled.',
+    labels: job,
+  },
+  proxmox_watchdog_cluster_updates_pending: {
+    type: 'gauge',
+    help: 'Packages that could be updated; missing without the privilege to read the list.',
+    labels: node,
+  },
+  node_reboot_required: {
+    type: 'gauge',
+    help: 'Whether a newer kernel is installed than the one that runs.',
+    labels: node,
+  },
+  proxmox_watchdog_cluster_time_skew_seconds: {
+    type: 'gauge',
+    help: 'The clock of the node minus that of the watchdog.',
+    labels: node,
+  },
+  proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds: {
+    type: 'gauge',
+    help: 'When the certificate of the node expires.',
+    labels: [...node, 'file'],
+  },
+  proxmox_watchdog_cluster_api_calls_total: {
+    type: 'counter',
+    help: 'Calls of the API of Proxmox, by what they were for.',
+    labels: call,
+  },
+  proxmox_watchdog_cluster_api_errors_total: {
+    type: 'counter',
+    help: 'Calls that failed, by the code of the failure; only those that happened.',
+    labels: [...call, 'code'],
+  },
+  proxmox_watchdog_cluster_api_call_duration_seconds: {
+    type: 'gauge',
+    help: 'How long the last call took.',
+    labels: call,
+  },
+} as const satisfies Record<string, Metric>
+
+const ups = ['ups'] as const
 const host = ['host', 'cluster'] as const
+
+/** What is known of UPSes and of the plan for power failures. Missing where no UPS is configured. */
+const UPS_METRICS = {
+  proxmox_watchdog_ups_heard: { type: 'gauge', help: 'Whether the UPS responded recently.', labels: ups },
+  proxmox_watchdog_ups_heard_age_seconds: {
+    type: 'gauge',
+    help: 'How long ago the UPS last responded; missing if it has not since the start.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_on_battery: {
+    type: 'gauge',
+    help: 'Whether the UPS is on battery; missing if unknown. A UPS that stops responding on battery still counts as on battery.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_on_battery_seconds: {
+    type: 'gauge',
+    help: 'How long the UPS has been on battery; 0 on mains.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_low_battery: {
+    type: 'gauge',
+    help: 'Whether the battery of the UPS is low.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_forced_shutdown: {
+    type: 'gauge',
+    help: 'Whether the UPS has ordered a forced shutdown while the watchdog was running, until it was carried out.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_test_failed: {
+    type: 'gauge',
+    help: 'Whether the last self-test of the UPS failed; missing while it is not responding.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_login_refused: {
+    type: 'gauge',
+    help: 'Whether upsd refuses the LOGIN of the watchdog, so that the primary does not wait for its hosts.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_budget_need_seconds: {
+    type: 'gauge',
+    help: 'Time needed to shut down everything on the UPS, by the measured times; missing where the plan shuts nothing down there.',
+    labels: ups,
+  },
+  proxmox_watchdog_ups_budget_margin_seconds: {
+    type: 'gauge',
+    help: 'Runtime of the battery beyond the shutdown time and the safety margin; below 0 it is too small.',
+    labels: ups,
+  },
+  proxmox_watchdog_power_failure: {
+    type: 'gauge',
+    help: 'Whether a power failure is at this stage: on-battery or returning.',
+    labels: ['phase'],
+  },
+  proxmox_watchdog_power_failure_seconds: {
+    type: 'gauge',
+    help: 'How long the current power failure has lasted; 0 where there is none.',
+    labels: [],
+  },
+  proxmox_watchdog_power_failure_stage_begun: {
+    type: 'gauge',
+    help: 'Whether the stage of the plan has started in the current power failure.',
+    labels: ['stage'],
+  },
+  proxmox_watchdog_power_failure_host_step: {
+    type: 'gauge',
+    help: 'Where the host stands in the current power failure: 1 for that step, 0 for the others.',
+    labels: [...host, 'step'],
+  },
+  proxmox_watchdog_power_failure_host_not_back: {
+    type: 'gauge',
+    help: 'Whether every way to start the host again was tried in vain.',
+    labels: host,
+  },
+  proxmox_watchdog_power_failure_return_stuck: {
+    type: 'gauge',
+    help: 'Whether the cluster has still not fully recovered long after mains returned.',
+    labels: [],
+  },
+  proxmox_watchdog_power_plan_obstacles: {
+    type: 'gauge',
+    help: 'How many things keep the plan for power failures from being carried out as it is meant (`ups plan` names them).',
+    labels: [],
+  },
+} as const satisfies Record<string, Metric>
+
 const probe = ['host', 'cluster', 'channel', 'kind'] as const
 const outlet = ['device', 'outlet', 'label', 'host', 'cluster'] as const
 const device = ['device', 'driver'] as const
 const messenger = ['channel', 'type'] as const
-const node = ['cluster', 'node'] as const
 const none = [] as const
 
 /**
@@ -57,7 +283,7 @@ export const METRICS = {
   },
   proxmox_watchdog_host_would_power_cycles_total: {
     type: 'counter',
-    help: 'Power cycles that mode dry-run told instead of doing.',
+    help: 'Power cycles that mode dry-run reported instead of carrying out.',
     labels: host,
   },
   proxmox_watchdog_host_lockout: {
@@ -82,18 +308,18 @@ export const METRICS = {
   },
   proxmox_watchdog_probe_success: {
     type: 'gauge',
-    help: 'Whether the last answer of the channel was life.',
+    help: 'Whether the probe got a reply the last time.',
     labels: probe,
   },
   proxmox_watchdog_probe_duration_seconds: {
     type: 'gauge',
-    help: 'How long the last answer of the channel took.',
+    help: 'How long the probe took the last time.',
     labels: probe,
   },
-  proxmox_watchdog_probe_attempts_total: { type: 'counter', help: 'Times that the channel was asked.', labels: probe },
+  proxmox_watchdog_probe_attempts_total: { type: 'counter', help: 'Times that the probe ran.', labels: probe },
   proxmox_watchdog_probe_failures_total: {
     type: 'counter',
-    help: 'Times that the channel was asked and stayed silent.',
+    help: 'Times that the probe got no reply.',
     labels: probe,
   },
   proxmox_watchdog_probe_broken_total: {
@@ -108,12 +334,12 @@ export const METRICS = {
   },
   proxmox_watchdog_self_isolated: {
     type: 'gauge',
-    help: 'Whether no reference target answers: the trouble may be that of the watchdog.',
+    help: 'Whether no reference target answers: the watchdog itself may be cut off.',
     labels: none,
   },
   proxmox_watchdog_storm: {
     type: 'gauge',
-    help: 'Whether too many hosts of the cluster are silent at once.',
+    help: 'Whether too many hosts of the cluster are not responding at the same time.',
     labels: ['cluster'],
   },
   proxmox_watchdog_outlet_on: {
@@ -139,7 +365,7 @@ export const METRICS = {
   },
   proxmox_watchdog_power_device_consecutive_failures: {
     type: 'gauge',
-    help: 'Failed looks at the power device in a row.',
+    help: 'Failed checks of the power device in a row.',
     labels: device,
   },
   proxmox_watchdog_power_device_error: {
@@ -152,24 +378,27 @@ export const METRICS = {
     help: 'Whether the power device is the one that was pinned on first use; missing until it was asked.',
     labels: device,
   },
-  proxmox_watchdog_plans: {
+  proxmox_watchdog_power_operations: {
+    formerly: 'proxmox_watchdog_plans',
     type: 'gauge',
-    help: 'Plans to switch a target that are under way, by the barrier that they stand at.',
+    help: 'Power operations in progress, by kind and barrier.',
     labels: ['kind', 'barrier'],
   },
-  proxmox_watchdog_plan_outlets: {
+  proxmox_watchdog_power_operation_outlets: {
+    formerly: 'proxmox_watchdog_plan_outlets',
     type: 'gauge',
-    help: 'Outlets in plans that are under way, by their step.',
+    help: 'Outlets in running power operations, by their step.',
     labels: ['step'],
   },
-  proxmox_watchdog_plan_on_overdue_seconds: {
+  proxmox_watchdog_power_operation_on_overdue_seconds: {
+    formerly: 'proxmox_watchdog_plan_on_overdue_seconds',
     type: 'gauge',
     help: 'How long past its time the longest overdue ON is; 0 where none is.',
     labels: none,
   },
   proxmox_watchdog_events_total: {
     type: 'counter',
-    help: 'Things told since the start, by code.',
+    help: 'Events since the start, by code.',
     labels: ['code', 'severity'],
   },
   proxmox_watchdog_loop_lag_seconds: { type: 'gauge', help: 'How late the last round started.', labels: none },
@@ -208,7 +437,7 @@ export const METRICS = {
   },
   proxmox_watchdog_channel_up: {
     type: 'gauge',
-    help: 'Whether the channel took the last message that it was given.',
+    help: 'Whether the channel accepted its last message.',
     labels: messenger,
   },
   proxmox_watchdog_channel_queue_length: {
@@ -223,12 +452,12 @@ export const METRICS = {
   },
   proxmox_watchdog_channel_dead_letters: {
     type: 'gauge',
-    help: 'Messages for the channel that were refused for good or have expired.',
+    help: 'Messages for the channel that were rejected permanently or have expired.',
     labels: messenger,
   },
   proxmox_watchdog_channel_last_delivered_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the channel last took a message; missing where it never did.',
+    help: 'When the channel last accepted a message; missing where it never did.',
     labels: messenger,
   },
   proxmox_watchdog_channel_deliveries_total: {
@@ -253,7 +482,7 @@ export const METRICS = {
   },
   proxmox_watchdog_drill_last_success_age_seconds: {
     type: 'gauge',
-    help: 'How long ago that was.',
+    help: 'Time since the last drill in which every leg worked.',
     labels: none,
   },
   proxmox_watchdog_drill_due_timestamp_seconds: {
@@ -273,7 +502,7 @@ export const METRICS = {
   },
   proxmox_watchdog_heartbeat_out_up: {
     type: 'gauge',
-    help: 'Whether the last heartbeat that was sent was taken; missing before the first.',
+    help: 'Whether the last heartbeat that was sent was accepted; missing before the first.',
     labels: ['heartbeat', 'type'],
   },
   proxmox_watchdog_heartbeat_out_last_timestamp_seconds: {
@@ -283,7 +512,7 @@ export const METRICS = {
   },
   proxmox_watchdog_heartbeat_in_state: {
     type: 'gauge',
-    help: 'How an expected sender is: 1 for the state that holds (waiting, well, ill, missing), 0 for the others.',
+    help: 'The state of an expected sender: 1 for the state that holds (waiting, well, ill, missing), 0 for the others.',
     labels: ['heartbeat', 'state'],
   },
   proxmox_watchdog_heartbeat_in_last_timestamp_seconds: {
@@ -298,17 +527,17 @@ export const METRICS = {
   },
   proxmox_watchdog_node_guests_not_started: {
     type: 'gauge',
-    help: 'Whether guests that are to start with the node have not run since it booted; missing where it never was so.',
+    help: 'Whether guests that are to start with the node have not run since it booted; missing if that never happened.',
     labels: node,
   },
   proxmox_watchdog_node_fence_countdown: {
     type: 'gauge',
-    help: 'Whether by its journal the node is about to be reset by its watchdog; missing where it never was so.',
+    help: 'Whether by its journal the node is about to be reset by its watchdog; missing if that never happened.',
     labels: node,
   },
   proxmox_watchdog_node_rebooted_unexpectedly: {
     type: 'gauge',
-    help: 'Whether the node has rebooted within the last hour and nobody wanted that; missing where it never did.',
+    help: 'Whether the node has rebooted unexpectedly within the last hour; missing where it never did.',
     labels: node,
   },
   ...CLUSTER_METRICS,
@@ -318,5 +547,10 @@ export const METRICS = {
   process_resident_memory_bytes: { type: 'gauge', help: 'Memory that the process holds in RAM.', labels: none },
 } as const satisfies Record<string, Metric>
 
-export type MetricName = keyof typeof METRICS
-export type LabelsOf<Name extends MetricName> = Readonly<Record<(typeof METRICS)[Name]['labels'][number], string>>
+type MetricName = keyof typeof METRICS
+type LabelsOf<Name extends MetricName> = Readonly<Record<(typeof METRICS)[Name]['labels'][number], string>>
+
+/** Takes one sample of one metric; the labels are checked against the table by the compiler. */
+export type Put = <Name extends MetricName>(name: Name, labels: LabelsOf<Name>, value: number) => void
+
+export const asNumber = (yes: boolean): number => (yes ? 1 : 0)

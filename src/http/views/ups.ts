@@ -1,9 +1,9 @@
 import type { UpsAnswer, UpsOutage, UpsUnit } from '../../api/ups.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
+import { isHeard, liveOutage, saysOff, supplyOf, wordsOf } from '../../core/ups/battery/supply.ts'
 import type { UnitPolicy } from '../../core/ups/policy.ts'
 import { reportOf } from '../../core/ups/report.ts'
-import { isHeard, liveOutage, saysOff, supplyOf, wordsOf } from '../../core/ups/supply.ts'
 import type { PowerOutage } from '../../core/ups/types.ts'
 import { isoOf, maybe, pastOf } from './moments.ts'
 
@@ -28,7 +28,7 @@ function unitOf(state: State, unit: UnitPolicy, now: At): UpsUnit {
     supply: supplyOf(state, unit, now),
     since: maybe(row?.since, (at) => pastOf(at, now)),
     heard,
-    why: heard ? undefined : (known?.reading.sentence ?? 'It has not been heard yet.'),
+    why: heard ? undefined : (known?.reading.sentence ?? 'It has not responded yet.'),
     status: [...status],
     chargePercent,
     runtimeMs,
@@ -43,7 +43,7 @@ function outageOf(outage: PowerOutage, now: At): UpsOutage {
     id: outage.id,
     started: isoOf(outage.startedAt.wallMs),
     ended: maybe(outage.endedAt, ({ wallMs }) => isoOf(wallMs)),
-    phase: outage.phase,
+    stage: outage.phase,
     dryRun: outage.dryRun,
     stages: outage.stages.map(({ name, begunAt, why, committedAt, finishedAt, deferred }) => ({
       name,

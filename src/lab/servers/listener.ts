@@ -9,7 +9,7 @@ import { LISTEN_BACKLOG, type Silence, silence } from './silence.ts'
  */
 export type ListenerMode = 'answering' | 'accepting' | 'silent' | 'closed'
 
-const MOST_CONNECTIONS = 256
+const MAX_CONNECTIONS = 256
 const LISTEN_TRIES = 40
 const LISTEN_RETRY_MS = 25
 
@@ -41,7 +41,7 @@ export class Listener {
     return this.#port
   }
 
-  /** Whether it speaks now. Ask again before each answer: an established connection goes silent with the rest. */
+  /** Whether it speaks now. Ask again before each answer: an established connection stops responding with the rest. */
   answers(): boolean {
     return this.#mode === 'answering'
   }
@@ -106,7 +106,7 @@ export class Listener {
 
   #accept(socket: Socket): void {
     socket.on('error', () => {})
-    if (this.#sockets.size >= MOST_CONNECTIONS) {
+    if (this.#sockets.size >= MAX_CONNECTIONS) {
       socket.resetAndDestroy()
       return
     }

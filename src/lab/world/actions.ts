@@ -1,3 +1,4 @@
+import type { CodedFailure, Result } from '../../core/result.ts'
 import type { ClusterAction } from './cluster/cluster-actions.ts'
 import type { SupplyRef } from './spec.ts'
 
@@ -41,7 +42,7 @@ type OnUps =
   /** `ups-heard`: upsd is restarted, and with it goes what was wrong, and a forced shutdown. */
   | { readonly kind: 'ups-silent' | 'ups-stale' | 'ups-driver-gone' | 'ups-heard'; readonly ups: string }
   | { readonly kind: 'ups-fsd'; readonly ups: string }
-  /** Its driver publishes these in place of what is true, until it is heard again; an empty text is one as well. */
+  /** Its driver publishes these in place of what is true, until it is responding again; an empty text is one as well. */
   | { readonly kind: 'ups-says'; readonly ups: string; readonly variables: Readonly<Record<string, string>> }
   /** The breaker in front of this one UPS; the rest of the site keeps its mains. */
   | { readonly kind: 'ups-mains-off' | 'ups-mains-on'; readonly ups: string }
@@ -78,10 +79,8 @@ export type ActRefusal =
   | 'no-such-storage'
   | 'not-possible-now'
 
-/** `sentence` tells a person what happened, or why nothing did. */
-export type ActResult =
-  | { readonly ok: true; readonly sentence: string }
-  | { readonly ok: false; readonly code: ActRefusal; readonly sentence: string }
+/** `sentence` says what happened, or why nothing did. */
+export type ActResult = Result<{ sentence: string }, CodedFailure<ActRefusal>>
 
 export const done = (sentence: string): ActResult => ({ ok: true, sentence })
 export const refused = (code: ActRefusal, sentence: string): ActResult => ({ ok: false, code, sentence })

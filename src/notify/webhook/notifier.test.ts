@@ -9,8 +9,8 @@ import type { Message, SendRequest } from '../../ports/notifier.ts'
 import { FAULTS, never, refusalOf } from '../testing/faults.ts'
 import { hostileMessage } from '../testing/hostile-message.ts'
 import { sampleAlert, sampleMessage } from '../testing/sample-message.ts'
+import type { WebhookSettings } from './driver.ts'
 import { webhookDriver } from './driver.ts'
-import type { WebhookSettings } from './settings.ts'
 
 const open: ChannelServer[] = []
 afterEach(async () => {
@@ -22,7 +22,7 @@ async function lab(options: WebhookOptions = {}, own: (url: string) => Partial<W
   const server = await ChannelServer.open(manners)
   open.push(server)
   const settings: WebhookSettings = { url: `${server.url}/hook`, headers: {}, timeout: 5_000, ...own(server.url) }
-  const notifier = webhookDriver.create('hook', settings)
+  const notifier = await webhookDriver.create('hook', settings)
   return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
 }
 
@@ -31,7 +31,7 @@ async function byShortUrl(query: string, options: WebhookOptions = {}) {
   const { server, manners } = await lab(options)
   const made = webhookDriver.fromUrl(new URL(`${server.url.replace('http:', 'generic+http:')}/hook?${query}`))
   if (!made.ok) throw new Error(made.sentence)
-  const notifier = webhookDriver.create('hook', made.settings)
+  const notifier = await webhookDriver.create('hook', made.settings)
   return { server, manners, send: (request: SendRequest) => notifier.send(request, never) }
 }
 
@@ -103,10 +103,10 @@ describe('a message', () => {
   })
 
   it('is shortened where the receiver wants less', async () => {
-    const { send, manners } = await lab({ mostBodyBytes: 2000 })
+    const { send, manners } = await lab({ maxBodyBytes: 2000 })
     const message = sampleMessage({ alerts: [sampleAlert({ description: 'x'.repeat(5000) })] })
     expect(await send(rich(message))).toMatchObject({ code: 'too-large', advice: 'plain' })
-    const short = await lab({ mostBodyBytes: 3500 })
+    const short = await lab({ maxBodyBytes: 3500 })
     expect(await short.send({ message, plain: true })).toEqual({ ok: true })
     expect(short.manners.deliveries.get('n42-mail')?.payload).toMatchObject({
       alerts: [{ timeline: [], annotations: {} }],
@@ -116,7 +116,7 @@ describe('a message', () => {
   })
 
   it('arrives whatever is in it, as it was', async () => {
-    const { manners, server, send } = await lab({ mostBodyBytes: 4_000_000, signingSecret: 'k' }, () => ({
+    const { manners, server, send } = await lab({ maxBodyBytes: 4_000_000, signingSecret: 'k' }, () => ({
       signingSecret: new Disclosed('k'),
     }))
     await fc.assert(
@@ -160,7 +160,7 @@ describe('who sends it', () => {
     if (!outcome.ok) expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never' })
   })
 
-  it('is told by a token and by headers', async () => {
+  it('is recognised by a token and by headers', async () => {
     const { server, send } = await lab({ token: 't0ken-one' }, () => ({
       token: new Disclosed('t0ken-one'),
       headers: { 'X-Tenant': 'home', 'X-Key': new Disclosed('s3cret-key') },
@@ -204,7 +204,7 @@ describe('a receiver that does not', () => {
     expect(await send(rich())).toEqual({ ok: true })
   })
 
-  it('repeats what it was sent, and none of it is told on', async () => {
+  it('repeats what it was sent, and none of it is passed on', async () => {
     const wrongToken = await lab({ token: 'other' }, () => ({ token: new Disclosed('t0ken-one') }))
     expect(await wrongToken.send(rich())).toMatchObject({ sentence: 'it answered 401: wrong token: Bearer ***' })
     const wrongPath = await lab({}, (url) => ({ url: new Disclosed(`${url}/hooks/s3cret%20key?a=b`) }))
@@ -219,7 +219,7 @@ describe('a receiver that does not', () => {
     const reply = () => ({ status: 307, headers: { location: `${target.server.url}/hook` }, body: '' })
     const server = await ChannelServer.open({ name: 'redirect', reply, rateLimited: reply })
     open.push(server)
-    const notifier = webhookDriver.create('hook', { url: server.url, headers: {}, timeout: 5_000 })
+    const notifier = await webhookDriver.create('hook', { url: server.url, headers: {}, timeout: 5_000 })
     expect(await notifier.send(rich(), never)).toMatchObject({ code: 'rejected', advice: 'never' })
     expect(target.server.requests).toEqual([])
   })

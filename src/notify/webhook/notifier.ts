@@ -1,15 +1,15 @@
+import { createHmac } from 'node:crypto'
 import type { Revealable } from '../../config/secret.ts'
 import { type HttpAnswer, httpCall } from '../../http-client/call.ts'
-import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
+import type { Message, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { decoded } from '../addresses.ts'
 import { fewWords, finalIfPlain, refusedBy, unanswered, withSecrets } from '../outcome.ts'
 import { payloadText } from '../payload.ts'
-import { bodyIn } from './body.ts'
-import type { WebhookSettings } from './settings.ts'
-import { signatureOf } from './signature.ts'
+import { cut, plainText, titleLine } from '../wording.ts'
+import type { BodyForm, WebhookSettings } from './driver.ts'
 
 /** Shorter parts of an address are words such as `hooks`. */
-const LEAST_OF_A_SECRET = 6
+const MIN_OF_A_SECRET = 6
 
 /**
  * Posts each message as JSON. Any 2xx is success; a redirect is never followed. `X-Watchdog-Delivery` is the message's
@@ -34,7 +34,7 @@ export class WebhookNotifier implements Notifier {
         if (typeof value === 'string') return value
         const secret = value.reveal()
         // Of `Bearer T0KEN` an answer may repeat the token alone.
-        secrets.push(secret, ...secret.split(' ').filter((part) => part.length >= LEAST_OF_A_SECRET))
+        secrets.push(secret, ...secret.split(' ').filter((part) => part.length >= MIN_OF_A_SECRET))
         return secret
       }
       const url = revealed(this.#settings.url)
@@ -43,12 +43,12 @@ export class WebhookNotifier implements Notifier {
       const headers = { ...this.#headers(revealed, body), 'x-watchdog-delivery': message.key }
       const answer = await httpCall({
         url,
-        ...(method === undefined ? {} : { method }),
+        method,
         headers,
         body,
         timeoutMs: timeout,
         signal,
-        ...(tls === undefined ? {} : { tls }),
+        tls,
       })
       if (!answer.ok) return unanswered(answer)
       if (answer.status >= 200 && answer.status < 300) return { ok: true }
@@ -83,11 +83,45 @@ function partsOf(address: string): string[] {
   const raw = [username, password, search.slice(1), ...search.slice(1).split(/[&=]/), ...pathname.split('/'), ...values]
   return raw
     .flatMap((part) => [part, decoded(part) ?? part])
-    .filter((part, index) => (index < 4 ? part !== '' : part.length >= LEAST_OF_A_SECRET))
+    .filter((part, index) => (index < 4 ? part !== '' : part.length >= MIN_OF_A_SECRET))
 }
 
 /** The text of an answer; of a page nothing, since it says nothing to anybody. */
 function wordsOf({ text, headers }: HttpAnswer, secrets: readonly string[]): string {
   const type = String(headers['content-type'] ?? '')
   return /html/i.test(type) || text.trimStart().startsWith('<') ? '' : fewWords(text, secrets)
+}
+
+const SHORT_TEXT = 2000
+
+/**
+ * The body that a short URL asks for: our payload with further fields, or only what shoutrrr would send, for a receiver
+ * that takes nothing else. The title stands in the message as well, since such a receiver may show nothing but that.
+ */
+function bodyIn(
+  { only, titleKey, messageKey, extra }: BodyForm,
+  message: Message,
+  plain: boolean,
+  revealed: (value: Revealable) => string,
+): string {
+  const title = titleLine(message)
+  const text = `${title}\n${plainText(message)}`.toWellFormed()
+  const fields = [
+    ...(titleKey === undefined ? [] : [[titleKey, title]]),
+    ...(messageKey === undefined ? [] : [[messageKey, plain ? cut(text, SHORT_TEXT) : text]]),
+    ...Object.entries(extra).map(([name, value]) => [name, revealed(value)]),
+  ]
+  const payload = only ? {} : (JSON.parse(payloadText(message, plain)) as object)
+  return JSON.stringify(Object.fromEntries([...Object.entries(payload), ...fields]))
+}
+
+/**
+ * The value of `X-Watchdog-Signature`: `t=SECONDS,v1=HEX`, where HEX is the HMAC-SHA256 of `SECONDS.BODY` under the
+ * secret. A receiver computes it over the bytes that it got, compares in constant time, and refuses what is older than a
+ * few minutes, so that nobody can play a message back. Each try is signed again.
+ */
+export function signatureOf(body: string, secret: string, nowMs: number): string {
+  const seconds = Math.floor(nowMs / 1000)
+  const hex = createHmac('sha256', secret).update(`${seconds}.${body}`).digest('hex')
+  return `t=${seconds},v1=${hex}`
 }

@@ -1,19 +1,17 @@
 import type { ApiFailure } from '../../core/cluster/types.ts'
+import { isRecord, parseJson } from '../../core/json.ts'
 import { spell } from '../../core/phrase.ts'
+import type { Failure, Result } from '../../core/result.ts'
 import type { At } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { CallStat } from '../../ports/cluster.ts'
 import type { Pinning } from '../../tls/pinning.ts'
 import type { ProxmoxAuth, ProxmoxEndpoint } from '../settings.ts'
-import { CallStats } from './call-stats.ts'
 import { Connection, type RawAnswer } from './connection.ts'
-import { Deadline } from './deadline.ts'
-import type { Identity, NoHeaders } from './identity.ts'
+import { type Identity, type NoHeaders, TicketSession, Token } from './identity.ts'
 import { refusalOf, tidy } from './refusals.ts'
 import { type ApiRequest, spoken, written } from './request.ts'
 import { Slots } from './slots.ts'
-import { TicketSession } from './ticket.ts'
-import { Token } from './token.ts'
 
 export type CallOptions = {
   /** What it is for, as it is counted. */
@@ -34,15 +32,13 @@ export type ApiAnswer = {
 }
 export type TextAnswer = Omit<ApiAnswer, 'data'> & { readonly text: string; readonly droppedBytes: number }
 
-export type CallFailure = {
-  readonly ok: false
-  readonly code: ApiFailure
-  readonly sentence: string
-  readonly at: At
+export type CallFailure = Failure<{
+  code: ApiFailure
+  at: At
   /** A write may have taken effect. */
-  readonly mayHaveArrived: boolean
-}
-export type CallOutcome<T> = { readonly ok: true; readonly value: T } | CallFailure
+  mayHaveArrived: boolean
+}>
+export type CallOutcome<T> = Result<{ value: T }, CallFailure>
 
 export type EndpointParts = {
   readonly clock: Clock
@@ -59,7 +55,7 @@ const CALLS_AT_ONCE = 4
 
 /** One node's API, asked at its own address. Nothing here throws for what a network or a server can do. */
 export class Endpoint {
-  /** `https://10.0.0.1:8006`, as it is told to people: never with a user or a path. */
+  /** `https://10.0.0.1:8006`, as it is shown to people: never with a user or a path. */
   readonly name: string
   readonly #parts: EndpointParts
   readonly #connection: Connection | undefined
@@ -98,14 +94,10 @@ export class Endpoint {
     const answer = await this.callText(request, options, 'fail')
     if (!answer.ok) return answer
     const { text, droppedBytes: _, ...times } = answer.value
-    let body: unknown
-    try {
-      body = JSON.parse(text)
-    } catch {
-      return this.#failed(request, 'malformed-answer', notJson(text), true)
-    }
-    if (typeof body !== 'object' || body === null || !('data' in body)) {
-      return this.#failed(request, 'malformed-answer', 'answers JSON that is no answer of the Proxmox API', true)
+    const body = parseJson(text)
+    if (body === undefined) return this.#failed(request, 'malformed-answer', notJson(text), true)
+    if (!isRecord(body) || !('data' in body)) {
+      return this.#failed(request, 'malformed-answer', 'returned JSON that is not from the Proxmox API', true)
     }
     return { ok: true, value: { ...times, data: body.data } }
   }
@@ -170,7 +162,7 @@ export class Endpoint {
   async #logIn(
     params: Readonly<Record<string, string>>,
     deadline: Deadline,
-  ): Promise<{ readonly ok: true; readonly data: unknown } | NoHeaders> {
+  ): Promise<Result<{ data: unknown }, NoHeaders>> {
     const request = { method: 'POST', path: '/access/ticket', params } as const
     const answer = await this.#exchange(request, {}, { maxBytes: 65_536, beyond: 'fail' }, deadline)
     const refusal = answer.ok && answer.status !== 200 ? refusalOf(answer, 'POST', this.#veiled) : undefined
@@ -199,15 +191,16 @@ export class Endpoint {
       method: request.method,
       target,
       headers,
-      ...(body === undefined ? {} : { body }),
+      body,
       limit,
       signal: deadline.signal,
     })
   }
 
   #ended(request: ApiRequest, deadline: Deadline, mayHaveArrived: boolean): CallFailure {
-    if (!deadline.passed) return this.#failed(request, 'aborted', 'was not waited for', mayHaveArrived)
-    const sentence = `gave no whole answer in ${spell(deadline.ms)}`
+    if (!deadline.passed)
+      return this.#failed(request, 'aborted', 'had not replied when the call was cancelled', mayHaveArrived)
+    const sentence = `sent no complete reply in ${spell(deadline.ms)}`
     return this.#failed(request, 'timeout', sentence, mayHaveArrived)
   }
 
@@ -245,8 +238,85 @@ function mayHaveArrived(status: number, code: ApiFailure): boolean {
 
 function notJson(text: string): string {
   if (/^\s*<(?:!doctype|html|\?xml)/i.test(text)) {
-    return 'answers HTML in place of JSON: is this the address of the Proxmox API (port 8006)?'
+    return 'returned HTML instead of JSON: is this the address of the Proxmox API (port 8006)?'
   }
   const beginning = tidy(text.slice(0, 60))
-  return beginning === '' ? 'answers nothing in place of JSON' : 'answers with what is not JSON, or not all of it'
+  return beginning === '' ? 'returned an empty body instead of JSON' : 'returned invalid or incomplete JSON'
+}
+
+/** A socket does not run faster with a lab's clock: a call always has a real second. */
+const REAL_MS = 1_000
+
+/** Aborts when its time is over, or when one of `others` does. */
+class Deadline {
+  readonly ms: number
+  readonly #over = new AbortController()
+  readonly #clock = new AbortController()
+  readonly #others: readonly AbortSignal[]
+  readonly #abort = () => this.#over.abort()
+  #passed = false
+  #ended = false
+
+  constructor(clock: Clock, ms: number, others: readonly (AbortSignal | undefined)[]) {
+    this.ms = ms
+    this.#others = others.filter((each) => each !== undefined)
+    for (const other of this.#others) {
+      if (other.aborted) this.#over.abort()
+      other.addEventListener('abort', this.#abort, { once: true })
+    }
+    const limitMs = Math.max(ms, Math.min(ms, REAL_MS) * clock.pace)
+    void clock.sleep(limitMs, this.#clock.signal).then(() => {
+      if (this.#ended || this.#over.signal.aborted) return
+      this.#passed = true
+      this.#over.abort()
+    })
+  }
+
+  get signal(): AbortSignal {
+    return this.#over.signal
+  }
+
+  /** It ended because its time was over. */
+  get passed(): boolean {
+    return this.#passed
+  }
+
+  end(): void {
+    this.#ended = true
+    for (const other of this.#others) other.removeEventListener('abort', this.#abort)
+    this.#clock.abort()
+  }
+}
+
+type Counted = { calls: number; bytes: number; errors: Partial<Record<ApiFailure, number>>; lastDurationMs: number }
+
+/** What the calls of one endpoint cost and came to, by what they were for. */
+class CallStats {
+  readonly #endpoint: string
+  readonly #bySection = new Map<string, Counted>()
+
+  constructor(endpoint: string) {
+    this.#endpoint = endpoint
+  }
+
+  count(section: string, durationMs: number, bytes: number, error: ApiFailure | undefined): void {
+    let counted = this.#bySection.get(section)
+    if (counted === undefined) {
+      counted = { calls: 0, bytes: 0, errors: {}, lastDurationMs: 0 }
+      this.#bySection.set(section, counted)
+    }
+    counted.calls += 1
+    counted.bytes += bytes
+    counted.lastDurationMs = durationMs
+    if (error !== undefined) counted.errors[error] = (counted.errors[error] ?? 0) + 1
+  }
+
+  list(): CallStat[] {
+    return [...this.#bySection].map(([section, counted]) => ({
+      endpoint: this.#endpoint,
+      section,
+      ...counted,
+      errors: { ...counted.errors },
+    }))
+  }
 }

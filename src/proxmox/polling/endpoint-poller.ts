@@ -2,7 +2,6 @@ import { readAgain } from '../../core/cluster/since.ts'
 import type { ApiFailure, ClusterStatus, Read, ReadError, Section } from '../../core/cluster/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Endpoint } from '../api/endpoint.ts'
-import { Naps } from './naps.ts'
 import { firstAfterMs, intervalMs, isAskedOnce, LANES, type Lane, laneOf } from './rhythm.ts'
 import type { SectionOutcome, SectionReader, SectionValues } from './section.ts'
 import { sectionReaders } from './sections.ts'
@@ -125,7 +124,7 @@ export class EndpointPoller {
         await this.#naps.nap(waitMs)
         continue
       }
-      // Drawn anew each time, and never above 1: the endpoints drift apart, and no age grows beyond the rhythm.
+      // Drawn again each time, and never above 1: the endpoints drift apart, and no age grows beyond the rhythm.
       const part = 1 - TOGETHER * this.#parts.random()
       let changed = false
       for (const task of this.#due(tasks)) {
@@ -181,7 +180,7 @@ export class EndpointPoller {
       node: this.node ?? '',
       ask: (request) => this.endpoint.call(request, { section }),
       now: () => this.#parts.clock.now(),
-      ...(this.#reads.resources === undefined ? {} : { resources: this.#reads.resources.value }),
+      resources: this.#reads.resources?.value,
     })
     const failure = outcome.ok ? undefined : outcome.code
     // One that was asked later has answered before, or nobody waits any more.
@@ -255,4 +254,25 @@ export function localName(status: ClusterStatus | undefined): string | undefined
 
 function errorOf({ at, code, sentence }: ReadError): ReadError {
   return { at, code, sentence }
+}
+
+/** Sleeps that can be ended all at once. */
+class Naps {
+  readonly #clock: Clock
+  readonly #open = new Set<AbortController>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  async nap(ms: number): Promise<void> {
+    const woken = new AbortController()
+    this.#open.add(woken)
+    await this.#clock.sleep(ms, woken.signal)
+    this.#open.delete(woken)
+  }
+
+  wakeAll(): void {
+    for (const each of this.#open) each.abort()
+  }
 }

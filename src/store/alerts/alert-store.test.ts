@@ -4,10 +4,10 @@ import { DatabaseSync } from 'node:sqlite'
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Incoming } from '../../core/alerts/types.ts'
+import { failure } from '../../core/result.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
-import { failure } from '../failure.ts'
 import { openOffline } from '../offline.ts'
-import { atOf, openOrFail, putHost, removeDirectory, temporaryDirectory, told } from '../samples.ts'
+import { atOf, openOrFail, putHost, removeDirectory, sampleEvent, temporaryDirectory } from '../samples.ts'
 import type { Store } from '../store.ts'
 import { unavailableStore } from '../unavailable.ts'
 import { alertsInMemory, alertUpdate, incident, note, within } from './samples.ts'
@@ -84,7 +84,7 @@ describe('what comes in', () => {
     const [before, refused, after] = await outcomes
     expect([before, after]).toEqual([{ ok: true }, { ok: true }])
     expect(refused).toMatchObject({ ok: false, code: 'invalid' })
-    expect(refused).toHaveProperty('sentence', expect.stringContaining('has not its shape'))
+    expect(refused).toHaveProperty('sentence', expect.stringContaining('is malformed'))
     expect(inbox()).toHaveLength(2)
   })
 
@@ -175,7 +175,7 @@ describe('group commit', () => {
 describe('the commit of a decision', () => {
   test('takes alerts along in its transaction, all in one row', () => {
     const together = [alertUpdate('HostDown', { source: 'own' }), note]
-    expect(store.commit([putHost('pve1')], [told('down')], together)).toEqual({ ok: true })
+    expect(store.commit([putHost('pve1')], [sampleEvent('down')], together)).toEqual({ ok: true })
     expect(store.commit([], [], [note])).toEqual({ ok: true })
     reopen()
     expect(inbox()).toEqual([
@@ -186,8 +186,8 @@ describe('the commit of a decision', () => {
 
   test('is refused whole where one of them is not its shape, or a row is not', () => {
     const bad = alertUpdate('x', { startsMs: Number.NaN })
-    expect(store.commit([putHost('pve1')], [told('x')], [bad])).toMatchObject({ ok: false, code: 'invalid' })
-    const event = told('x', { at: { ...atOf(0), wallMs: Number.NaN } })
+    expect(store.commit([putHost('pve1')], [sampleEvent('x')], [bad])).toMatchObject({ ok: false, code: 'invalid' })
+    const event = sampleEvent('x', { at: { ...atOf(0), wallMs: Number.NaN } })
     expect(store.commit([putHost('pve1')], [event], [note])).toMatchObject({ ok: false, code: 'invalid' })
     expect(store.load().hosts).toEqual({})
     expect(store.alerts.inboxSize()).toBe(0)
@@ -199,7 +199,7 @@ describe('a transaction', () => {
     expect(() =>
       store.alerts.transact((rows) => {
         rows.insertIncident(incident('f1'))
-        throw new RangeError('a mistake of ours')
+        throw new RangeError('a bug in the code')
       }),
     ).toThrow(RangeError)
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
@@ -301,7 +301,7 @@ describe('beside the state', () => {
   })
 
   test('a state that is not in use is looked at and copied with its alerts', async () => {
-    store.commit([putHost('pve1')], [told('x')], [note])
+    store.commit([putHost('pve1')], [sampleEvent('x')], [note])
     within(store.alerts, (rows) => rows.insertIncident(incident('f1')))
     store.close()
     const opening = openOffline(directory)
@@ -320,7 +320,7 @@ describe('beside the state', () => {
     store = openOrFail(directory, { maxAlerts: 2, maxEvents: 3 })
     store.commit(
       [],
-      Array.from({ length: 5 }, () => told('x')),
+      Array.from({ length: 5 }, () => sampleEvent('x')),
     )
     within(store.alerts, (rows) => {
       for (const name of ['a', 'b', 'c', 'd', 'e']) rows.insertIncident(incident(name, { status: 'resolved' }))
@@ -329,7 +329,7 @@ describe('beside the state', () => {
     expect(store.alerts.listIncidents({ limit: 9 }).map(({ fingerprint }) => fingerprint)).toEqual(['e', 'd'])
   })
 
-  test('a damaged row does not hold up the start, and is told once it is met', async () => {
+  test('a damaged row does not hold up the start, and is reported once it is met', async () => {
     await store.alerts.accept([note], 1)
     await store.alerts.accept([note], 2)
     store.close()

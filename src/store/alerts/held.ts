@@ -1,8 +1,7 @@
 import { ALERT_SEVERITIES, type AlertSeverity, type HeldEvent } from '../../core/alerts/types.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
-import { idList, insertInto, page, type Row, wordOf } from './columns.ts'
-import { eventOf } from './events.ts'
 import type { AlertSql } from './sql.ts'
+import { eventOf, idList, insertInto, page, type Row, wordOf } from './sql.ts'
 
 const INSERT = insertInto('held', [
   'receiver',
@@ -92,7 +91,7 @@ function eventsOf(sql: AlertSql, { receiver, group }: Group, limit: number): Hel
     .map(heldEventOf)
 }
 
-/** The row of a group, anew from what it holds. */
+/** Rebuilds the row of a group from what it holds. */
 function sumUp(sql: AlertSql, { receiver, group }: Group): void {
   sql.run('delete from held_group where receiver = ? and group_key = ?', receiver, group)
   sql.run(

@@ -141,8 +141,8 @@ export class DaemonProcess {
     return last as Status
   }
 
-  /** Waits until something was told, and answers the newest such event. */
-  async tells(code: string, isSo: (event: Event) => boolean = () => true, withinMs = PATIENCE_MS): Promise<Event> {
+  /** Waits until something was reported, and answers the newest such event. */
+  async reports(code: string, isSo: (event: Event) => boolean = () => true, withinMs = PATIENCE_MS): Promise<Event> {
     let found: Event | undefined
     await this.#until(
       async () => {
@@ -155,9 +155,9 @@ export class DaemonProcess {
     return found as Event
   }
 
-  /** Waits until something was told so many times. */
-  async tellsTimes(code: string, times: number): Promise<void> {
-    const isSo = async () => (await this.codes()).filter((told) => told === code).length >= times
+  /** Waits until something was reported so many times. */
+  async reportsTimes(code: string, times: number): Promise<void> {
+    const isSo = async () => (await this.codes()).filter((reported) => reported === code).length >= times
     await this.#until(isSo, `${times} events ${code}`, PATIENCE_MS)
   }
 

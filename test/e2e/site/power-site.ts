@@ -14,7 +14,7 @@ export type UpsdPlace = {
   readonly password: string
 }
 
-/** The four nodes hang on one UPS, go in two phases within seconds, and come back by their outlets. */
+/** The four nodes hang on one UPS, go in two stages within seconds, and come back by their outlets. */
 export function configurePower(
   site: LabSite,
   { server, port, username, password }: UpsdPlace,
@@ -45,7 +45,7 @@ export function configurePower(
     ups: {
       units: [{ name: 'rack', server, port, login }],
       hosts: NODES.map((host) => ({ host, units: ['rack'], startBy: ['outlet'] })),
-      phases: [
+      stages: [
         { name: 'secondaries', after: '3s', hosts: ['pve3', 'pve4'] },
         { name: 'last', after: lastAfter, hosts: ['pve1', 'pve2'] },
       ],

@@ -27,7 +27,7 @@ export type Situation = {
   readonly permissions?: Readonly<Record<string, readonly string[]>>
   readonly features?: AuditInput['clusters'][number]['features']
   readonly disarmed?: readonly DisarmRow[]
-  readonly upsPhases?: AuditInput['clusters'][number]['upsPhases']
+  readonly upsStages?: AuditInput['clusters'][number]['upsStages']
   readonly path?: Partial<OwnPath>
 }
 
@@ -65,7 +65,7 @@ export function inputOf(situation: Situation): AuditInput {
         features: situation.features ?? ['views'],
         permissions: situation.permissions ?? { '/': ['Datastore.Audit', 'Sys.Audit', 'VM.Audit'] },
         disarmed: situation.disarmed ?? [],
-        ...(situation.upsPhases === undefined ? {} : { upsPhases: situation.upsPhases }),
+        ...(situation.upsStages === undefined ? {} : { upsStages: situation.upsStages }),
       },
     ],
     path: {

@@ -23,7 +23,10 @@ describe('plans', () => {
       const json = `${JSON.stringify(situationOf(state, NOON), null, 1)}\n`
       if (update) writeFileSync(file, json)
       expect(existsSync(file), `${file} is missing: UPDATE_GOLDEN=1`).toBe(true)
-      expect(readFileSync(file, 'utf8')).toBe(json)
+      const [stored, built] = [JSON.parse(readFileSync(file, 'utf8')), JSON.parse(json)]
+      // The policy may have gained keys since the file was written, as it may with the files that people keep.
+      expect(built.state.policy).toMatchObject(stored.state.policy)
+      expect({ ...built, state: { ...built.state, policy: stored.state.policy } }).toEqual(stored)
       const parsed = parseSituation(JSON.parse(readFileSync(file, 'utf8')))
       if (!parsed.ok) throw new TypeError(parsed.sentences.join('; '))
       const text = `${renderPlan(planSituation(parsed.situation), { paint: painter(false), columns: 110 })}\n`

@@ -9,21 +9,21 @@ function round(over: Partial<Round>, state = calm()): State {
   return { ...state, roundNow: { now: { ...(state.roundNow.now as Round), ...over } } }
 }
 
-/** pve2 is dead by three silent rounds; everything else is well. */
+/** pve2 is dead by three rounds without a reply; everything else is healthy. */
 function dead(over: Partial<State> = {}, host: Partial<HostNow> = {}): State {
   const state = calm()
   const pve2 = { ...hostNow('pve2', 'down', 3), ...host }
   return { ...state, hostsNow: { ...state.hostsNow, pve2 }, ...over }
 }
 
-function silent(names: readonly string[]): State {
+function unresponsive(names: readonly string[]): State {
   const state = calm()
   const hostsNow = { ...state.hostsNow }
   for (const name of names) hostsNow[name] = hostNow(name, 'down', 3)
   return { ...state, hostsNow }
 }
 
-function claim(part: Partial<State['claims'][string]>): State['claims'] {
+function request(part: Partial<State['claims'][string]>): State['claims'] {
   const id = 'claim-1'
   return {
     [id]: {
@@ -75,10 +75,10 @@ export const SITUATIONS: Record<string, State> = {
   'dead-host-in-hold': cycling(),
   'self-isolated': round(
     { referencesAnswer: false, isolatedSince: ago(MINUTE) },
-    silent(['pve1', 'pve2', 'pve3', 'pve4', 'nas']),
+    unresponsive(['pve1', 'pve2', 'pve3', 'pve4', 'nas']),
   ),
-  'storm-of-two': round({ storms: { home: ago(5 * MINUTE) } }, silent(['pve2', 'pve3'])),
-  'storm-canary': round({ storms: { home: ago(31 * MINUTE) } }, silent(['pve2', 'pve3'])),
+  'storm-of-two': round({ storms: { home: ago(5 * MINUTE) } }, unresponsive(['pve2', 'pve3'])),
+  'storm-canary': round({ storms: { home: ago(31 * MINUTE) } }, unresponsive(['pve2', 'pve3'])),
   'just-started': round({ startedAt: ago(20 * SECOND), graceFrom: ago(20 * SECOND) }, dead()),
   'still-booting': dead({
     hosts: { pve2: { host: 'pve2', cycleTimes: [ago(4 * MINUTE)], bootGraceUntil: ago(-6 * MINUTE) } },
@@ -89,8 +89,8 @@ export const SITUATIONS: Record<string, State> = {
   'person-switched-off': dead({
     outlets: { 'strip/1': { key: 'strip/1', personOffSince: ago(HOUR), lastState: 'off' } },
   }),
-  paused: dead({ claims: claim({}) }),
-  maintenance: dead({ claims: claim({ target: 'pve2', purpose: 'maintenance', reason: 'new memory' }) }),
+  paused: dead({ claims: request({}) }),
+  maintenance: dead({ claims: request({ target: 'pve2', purpose: 'maintenance', reason: 'new memory' }) }),
   'strip-unreachable': dead({
     devicesNow: {
       strip: stripNow({

@@ -14,7 +14,7 @@ export type Arrival = {
   readonly atMs: number
   /** The process heard that it arrived. */
   heard: boolean
-  /** It has noted that, too: to tell it again would be a mistake. */
+  /** It has noted that, too: to send it again would be wrong. */
   sure: boolean
 }
 export type Seen = Omit<Arrival, 'atMs' | 'heard' | 'sure'> & {
@@ -88,7 +88,7 @@ export class MoodyChannel implements Notifier {
         await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
         return { ...REFUSED, code: 'aborted', sentence: 'it was given up', mayHaveArrived: true }
       case 'lost':
-        this.#tell(request, request.message.alerts)
+        this.#report(request, request.message.alerts)
         return { ...REFUSED, code: 'unreachable', sentence: 'the answer was lost', mayHaveArrived: true }
       case 'plain-only':
         return request.plain
@@ -97,12 +97,12 @@ export class MoodyChannel implements Notifier {
       case 'part':
         return this.#takePart(request)
       case 'throws':
-        throw new RangeError('a mistake of the integration')
+        throw new RangeError('a bug in the integration')
     }
   }
 
   #take(request: SendRequest): SendOutcome {
-    this.#tell(request, request.message.alerts.slice(Number(request.progress ?? 0)))
+    this.#report(request, request.message.alerts.slice(Number(request.progress ?? 0)))
     this.#service.posts += 1
     return { ok: true, ref: request.edit ?? `${this.name}-${this.#service.posts}` }
   }
@@ -111,11 +111,11 @@ export class MoodyChannel implements Notifier {
     const done = Number(request.progress ?? 0)
     if (request.edit !== undefined) return { ...REFUSED, code: 'not-found', advice: 'anew', sentence: 'it is gone' }
     if (done + 1 >= request.message.alerts.length) return this.#take(request)
-    this.#tell(request, request.message.alerts.slice(done, done + 1))
+    this.#report(request, request.message.alerts.slice(done, done + 1))
     return { ...REFUSED, code: 'timeout', sentence: 'it is slow', mayHaveArrived: true, progress: `${done + 1}` }
   }
 
-  #tell(request: SendRequest, alerts: Message['alerts']): void {
+  #report(request: SendRequest, alerts: Message['alerts']): void {
     for (const { annotations, event, status, severity } of alerts) {
       this.#open.push(
         this.#arrived({

@@ -7,7 +7,7 @@ import { arbitraryMonth } from './arbitrary-month.ts'
 import { liveMonth } from './live-month.ts'
 
 const SEED = 99
-const MOST_MONTHS = 40
+const MAX_MONTHS = 40
 
 type Flaw = (store: MemoryAlertStore) => AlertStore
 
@@ -28,7 +28,7 @@ function rowsThat(change: (rows: AlertRows) => Partial<AlertRows>): Flaw {
   }
 }
 
-/** What the simulation must notice: each is a way to lose an alert, to tell it twice, or to tell it in disorder. */
+/** What the simulation must notice: each is a way to lose an alert, to send it twice, or to send it in disorder. */
 const MUTANTS: Record<string, Flaw> = {
   'acknowledged before it is written': (store) => {
     const accept = store.accept.bind(store)
@@ -57,7 +57,7 @@ const MUTANTS: Record<string, Flaw> = {
 
 test.each(Object.entries(MUTANTS))('noticed: %s', { timeout: 600_000 }, async (_, flaw) => {
   let noticed = 0
-  for (const month of fc.sample(arbitraryMonth, { numRuns: MOST_MONTHS, seed: SEED })) {
+  for (const month of fc.sample(arbitraryMonth, { numRuns: MAX_MONTHS, seed: SEED })) {
     const store = flaw(new MemoryAlertStore())
     const { wrong } = await liveMonth(month, () => store)
     noticed += wrong.length

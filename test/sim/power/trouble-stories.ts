@@ -16,7 +16,7 @@ about('a UPS', () => {
     comesBack(site)
   })
 
-  story('that falls silent on battery counts as on battery, and never for ever', () => {
+  story('that stops responding on battery counts as on battery, and never for ever', () => {
     const site = night()
     site.world.mains(false)
     site.run(2 * MINUTE)
@@ -49,21 +49,21 @@ about('a UPS', () => {
     site.run(MINUTE)
     expect(site.world.hosts.pve1?.state).toBe('no-power')
     for (const unit of Object.values(site.world.units)) unit.heard = false
-    const before = site.errands.length
+    const before = site.actions.length
     site.world.mains(true)
     site.run(5 * MINUTE)
-    expect(site.errands.slice(before)).toEqual([])
+    expect(site.actions.slice(before)).toEqual([])
     expect(Object.values(site.world.hosts).map(({ state }) => state)).toEqual(['up', 'up', 'up'])
     for (const unit of Object.values(site.world.units)) unit.heard = true
     comesBack(site)
   })
 
-  story('that falls silent on mains moves nothing', () => {
+  story('that stops responding on mains moves nothing', () => {
     const site = night()
     for (const unit of Object.values(site.world.units)) unit.heard = false
     site.run(HOUR)
     expect(site.has('ups-silent')).toBe(true)
-    expect(site.errands).toEqual([])
+    expect(site.actions).toEqual([])
   })
 
   story('beside another one: with `all` a host goes only when both are on battery', () => {
@@ -86,7 +86,7 @@ about('a UPS', () => {
 })
 
 about('what goes wrong', () => {
-  story('a node that hangs while it shuts down is told, holds up nobody, and is cycled in the end', () => {
+  story('a node that hangs while it shuts down is reported, holds up nobody, and is cycled in the end', () => {
     const hosts = three.hosts.map((host) => (host.name === 'pve3' ? { ...host, hangs: true } : host))
     const site = night({ world: { ...three, hosts } })
     site.world.mains(false)
@@ -128,7 +128,7 @@ about('what goes wrong', () => {
     comesBack(site)
   })
 
-  story('a node that tells its uptime is not off, though no probe reaches it', () => {
+  story('a node that reports its uptime is not off, though no probe reaches it', () => {
     const site = cutOff()
     const boots = () => ({ pve3: { at: site.now(), readAt: site.now() } })
     site.peersSay = () => ({ members: ['pve1', 'pve2'], boots: boots() })
@@ -157,14 +157,14 @@ about('what goes wrong', () => {
     const site = night({ world: { ...three, hosts } })
     site.world.mains(false)
     site.run(12 * MINUTE)
-    expect(site.errands.some((errand) => errand.do === 'shutdown-node' && errand.by === 'ssh')).toBe(true)
+    expect(site.actions.some((action) => action.do === 'shutdown-node' && action.by === 'ssh')).toBe(true)
     expect(site.has('power-node-off', 'pve2')).toBe(true)
     comesBack(site)
   })
 
-  story('errands that are lost, unclear or refused are asked again', () => {
+  story('actions that are lost, unclear or refused are asked again', () => {
     const faults = ['lost', 'none', 'unclear', 'failed', 'none'] as const
-    const site = night({ world: { ...three, ceph: true }, fault: (_errand, number) => faults[number % 5] ?? 'none' })
+    const site = night({ world: { ...three, ceph: true }, fault: (_action, number) => faults[number % 5] ?? 'none' })
     site.world.mains(false)
     site.run(40 * MINUTE)
     comesBack(site, 6 * HOUR)
@@ -176,7 +176,7 @@ about('what goes wrong', () => {
     site.run(MINUTE)
     site.storeOk = false
     site.run(6 * MINUTE)
-    expect(site.errands).toEqual([])
+    expect(site.actions).toEqual([])
     site.storeOk = true
     site.run(20 * MINUTE)
     comesBack(site)
@@ -206,7 +206,7 @@ about('what goes wrong', () => {
     comesBack(site)
   })
 
-  story('what ran on a node that is left without quorum runs again, though nobody could tell any more', () => {
+  story('what ran on a node that is left without quorum runs again, though nobody knew of it any more', () => {
     const guests = [
       { id: 'qemu/100', host: 'pve1', onboot: false },
       { id: 'qemu/101', host: 'pve2' },
@@ -214,8 +214,8 @@ about('what goes wrong', () => {
     const site = night({ world: { ...three, guests } })
     site.world.mains(false)
     site.run(30 * MINUTE)
-    expect(site.told.find(({ code, host }) => code === 'power-node-shutting-down' && host === 'pve1')?.sentence).toBe(
-      'pve1 is shut down, and vm100 with it.',
+    expect(site.events.find(({ code, host }) => code === 'power-node-shutting-down' && host === 'pve1')?.sentence).toBe(
+      'pve1 is shutting down, and vm100 with it.',
     )
     comesBack(site)
   })
@@ -231,12 +231,12 @@ about('what goes wrong', () => {
     expect(site.has('power-node-not-back')).toBe(false)
   })
 
-  story('dry-run tells what it would do, and does nothing', () => {
+  story('dry-run reports what it would do, and does nothing', () => {
     const site = night({ mode: 'dry-run' })
     site.world.mains(false)
     site.run(30 * MINUTE)
-    expect(site.told.filter(({ code }) => code === 'power-stage-would-begin')).toHaveLength(2)
-    expect(site.errands).toEqual([])
+    expect(site.events.filter(({ code }) => code === 'power-stage-would-begin')).toHaveLength(2)
+    expect(site.actions).toEqual([])
     comesBack(site)
   })
 

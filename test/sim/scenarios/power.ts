@@ -1,5 +1,5 @@
 import { fullSite, HOUR, MINUTE, SECOND, threeHosts } from '../setup.ts'
-import { demand, demandCut, intentOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
+import { demand, demandCut, operationOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
 /** What goes wrong between us and the outlets, and that they end on. */
 export const powerScenarios: readonly Scenario[] = [
@@ -16,19 +16,19 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an OFF that lands after the plan has turned back is seen by the settling',
+    name: 'an OFF that lands after the operation has turned back is seen by the settling',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'late', op: 'off', ms: 14_900 })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'the OFF is out', () => intentOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
+      wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
       sim.act({ kind: 'heal', host: 'pve1' })
       sim.order({ by: 'op', order: 'maintenance', host: 'pve1', forMs: HOUR, reason: 'hands off' })
       sim.order({ by: 'op', order: 'switch', target: 'pve1', goal: 'on', reason: 'stop it', protected: false })
       sim.runFor(3 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'it ends on')
-      demand(sim, Object.keys(sim.state.intents).length === 0, 'and the plan is done')
+      demand(sim, Object.keys(sim.state.intents).length === 0, 'and the operation is done')
     },
   },
   {
@@ -45,12 +45,12 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'slow', op: 'off', ms: 14 * SECOND })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'the OFF is out', () => intentOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
+      wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.legs[0]?.offCommittedAt !== undefined)
       sim.runFor(3 * SECOND)
       sim.act({ kind: 'heal', host: 'pve1' })
-      wait(sim, 5 * MINUTE, 'the plan is over', () => intentOf(sim, 'pve1') === undefined)
+      wait(sim, 5 * MINUTE, 'the operation is over', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.world.switchings.length === 0, 'its outlet was on all the time')
-      demand(sim, sim.has('cycle-cut-short', 'pve1'), 'and that is told')
+      demand(sim, sim.has('cycle-cut-short', 'pve1'), 'and that is reported')
     },
   },
   {
@@ -59,9 +59,9 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'refused', op: 'off' })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'nothing landed, and that is told', () => sim.has('off-not-landed', 'pve1'))
+      wait(sim, 3 * MINUTE, 'nothing landed, and that is reported', () => sim.has('off-not-landed', 'pve1'))
       sim.act({ kind: 'heal', host: 'pve1' })
-      wait(sim, MINUTE, 'the plan is over', () => intentOf(sim, 'pve1') === undefined)
+      wait(sim, MINUTE, 'the operation is over', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.world.switchings.length === 0, 'what came back is not cut')
     },
   },
@@ -84,7 +84,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       untilCut(sim)
       sim.mishap({ kind: 'not-applied', op: 'on' })
-      wait(sim, 13 * MINUTE, 'the plan is done', () => sim.has('cycle-done', 'pve1'))
+      wait(sim, 13 * MINUTE, 'the operation is done', () => sim.has('cycle-done', 'pve1'))
       demand(sim, sim.isOn('strip', 0), 'it is on')
     },
   },
@@ -95,7 +95,7 @@ export const powerScenarios: readonly Scenario[] = [
       sim.mishap({ kind: 'unread', op: 'off' })
       sim.mishap({ kind: 'unread', op: 'read' })
       untilCut(sim)
-      wait(sim, 12 * MINUTE, 'the plan is done', () => sim.has('cycle-done', 'pve1'))
+      wait(sim, 12 * MINUTE, 'the operation is done', () => sim.has('cycle-done', 'pve1'))
     },
   },
   {
@@ -104,7 +104,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'refused', op: 'off', times: 3 })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 5 * MINUTE, 'it is told', () => sim.has('cycle-failed', 'pve1'))
+      wait(sim, 5 * MINUTE, 'it is reported', () => sim.has('cycle-failed', 'pve1'))
       demand(sim, sim.isOn('strip', 0) && sim.crumbs.length === 0, 'nothing is left off')
     },
   },
@@ -118,21 +118,21 @@ export const powerScenarios: readonly Scenario[] = [
       sim.world.strips[0]?.outlets.forEach((outlet) => {
         delete outlet.timer
       })
-      wait(sim, 15 * MINUTE, 'it is told', () => sim.has('on-failed', 'pve1'))
-      wait(sim, 20 * MINUTE, 'and told again', () => sim.has('on-overdue', 'pve1'))
+      wait(sim, 15 * MINUTE, 'it is reported', () => sim.has('on-failed', 'pve1'))
+      wait(sim, 20 * MINUTE, 'and reported again', () => sim.has('on-overdue', 'pve1'))
       sim.runFor(3 * HOUR)
       sim.act({ kind: 'strip-online', strip: 'strip' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
-      wait(sim, MINUTE, 'the plan is done', () => intentOf(sim, 'pve1') === undefined)
+      wait(sim, MINUTE, 'the operation is done', () => operationOf(sim, 'pve1') === undefined)
     },
   },
   {
-    name: 'a plan stuck at its ON does not keep hosts on other devices waiting',
+    name: 'a power operation stuck at its ON does not keep hosts on other devices waiting',
     run: (under) => {
       const sim = site(under, fullSite({}, {}, false))
       untilCut(sim, 'pve1', 0)
       sim.act({ kind: 'strip-offline', strip: 'strip' })
-      wait(sim, HOUR, 'it is stuck', () => intentOf(sim, 'pve1')?.barrier === 'stuck')
+      wait(sim, HOUR, 'it is stuck', () => operationOf(sim, 'pve1')?.barrier === 'stuck')
       sim.act({ kind: 'hang', host: 'fall' })
       wait(sim, 5 * MINUTE, 'another device’s host is cycled', () => !sim.isOn('rack', 1))
       sim.act({ kind: 'hang', host: 'pve2' })
@@ -156,7 +156,7 @@ export const powerScenarios: readonly Scenario[] = [
         untilMs: 5 * HOUR,
       })
       sim.runFor(MINUTE)
-      demand(sim, intentOf(sim, 'pve1')?.kind === 'off', 'the disarming is owed')
+      demand(sim, operationOf(sim, 'pve1')?.kind === 'off', 'the disarming is owed')
       sim.act({ kind: 'hang', host: 'fall' })
       wait(sim, 5 * MINUTE, 'another device’s host is cycled', () => !sim.isOn('rack', 1))
     },
@@ -177,7 +177,7 @@ export const powerScenarios: readonly Scenario[] = [
       })
       sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
       sim.runFor(20 * MINUTE)
-      demand(sim, !sim.isOn('strip', 0) && sim.has('on-failed'), 'no ON on a stranger, and it is told')
+      demand(sim, !sim.isOn('strip', 0) && sim.has('on-failed'), 'no ON on a stranger, and it is reported')
       sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
     },
@@ -188,7 +188,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.mishap({ kind: 'other-identity', op: 'identify' })
       sim.act({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'the plan is given up', () => sim.has('cycle-abandoned', 'pve1'))
+      wait(sim, 3 * MINUTE, 'the operation is given up', () => sim.has('cycle-abandoned', 'pve1'))
       demand(sim, sim.isOn('strip', 0), 'nothing was cut')
     },
   },
@@ -199,7 +199,7 @@ export const powerScenarios: readonly Scenario[] = [
       sim.mishap({ kind: 'lost', op: 'off', device: 'rack' })
       sim.act({ kind: 'hang', host: 'duo' })
       wait(sim, 4 * MINUTE, 'the first is off', () => !sim.isOn('strip', 2))
-      demand(sim, intentOf(sim, 'duo')?.barrier === 'all-off', 'the hold waits for the second')
+      demand(sim, operationOf(sim, 'duo')?.barrier === 'all-off', 'the hold waits for the second')
       wait(sim, MINUTE, 'the second is off', () => !sim.isOn('rack', 0))
       const offMs = sim.nowMs
       demand(sim, sim.hostState('duo') === 'off', 'only now the host is without power')
@@ -214,7 +214,7 @@ export const powerScenarios: readonly Scenario[] = [
       const sim = site(under, fullSite())
       sim.mishap({ kind: 'refused', op: 'off', device: 'rack', times: 3 })
       sim.act({ kind: 'hang', host: 'duo' })
-      wait(sim, 6 * MINUTE, 'it is told', () => sim.has('cycle-failed', 'duo'))
+      wait(sim, 6 * MINUTE, 'it is reported', () => sim.has('cycle-failed', 'duo'))
       demand(sim, sim.isOn('strip', 2) && sim.isOn('rack', 0), 'both are on')
     },
   },
@@ -289,24 +289,24 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'the claim behind a cycle ends: what is off is turned on',
+    name: 'the request behind a cycle ends: what is off is turned on',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
-      const claim = intentOf(sim, 'pve1')?.claim.id ?? ''
-      sim.rewrite({ collection: 'claims', key: claim, value: undefined })
+      const request = operationOf(sim, 'pve1')?.claim.id ?? ''
+      sim.rewrite({ collection: 'claims', key: request, value: undefined })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
-      wait(sim, MINUTE, 'the plan is done', () => intentOf(sim, 'pve1') === undefined)
+      wait(sim, MINUTE, 'the operation is done', () => operationOf(sim, 'pve1') === undefined)
     },
   },
   {
-    name: 'a recovery’s wish does not run out while its cycle is under way',
+    name: 'a recovery’s request does not run out while its cycle is under way',
     run: (under) => {
       const sim = site(under, withPolicy({}, { bootGraceMs: SECOND, offHoldMs: 20 * MINUTE }))
       untilCut(sim)
       sim.act({ kind: 'strip-offline', strip: 'strip' })
       sim.runFor(HOUR)
-      demand(sim, intentOf(sim, 'pve1') !== undefined, 'the ON is still owed')
+      demand(sim, operationOf(sim, 'pve1') !== undefined, 'the ON is still owed')
       sim.act({ kind: 'strip-online', strip: 'strip' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       const setup = threeHosts()
@@ -314,7 +314,7 @@ export const powerScenarios: readonly Scenario[] = [
         ...setup,
         policy: { ...setup.policy, hosts: setup.policy.hosts.map((host) => ({ ...host, bootGraceMs: 0 })) },
       })
-      // The OFF takes longer than the wish was meant to last.
+      // The OFF takes longer than the request was meant to last.
       long.mishap({ kind: 'lost', op: 'off', times: 2 })
       untilCut(long)
       const from = long.nowMs

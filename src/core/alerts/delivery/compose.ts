@@ -1,9 +1,10 @@
-import { descriptionOf, loudest, summaryOf } from '../incidents/summary.ts'
+import { spell } from '../../phrase.ts'
+import { descriptionOf, loudest, summaryOf } from '../incidents/incident.ts'
 import type { Message, MessageAlert } from '../message.ts'
 import type { AlertEventKind, Delivery, Incident, TimelineEntry, TimelineKind } from '../types.ts'
 
-/** One incident that is told, and what of it. */
-export type ToldIncident = {
+/** One incident in a message, and what happened to it. */
+export type NotifiedIncident = {
   readonly incident: Incident
   readonly event: AlertEventKind
   /** The newest lines of its story, oldest first. */
@@ -22,17 +23,17 @@ export type Speaker = {
 
 /** Lines of a story that a message shows. That it was sent, and where, is of no use to who reads it. */
 const SHOWN: readonly TimelineKind[] = ['changed', 'escalated', 'note', 'acknowledged']
-const MOST_LINES = 5
-const MOST_NAMED = 2
+const MAX_LINES = 5
+const MAX_NAMED = 2
 
 /** The message of a delivery, about incidents as they are now. There is at least one. */
 export function compose(
   delivery: Pick<Delivery, 'id' | 'createdMs' | 'digest'>,
-  told: readonly ToldIncident[],
+  shown: readonly NotifiedIncident[],
   { thread, late }: { readonly thread: string; readonly late: string | undefined },
   { sender, timeZone, runbookUrl }: Speaker,
 ): Message {
-  const alerts = told.map((each) => alertOf(each, runbookUrl))
+  const alerts = shown.map((each) => alertOf(each, runbookUrl))
   const firing = alerts.filter(({ status }) => status === 'firing')
   return {
     key: `d-${delivery.id}-${Math.round(delivery.createdMs).toString(36)}`,
@@ -42,10 +43,10 @@ export function compose(
     severity: loudest((firing.length > 0 ? firing : alerts).map(({ severity }) => severity)),
     title: titleOf(alerts),
     alerts,
-    ...(late === undefined ? {} : { late }),
+    late,
     createdMs: delivery.createdMs,
     sender,
-    ...(timeZone === undefined ? {} : { timeZone }),
+    timeZone,
   }
 }
 
@@ -57,7 +58,7 @@ export function threadOf({ fingerprint, startsMs }: Pick<Incident, 'fingerprint'
 /** The path of the page that says what to do about alerts of ours. */
 const OWN_RUNBOOK = 'docs/runbook.md'
 
-function alertOf({ incident, event, story, folded, state }: ToldIncident, base: string | undefined): MessageAlert {
+function alertOf({ incident, event, story, folded, state }: NotifiedIncident, base: string | undefined): MessageAlert {
   const { labels, annotations, link, acknowledged, endsMs } = incident
   const given = annotations.runbook_url ?? annotations.runbook
   const own = base !== undefined && given?.startsWith(OWN_RUNBOOK) === true
@@ -73,16 +74,16 @@ function alertOf({ incident, event, story, folded, state }: ToldIncident, base: 
     labels,
     annotations,
     startsMs: incident.startsMs,
-    ...(endsMs === undefined ? {} : { endsMs }),
-    ...(runbookUrl === undefined ? {} : { runbookUrl }),
-    ...(link === undefined ? {} : { link }),
-    ...(acknowledged === undefined ? {} : { acknowledgedBy: acknowledged.by }),
+    endsMs,
+    runbookUrl,
+    link,
+    acknowledgedBy: acknowledged?.by,
     timeline: story
       .filter(({ kind }) => SHOWN.includes(kind))
-      .slice(-MOST_LINES)
+      .slice(-MAX_LINES)
       .map(({ atMs, sentence }) => ({ atMs, sentence })),
     folded,
-    ...(state === undefined ? {} : { state }),
+    state,
   }
 }
 
@@ -98,8 +99,47 @@ function titleOf(alerts: readonly MessageAlert[]): string {
   if (others.length === 0) return only.summary
   const resolved = alerts.filter(({ status }) => status === 'resolved').length
   const ended = resolved > 0 && resolved < alerts.length ? ` (${resolved} resolved)` : ''
-  const named = alerts.slice(0, MOST_NAMED).map(({ summary }) => summary)
+  const named = alerts.slice(0, MAX_NAMED).map(({ summary }) => summary)
   const more = alerts.length - named.length
   const list = more === 0 ? named.join(' and ') : `${named.join(', ')} and ${more} more`
   return `${alerts.length} alerts${ended}: ${list}`
+}
+
+const LATE_MS = 300_000
+
+/** A sentence where a message comes much later than it was made: `Delivered 3 h late: the connection failed.` */
+export function lateSentence(
+  { createdMs, lastError }: Pick<Delivery, 'createdMs' | 'lastError'>,
+  nowMs: number,
+): string | undefined {
+  const lateMs = nowMs - createdMs
+  if (lateMs < LATE_MS) return undefined
+  const why = lastError?.sentence.replace(/\.$/, '') ?? 'it was waiting in the queue'
+  return `Delivered ${spell(Math.round(lateMs / 60_000) * 60_000)} late: ${why}.`
+}
+
+const CANARY_TITLES = {
+  drill: 'Drill: testing alert delivery; no action is needed',
+  test: 'Test message: somebody is testing this channel',
+} as const
+
+/** The message of a drill or a test: it holds no alert. `id`: letters and digits; the same is never used twice. */
+export function canaryMessage(
+  kind: 'drill' | 'test',
+  id: string,
+  { sender, timeZone }: Speaker,
+  nowMs: number,
+): Message {
+  return {
+    key: `${kind}-${id}`,
+    thread: kind,
+    kind,
+    status: 'notice',
+    severity: 'info',
+    title: CANARY_TITLES[kind],
+    alerts: [],
+    createdMs: nowMs,
+    sender,
+    timeZone,
+  }
 }

@@ -1,8 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Delivery } from '../types.ts'
-import { afterTry, type Tried } from './outcome.ts'
-import { LONGEST_WAIT_MS, waitMs } from './retry.ts'
+import { afterTry, MAX_WAIT_MS, type Tried, waitMs } from './outcome.ts'
 
 const NOW = 1_000_000
 const delivery = (more: Partial<Delivery> = {}): Delivery => ({
@@ -74,7 +73,7 @@ describe('after a try', () => {
     })
   })
 
-  test('of an edit whose message is gone it goes anew at once, but not again and again', () => {
+  test('of an edit whose message is gone it goes as a new message at once, but not again and again', () => {
     const anew = failed({ advice: 'anew' })
     expect(afterOne(anew, delivery({ progress: '1', frozen: 'x' }))).toEqual({
       delivery: expect.not.objectContaining({ progress: '1' }),
@@ -118,8 +117,8 @@ describe('after a try', () => {
         const { delivery: next, pauseMs } = afterOne(outcome as Tried, delivery({ plain, attempts }), failures)
         expect(['delivered', 'queued', 'dead']).toContain(next.state)
         if (next.state === 'dead') expect(next.lastError).toBeDefined()
-        expect(pauseMs).toBeLessThanOrEqual(LONGEST_WAIT_MS)
-        expect(next.dueMs).toBeLessThanOrEqual(NOW + LONGEST_WAIT_MS + 15_000)
+        expect(pauseMs).toBeLessThanOrEqual(MAX_WAIT_MS)
+        expect(next.dueMs).toBeLessThanOrEqual(NOW + MAX_WAIT_MS + 15_000)
       }),
     )
   })

@@ -12,7 +12,7 @@ export type Expectation = {
   readonly graceMs?: number
   /** An alert that matches all of these is a sign of life: Alertmanager's `Watchdog`. */
   readonly alertMatchers?: readonly string[]
-  /** How loud it is told when the sender falls silent or ill; `critical` where missing. */
+  /** Of the alert when the sender is missing or ill; `critical` by default. */
   readonly severity?: AlertSeverity
 }
 
@@ -30,7 +30,7 @@ export type Watched = {
   readonly intervalsMs: readonly number[]
   /** Who it last said it is. */
   readonly sender?: string
-  /** The alerts about it that fire, as they were told. */
+  /** The alerts about it that fire, as they were sent. */
   readonly missing?: AlertUpdate
   readonly ill?: AlertUpdate
   /** What is decided and not handed over yet, oldest first. */
@@ -42,10 +42,10 @@ export const UNKNOWN_PERIOD_MS = 900_000
 /** Who was never heard of in this time was forgotten to be configured. */
 export const NEVER_SEEN_MS = 1_800_000
 const LATE_PERIODS = 2
-const LEAST_LATE_MS = 90_000
-const LEAST_OWN_GRACE_MS = 120_000
+const MIN_LATE_MS = 90_000
+const MIN_OWN_GRACE_MS = 120_000
 const OWN_GRACE_MARGIN_MS = 30_000
-const MOST_OWED = 32
+const MAX_OWED = 32
 
 export function expected(name: string, now: At): Watched {
   return { name, since: now, intervalsMs: [], owed: [] }
@@ -63,7 +63,7 @@ export function allowedMs(expectation: Expectation, watched: Watched): number {
   const allowed =
     period === undefined
       ? Math.max(UNKNOWN_PERIOD_MS, graceMs ?? 0)
-      : period + (graceMs ?? Math.max(LATE_PERIODS * period, LEAST_LATE_MS))
+      : period + (graceMs ?? Math.max(LATE_PERIODS * period, MIN_LATE_MS))
   return watched.last === undefined ? Math.max(NEVER_SEEN_MS, allowed) : allowed
 }
 
@@ -74,7 +74,7 @@ export function allowedMs(expectation: Expectation, watched: Watched): number {
  */
 export function leftMs(expectation: Expectation, watched: Watched, graceFrom: At, now: At): number {
   const period = periodMs(expectation, watched)
-  const grace = period === undefined ? UNKNOWN_PERIOD_MS : Math.max(LEAST_OWN_GRACE_MS, period + OWN_GRACE_MARGIN_MS)
+  const grace = period === undefined ? UNKNOWN_PERIOD_MS : Math.max(MIN_OWN_GRACE_MS, period + OWN_GRACE_MARGIN_MS)
   const quietMs = elapsedMs(watched.last ?? watched.since, now)
   return Math.max(allowedMs(expectation, watched) - quietMs, grace - elapsedMs(graceFrom, now))
 }
@@ -91,7 +91,7 @@ export function look(expectation: Expectation, watched: Watched, graceFrom: At, 
 export function takeBeat(expectation: Expectation, watched: Watched, beat: Beat, at: At): Watched {
   const last = watched.last !== undefined && elapsedMs(watched.last, at) < 0 ? watched.last : at
   const { sender = watched.sender } = beat
-  let next: Watched = { ...watched, last, ...rhythm(watched, at), ...(sender === undefined ? {} : { sender }) }
+  let next: Watched = { ...watched, last, ...rhythm(watched, at), sender }
   if (next.missing !== undefined) next = withoutAlert(next, 'missing', at.wallMs)
   if (beat.well) return next.ill === undefined ? next : withoutAlert(next, 'ill', at.wallMs)
   const ill = illAlert(expectation, next, beat.reasons, next.ill?.startsMs ?? at.wallMs)
@@ -112,7 +112,7 @@ function rhythm(watched: Watched, at: At): Pick<Watched, 'burst' | 'intervalsMs'
 
 /**
  * The row at a start, or after we stood still. Its times are counted on the clock of this boot from now on, since a wall
- * clock that was set meanwhile tells nothing; and the interval that holds our own absence is not the sender's.
+ * clock that was set meanwhile says nothing; and the interval that holds our own absence is not the sender's.
  */
 export function resumed(watched: Watched, now: At): Watched {
   const { burst: _, last, ...rest } = watched
@@ -121,7 +121,7 @@ export function resumed(watched: Watched, now: At): Watched {
     bootId: now.bootId,
     monoMs: now.monoMs - Math.max(0, elapsedMs(at, now)),
   })
-  return { ...rest, since: here(watched.since), ...(last === undefined ? {} : { last: here(last) }) }
+  return { ...rest, since: here(watched.since), last: last && here(last) }
 }
 
 /** The row of a sender that is expected no more: what fires about it ends. */
@@ -144,5 +144,5 @@ function withoutAlert(watched: Watched, which: 'missing' | 'ill', endsMs: number
 }
 
 function owing(watched: Watched, update: AlertUpdate): Watched {
-  return { ...watched, owed: [...watched.owed, update].slice(-MOST_OWED) }
+  return { ...watched, owed: [...watched.owed, update].slice(-MAX_OWED) }
 }

@@ -12,27 +12,27 @@ describe('what another part observes', () => {
     const rig = new Rig()
     const begun = rig.change(undefined, observed(true, '3 messages have expired.'))
     expect(begun.words).toEqual(['WatchdogDeadLetters firing'])
-    expect(begun.told).toMatchObject([
+    expect(begun.events).toMatchObject([
       { code: 'trouble-observed', severity: 'warning', sentence: '3 messages have expired.' },
     ])
     const again = rig.change(undefined, observed(true, '4 messages have expired.'))
-    expect([again.all, again.told]).toEqual([[], []])
+    expect([again.all, again.events]).toEqual([[], []])
     const ended = rig.change(undefined, observed(false, 'All were sent again.'))
     expect(ended.only).toMatchObject({ status: 'resolved', annotations: { description: 'All were sent again.' } })
-    expect(ended.told).toMatchObject([{ code: 'trouble-over', severity: 'info' }])
+    expect(ended.events).toMatchObject([{ code: 'trouble-over', severity: 'info' }])
     const more = rig.change(undefined, observed(false, 'Nothing.'))
-    expect([more.all, more.told]).toEqual([[], []])
+    expect([more.all, more.events]).toEqual([[], []])
   })
 
   const stale = (rig: Rig, holds: boolean) =>
     rig.change(undefined, { kind: 'observed', name: 'PveViewStale', subject: 'home/pve2', holds, sentence: 'x' })
 
-  test('that flickers while a node boots is neither told nor written down', () => {
+  test('that flickers while a node boots is neither reported nor written down', () => {
     const rig = new Rig()
     for (let times = 0; times < 21; times += 1) {
       for (const holds of [true, false]) {
-        const { all, told } = stale(rig, holds)
-        expect([...all, ...told]).toEqual([])
+        const { all, events } = stale(rig, holds)
+        expect([...all, ...events]).toEqual([])
         rig.pass(7 * SECOND)
       }
     }
@@ -41,7 +41,7 @@ describe('what another part observes', () => {
     expect(rig.state.alerts).toEqual({})
   })
 
-  test('that flickers on and on is told once its time in trouble adds up, and once again when it is over', () => {
+  test('that flickers on and on is reported once its time in trouble adds up, and once again when it is over', () => {
     const rig = new Rig()
     const words: string[] = []
     for (let minutes = 0; minutes < 20; minutes += 1) {
@@ -53,10 +53,10 @@ describe('what another part observes', () => {
     expect(words).toEqual(['PveViewStale firing'])
     rig.pass(MINUTE)
     const over = rig.change()
-    expect([over.words, over.told.map(({ code }) => code)]).toEqual([['PveViewStale resolved'], ['trouble-over']])
+    expect([over.words, over.events.map(({ code }) => code)]).toEqual([['PveViewStale resolved'], ['trouble-over']])
   })
 
-  test('is told apart by its subject, and stays as it was over a restart until somebody says more', () => {
+  test('is distinguished by its subject, and stays as it was over a restart until somebody says more', () => {
     const rig = new Rig()
     rig.change(undefined, observed(true, 'a', 'discord'))
     rig.change(undefined, observed(true, 'b', 'ntfy'))
@@ -71,8 +71,8 @@ describe('what another part observes', () => {
   test('is not even kept in the history where it is disabled', () => {
     const rig = new Rig()
     rig.reload({ disabledAlerts: ['WatchdogDeadLetters'] })
-    const { all, told } = rig.change(undefined, observed(true, 'x'))
-    expect([all, told]).toEqual([[], []])
+    const { all, events } = rig.change(undefined, observed(true, 'x'))
+    expect([all, events]).toEqual([[], []])
   })
 
   test('that waits for its time fires with what was said last', () => {
@@ -87,8 +87,8 @@ describe('what another part observes', () => {
 
   test.each(['ProxmoxHostDown', 'WatchdogLate', 'Nonsense', 'constructor'])('may not be %s', (name) => {
     const rig = new Rig()
-    const event = { ...observed(true, 'x'), name } as never
-    expect(rig.change(undefined, event).all).toEqual([])
+    const input = { ...observed(true, 'x'), name } as never
+    expect(rig.change(undefined, input).all).toEqual([])
     expect(rig.state.alerts).toEqual({})
   })
 })
@@ -100,8 +100,8 @@ describe('the order of what is announced', () => {
     const { all } = rig.change((draft) => {
       draft.put('intents', 'plan-1', undefined)
       draft.put('hostsNow', 'pve2', { ...hostNow('pve2', 'down', 3) })
-      draft.tell('cycle-done', 'It is on.', { host: 'pve2', intent: 'plan-1' })
-      draft.tell('cycle-cut-short', 'It is ended early.', { host: 'pve2' })
+      draft.report('cycle-done', 'It is on.', { host: 'pve2', intent: 'plan-1' })
+      draft.report('cycle-cut-short', 'It is ended early.', { host: 'pve2' })
     })
     const words = all.map((each) => (each.kind === 'note' ? each.code : `${each.labels.alertname} ${each.status}`))
     expect(words).toEqual([
@@ -131,48 +131,50 @@ describe('the order of what is announced', () => {
 describe('notes', () => {
   const note = { code: 'refused', sentence: 'It is not power-cycled now.' } as const
 
-  test('are made of what is told of a host that an alert is about, and of no other', () => {
+  test('are made of the events of a host that an alert is about, and of no other', () => {
     const rig = new Rig()
-    expect(rig.tell('refused', note.sentence, { host: 'pve2' }).notes).toEqual([])
+    expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toEqual([])
     rig.host('pve2', { verdict: 'down', failures: 3 })
-    expect(rig.tell('refused', note.sentence, { host: 'pve2' }).notes).toEqual([
+    expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toEqual([
       { kind: 'note', host: 'pve2', ...note, atMs: rig.now.wallMs },
     ])
-    expect(rig.tell('refused', note.sentence, { host: 'pve3' }).notes).toEqual([])
-    expect(rig.tell('watchdog-stopping', 'Asked to stop.').notes).toEqual([])
+    expect(rig.report('refused', note.sentence, { host: 'pve3' }).notes).toEqual([])
+    expect(rig.report('watchdog-stopping', 'Asked to stop.').notes).toEqual([])
     rig.host('pve2', { verdict: 'up' })
     rig.pass(MINUTE)
     rig.change()
-    expect(rig.tell('refused', note.sentence, { host: 'pve2' }).notes).toEqual([])
+    expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toEqual([])
   })
 
   test('begin while the alert still waits for its time', () => {
     const rig = new Rig()
     rig.host('pve2', { verdict: 'unknown', unknownRounds: 3 })
-    expect(rig.tell('refused', note.sentence, { host: 'pve2' }).notes).toHaveLength(1)
+    expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toHaveLength(1)
   })
 
   test('are made for devices, and for outlets by their device', () => {
     const rig = new Rig()
     rig.device({ identityOk: false })
-    expect(rig.tell('identity-accepted', 'Accepted.', { device: 'strip' }).notes).toMatchObject([{ device: 'strip' }])
+    expect(rig.report('identity-accepted', 'Accepted.', { device: 'strip' }).notes).toMatchObject([{ device: 'strip' }])
     rig.device({ identityOk: true })
     rig.plan({ target: 'outlet:strip/3' }, [{ offCommittedAt: rig.now }])
-    expect(rig.tell('outlets-off', 'It is off.', { host: 'outlet:strip/3' }).notes).toMatchObject([{ device: 'strip' }])
+    expect(rig.report('outlets-off', 'It is off.', { host: 'outlet:strip/3' }).notes).toMatchObject([
+      { device: 'strip' },
+    ])
   })
 
   test('do not repeat what the alert itself says', () => {
     const rig = new Rig()
     const both = rig.change((draft) => {
       draft.put('hostsNow', 'pve2', hostNow('pve2', 'down', 3))
-      draft.tell('host-down', 'pve2 is down.', { host: 'pve2' })
+      draft.report('host-down', 'pve2 is down.', { host: 'pve2' })
     })
     expect(both.notes).toEqual([])
   })
 })
 
 describe('a site of many hosts', () => {
-  /** Work is counted by what is read of the hosts, since time on a busy machine tells nothing. */
+  /** Work is counted by what is read of the hosts, since time on a busy machine says nothing. */
   function siteOf(count: number) {
     let reads = 0
     const template = POLICY.hosts[0] as HostPolicy
@@ -201,7 +203,7 @@ describe('a site of many hosts', () => {
     expect(rig.state.alerts).toBe(before.alerts)
   })
 
-  test('of which each is dead is told of each, once, and costs in proportion', () => {
+  test('that are all dead raises one alert for each, and costs in proportion', () => {
     const costs = [500, 1_000].map((count) => {
       const { rig, all, reads } = siteOf(count)
       expect(all('down').alerts).toHaveLength(count)

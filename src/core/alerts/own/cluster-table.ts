@@ -1,17 +1,18 @@
-import type { OwnAlert } from './types.ts'
+import type { Labels } from '../types.ts'
+import type { About, OwnAlert } from './types.ts'
 
 const SECOND = 1_000
 const MINUTE = 60 * SECOND
 const HOUR = 60 * MINUTE
 
-/** Alerts about a Proxmox cluster, as its own nodes tell of it. src/core/cluster/conditions/ says when each holds. */
+/** Alerts about a Proxmox cluster, as its own nodes report it. src/core/cluster/conditions/ says when each holds. */
 export const CLUSTER_ALERTS = {
   PveNodeOffline: {
     severity: 'critical',
     about: 'node',
     kind: 'observed',
     means:
-      'By the view of the nodes that have quorum, a node is no member of the cluster. One that is rebooted on purpose has ten minutes, one that was shut down an hour.',
+      'The quorate nodes report that a node is offline. One that is rebooted on purpose has ten minutes, one that was shut down an hour.',
     forMs: MINUTE,
     keepFiringMs: MINUTE,
   },
@@ -27,7 +28,7 @@ export const CLUSTER_ALERTS = {
     severity: 'warning',
     about: 'cluster',
     kind: 'observed',
-    means: 'The cluster has quorum, has lost votes, and the loss of one more takes it.',
+    means: 'The cluster has lost votes and will lose quorum if it loses one more.',
     forMs: 2 * MINUTE,
     keepFiringMs: MINUTE,
   },
@@ -35,7 +36,7 @@ export const CLUSTER_ALERTS = {
     severity: 'warning',
     about: 'cluster',
     kind: 'observed',
-    means: 'The QDevice does not vote. The cluster still says that it is quorate, with a smaller margin.',
+    means: 'The QDevice is not voting. The cluster still says that it is quorate, with a smaller margin.',
     forMs: MINUTE,
     keepFiringMs: MINUTE,
   },
@@ -59,7 +60,8 @@ export const CLUSTER_ALERTS = {
     severity: 'warning',
     about: 'node',
     kind: 'observed',
-    means: 'A node that is there, or no node at all, tells its view: the guards hold what depends on it.',
+    means:
+      'An online node, or every node, is not reporting its view of the cluster: guards block whatever depends on that view.',
     forMs: 3 * MINUTE,
     keepFiringMs: MINUTE,
   },
@@ -92,7 +94,7 @@ export const CLUSTER_ALERTS = {
     about: 'guest',
     kind: 'observed',
     means:
-      'A guest is in no backup job that is enabled, or there is no such job at all. Templates, guests that a job leaves out by name and those tagged `no-alert` are not meant.',
+      'A guest is in no backup job that is enabled, or there is no such job at all. Templates, guests that a job leaves out by name and those tagged `no-alert` are exempt.',
     forMs: HOUR,
     keepFiringMs: 0,
   },
@@ -108,7 +110,7 @@ export const CLUSTER_ALERTS = {
     severity: 'warning',
     about: 'job',
     kind: 'observed',
-    means: 'The last replication that came well is older than three of its intervals.',
+    means: 'The last successful replication is older than three of its intervals.',
     forMs: 5 * MINUTE,
     keepFiringMs: 0,
   },
@@ -125,7 +127,7 @@ export const CLUSTER_ALERTS = {
     severity: 'warning',
     about: 'guest',
     kind: 'observed',
-    means: 'A guest has carried the tag `maintenance` for a day: nobody is told meanwhile when it is down.',
+    means: 'A guest has carried the tag `maintenance` for a day: nobody is notified if it goes down.',
     forMs: 24 * HOUR,
     keepFiringMs: 0,
   },
@@ -133,7 +135,7 @@ export const CLUSTER_ALERTS = {
     severity: 'critical',
     about: 'node',
     kind: 'observed',
-    means: 'Guests that are to start with their node have not run since it booted.',
+    means: 'Guests that are set to start with their node have not run since it booted.',
     forMs: MINUTE,
     keepFiringMs: 0,
   },
@@ -149,7 +151,7 @@ export const CLUSTER_ALERTS = {
     severity: 'critical',
     about: 'guest',
     kind: 'observed',
-    means: 'HA has given up on a service: it will not touch it until somebody does.',
+    means: 'HA has given up on a service: it will not manage it until an operator intervenes.',
     forMs: MINUTE,
     keepFiringMs: 0,
   },
@@ -165,7 +167,7 @@ export const CLUSTER_ALERTS = {
     severity: 'critical',
     about: 'node',
     kind: 'observed',
-    means: 'By its journal a node is about to be reset by its watchdog.',
+    means: 'According to its journal, a node is about to be reset by its watchdog.',
     forMs: 0,
     keepFiringMs: 0,
   },
@@ -173,7 +175,7 @@ export const CLUSTER_ALERTS = {
     severity: 'critical',
     about: 'node',
     kind: 'observed',
-    means: 'A node has rebooted and nobody wanted that. The alert says why, and ends by itself.',
+    means: 'A node has rebooted unexpectedly. The alert says why, and ends by itself.',
     forMs: 0,
     keepFiringMs: 0,
     everyTime: true,
@@ -182,7 +184,7 @@ export const CLUSTER_ALERTS = {
     severity: 'info',
     about: 'node',
     kind: 'observed',
-    means: 'A newer kernel is installed than the one that runs.',
+    means: 'A newer kernel is installed than the running one.',
     forMs: HOUR,
     keepFiringMs: 0,
   },
@@ -206,7 +208,7 @@ export const CLUSTER_ALERTS = {
     severity: 'warning',
     about: 'node',
     kind: 'observed',
-    means: 'A certificate of a node ends within 12 days, although Proxmox renews its own two weeks before.',
+    means: 'A certificate of a node expires within 12 days, although Proxmox renews its own two weeks before.',
     forMs: 0,
     keepFiringMs: 0,
   },
@@ -214,10 +216,70 @@ export const CLUSTER_ALERTS = {
     severity: 'warning',
     about: 'node',
     kind: 'observed',
-    means: 'A node refuses our token or a part of its data, or something else answers in its place.',
+    means: 'A node rejects the API token or denies access to some data, or something else answers in its place.',
     forMs: 2 * MINUTE,
     keepFiringMs: MINUTE,
   },
 } as const satisfies Record<string, OwnAlert>
 
 export type ClusterAlert = keyof typeof CLUSTER_ALERTS
+
+/** The one-line summary of each. `what` is `pve1 in cluster home`, or `cluster home` for the cluster as a whole. */
+const SUMMARIES: Record<ClusterAlert, (what: string, parts: { name: string; cluster: string }) => string> = {
+  PveNodeOffline: (_what, { name, cluster }) => `${name || 'A node'} is offline in cluster ${cluster}`,
+  PveQuorumLost: (what) => `${what} has lost quorum`,
+  PveMarginZero: (what) => `${what} cannot lose another vote`,
+  PveQDeviceDown: (what) => `The QDevice of ${what} is not voting`,
+  PveVotesMissing: (what) => `Votes are missing in ${what}`,
+  PveViewsDisagree: (what) => `The nodes of ${what} disagree about its state`,
+  PveViewStale: (what) => `${what} is not reporting its status`,
+  PveStorageFull: (what) => `Storage ${what} is nearly full`,
+  PveStorageInactive: (what) => `Storage ${what} is not active`,
+  PveBackupFailed: (what) => `The last backup of ${what} failed`,
+  PveGuestNotBackedUp: (what) => `${what} is not backed up`,
+  PveReplicationFailed: (what) => `Replication job ${what} is failing`,
+  PveReplicationStale: (what) => `Replication job ${what} is overdue`,
+  PveGuestDown: (what) => `${what} is down but should be running`,
+  PveGuestMaintenanceTagStale: (what) => `${what} has been tagged maintenance for a day`,
+  PveGuestNotStarted: (what) => `Guests did not start when ${what} booted`,
+  PveGuestLockStuck: (what) => `${what} is locked with no task running`,
+  PveHaError: (what) => `HA has given up on ${what}`,
+  PveHaFence: (what) => `HA is fencing ${what}`,
+  PveFenceCountdown: (what) => `${what} is about to be reset by its watchdog`,
+  PveNodeRebooted: (what) => `${what} has rebooted unexpectedly`,
+  PveRebootRequired: (what) => `${what} needs a reboot for its new kernel`,
+  PveUpdatesPending: (what) => `${what} has updates to install`,
+  PveTimeSkew: (what) => `The clock of ${what} is out of sync`,
+  PveCertificateExpiring: (what) => `A certificate of ${what} expires soon`,
+  PveApiUnreadable: (what) => `The API of ${what} cannot be read in full`,
+}
+
+/** `subject` is `CLUSTER`, or `CLUSTER/` and a name within it, such as `home/qemu/100`. */
+export function clusterSummary(alert: ClusterAlert, subject: string): string {
+  const [cluster = '', ...rest] = subject.split('/')
+  const name = rest.join('/')
+  const what = name === '' ? `cluster ${cluster}` : `${name} in cluster ${cluster}`
+  const summary = SUMMARIES[alert](what, { name, cluster })
+  return name === '' ? summary.replace(/^cluster /, 'Cluster ') : summary
+}
+
+/** Of `home/pve1`, `home/qemu/100`, `home/pve1/local`, of a shared storage `home/nfs`; of `home` the cluster alone. */
+export function clusterLabels(about: About, subject: string): Labels {
+  const [cluster = '', ...rest] = subject.split('/')
+  const within = rest.join('/')
+  if (within === '') return { cluster }
+  switch (about) {
+    case 'guest':
+      return { cluster, guest: within }
+    case 'guest-or-node':
+      return /^(?:qemu|lxc)\//.test(within) ? { cluster, guest: within } : { cluster, node: within }
+    case 'storage':
+      return rest.length > 1
+        ? { cluster, node: rest[0] ?? '', storage: rest.slice(1).join('/') }
+        : { cluster, storage: within }
+    case 'job':
+      return { cluster, job: within }
+    default:
+      return { cluster, node: within }
+  }
+}

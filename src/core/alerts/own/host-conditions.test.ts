@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { ahead, HOUR, MINUTE } from '../../../../test/faces/clock.ts'
-import { claimOf, planOf, Rig } from '../../../../test/own-alerts/rig.ts'
+import { operationOf, Rig, requestOf } from '../../../../test/own-alerts/rig.ts'
 import { feedsOf } from '../../state/initial.ts'
 import type { PeersView } from '../../state/types.ts'
 
@@ -10,12 +10,12 @@ describe('a host', () => {
   test.each([
     ['maintenance', { purpose: 'maintenance', goal: 'hands-off' }],
     ['an update', { purpose: 'update', goal: 'hands-off' }],
-    ['an OFF on order', {}],
-    ['an OFF of its outlet on order', { target: 'outlet:strip/1' }],
+    ['an OFF on request', {}],
+    ['an OFF of its outlet on request', { target: 'outlet:strip/1' }],
     ['a power plan', { purpose: 'ups' }],
-  ] as const)('alarms nobody in %s, and what fires ends at once', (_what, claim) => {
+  ] as const)('alarms nobody in %s, and what fires ends at once', (_what, request) => {
     const rig = new Rig()
-    const put = () => rig.change((draft) => draft.put('claims', 'claim-1', claimOf(rig.now, claim)))
+    const put = () => rig.change((draft) => draft.put('claims', 'claim-1', requestOf(rig.now, request)))
     put()
     expect(down(rig).words).toEqual([])
     rig.change((draft) => draft.put('claims', 'claim-1', undefined))
@@ -34,14 +34,14 @@ describe('a host', () => {
 
   test.each([
     ['a pause', { goal: 'hands-off', blocks: ['recovery'] }],
-    ['the wish to recover it', { purpose: 'recovery', goal: 'cycle' }],
-  ] as const)('alarms in spite of %s', (_what, claim) => {
+    ['the request to recover it', { purpose: 'recovery', goal: 'cycle' }],
+  ] as const)('alarms in spite of %s', (_what, request) => {
     const rig = new Rig()
-    rig.change((draft) => draft.put('claims', 'claim-1', claimOf(rig.now, claim)))
+    rig.change((draft) => draft.put('claims', 'claim-1', requestOf(rig.now, request)))
     expect(down(rig).words).toEqual(['ProxmoxHostDown firing'])
   })
 
-  test('that a plan of ours silences alarms only when it stays silent after its boot grace', () => {
+  test('that a power operation takes down alarms only when it is still not responding after its boot grace', () => {
     const rig = new Rig()
     rig.plan({ purpose: 'operator' }, [{ offCommittedAt: rig.now }])
     expect(down(rig).words).toEqual([])
@@ -72,7 +72,7 @@ describe('a host', () => {
     const rig = new Rig()
     rig.plan({ target: 'outlet:strip/1', purpose: 'operator' }, [{ offCommittedAt: rig.now }])
     expect(down(rig).words).toEqual([])
-    rig.change((draft) => draft.put('intents', 'plan-1', planOf(rig.now, { barrier: 'checking' })))
+    rig.change((draft) => draft.put('intents', 'plan-1', operationOf(rig.now, { barrier: 'checking' })))
     expect(down(rig).words).toEqual(['ProxmoxHostDown firing'])
   })
 

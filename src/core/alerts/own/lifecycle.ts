@@ -2,19 +2,19 @@ import { spell } from '../../phrase.ts'
 import { type At, later } from '../../time.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import type { AlertUpdate } from '../types.ts'
+import type { Sight } from './condition.ts'
 import { nameOf } from './condition.ts'
 import { conditionOf, type Known } from './conditions.ts'
-import type { Sight } from './sight.ts'
 import type { ConditionName } from './table.ts'
 import type { AlertRecord } from './types.ts'
 import { firing, isDisabled, labelsOf, resolved } from './update.ts'
 
-/** An alert that came and went so often within an hour keeps firing until it was quiet for long. */
+/** An alert that came and went so often within an hour keeps firing until it has been quiet for long. */
 const FLAPS = 3
 const FLAPS_WITHIN_MS = 3_600_000
 const QUIET_AFTER_FLAPS_MS = 600_000
 
-/** What the alerts of one decision come to, in the order in which they are told. */
+/** What the alerts of one decision come to, in the order in which they are reported. */
 export type Steps = { readonly fired: AlertUpdate[]; readonly ended: AlertUpdate[] }
 
 /** A condition that was found to hold: it waits for its time, which may be now. */
@@ -69,8 +69,8 @@ export function step(sight: Sight, record: AlertRecord, steps: Steps): void {
 }
 
 /** It fires, and nothing that could end it has changed in this decision. */
-function isSteady({ before, draft, anew }: Sight, { condition }: Known, record: AlertRecord): boolean {
-  if (record.state !== 'firing' || record.overSince !== undefined || anew) return false
+function isSteady({ before, draft, isFreshStart }: Sight, { condition }: Known, record: AlertRecord): boolean {
+  if (record.state !== 'firing' || record.overSince !== undefined || isFreshStart) return false
   const { state } = draft
   const isSame = state.alerts === before.alerts || before.alerts[record.key] === record
   return isSame && !condition.isTouched(before, state, record.subject)
@@ -111,16 +111,16 @@ function waitOrFire(sight: Sight, known: Known, record: AlertRecord, steps: Step
   steps.fired.push(firing(fired, flapping ? `${why} ${DAMPED}` : why))
   const { kind, severity } = known.alert
   if (kind !== 'observed') return
-  sight.draft.tell('trouble-observed', why, { severity: severity === 'emergency' ? 'critical' : severity })
+  sight.draft.report('trouble-observed', why, { severity: severity === 'emergency' ? 'critical' : severity })
 }
 
-const DAMPED = `It came and went ${FLAPS} times within an hour: it keeps firing until it was quiet for ${spell(QUIET_AFTER_FLAPS_MS)}.`
+const DAMPED = `It has flapped ${FLAPS} times within an hour: it keeps firing until it has been quiet for ${spell(QUIET_AFTER_FLAPS_MS)}.`
 
 function flaps(sight: Sight, { resolvedAt = [] }: AlertRecord): boolean {
   return resolvedAt.filter((at) => sight.sinceMs(at) < FLAPS_WITHIN_MS).length >= FLAPS
 }
 
-/** By its begin one firing is told from the next: never the same as that of the last one. */
+/** By its begin one firing is distinguished from the next: never the same as that of the last one. */
 function beginOf({ now }: Sight, { fired }: AlertRecord): number {
   const nowMs = Math.round(now.wallMs)
   return fired?.startsMs === nowMs ? nowMs + 1 : nowMs
@@ -137,7 +137,7 @@ function waitOrResolve(sight: Sight, known: Known, record: AlertRecord, steps: S
 }
 
 function resolve(sight: Sight, known: Known, record: AlertRecord, sentence: string, steps: Steps): void {
-  if (known.alert.kind === 'observed' && sentence !== '') sight.draft.tell('trouble-over', sentence)
+  if (known.alert.kind === 'observed' && sentence !== '') sight.draft.report('trouble-over', sentence)
   if (record.fired !== undefined) {
     steps.ended.push(resolved(record.fired, sentence, record.overSince?.wallMs ?? sight.now.wallMs))
   }
@@ -159,7 +159,7 @@ function rest(sight: Sight, { key, name, subject, fired }: AlertRecord, resolved
     state: 'quiet',
     since: sight.now,
     resolvedAt,
-    ...(fired === undefined ? {} : { fired }),
+    fired,
   })
 }
 
@@ -175,6 +175,6 @@ function put(sight: Sight, record: AlertRecord): void {
 function whyEnded(sight: Sight, { name, alert }: Known, { subject }: AlertRecord): string {
   if (isDisabled(sight, name)) return 'This alert is disabled now.'
   const host = alert.about === 'host' ? sight.host(subject) : undefined
-  if (host !== undefined) return `${subject} is in somebody’s hands: in maintenance, being updated, or off on order.`
+  if (host !== undefined) return `${subject} is now in maintenance, being updated, or off on request.`
   return `${alert.about === 'outlet' ? 'The limit of outlet ' : ''}${nameOf(subject)} is no longer configured.`
 }

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import { MINUTE, SECOND } from '../../../../test/faces/clock.ts'
-import { claimOf, planOf, Rig } from '../../../../test/own-alerts/rig.ts'
+import { operationOf, Rig, requestOf } from '../../../../test/own-alerts/rig.ts'
 
 const host = { host: 'pve2', cluster: 'home' }
 const about = { host: 'pve2', intent: 'plan-1' }
 
-describe('each switching is told once, with its reason', () => {
-  test('an OFF on order, in the decision that writes it down', () => {
+describe('each switching is reported once, with its reason', () => {
+  test('an OFF on request, in the decision that writes it down', () => {
     const rig = new Rig()
-    rig.change((draft) => draft.put('claims', 'claim-1', claimOf(rig.now, {})))
+    rig.change((draft) => draft.put('claims', 'claim-1', requestOf(rig.now, {})))
     const off = { kind: 'off', purpose: 'operator', reason: 'new disks' } as const
     expect(rig.plan(off).alerts).toEqual([])
     const { only } = rig.plan(off, [{ offCommittedAt: rig.now }])
@@ -20,14 +20,14 @@ describe('each switching is told once, with its reason', () => {
       source: 'proxmox-watchdog',
     })
     expect(only.annotations).toEqual({
-      summary: 'pve2 is being switched off on order',
-      description: 'Outlet strip/1 of pve2 is being turned off on order of cli:root: new disks.',
+      summary: 'pve2 is being switched off on request',
+      description: 'Outlet strip/1 of pve2 is being turned off at the request of cli:root: new disks.',
       runbook_url: 'docs/runbook.md#proxmoxswitchedoff',
     })
     expect(rig.plan({ ...off, barrier: 'holding' }, [{ offCommittedAt: rig.now, step: 'off' }]).alerts).toEqual([])
   })
 
-  test('a cycle that an order to stay off takes over: the one ends, the other is told', () => {
+  test('a cycle that an order to stay off takes over: the one ends, the other is reported', () => {
     const rig = new Rig()
     rig.plan({}, [{ offCommittedAt: rig.now }])
     const taken = rig.plan({ kind: 'off', purpose: 'operator', reason: 'new disks' }, [{ offCommittedAt: rig.now }])
@@ -40,7 +40,7 @@ describe('each switching is told once, with its reason', () => {
     rig.plan({ aborted, barrier: 'all-on' }, [{ offCommittedAt: rig.now, step: 'turning-on' }])
     const { only } = rig.change((draft) => {
       draft.put('intents', 'plan-1', undefined)
-      draft.tell('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
+      draft.report('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
     })
     expect(only.status).toBe('resolved')
     expect(only.annotations.description).toBe(
@@ -48,29 +48,32 @@ describe('each switching is told once, with its reason', () => {
     )
   })
 
-  test('an ON, but not the end of a cycle, which its own alert tells', () => {
+  test('an ON, but not the end of a cycle, which its own alert reports', () => {
     const rig = new Rig()
     rig.plan({ kind: 'on', reason: 'the disks are in' })
-    const { only } = rig.tell('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
+    const { only } = rig.report('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
     expect(only).toMatchObject({ status: 'notice', labels: { alertname: 'ProxmoxSwitchedOn', ...host } })
-    expect(only.annotations.description).toContain('verified on. The reason for it was: the disks are in.')
+    expect(only.annotations.description).toContain('verified on. Reason: the disks are in.')
     rig.plan({ kind: 'cycle' })
-    expect(rig.tell('switched-on', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([])
-    expect(rig.tell('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([])
+    expect(rig.report('switched-on', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([])
+    expect(rig.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([])
   })
 
-  test('what a mark had turned on is no cycle: its begin and its end are notices', () => {
+  test('what a breadcrumb had turned on is no cycle: its begin and its end are notices', () => {
     const rig = new Rig()
-    const marked = planOf(rig.now, { barrier: 'all-on', claim: { id: 'breadcrumb:plan-1', revision: 0 } }, [
+    const marked = operationOf(rig.now, { barrier: 'all-on', claim: { id: 'breadcrumb:plan-1', revision: 0 } }, [
       { offCommittedAt: rig.now, step: 'turning-on' },
     ])
     const honoured = rig.change((draft) => {
       draft.put('intents', 'plan-1', marked)
-      draft.tell('breadcrumb-honoured', 'Outlet strip/1 of pve2 was turned off by us.', { ...about, device: 'strip' })
+      draft.report('breadcrumb-honoured', 'Outlet strip/1 of pve2 was turned off by the watchdog.', {
+        ...about,
+        device: 'strip',
+      })
     })
     expect(honoured.words).toEqual(['ProxmoxBreadcrumbHonoured notice'])
     expect(honoured.only.labels).toMatchObject(host)
-    expect(rig.tell('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([
+    expect(rig.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([
       'ProxmoxSwitchedOn notice',
     ])
   })
@@ -80,7 +83,7 @@ describe('each switching is told once, with its reason', () => {
     ['cycle-fallback', 'ProxmoxPowerCycleFallback'],
   ] as const)('%s', (code, name) => {
     const rig = new Rig()
-    const { only } = rig.tell(code, 'Because.', about)
+    const { only } = rig.report(code, 'Because.', about)
     expect(only).toMatchObject({ status: 'notice', labels: { alertname: name, ...host } })
     expect(only.annotations.description).toBe('Because.')
   })
@@ -92,7 +95,7 @@ describe('each switching is told once, with its reason', () => {
     ])
     expect(only.labels).toMatchObject({ device: 'strip', outlet: '3' })
     expect(only.labels.host).toBeUndefined()
-    expect(only.annotations.summary).toBe('outlet strip/3 is being switched off on order')
+    expect(only.annotations.summary).toBe('outlet strip/3 is being switched off on request')
   })
 })
 
@@ -100,13 +103,13 @@ describe('a person’s switching', () => {
   const off = (rig: Rig, key: string) =>
     rig.change((draft) => draft.put('outlets', key, { key, personOffSince: rig.now, lastState: 'off' }))
 
-  test('is told with the host that it is about', () => {
+  test('is reported with the host that it is about', () => {
     const rig = new Rig()
     const { only } = off(rig, 'strip/1')
     expect(only.labels).toMatchObject({ alertname: 'OutletSwitchedByPerson', device: 'strip', outlet: '1', ...host })
     expect(only.annotations.summary).toBe('Outlet strip/1 was switched off by somebody else')
     rig.pass(MINUTE)
-    const on = rig.tell('person-switched-on', 'Outlet strip/1 of pve2 is on again.', { device: 'strip', outlet: '1' })
+    const on = rig.report('person-switched-on', 'Outlet strip/1 of pve2 is on again.', { device: 'strip', outlet: '1' })
     expect(on.only.annotations.summary).toBe('Outlet strip/1 was switched on by somebody else')
     expect(on.only.fingerprint).toBe(only.fingerprint)
   })
@@ -117,7 +120,7 @@ describe('a person’s switching', () => {
     expect(off(rig, 'strip/3').words).toEqual(['OutletSwitchedByPerson notice'])
   })
 
-  test('of two outlets at once is told twice', () => {
+  test('of two outlets at once is reported twice', () => {
     const rig = new Rig()
     const both = rig.change((draft) => {
       for (const key of ['strip/1', 'strip/2']) draft.put('outlets', key, { key, personOffSince: rig.now })
@@ -127,13 +130,13 @@ describe('a person’s switching', () => {
 })
 
 describe('lateness', () => {
-  test('is told at most every ten minutes, over restarts as well; an end of the process always', () => {
+  test('is reported at most every ten minutes, over restarts as well; an end of the process always', () => {
     const rig = new Rig()
-    const late = () => rig.tell('watchdog-late', 'A round started 20000 ms late.').words
+    const late = () => rig.report('watchdog-late', 'A round started 20000 ms late.').words
     expect(late()).toEqual(['WatchdogLate notice'])
     rig.pass(5 * MINUTE)
     expect(late()).toEqual([])
-    expect(rig.tell('watchdog-late-exit', 'Three rounds were lost.').words).toEqual(['WatchdogLate notice'])
+    expect(rig.report('watchdog-late-exit', 'Three rounds were lost.').words).toEqual(['WatchdogLate notice'])
     rig.restart()
     expect(late()).toEqual([])
     rig.pass(5 * MINUTE)
@@ -144,17 +147,17 @@ describe('lateness', () => {
     const rig = new Rig()
     rig.pass(0.4 * SECOND)
     const both = rig.change((draft) => {
-      draft.tell('watchdog-late', 'Late.')
-      draft.tell('watchdog-suspended', 'It stood still.')
+      draft.report('watchdog-late', 'Late.')
+      draft.report('watchdog-suspended', 'It stood still.')
     })
     const [first, second] = both.alerts
     expect(first?.fingerprint).toBe(second?.fingerprint)
     expect(second?.startsMs).toBe((first?.startsMs ?? 0) + 1)
   })
 
-  test('disabled, it is not told', () => {
+  test('disabled, it is not reported', () => {
     const rig = new Rig()
     rig.reload({ disabledAlerts: ['WatchdogLate'] })
-    expect(rig.tell('watchdog-late', 'Late.').words).toEqual([])
+    expect(rig.report('watchdog-late', 'Late.').words).toEqual([])
   })
 })

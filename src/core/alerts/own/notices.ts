@@ -1,18 +1,18 @@
-import type { HappeningCode } from '../../codes.ts'
-import { list } from '../../phrase.ts'
+import type { EventCode } from '../../codes.ts'
+import { outletsAre } from '../../power/arbiter.ts'
 import { hostsOn, outletOf } from '../../power/outlets.ts'
-import { type Intent, outletKey } from '../../power/types.ts'
-import type { Told } from '../../state/types.ts'
+import type { PowerOperation } from '../../power/types.ts'
+import type { Event } from '../../state/types.ts'
 import type { AlertUpdate, Labels } from '../types.ts'
+import type { Sight } from './condition.ts'
 import { nameOf } from './condition.ts'
 import { partsOf } from './device-conditions.ts'
-import { hasCut } from './plan-conditions.ts'
-import type { Sight } from './sight.ts'
+import { hasCut } from './operation-conditions.ts'
 import { type NoticeName, OWN_ALERTS } from './table.ts'
 import { isDisabled, labelsOf, notice } from './update.ts'
 
-/** What of what was told is a notice of its own. */
-const TOLD: Partial<Record<HappeningCode, NoticeName>> = {
+/** Events that are notices of their own. */
+const NOTICE_OF: Partial<Record<EventCode, NoticeName>> = {
   'switched-on': 'ProxmoxSwitchedOn',
   'cycle-done': 'ProxmoxSwitchedOn',
   'cycle-cut-short': 'ProxmoxPowerCycleCutShort',
@@ -41,35 +41,36 @@ const TOLD: Partial<Record<HappeningCode, NoticeName>> = {
   'watchdog-suspended': 'WatchdogLate',
 }
 
-/** What happened to power in this decision and is told once: each switching, with its reason. */
+/** What happened to power in this decision and is reported once: each switching, with its reason. */
 export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
   const { before } = sight
-  const { intents, outlets } = sight.state
-  if (sight.draft.told.length === 0 && intents === before.intents && outlets === before.outlets) return undefined
+  const { intents: operations, outlets } = sight.state
+  if (sight.draft.events.length === 0 && operations === before.intents && outlets === before.outlets) return undefined
   const notices: AlertUpdate[] = []
-  for (const told of sight.draft.told) {
-    const name = TOLD[told.code]
-    if (name !== undefined && isNews(sight, told)) add(sight, notices, name, subjectOf(told), sentenceOf(sight, told))
+  for (const event of sight.draft.events) {
+    const name = NOTICE_OF[event.code]
+    if (name !== undefined && isNews(sight, event))
+      add(sight, notices, name, subjectOf(event), sentenceOf(sight, event), event.code)
   }
-  for (const plan of Object.values(intents)) {
-    if (turnsOff(plan) && !turnsOff(before.intents[plan.id])) {
-      add(sight, notices, 'ProxmoxSwitchedOff', plan.target, whyOff(sight, plan))
+  for (const operation of Object.values(operations)) {
+    if (turnsOff(operation) && !turnsOff(before.intents[operation.id])) {
+      add(sight, notices, 'ProxmoxSwitchedOff', operation.target, whyOff(sight, operation), 'switched-off')
     }
   }
   if (outlets !== before.outlets) addPersons(sight, notices)
   return notices
 }
 
-/** A cycle's own alert says how it ended; what a mark had turned on was never begun by an alert. */
-function isNews(sight: Sight, { code, intent }: Told): boolean {
+/** A cycle's own alert says how it ended; what a breadcrumb had turned on was never begun by an alert. */
+function isNews(sight: Sight, { code, intent: id }: Event): boolean {
   if (code === 'watchdog-late' || code === 'watchdog-suspended') return takesTurn(sight, code)
   if (code !== 'switched-on' && code !== 'cycle-done') return true
-  const plan = intent === undefined ? undefined : sight.before.intents[intent]
-  return plan?.kind !== 'cycle' || plan.claim.id.startsWith('breadcrumb:')
+  const operation = id === undefined ? undefined : sight.before.intents[id]
+  return operation?.kind !== 'cycle' || operation.claim.id.startsWith('breadcrumb:')
 }
 
-/** What comes again and again is told once in a while; when it was told last is kept as a quiet alert. */
-function takesTurn(sight: Sight, code: HappeningCode): boolean {
+/** What comes again and again is reported once in a while; when it was reported last is kept as a quiet alert. */
+function takesTurn(sight: Sight, code: EventCode): boolean {
   const key = `WatchdogLate/${code}`
   const last = sight.state.alerts[key]?.resolvedAt?.at(-1)
   if (last !== undefined && sight.sinceMs(last) < OWN_ALERTS.WatchdogLate.keepFiringMs) return false
@@ -79,24 +80,24 @@ function takesTurn(sight: Sight, code: HappeningCode): boolean {
   return true
 }
 
-function subjectOf({ code, host, device, outlet }: Told): string {
+function subjectOf({ code, host, device, outlet }: Event): string {
   if (code === 'person-switched-on') return `${device}/${outlet}`
   return host ?? ''
 }
 
 /** With its reason, where the word itself has none. */
-function sentenceOf({ before }: Sight, { code, intent, sentence }: Told): string {
-  const plan = code === 'switched-on' && intent !== undefined ? before.intents[intent] : undefined
-  return plan === undefined ? sentence : `${sentence} The reason for it was: ${plan.reason}.`
+function sentenceOf({ before }: Sight, { code, intent: id, sentence }: Event): string {
+  const operation = code === 'switched-on' && id !== undefined ? before.intents[id] : undefined
+  return operation === undefined ? sentence : `${sentence} Reason: ${operation.reason}.`
 }
 
-function turnsOff(plan: Intent | undefined): boolean {
-  return plan !== undefined && plan.kind === 'off' && hasCut(plan)
+function turnsOff(operation: PowerOperation | undefined): boolean {
+  return operation !== undefined && operation.kind === 'off' && hasCut(operation)
 }
 
-function whyOff({ state }: Sight, plan: Intent): string {
-  const by = state.claims[plan.claim.id]?.by ?? plan.purpose
-  return `Outlet ${list(plan.legs.map(({ ref }) => outletKey(ref)))} of ${nameOf(plan.target)} is being turned off on order of ${by}: ${plan.reason}.`
+function whyOff({ state }: Sight, operation: PowerOperation): string {
+  const by = state.claims[operation.claim.id]?.by ?? operation.purpose
+  return `${outletsAre(operation)} being turned off at the request of ${by}: ${operation.reason}.`
 }
 
 /** An outlet that nothing is known of but that it is off is nobody's news. */
@@ -108,17 +109,24 @@ function addPersons(sight: Sight, notices: AlertUpdate[]): void {
     const host = hostsOn(sight.state, partsOf(key))[0]?.name
     if (host === undefined && outletOf(sight.state, partsOf(key)) === undefined) continue
     const of = host === undefined ? '' : ` of ${host}`
-    const why = `Outlet ${key}${of} is off and we did not do it: it is left alone.`
-    add(sight, notices, 'OutletSwitchedByPerson', key, why)
+    const why = `Outlet ${key}${of} was turned off by someone else: the watchdog leaves it off.`
+    add(sight, notices, 'OutletSwitchedByPerson', key, why, 'person-switched-off')
   }
 }
 
-function add(sight: Sight, notices: AlertUpdate[], name: NoticeName, subject: string, sentence: string): void {
+function add(
+  sight: Sight,
+  notices: AlertUpdate[],
+  name: NoticeName,
+  subject: string,
+  sentence: string,
+  code: EventCode,
+): void {
   if (isDisabled(sight, name)) return
   const labels = withHost(sight, name, subject, labelsOf(sight, name, subject))
   let atMs = Math.round(sight.now.wallMs)
-  const made = notice(labels, SUMMARIES[name](subject, sentence), sentence, atMs)
-  // By its time one is told from the next.
+  const made = notice(labels, SUMMARIES[name](subject, sentence, code), sentence, atMs)
+  // By its time one is distinguished from the next.
   while (notices.some(({ fingerprint, startsMs }) => fingerprint === made.fingerprint && startsMs === atMs)) atMs += 1
   notices.push({ ...made, startsMs: atMs })
 }
@@ -129,29 +137,30 @@ function withHost(sight: Sight, name: NoticeName, subject: string, labels: Label
   return host === undefined ? labels : { ...labels, host: host.name, cluster: host.cluster }
 }
 
-const MOST_SUMMARY = 120
+const MAX_SUMMARY = 120
 
-/** The first part of what was told, as one line. */
+/** The first part of what was reported, as one line. */
 function firstOf(sentence: string): string {
   const first = sentence.split(/[:.](?: |$)/)[0] ?? sentence
-  return first.length <= MOST_SUMMARY ? first : `${first.slice(0, MOST_SUMMARY - 1)}…`
+  return first.length <= MAX_SUMMARY ? first : `${first.slice(0, MAX_SUMMARY - 1)}…`
 }
 
-const SUMMARIES: Record<NoticeName, (subject: string, sentence: string) => string> = {
-  ProxmoxSwitchedOff: (target) => `${nameOf(target)} is being switched off on order`,
+const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: EventCode) => string> = {
+  ProxmoxSwitchedOff: (target) => `${nameOf(target)} is being switched off on request`,
   ProxmoxSwitchedOn: (target) => `${nameOf(target)} is switched on`,
-  ProxmoxPowerCycleCutShort: (target) => `The switching of ${nameOf(target)} is ended early`,
+  ProxmoxPowerCycleCutShort: (target) => `The power operation on ${nameOf(target)} was ended early`,
   ProxmoxPowerCycleFallback: (target) => `The next power device of ${nameOf(target)} takes over`,
-  ProxmoxBreadcrumbHonoured: (target) => `${nameOf(target)} was off without a plan: it is turned on`,
-  OutletSwitchedByPerson: (outlet, sentence) =>
-    `Outlet ${outlet} was switched ${sentence.includes(' is on again') ? 'on' : 'off'} by somebody else`,
+  ProxmoxBreadcrumbHonoured: (target) =>
+    `${nameOf(target)} was left off after the state was lost: it is being turned on`,
+  OutletSwitchedByPerson: (outlet, _sentence, code) =>
+    `Outlet ${outlet} was switched ${code === 'person-switched-on' ? 'on' : 'off'} by somebody else`,
   WatchdogLate: () => 'The watchdog is late',
   PowerFailure: (_, sentence) => firstOf(sentence),
   PowerFailureStage: (_, sentence) => firstOf(sentence),
-  PowerFailureHost: (host, sentence) =>
-    sentence.includes('alive again')
+  PowerFailureHost: (host, _sentence, code) =>
+    code === 'power-node-back'
       ? `${host} is back after the power failure`
-      : `${host} is shut down: power failure`,
+      : `${host} is being shut down: power failure`,
   PowerFailureTrouble: (_, sentence) => firstOf(sentence),
   PowerFailureOver: () => 'The power failure is over',
   UpsForcedShutdown: (_, sentence) => firstOf(sentence),

@@ -1,14 +1,14 @@
 import { OUTLET } from '../../power/arbiter.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import type { AlertUpdate, Labels } from '../types.ts'
-import { clusterLabels } from './cluster-labels.ts'
+import { clusterLabels } from './cluster-table.ts'
+import type { Sight } from './condition.ts'
 import { partsOf } from './device-conditions.ts'
-import { ORPHAN } from './plan-conditions.ts'
-import type { Sight } from './sight.ts'
+import { ORPHAN } from './operation-conditions.ts'
 import { type NoticeName, OWN_ALERTS, type OwnAlertName, runbookOf } from './table.ts'
 import type { AlertRecord } from './types.ts'
 
-/** The label by which an alert of ours is known as such, wherever it comes back from. */
+/** The label by which an alert of the watchdog is known as such, wherever it comes back from. */
 export const OWN_SOURCE = 'proxmox-watchdog'
 
 /** What an alert bears. Its fingerprint is over these, so nothing is in it that changes while it fires. */

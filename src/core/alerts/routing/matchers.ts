@@ -1,3 +1,4 @@
+import type { Result } from '../../result.ts'
 import type { AlertSeverity, Labels } from '../types.ts'
 
 /** One condition on a label. A label that is missing counts as empty, as Alertmanager has it. */
@@ -9,13 +10,11 @@ export type Matcher = {
   readonly pattern?: RegExp
 }
 
-export type ParsedMatcher =
-  | { readonly ok: true; readonly matcher: Matcher }
-  | { readonly ok: false; readonly sentence: string }
+export type ParsedMatcher = Result<{ matcher: Matcher }>
 
 const FORM = /^\s*([^\s=!~"'{},]+)\s*(=~|!~|!=|=)\s*([\s\S]*?)\s*$/
 /** Longer values are compared by their begin: a label from outside must not keep a pattern busy. */
-const LONGEST_MATCHED = 4_096
+const MAX_MATCHED = 4_096
 
 /**
  * One matcher in Alertmanager's form: `name=value`, `name!=value`, `name=~regex`, `name!~regex`; the value plain or in
@@ -25,7 +24,7 @@ const LONGEST_MATCHED = 4_096
 export function parseMatcher(text: string): ParsedMatcher {
   const form = FORM.exec(text)
   if (form === null) {
-    return refused(text, 'is no matcher: name=value, name!=value, name=~regex or name!~regex is expected')
+    return refused(text, 'is not a matcher: name=value, name!=value, name=~regex or name!~regex is expected')
   }
   const [, label = '', op = '=', raw = ''] = form
   const value = unquoted(raw)
@@ -45,9 +44,9 @@ export function matches({ label, op, value, pattern }: Matcher, labels: Labels):
     case '!=':
       return found !== value
     case '=~':
-      return pattern?.test(found.slice(0, LONGEST_MATCHED)) === true
+      return pattern?.test(found.slice(0, MAX_MATCHED)) === true
     case '!~':
-      return pattern?.test(found.slice(0, LONGEST_MATCHED)) === false
+      return pattern?.test(found.slice(0, MAX_MATCHED)) === false
   }
 }
 

@@ -2,11 +2,11 @@ import { isBackupUnread } from '../backup-results.ts'
 import { guestName, whyNotReplicated } from '../guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../model-types.ts'
 import type { Replication } from '../types.ts'
-import { guestWith } from './known.ts'
 import type { Held, Rule, Scene } from './rule.ts'
+import { guestWith } from './rule.ts'
 import { intervalS } from './schedule.ts'
 
-/** A failure that no job repeats, such as of a backup by hand, is told for so long. */
+/** A failure that no job repeats, such as of a backup by hand, is reported for so long. */
 const BY_HAND_S = 86_400
 
 /** Each guest bears its own failure, whatever else was in the job; the node bears what kept a job from its guests. */
@@ -14,24 +14,24 @@ const backupFailed: Rule = {
   name: 'PveBackupFailed',
   holding({ model }) {
     if (!model.trusted) return []
-    const unread = 'The log of a later backup is still to be read.'
+    const unread = 'The log of a later backup has not been read yet.'
     const guests = model.guests.flatMap((guest): Held[] => {
       const { id, lastBackup } = guest
       if (lastBackup === undefined || lastBackup.ok || !isRepeated(guest, model)) return []
       const { node, endS, status } = lastBackup
-      const sentence = `The last run of the backup of ${guestName(guest)} on ${node} failed: ${status || 'it ended without a word'}`
+      const sentence = `The last backup of ${guestName(guest)} on ${node} failed: ${status || 'no reason was logged'}`
       return [{ subject: id, sentence, rests: isBackupUnread(model.tasks, endS) ? unread : undefined }]
     })
     const nodes = model.brokenBackups.map(({ node, endS, status }) => ({
       subject: node,
-      sentence: `The last run of a backup job on ${node} failed: ${status}`,
+      sentence: `The last backup job on ${node} failed: ${status}`,
       rests: isBackupUnread(model.tasks, endS, node) ? unread : undefined,
     }))
     return [...guests, ...nodes]
   },
   isKnown({ model }, subject) {
     if (!model.trusted || model.sections.tasks?.fresh !== true || isBackupUnread(model.tasks)) return false
-    // The list of tasks is short: that there is no backup in it any more tells nothing, unless the guest is gone.
+    // The list of tasks is short: that there is no backup in it any more says nothing, unless the guest is gone.
     if (!subject.includes('/')) {
       const isThere = model.nodes.some(({ name }) => name === subject)
       return !isThere || model.tasks.some(({ type, node, endS }) => type === 'vzdump' && node === subject && endS)
@@ -40,7 +40,7 @@ const backupFailed: Rule = {
     if (guest === undefined) return model.sections.resources?.fresh === true
     return guest.lastBackup !== undefined || guest.backupJob === 'disabled'
   },
-  over: (subject) => `The last backup of ${subject} came well, or no job makes it any more.`,
+  over: (subject) => `The last backup of ${subject} succeeded, or no backup job covers it any more.`,
 }
 
 /** Of a guest whose jobs were all disabled nobody expects a backup. */
@@ -55,24 +55,25 @@ const notBackedUp: Rule = {
     if (backups?.fresh !== true) return []
     const without = guests.filter(({ backedUp }) => backedUp === false)
     if (without.length === 0) return []
-    // Where nothing is backed up at all that is one thing to tell, and not one for each guest.
+    // Where nothing is backed up at all that is one thing to report, and not one for each guest.
     if (!backups.value.jobs.some(({ enabled }) => enabled)) {
-      return [{ subject: '', sentence: 'There is no backup job that is enabled: no guest is backed up.' }]
+      return [{ subject: '', sentence: 'No backup job is enabled, so no guest is backed up.' }]
     }
     return without.map((guest) => ({
       subject: guest.id,
-      sentence: `${guestName(guest)} is in no backup job${guest.backupJob === 'disabled' ? ' that is enabled' : ''}.`,
+      sentence: `${guestName(guest)} is not in any ${guest.backupJob === 'disabled' ? 'enabled ' : ''}backup job.`,
     }))
   },
   isKnown: ({ model: { backups, trusted } }) => trusted && backups?.fresh === true,
-  over: (guest) => (guest === '' ? 'There is a backup job.' : `${guest} is backed up, or is gone.`),
+  over: (guest) =>
+    guest === '' ? 'A backup job is enabled.' : `${guest} is now in a backup job, or no longer needs one.`,
 }
 
 /** Those that are to run at all. */
 const jobs = ({ trusted, replication }: ClusterModel) =>
   trusted ? replication.filter(({ fresh, idle }) => fresh && idle === undefined) : []
 
-/** Of a source that is away nobody tells: then there is nothing to say. */
+/** Nobody reports on a source that is offline: then there is nothing to say. */
 const knowsJob: Rule['isKnown'] = ({ model }, subject) => {
   const job = model.replication.find(({ id }) => id === subject)
   return model.trusted && (job === undefined ? model.sections.replication?.fresh === true : job.fresh)
@@ -85,14 +86,14 @@ const replicationFailed: Rule = {
       .filter(({ failures, error }) => failures > 0 || error !== undefined)
       .map((job) => ({
         subject: job.id,
-        sentence: `The replication ${job.id} of guest ${job.guest} from ${job.source} to ${job.target} fails${job.error === undefined ? '.' : `: ${job.error}`}`,
+        sentence: `Replication job ${job.id} of guest ${job.guest} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
         rests: whyNotReplicated(job, scene.model, scene.clues.inHands) ?? waitsForBoot(job, scene),
       })),
   isKnown: knowsJob,
-  over: (job) => `The replication ${job} came well, or is no longer to run.`,
+  over: (job) => `Replication job ${job} succeeded, or was disabled or removed.`,
 }
 
-/** A node that is down or boots in good order takes no copy, and what failed meanwhile is tried again within minutes. */
+/** A node that is down or rebooting takes no copy, and what failed meanwhile is tried again within minutes. */
 function waitsForBoot({ source, target, lastTryS }: Replication, { boots, stops, model }: Scene): string | undefined {
   const nowS = model.at.wallMs / 1000
   for (const node of [source, target]) {
@@ -120,16 +121,16 @@ const replicationStale: Rule = {
       })
       .map((job) => ({
         subject: job.id,
-        sentence: `The replication ${job.id} of guest ${job.guest} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it never came well' : 'the copy there is older than three of its intervals'}.`,
+        sentence: `Replication job ${job.id} of guest ${job.guest} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
         rests:
           whyNotReplicated(job, scene.model, scene.clues.inHands) ??
           waitsForBoot(job, scene) ??
           (scene.model.guests.find(({ vmid }) => vmid === job.guest)?.task === undefined
             ? undefined
-            : 'A task runs on the guest.'),
+            : 'A task is running on the guest.'),
       })),
   isKnown: knowsJob,
-  over: (job) => `The replication ${job} has come well again, or is no longer to run.`,
+  over: (job) => `Replication job ${job} is up to date again, or was disabled or removed.`,
 }
 
 export const backupRules: readonly Rule[] = [backupFailed, notBackedUp, replicationFailed, replicationStale]

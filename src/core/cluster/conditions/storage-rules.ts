@@ -15,7 +15,7 @@ function ofSubject({ storages }: ClusterModel, subject: string): readonly Storag
 }
 
 const where = ({ storage, node, shared }: StorageModel) =>
-  shared ? `The shared storage ${storage}` : `The storage ${storage} of ${node}`
+  shared ? `Shared storage ${storage}` : `Storage ${storage} on ${node}`
 
 const storageFull: Rule = {
   name: 'PveStorageFull',
@@ -29,7 +29,7 @@ const storageFull: Rule = {
     }
     return [...full.values()]
   },
-  isKnown: ({ model }, subject) => isTold(model, subject),
+  isKnown: ({ model }, subject) => isReported(model, subject),
   over: (storage) => `${storage} is less than 90 % full.`,
 }
 
@@ -43,14 +43,14 @@ const storageInactive: Rule = {
       const everywhere = each.shared && ofSubject(model, each.storage).every(({ active }) => active !== true)
       const subject = everywhere ? each.storage : `${each.node}/${each.storage}`
       const sentence = everywhere
-        ? `The shared storage ${each.storage} is active on no node that tells.`
-        : `The storage ${each.storage} is not active on ${each.node}.`
+        ? `Shared storage ${each.storage} is inactive on every responding node.`
+        : `Storage ${each.storage} is inactive on ${each.node}.`
       const those = everywhere ? ofSubject(model, each.storage) : [each]
       held.set(subject, { subject, sentence, rests: resting(each, those, scene) })
     }
     return [...held.values()]
   },
-  isKnown: ({ model }, subject) => isTold(model, subject),
+  isKnown: ({ model }, subject) => isReported(model, subject),
   over: (storage) => `${storage} is active, or no longer enabled.`,
 }
 
@@ -65,7 +65,7 @@ function resting(
 ): string | undefined {
   const isOnTheWay = (name: string): boolean =>
     stops[name] !== undefined || (nodes.find((each) => each.name === name)?.uptimeS ?? COMES_UP_S) < COMES_UP_S
-  if (those.every((each) => isOnTheWay(each.node))) return `${node} goes down, or has just booted.`
+  if (those.every((each) => isOnTheWay(each.node))) return `${node} is shutting down or has just booted.`
   if (shared) return undefined
   const isInHands = clues.inHands?.includes(node) === true
   return isInHands || nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)
@@ -73,8 +73,8 @@ function resting(
     : undefined
 }
 
-/** Told lately by some node, or listed by none any more. */
-function isTold(model: ClusterModel, subject: string): boolean {
+/** Reported lately by some node, or listed by none any more. */
+function isReported(model: ClusterModel, subject: string): boolean {
   if (!model.trusted || model.sections.resources?.fresh !== true) return false
   const those = ofSubject(model, subject)
   return those.length === 0 || those.some(({ active }) => active !== undefined)

@@ -1,6 +1,6 @@
 import { GUARDS, type GuardCode, type Refusal } from '../../codes.ts'
 import type { HostPolicy } from '../../policy.ts'
-import type { Intent, Purpose } from '../../power/types.ts'
+import type { PowerOperation, Purpose } from '../../power/types.ts'
 import { recordOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
@@ -9,9 +9,9 @@ import type { Guard, Situation } from './guard.ts'
 import { lifeGuards } from './life.ts'
 import { orderGuards } from './orders.ts'
 import { powerGuards } from './power.ts'
-import { type SilentHosts, silentHosts, stormGuards } from './storm.ts'
+import { stormGuards, type UnresponsiveHosts, unresponsiveHosts } from './storm.ts'
 
-/** All guards, in the order in which they are told. */
+/** All guards, in the order in which they are reported. */
 export const ALL_GUARDS: readonly Guard[] = [
   ...lifeGuards,
   ...stormGuards,
@@ -26,10 +26,10 @@ export function refusalsFor(
   host: HostPolicy,
   purpose: Purpose,
   now: At,
-  self?: Intent,
-  silent = silentHosts(state),
+  self?: PowerOperation,
+  unresponsive = unresponsiveHosts(state),
 ): Refusal[] {
-  const situation = situationOf(state, host, purpose, now, self, silent)
+  const situation = situationOf(state, host, purpose, now, self, unresponsive)
   const refusals: Refusal[] = []
   for (const guard of ALL_GUARDS) {
     if (!guard.purposes.includes(purpose)) continue
@@ -46,11 +46,11 @@ export function wordOfEveryGuard(
   host: HostPolicy,
   purpose: Purpose,
   now: At,
-  self?: Intent,
-  silent = silentHosts(state),
+  self?: PowerOperation,
+  unresponsive = unresponsiveHosts(state),
 ): { code: GuardCode; holds: boolean; sentence: string }[] {
   const refused = new Map(
-    refusalsFor(state, host, purpose, now, self, silent).map(({ code, sentence }) => [code, sentence]),
+    refusalsFor(state, host, purpose, now, self, unresponsive).map(({ code, sentence }) => [code, sentence]),
   )
   return (Object.keys(GUARDS) as GuardCode[]).map((code) => ({
     code,
@@ -64,8 +64,8 @@ function situationOf(
   host: HostPolicy,
   purpose: Purpose,
   now: At,
-  self: Intent | undefined,
-  silent: SilentHosts,
+  self: PowerOperation | undefined,
+  unresponsive: UnresponsiveHosts,
 ): Situation {
   return {
     state,
@@ -74,9 +74,9 @@ function situationOf(
     hostNow: state.hostsNow[host.name],
     record: recordOf(state, host.name),
     purpose,
-    silent,
-    isHeldAnyway: (other) => isHeldAnyway(situationOf(state, other, purpose, now, undefined, silent)),
-    ...(self === undefined ? {} : { self }),
+    unresponsive,
+    isHeldAnyway: (other) => isHeldAnyway(situationOf(state, other, purpose, now, undefined, unresponsive)),
+    self,
   }
 }
 

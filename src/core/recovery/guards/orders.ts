@@ -1,9 +1,9 @@
 import { list, spell } from '../../phrase.ts'
-import { blockerOf, endOf } from '../../power/claims.ts'
+import { blockerOf, endOf } from '../../power/requests.ts'
 import { metaOf } from '../../state/initial.ts'
 import { sinceMs } from '../../state/since.ts'
 import { elapsedMs } from '../../time.ts'
-import { anyOnBattery, fedHost, liveOutage, onBattery, unknownUnits } from '../../ups/supply.ts'
+import { anyOnBattery, fedHost, liveOutage, onBattery, unknownUnits } from '../../ups/battery/supply.ts'
 import { AUTOMATIC, type Guard, RECOVERY, type Situation } from './guard.ts'
 
 /** For so long a person's order may cut power. */
@@ -25,18 +25,18 @@ function blockedBy(
   { state, host, purpose, now }: Situation,
   owner: 'operator' | 'maintenance' | 'update',
 ): string | undefined {
-  const claim = Object.values(state.claims).find(
+  const request = Object.values(state.claims).find(
     (each) =>
       each.purpose === owner &&
       each.goal === 'hands-off' &&
       (each.target === host.name || each.target === '*') &&
       each.blocks.includes(purpose),
   )
-  if (claim === undefined || blockerOf(state, host.name, purpose) === undefined) return undefined
-  const end = endOf(claim.until)
+  if (request === undefined || blockerOf(state, host.name, purpose) === undefined) return undefined
+  const end = endOf(request.until)
   const left = end === undefined ? 'until it is ended by hand' : `for ${spell(elapsedMs(now, end))} more`
   const what = { operator: 'Paused', maintenance: 'In maintenance', update: 'Being updated' }[owner]
-  return `${what} by ${claim.by} ${left}: ${claim.reason}.`
+  return `${what} by ${request.by} ${left}: ${request.reason}.`
 }
 
 /** From the first minute on battery until everything that was shut down is back. */
@@ -63,8 +63,8 @@ function drainsAgain({ state, host, now }: Situation): string | undefined {
 function upsUnknown({ state, now }: Situation): string | undefined {
   const names = unknownUnits(state, now)
   if (names.length === 0) return undefined
-  const tell = names.length === 1 ? 'it tells' : 'they tell'
-  return `What ${list(names)} runs on is not known: until ${tell}, or no battery can last any more, a silent host may be a power failure.`
+  const responds = names.length === 1 ? 'it responds' : 'they respond'
+  return `The state of UPS ${list(names)} is unknown: until ${responds}, or every battery must be empty, a host may be down because of a power failure.`
 }
 
 /** A person knows how things are when the order is given, not when a device answers at last or a process is back. */
@@ -73,13 +73,14 @@ function orderStale({ state, self, now }: Situation): string | undefined {
   const madeAt = state.claims[self.claim.id]?.madeAt ?? self.createdAt
   const ms = sinceMs(state, madeAt, now)
   if (ms <= ORDER_FRESH_MS) return undefined
-  return `It was ordered ${spell(ms)} ago, and could not be done until now. Order it again if it is still wanted.`
+  return `It was requested ${spell(ms)} ago and could not be carried out in time. Repeat the request if you still want it.`
 }
 
 function dryRun({ state }: Situation): string | undefined {
   const forced = metaOf(state).forcedDryRun
-  if (forced !== undefined) return `${forced} Nothing is begun until an operator has looked: proxmox-watchdog resume.`
+  if (forced !== undefined)
+    return `${forced} Automatic switching is suspended. Check the outlets, then run proxmox-watchdog resume.`
   return state.policy.mode === 'dry-run'
-    ? 'The mode is dry-run: what would be done is told, nothing is switched.'
+    ? 'The mode is dry-run: actions are only reported, nothing is switched.'
     : undefined
 }

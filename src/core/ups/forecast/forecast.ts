@@ -1,23 +1,25 @@
-import { spell } from '../../phrase.ts'
+import { list, spell } from '../../phrase.ts'
 import { metaOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
-import { isIdle, isSettled } from '../host-step.ts'
-import { learnedBoot, learnedGuest, learnedMs } from '../learned.ts'
-import { needOf, runningOn } from '../need.ts'
+import { liveOutage } from '../battery/supply.ts'
+import { runningOn } from '../guests/progress.ts'
+import { votesWithout } from '../ha/quorum.ts'
+import { isIdle, isSettled } from '../hosts/progress.ts'
 import type { UpsPolicy } from '../policy.ts'
-import { liveOutage } from '../supply.ts'
+import type { PowerSite } from '../site.ts'
+import { needOf } from '../timing/budget.ts'
+import { learnedBoot, learnedGuest, learnedMs } from '../timing/learned.ts'
 import type { PowerOutage } from '../types.ts'
 import { SUPPOSED_CHARGING_MS } from './battery-model.ts'
-import { clustersOf } from './clusters.ts'
 import { ForecastRun } from './forecast-run.ts'
 import { SUPPOSED_BOOT_MS } from './site-model.ts'
-import type { Forecast, ForecastHost, ForecastMoment, ForecastUnit, Suppositions } from './types.ts'
+import type { Forecast, ForecastCluster, ForecastHost, ForecastMoment, ForecastUnit, Suppositions } from './types.ts'
 
 const HORIZON_MS = 24 * 3_600_000
 /** Where nothing says how long mains is away it is back so long after the last thing that the plan does. */
 const BACK_AFTER_MS = 5 * 60_000
-const TOLD = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
+const IN_TIMELINE = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
 
 /**
  * What would happen if mains failed now, or how the failure that is under way goes on. By the code that decides in a real
@@ -37,7 +39,7 @@ export function forecastOutage(state: State, at: At, supposed: Suppositions = {}
     hosts: ups.hosts.map(({ host }) => hostOf(state, ups, run, host)),
     clusters: clustersOf(state, ups),
     timeline: timelineOf(run, backs),
-    ...(backs.backAtMs === undefined ? {} : { mainsBackAfterMs: backs.backAtMs }),
+    mainsBackAfterMs: backs.backAtMs,
     ends: backs.isOver ? 'over' : 'horizon',
     supposed: suppositions(state, ups, run, supposed),
   }
@@ -87,7 +89,7 @@ function play(run: ForecastRun, live: PowerOutage | undefined, supposed: Supposi
     left = Object.fromEntries(run.batteries.map(({ unit, chargePercent }) => [unit, chargePercent]))
     run.restore()
   }
-  return { isOver: false, left, empty, ...(backAtMs === undefined ? {} : { backAtMs }) }
+  return { isOver: false, left, empty, backAtMs }
 }
 
 function isAllDown(run: ForecastRun, outage: PowerOutage | undefined): boolean {
@@ -110,36 +112,36 @@ function unitOf(state: State, battery: ForecastRun['batteries'][number], course:
   const emptyAfterMs = course.empty[unit]
   return {
     unit,
-    ...(chargePercent === undefined ? {} : { chargePercent }),
-    ...(runtimeMs === undefined ? {} : { runtimeMs }),
-    ...(loads.watts === undefined ? {} : { watts: loads.watts }),
+    chargePercent,
+    runtimeMs,
+    watts: loads.watts,
     loads: loads.hosts,
     restRatio: loads.restRatio,
-    ...(leftPercent === undefined ? {} : { leftPercent }),
-    ...(emptyAfterMs === undefined ? {} : { emptyAfterMs }),
+    leftPercent,
+    emptyAfterMs,
   }
 }
 
 function hostOf(state: State, policy: UpsPolicy, run: ForecastRun, host: string): ForecastHost {
   const fed = policy.hosts.find((each) => each.host === host)
   const stage = policy.stages.find(({ hosts }) => hosts.includes(host))?.name
-  const when = (code: string) => run.told.find((told) => told.code === code && told.host === host)?.afterMs
+  const when = (code: string) => run.events.find((event) => event.code === code && event.host === host)?.afterMs
   const offAfterMs = when('power-node-off')
   const backAfterMs = when('power-node-back')
   return {
     ...needOf(state, policy, fed as NonNullable<typeof fed>),
-    ...(stage === undefined ? {} : { stage }),
-    ...(offAfterMs === undefined ? {} : { offAfterMs }),
-    ...(run.site.lostAtMs(host) === undefined ? {} : { lostPowerAfterMs: run.site.lostAtMs(host) as number }),
-    ...(backAfterMs === undefined ? {} : { backAfterMs }),
+    stage,
+    offAfterMs,
+    lostPowerAfterMs: run.site.lostAtMs(host),
+    backAfterMs,
   }
 }
 
 function timelineOf(run: ForecastRun, { backAtMs, empty }: Course): readonly ForecastMoment[] {
-  const told = run.told
-    .filter(({ code }) => TOLD.test(code))
+  const reported = run.events
+    .filter(({ code }) => IN_TIMELINE.test(code))
     .map(({ afterMs, code, sentence, host }): ForecastMoment => {
-      return { afterMs, code, sentence, ...(host === undefined ? {} : { host }) }
+      return { afterMs, code, sentence, host }
     })
   const lost = run.site.lost.map(({ host, atMs }): ForecastMoment => {
     return { afterMs: atMs, code: 'supposed', sentence: `The battery is empty and ${host} loses its power.`, host }
@@ -148,13 +150,13 @@ function timelineOf(run: ForecastRun, { backAtMs, empty }: Course): readonly For
     return { afterMs, code: 'supposed', sentence: `The battery of UPS ${unit} is empty.` }
   })
   const back: ForecastMoment[] =
-    backAtMs === undefined ? [] : [{ afterMs: backAtMs, code: 'supposed', sentence: 'Mains is back, as is supposed.' }]
+    backAtMs === undefined ? [] : [{ afterMs: backAtMs, code: 'supposed', sentence: 'Mains is back (assumed).' }]
   // What is supposed goes before what the plan says of it.
-  return [...emptied, ...lost, ...back, ...told].sort((a, b) => a.afterMs - b.afterMs)
+  return [...emptied, ...lost, ...back, ...reported].sort((a, b) => a.afterMs - b.afterMs)
 }
 
 function suppositions(state: State, policy: UpsPolicy, run: ForecastRun, supposed: Suppositions): readonly string[] {
-  const silent = run.batteries.filter(({ chargePercent, unit }) => {
+  const withoutRuntime = run.batteries.filter(({ chargePercent, unit }) => {
     return chargePercent === undefined && state.upsNow[unit]?.heard?.runtimeMs === undefined
   })
   const unmeasured = policy.hosts.filter((fed) => !needOf(state, policy, fed).learned).map(({ host }) => host)
@@ -164,21 +166,52 @@ function suppositions(state: State, policy: UpsPolicy, run: ForecastRun, suppose
     .filter(({ cluster, guest }) => learnedMs(state, learnedGuest(cluster, guest.guest)) === undefined)
   return [
     supposed.mainsBackAfterMs === undefined
-      ? `mains is back ${spell(BACK_AFTER_MS)} after everything that goes is down`
+      ? `mains is back ${spell(BACK_AFTER_MS)} after the last shutdown`
       : `mains is back ${spell(supposed.mainsBackAfterMs)} after it failed`,
-    ...(supposed.runtimeMs === undefined && silent.length > 0
-      ? [`UPS ${silent.map(({ unit }) => unit).join(', ')} does not tell what is left: its battery lasts`]
+    ...(supposed.runtimeMs === undefined && withoutRuntime.length > 0
+      ? withoutRuntime.map(({ unit }) => `UPS ${unit} reports no runtime, and its battery does not run out`)
       : []),
-    `an empty battery is full again after ${spell(SUPPOSED_CHARGING_MS)}`,
+    `an empty battery recharges in ${spell(SUPPOSED_CHARGING_MS)}`,
     ...(unmeasured.length === 0
       ? []
       : [
-          `${unmeasured.join(', ')}: how long it takes to go down was not measured yet${guests.length === 0 ? '' : ` (nor ${guests.length === 1 ? 'one guest' : `${guests.length} guests`})`}, so that all of the time it may take is counted`,
+          `shutdown takes the full time allowed where it has not been measured yet: ${list([...unmeasured, ...(guests.length === 0 ? [] : [guests.length === 1 ? '1 guest' : `${guests.length} guests`])])}`,
         ]),
     ...(unbooted.length === 0
       ? []
-      : [`${unbooted.map(({ host }) => host).join(', ')}: answers ${spell(SUPPOSED_BOOT_MS)} after it is switched on`]),
-    ...(run.own === undefined ? [] : [`${run.own}, which carries the watchdog, starts by itself once mains is back`]),
-    'magic packets and outlets start what they are meant to start, and a host that lost its power starts with it',
+      : [`booting takes ${spell(SUPPOSED_BOOT_MS)} for ${list(unbooted.map(({ host }) => host))}`]),
+    ...(run.own === undefined ? [] : [`${run.own}, which runs the watchdog, starts by itself once mains is back`]),
+    'Wake-on-LAN and outlets work, and a host that lost power boots when it returns',
   ]
+}
+
+/** What each stage leaves of the votes of each cluster, and how HA could be made to let go. */
+function clustersOf(state: State, policy: UpsPolicy): readonly ForecastCluster[] {
+  return Object.values(state.powerSites).map((site) => {
+    const { ha } = site
+    return {
+      cluster: site.cluster,
+      ha: ha.quiet ? 'nothing-managed' : ha.way,
+      ...(ha.quiet || ha.why === undefined ? {} : { why: ha.why }),
+      stages: stagesOf(site, policy),
+    }
+  })
+}
+
+function stagesOf(site: PowerSite, policy: UpsPolicy): ForecastCluster['stages'] {
+  const gone: string[] = []
+  return policy.stages.flatMap(({ name, hosts }) => {
+    const own = site.nodes.filter(({ host }) => host !== undefined && hosts.includes(host))
+    gone.push(...own.map(({ node }) => node))
+    const votes = votesWithout(site, gone)
+    if (own.length === 0 || votes === undefined) return []
+    return [
+      {
+        stage: name,
+        hosts: own.flatMap(({ host }) => (host === undefined ? [] : [host])),
+        leftVotes: votes.left,
+        neededVotes: votes.needed,
+      },
+    ]
+  })
 }

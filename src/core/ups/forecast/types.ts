@@ -1,5 +1,5 @@
-import type { HappeningCode } from '../../codes.ts'
-import type { HostNeed } from '../need.ts'
+import type { EventCode } from '../../codes.ts'
+import type { HostNeed } from '../timing/budget.ts'
 
 /** What is supposed besides what is known; each of these is said beside a forecast. */
 export type Suppositions = {
@@ -7,7 +7,7 @@ export type Suppositions = {
   readonly units?: readonly string[]
   /** Mains is back this long after it failed; undefined: once everything that goes is down. */
   readonly mainsBackAfterMs?: number
-  /** What a UPS that tells nothing has left; undefined: it lasts. */
+  /** What a UPS that reports nothing has left; undefined: it lasts. */
   readonly runtimeMs?: number
 }
 
@@ -32,14 +32,14 @@ export type Forecast = {
 export type ForecastMoment = {
   readonly afterMs: number
   /** `supposed`: not said by the plan, but done to it. */
-  readonly code: HappeningCode | 'supposed'
+  readonly code: EventCode | 'supposed'
   readonly sentence: string
   readonly host?: string
 }
 
 export type ForecastUnit = {
   readonly unit: string
-  /** As it tells them now. */
+  /** As it reports them now. */
   readonly chargePercent?: number
   readonly runtimeMs?: number
   readonly watts?: number

@@ -2,19 +2,18 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { SystemClock } from '../../../app/system-clock.ts'
 import { Disclosed } from '../../../config/secret.ts'
 import type { HealthProof } from '../../../core/alerts/heartbeats/proof.ts'
-import { healthchecksDriver } from '../../../heartbeats/healthchecks/driver.ts'
-import { schema } from '../../../heartbeats/healthchecks/settings.ts'
+import { healthchecksDriver, schema } from '../../../heartbeats/healthchecks.ts'
 import { ChannelServer } from '../../../lab/servers/channels/channel-server.ts'
 import { HealthchecksManners, type LabCheck } from '../../../lab/servers/heartbeats/healthchecks.ts'
 import { HeartbeatsOut } from './heartbeats-out.ts'
 
 const UUID = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278'
-const WELL: HealthProof = { well: true, early: false, reasons: [] }
+const HEALTHY: HealthProof = { well: true, early: false, reasons: [] }
 
 let server: ChannelServer
 let check: LabCheck
 let out: HeartbeatsOut
-let proof = WELL
+let proof = HEALTHY
 const failing: (string | undefined)[] = []
 
 beforeEach(async () => {
@@ -26,7 +25,7 @@ beforeEach(async () => {
   })
   check = manners.add(UUID, 'watchdog')
   server = await ChannelServer.open(manners)
-  const sender = healthchecksDriver.create('outside', {
+  const sender = await healthchecksDriver.create('outside', {
     ...schema.parse({ url: { env: 'UNUSED' } }),
     url: new Disclosed(`${server.url}/${UUID}`),
   })
@@ -61,8 +60,8 @@ test('a check outside goes down with the reasons as soon as health is bad, and u
   expect(check).toMatchObject({ status: 'up', startedRun: undefined })
   await become({ well: false, early: false, reasons: ['The state cannot be written.'] }, 3)
   expect(check.status).toBe('down')
-  expect(check.pings[2]?.body).toBe('pve-watch: not well\n- The state cannot be written.')
-  await become(WELL, 4)
+  expect(check.pings[2]?.body).toBe('pve-watch: not healthy\n- The state cannot be written.')
+  await become(HEALTHY, 4)
   expect(check.status).toBe('up')
   expect(failing).toEqual([])
 })

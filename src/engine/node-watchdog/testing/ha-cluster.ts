@@ -1,7 +1,8 @@
+import type { ClusterAction } from '../../../core/cluster/actions.ts'
 import { type LabSpec, lab, lrm } from '../../../core/cluster/testing/lab.ts'
 import type { ClusterViews } from '../../../core/cluster/types.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { ApiOutcome, ClusterWatch, JournalPart, TaskEnd } from '../../../ports/cluster.ts'
+import type { ApiOutcome, ClusterWatch, JournalPart } from '../../../ports/cluster.ts'
 
 const NO = { ok: false, code: 'not-supported', sentence: 'This test asks for nothing like it.' } as const
 
@@ -18,7 +19,7 @@ export class HaCluster implements ClusterWatch {
   lines: readonly string[] = []
   readonly asked: string[] = []
   /** In place of taking the next request; `lost`: taken, but no answer came. */
-  fails: ApiOutcome<void>[] = []
+  fails: ApiOutcome<undefined>[] = []
   onAsk: (what: string) => void = () => {}
   readonly #clock: Clock
 
@@ -48,13 +49,18 @@ export class HaCluster implements ClusterWatch {
     else this.armed = 'disarmed'
   }
 
-  async disarmHa(mode: 'freeze' | 'ignore'): Promise<ApiOutcome<void>> {
+  async act(action: ClusterAction): Promise<ApiOutcome<undefined>> {
+    if (!('way' in action) || action.way !== 'disarm') return NO
+    return action.do === 'arm-ha' ? this.#arm() : this.#disarm(action.mode ?? 'ignore')
+  }
+
+  async #disarm(mode: 'freeze' | 'ignore'): Promise<ApiOutcome<undefined>> {
     return this.#ask(`disarm ${mode}`, () => {
       this.armed = 'disarming'
     })
   }
 
-  async armHa(): Promise<ApiOutcome<void>> {
+  async #arm(): Promise<ApiOutcome<undefined>> {
     return this.#ask('arm', () => {
       this.armed = 'armed'
       this.holding = ['pve1', 'pve2']
@@ -68,9 +74,7 @@ export class HaCluster implements ClusterWatch {
       cluster: this.cluster,
       views: () => this.views(),
       refresh: () => this.refresh(),
-      disarmHa: (mode) => (alive() ? this.disarmHa(mode) : never),
-      armHa: () => (alive() ? this.armHa() : never),
-      actOnPower: async () => NO,
+      act: (action) => (alive() ? this.act(action) : never),
       journal: () => this.journal(),
       endpoints: this.endpoints,
       stats: this.stats,
@@ -79,12 +83,11 @@ export class HaCluster implements ClusterWatch {
       permissions: this.permissions,
       wakeAddress: this.wakeAddress,
       lookAtGuest: this.lookAtGuest,
-      startGuest: this.startGuest,
       close: this.close,
     }
   }
 
-  #ask(what: string, does: () => void): ApiOutcome<void> {
+  #ask(what: string, does: () => void): ApiOutcome<undefined> {
     this.onAsk(what)
     this.asked.push(what)
     const failure = this.fails.shift()
@@ -103,7 +106,5 @@ export class HaCluster implements ClusterWatch {
   permissions = async () => NO
   wakeAddress = async () => NO
   lookAtGuest = async () => NO
-  startGuest = async (): Promise<ApiOutcome<TaskEnd>> => NO
-  actOnPower = async (): Promise<ApiOutcome<undefined>> => NO
   close = async () => {}
 }

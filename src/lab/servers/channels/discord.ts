@@ -77,7 +77,7 @@ export class DiscordManners implements ChannelManners {
   }
 
   /**
-   * As Discord does it with a thread that was silent for a while: nothing in it can be changed until somebody posts there
+   * As Discord does it with a thread that was inactive for a while: nothing in it can be changed until somebody posts there
    * (topics/threads and resources/webhook of its documentation).
    */
   archive(thread: string): void {
@@ -138,10 +138,10 @@ export class DiscordManners implements ChannelManners {
     this.#lastId += 4_194_304n
     const message: DiscordMessage = {
       id: String(this.#lastId),
-      ...(thread === undefined ? {} : { thread }),
+      thread,
       content,
       embeds,
-      ...(body.username === undefined ? {} : { username: body.username }),
+      username: body.username,
       pinged: pingedBy(content, body.allowed_mentions),
       edits: 0,
     }

@@ -5,7 +5,7 @@ import type { PveFaults } from './faults.ts'
 import type { Parameters } from './parameters.ts'
 import { Refusal } from './refusal.ts'
 
-const MOST_BODY_BYTES = 512 * 1024
+const MAX_BODY_BYTES = 512 * 1024
 /** What is longer is packed for those who take it. */
 const PACK_BYTES = 1024
 
@@ -17,7 +17,7 @@ export async function readParameters(request: IncomingMessage, url: URL): Promis
   let bytes = 0
   for await (const chunk of request as AsyncIterable<Buffer>) {
     bytes += chunk.length
-    if (bytes > MOST_BODY_BYTES) throw new Refusal(501, 'for data too large')
+    if (bytes > MAX_BODY_BYTES) throw new Refusal(501, 'for data too large')
     chunks.push(chunk)
   }
   const body = Buffer.concat(chunks).toString('utf8')
@@ -88,7 +88,7 @@ function latin1(text: string): string {
   return text.replace(/[^\x20-\x7e]/g, ' ').slice(0, 300)
 }
 
-/** Something that is no answer of Proxmox, where that is wished. */
+/** Something that is not an answer of Proxmox, where that is requested. */
 export function garble(response: ServerResponse, kind: PveFaults['answers'], reply: Reply): void {
   const json = { 'Content-Type': 'application/json;charset=UTF-8' }
   if (kind === 'html') {

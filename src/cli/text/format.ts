@@ -1,0 +1,75 @@
+const UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['m', 60_000],
+  ['s', 1_000],
+] as const
+
+/** The two largest units of a span of time: `2d4h`, `7m0s`, `12s`. */
+export function span(ms: number): string {
+  const rounded = Math.max(0, Math.round(ms / 1000) * 1000)
+  const first = UNITS.findIndex(([, size]) => rounded >= size)
+  if (first < 0) return '0s'
+  const [unit, size] = UNITS[first] as (typeof UNITS)[number]
+  const next = UNITS[first + 1]
+  const amount = `${Math.floor(rounded / size)}${unit}`
+  return next === undefined ? amount : `${amount}${Math.floor((rounded % size) / next[1])}${next[0]}`
+}
+
+/** `in 7m0s`, or `overdue by 12s`. */
+export function until(inMs: number): string {
+  return inMs < -1000 ? `overdue by ${span(-inMs)}` : `in ${span(inMs)}`
+}
+
+/** A sentence with its time: `It is turned on, in 7m0s.` */
+export function withDue(sentence: string, due: { readonly inMs: number } | undefined): string {
+  return due === undefined ? sentence : `${sentence.replace(/\.$/, '')}, ${until(due.inMs)}.`
+}
+
+const two = (value: number) => String(value).padStart(2, '0')
+
+/** `2025-03-01 12:00:00`, in the time zone of whoever reads it. */
+export function localTime(iso: string): string {
+  const date = new Date(iso)
+  const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`
+  return `${day} ${clockTime(iso)}`
+}
+
+/** `12:00:00`, in the time zone of whoever reads it. */
+export function clockTime(iso: string): string {
+  const date = new Date(iso)
+  return `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`
+}
+
+const BYTES = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const
+
+/** `3.4 GiB`, `512 MiB`, `0 B`. */
+export function bytes(amount: number): string {
+  let index = 0
+  let value = Math.max(0, amount)
+  while (value >= 1023.5 && index < BYTES.length - 1) {
+    value /= 1024
+    index += 1
+  }
+  return `${value < 9.95 && index > 0 ? value.toFixed(1) : Math.round(value)} ${BYTES[index]}`
+}
+
+/** `12 %`, `0.4 %`. */
+export function percent(ratio: number): string {
+  const value = ratio * 100
+  return `${value !== 0 && Math.abs(value) < 9.95 ? value.toFixed(1) : Math.round(value)} %`
+}
+
+/** `2.1 of 7.5 GiB`, in the unit of the whole. */
+export function share(part: number, whole: number): string {
+  const shown = bytes(whole)
+  const unit = shown.split(' ')[1] ?? 'B'
+  const size = 1024 ** Math.max(0, BYTES.indexOf(unit as (typeof BYTES)[number]))
+  const value = part / size
+  return `${value < 9.95 && size > 1 ? value.toFixed(1) : Math.round(value)} of ${shown}`
+}
+
+/** `1 failure`, `2 failures`. */
+export function count(amount: number, word: string, several = `${word}s`): string {
+  return `${amount} ${amount === 1 ? word : several}`
+}

@@ -1,0 +1,41 @@
+import { BlockList, isIP } from 'node:net'
+import type { Configuration, ProbeConfiguration } from './configuration.ts'
+
+const loopback = new BlockList()
+loopback.addSubnet('127.0.0.0', 8, 'ipv4')
+loopback.addAddress('::1', 'ipv6')
+
+function isLoopback(address: string): boolean {
+  const family = isIP(address)
+  return family !== 0 && loopback.check(address, family === 6 ? 'ipv6' : 'ipv4')
+}
+
+/**
+ * Whether `address` is one of this machine's own. Loopback is nobody's in particular (the lab's hosts live there), and
+ * names are not looked up: the answer may not depend on a name server.
+ */
+export function isOwnAddress(address: string, ownAddresses: readonly string[]): boolean {
+  const family = isIP(address)
+  if (family === 0 || isLoopback(address)) return false
+  const own = new BlockList()
+  for (const candidate of ownAddresses) {
+    const bare = candidate.replace(/%.*$/, '')
+    const kind = isIP(bare)
+    if (kind !== 0) own.addAddress(bare, kind === 6 ? 'ipv6' : 'ipv4')
+  }
+  return own.check(address.replace(/%.*$/, ''), family === 6 ? 'ipv6' : 'ipv4')
+}
+
+/**
+ * By which probe the default gateway is asked where no reference is configured; undefined where it is not: one is
+ * configured, no host is asked by ICMP, the gateway is itself a host, or it lies on the way to none.
+ */
+export function standInProbe(
+  { references, hosts }: Configuration,
+  gateway: string | undefined,
+): ProbeConfiguration | undefined {
+  if (references.length > 0 || gateway === undefined || hosts.some(({ address }) => address === gateway))
+    return undefined
+  if (hosts.every(({ address }) => isLoopback(address))) return undefined
+  return hosts.flatMap(({ channels }) => channels).find(({ kind }) => kind === 'icmp')
+}

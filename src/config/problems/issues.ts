@@ -1,0 +1,181 @@
+import type { z } from 'zod'
+import { isRecord } from '../../core/json.ts'
+import { type JsonSchema, keysAt, sectionsWith } from '../json-schema.ts'
+import { formatPath, type Path, valueAt } from '../path.ts'
+import type { Problem } from '../problem.ts'
+import { AN_ADDRESS, DURATION_EXPECTED, SECRET_EXPECTED } from '../values.ts'
+import { hostWritten, lineInstead, probeWritten } from './instead.ts'
+import { nearest } from './nearest.ts'
+import { type Places, problemAt } from './origins.ts'
+import { NO_FORM_FITS, oneOf } from './sentences.ts'
+import { mayBeSecret, shownValue } from './shown-value.ts'
+import { asLine, secretMeant } from './written-otherwise.ts'
+
+type Issue = z.core.$ZodIssue
+export type Context = { readonly data: unknown; readonly places: Places; readonly schema: () => JsonSchema }
+
+/** What the schema found, as problems with places, values and suggestions. */
+export function issueProblems(
+  issues: readonly Issue[],
+  data: unknown,
+  places: Places,
+  schema: () => JsonSchema,
+): Problem[] {
+  const context = { data, places, schema }
+  // A text where a list belongs has no length that matters.
+  const isOfWrongKind = ({ path }: Issue) =>
+    issues.some((other) => other.code === 'invalid_type' && formatPath(other.path as Path) === formatPath(path as Path))
+  const relevant = issues.filter((issue) => !/^too_/.test(issue.code) || !isOfWrongKind(issue))
+  return relevant.flatMap((issue) => translate(issue, [], context))
+}
+
+function translate(issue: Issue, base: Path, context: Context): Problem[] {
+  const path = [...base, ...(issue.path as Path)]
+  const probe = probeWritten(path, context)
+  if (probe !== undefined) {
+    const message = 'a probe is the name of its kind, or a map of that name to its settings'
+    return [problemOf(message, probe.path, context, { instead: [probe.line], showShape: false })]
+  }
+  const host = hostWritten(path, context)
+  if (host !== undefined) {
+    const message = 'each entry has a `name`, and its settings beside it'
+    return [problemOf(message, host.path, context, { instead: host.lines, showShape: false })]
+  }
+  const written = misspelt(path, context)
+  // Of an entry whose kind is not known, the other keys are not looked at.
+  if (written !== undefined) return 'discriminator' in issue ? [unknownKey(written, path.slice(0, -1), context)] : []
+  if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKey(key, path, context))
+  if (issue.code === 'invalid_union') {
+    if ('discriminator' in issue) return [unknownVariant(issue, path, context)]
+    if (issue.message === NO_FORM_FITS) return closestForm(issue.errors, path, context)
+  }
+  return [plainProblem(issue, path, context)]
+}
+
+/** The key that stands there for the one at `path`: a wrong key is reported as such, and what it was meant to be is not missing. */
+function misspelt(path: Path, context: Context): string | undefined {
+  const [map, key] = [valueAt(context.data, path.slice(0, -1)), path.at(-1)]
+  if (!isRecord(map) || typeof key !== 'string' || Object.hasOwn(map, key)) return undefined
+  const known = keysAt(context.schema(), context.data, path.slice(0, -1))
+  return Object.keys(map).find((one) => !known.includes(one) && keyMeant(one, known, map) === key)
+}
+
+/** `nam` and `name pve1`. */
+function keyMeant(key: string, known: readonly string[], map: unknown): string | undefined {
+  const [, word = ''] = TORN_KEY.exec(key) ?? []
+  if (known.includes(word)) return word
+  const others = OTHER_KEYS.find(([words]) => words.test(key.replaceAll(/[-_ ]/g, '')))?.[1]
+  return (
+    others?.find((one) => known.includes(one) && !(isRecord(map) && Object.hasOwn(map, one))) ?? nearest(key, known)
+  )
+}
+
+/** What other programs call our keys, the likelier first. */
+const OTHER_KEYS: readonly [RegExp, readonly string[]][] = [
+  [/^(?:host|hostname|fqdn|node)$/i, ['name', 'address', 'server']],
+  [/^(?:ip|ipv4|ipv6|ipaddress|addr|url|target)$/i, ['address', 'server']],
+  [/^(?:user|login|email|account)$/i, ['username']],
+  [/^(?:pass|passwd|pwd|passwort)$/i, ['password']],
+  [/^(?:socket|plug|port|number|index)$/i, ['outlet']],
+  [/^(?:nodes|servers|machines|targets)$/i, ['hosts']],
+  [/^(?:devices|strips|plugs|pdus?|power)$/i, ['powerDevices']],
+  [/^(?:type|kind|model)$/i, ['driver']],
+  [/^(?:checks?|monitors?)$/i, ['probes']],
+  [/^(?:id|title|label|alias)$/i, ['name']],
+]
+
+const TORN_KEY = /^([A-Za-z]+)[ =:]+([^\s[\]{}][^[\]{}]*)$/
+
+/** Of several forms, the one of the kind that was written (text, map); its complaints are the useful ones. */
+function closestForm(forms: readonly (readonly Issue[])[], path: Path, context: Context): Problem[] {
+  const value = valueAt(context.data, path)
+  const isText = typeof value === 'string'
+  const isOtherKind = (issue: Issue) =>
+    issue.path.length === 0 && (issue.code === 'invalid_type' || (issue.code === 'invalid_value' && !isText))
+  const written = forms.find((issues) => !issues.some(isOtherKind))
+  if (written !== undefined && value !== null) return written.flatMap((issue) => translate(issue, path, context))
+  const messages = new Set(forms.flat().map((issue) => issue.message.replace(/ is expected$/, '')))
+  messages.delete(NO_FORM_FITS)
+  const message = messages.size === 0 ? NO_FORM_FITS : `${[...messages].join(' or ')} is expected`
+  return [problemOf(message, path, context)]
+}
+
+function unknownKey(key: string, path: Path, context: Context): Problem {
+  const candidates = keysAt(context.schema(), context.data, path)
+  const inProbes = path.at(-2) === 'probes'
+  const [, word = '', value] = TORN_KEY.exec(key) ?? []
+  if (candidates.includes(word)) {
+    const instead = mayBeSecret([...path, word]) ? {} : { instead: [`${word}: ${value}`] }
+    return problemAt(context.places, [...path, word], {
+      message: 'a colon with a space after it is missing',
+      ...instead,
+    })
+  }
+  const suggestion = keyMeant(key, candidates, valueAt(context.data, path))
+  const home = suggestion === undefined ? sectionsWith(context.schema(), key) : []
+  const message = inProbes ? `there is no probe kind \`${key}\`` : `\`${key}\` is not a known key`
+  const more =
+    home.length > 0
+      ? `; it belongs under \`${home.join('` or `')}\``
+      : suggestion === undefined && candidates.length > 0
+        ? ` (known: ${candidates.join(', ')})`
+        : ''
+  return problemAt(context.places, [...path, key], { message: message + more, suggestion }, 'key')
+}
+
+function unknownVariant(issue: Issue, path: Path, context: Context): Problem {
+  const options = ((issue as { options?: readonly unknown[] }).options ?? []).map(String)
+  const given = valueAt(context.data, path)
+  if (given === undefined || given === null) {
+    return problemAt(context.places, path, { message: `\`${path.at(-1)}\` is required: ${oneOf(options)}` })
+  }
+  const message = `there is no such ${path.at(-1)}: ${oneOf(options)}`
+  return problemOf(message, path, context, {
+    suggestion: typeof given === 'string' ? nearest(given, options) : undefined,
+  })
+}
+
+function plainProblem(issue: Issue, path: Path, context: Context): Problem {
+  const value = valueAt(context.data, path)
+  const instead = lineInstead(issue, path, context)
+  const isNumber = issue.code === 'invalid_type' && issue.expected === 'string' && typeof value === 'number'
+  if (isNumber && issue.message !== DURATION_EXPECTED && !issue.message.startsWith(AN_ADDRESS)) {
+    return problemOf(`${issue.message}; put the number in quotes`, path, context, { instead })
+  }
+  return problemOf(issue.message, path, context, {
+    suggestion: instead === undefined ? suggestionFor(issue, value) : undefined,
+    instead,
+    // A rule over several keys may point to one that is not there; that does not make it a required one.
+    required: issue.code !== 'custom',
+    // That it is a list is news only where none was expected.
+    showShape: issue.code === 'invalid_type',
+  })
+}
+
+function suggestionFor(issue: Issue, value: unknown): string | undefined {
+  if (issue.code !== 'invalid_value' || typeof value !== 'string') return undefined
+  return nearest(value, issue.values.map(String))
+}
+
+type Details = {
+  readonly suggestion?: string | undefined
+  readonly instead?: readonly string[] | undefined
+  readonly required?: boolean
+  readonly showShape?: boolean
+}
+
+function problemOf(message: string, path: Path, context: Context, details: Details = {}): Problem {
+  const { suggestion, instead, required = true, showShape = true } = details
+  const value = valueAt(context.data, path)
+  const missing = value === undefined && required && isRecord(valueAt(context.data, path.slice(0, -1)))
+  const secret = message === SECRET_EXPECTED || mayBeSecret(path)
+  const shown = secret || (typeof value === 'object' && !showShape) ? undefined : shownValue(value)
+  const reference = message === SECRET_EXPECTED ? secretMeant(value) : undefined
+  const prefix = missing ? `\`${path.at(-1)}\` is required: ` : value === null ? 'no value is given: ' : ''
+  return problemAt(context.places, path, {
+    message: prefix + message,
+    value: shown,
+    ...(secret ? {} : { suggestion, instead }),
+    ...(reference === undefined ? {} : { instead: [asLine(path, reference)] }),
+  })
+}

@@ -1,0 +1,83 @@
+import { LineCounter } from 'yaml'
+import { formatPath, type Path } from '../path.ts'
+import type { Problem } from '../problem.ts'
+import { parseYaml, type Slip } from './parse.ts'
+import { plainData, type ReadScalar } from './plain.ts'
+import { yamlSentence } from './sentences.ts'
+
+const MEBIBYTE = 1024 * 1024
+/** 20,000 hosts with two supplies each have four. */
+export const MAX_FILE_BYTES = 16 * MEBIBYTE
+const MAX_PROBLEMS = 8
+
+export type Position = { readonly line: number; readonly column: number }
+
+/** A YAML file as plain data that still knows where each of its values stands. */
+export type SourceDocument = {
+  readonly file: string
+  readonly data: unknown
+  /** Where the key or the value at `path` begins; where there is none, its nearest ancestor. From 1. */
+  position(path: Path, at?: 'key' | 'value'): Position | undefined
+}
+
+/** `document` is missing where the text cannot be understood; with duplicate keys there is still one. */
+export type ReadDocument = { readonly document?: SourceDocument; readonly problems: readonly Problem[] }
+
+/** Never throws, whatever the text. Positions are those of anchors' definitions where aliases are used. */
+export function readDocument(text: string, file: string, scalar?: ReadScalar): ReadDocument {
+  const whole = (message: string): ReadDocument => ({ problems: [{ file, path: '', message }] })
+  const bytes = Buffer.byteLength(text)
+  if (bytes > MAX_FILE_BYTES) return whole(tooLarge(bytes))
+  const lines = new LineCounter()
+  const at = (offset: number) => {
+    const { line, col } = lines.linePos(offset)
+    return { line: Math.max(line, 1), column: Math.max(col, 1) }
+  }
+  const { document: parsed, slips, beyond } = parseYaml(text, lines)
+  const problems = syntaxProblems(slips, text).map(({ offset, message }): Problem => {
+    return { file, ...(offset === undefined ? {} : at(offset)), path: '', message }
+  })
+  if (beyond !== undefined && problems.length === 0) {
+    return { problems: [{ file, ...at(beyond.offset), path: '', message: beyond.message }] }
+  }
+  if (parsed === undefined || slips.some(({ code }) => code !== 'DUPLICATE_KEY')) return { problems }
+  if (parsed.contents === null) {
+    return problems.length > 0 ? { problems } : whole('the file is empty: at least `hosts:` is expected')
+  }
+  const plain = plainData(parsed, scalar)
+  for (const trouble of plain.troubles.slice(0, MAX_PROBLEMS)) {
+    problems.push({ file, ...at(trouble.offset), path: formatPath(trouble.path), message: trouble.message })
+  }
+  if (plain.troubles.length > MAX_PROBLEMS) {
+    problems.push({ file, path: '', message: andMore(plain.troubles.length - MAX_PROBLEMS) })
+  }
+  if (plain.troubles.length > 0) return { problems }
+  const position = (path: Path, where: 'key' | 'value' = 'value') => {
+    const offset = plain.offset(path, where)
+    return offset === undefined ? undefined : at(offset)
+  }
+  return { document: { file, data: plain.data, position }, problems }
+}
+
+/** Why a file is not read: how large it is, where that is known, and how large it may be. */
+export function tooLarge(bytes?: number): string {
+  const size = bytes === undefined ? '' : ` (${(bytes / MEBIBYTE).toFixed(1)} MiB)`
+  return `the file is too large${size}: a configuration has at most ${MAX_FILE_BYTES / MEBIBYTE} MiB`
+}
+
+type SyntaxProblem = { readonly offset?: number; readonly message: string }
+
+/** One error makes the parser stumble several times over the same line: that is reported once. */
+function syntaxProblems(slips: readonly Slip[], text: string): SyntaxProblem[] {
+  const problems = new Map<string, SyntaxProblem>()
+  for (const { code, offset } of slips.toSorted((a, b) => a.offset - b.offset)) {
+    const line = text.lastIndexOf('\n', offset - 1)
+    const key = code === 'DUPLICATE_KEY' ? `key ${offset}` : `line ${line}`
+    if (!problems.has(key)) problems.set(key, { offset, message: yamlSentence(code, text, offset) })
+  }
+  const all = [...problems.values()]
+  if (all.length <= MAX_PROBLEMS) return all
+  return [...all.slice(0, MAX_PROBLEMS), { message: andMore(all.length - MAX_PROBLEMS) }]
+}
+
+const andMore = (count: number) => `and ${count} more ${count === 1 ? 'place' : 'places'} like these`

@@ -1,0 +1,142 @@
+import { type Document, isAlias, isMap, isScalar, isSeq, type Node, type Pair, type Scalar } from 'yaml'
+import type { Path } from '../path.ts'
+
+const MAX_DEPTH = 32
+/** 20,000 hosts with two supplies each have 420,000. */
+export const MAX_VALUES = 1_000_000
+
+export const TOO_DEEP = `lists and maps are nested more than ${MAX_DEPTH} deep`
+/** The number of `MAX_VALUES`, in words of its own: to format one takes 20 ms of every start. */
+export const TOO_MANY = 'the file has more than 1,000,000 keys and values, aliases (*name) counted each time'
+
+type Trouble = { readonly offset: number; readonly path: Path; readonly message: string }
+
+export type PlainData = {
+  readonly data: unknown
+  readonly troubles: readonly Trouble[]
+  /** The offset of the key or value at `path`, or of its nearest ancestor that is there. */
+  offset(path: Path, at: 'key' | 'value'): number | undefined
+}
+
+/** What a scalar stands for; others than we read some words and numbers in another way. */
+export type ReadScalar = (scalar: Scalar) => unknown
+
+type Place = { readonly key?: number; readonly value: number }
+
+/** Null and the slash cannot both be in a step, so joined paths stay distinct. */
+const keyOf = (path: Path) => path.map((step) => (typeof step === 'number' ? `#${step}` : `.${step}`)).join('\u0000')
+
+/**
+ * The document as plain maps and lists, with the place of each value. The library's own conversion is not used: it
+ * throws for aliases without an anchor, makes circular data of anchors within themselves, and forgets the places.
+ */
+export function plainData(document: Document.Parsed, scalar: ReadScalar = ({ value }) => value): PlainData {
+  const walk = new Walk(scalar)
+  const data = document.contents === null ? undefined : walk.value(document.contents, [], 0)
+  return {
+    data,
+    troubles: walk.troubles,
+    offset(path, at) {
+      for (let length = path.length; length >= 0; length--) {
+        const place = walk.places.get(keyOf(path.slice(0, length)))
+        if (place === undefined) continue
+        // A missing value is reported at the key of what should hold it; that is where the eye looks first.
+        const wantsKey = at === 'key' || length < path.length
+        return wantsKey ? (place.key ?? place.value) : place.value
+      }
+      return undefined
+    },
+  }
+}
+
+class Walk {
+  readonly troubles: Trouble[] = []
+  readonly places = new Map<string, Place>()
+  readonly #anchors = new Map<string, Node>()
+  readonly #open = new Set<Node>()
+  readonly #scalar: ReadScalar
+  readonly #limitsMet = new Set<string>()
+  #values = 0
+
+  constructor(scalar: ReadScalar) {
+    this.#scalar = scalar
+  }
+
+  value(node: unknown, path: Path, before: number, key?: number): unknown {
+    const offset = offsetOf(node) ?? key ?? before
+    this.places.set(keyOf(path), key === undefined ? { value: offset } : { key, value: offset })
+    if (path.length > MAX_DEPTH) return this.#beyond(TOO_DEEP, offset, path)
+    if (this.#areTooMany(1)) return this.#beyond(TOO_MANY, offset, path)
+    const resolved = isAlias(node) ? this.#alias(node.source, offset, path) : (node as Node | null)
+    if (resolved === null || resolved === undefined) return null
+    const anchor = (resolved as { anchor?: string }).anchor
+    if (anchor !== undefined) this.#anchors.set(anchor, resolved)
+    if (isScalar(resolved)) return this.#scalar(resolved)
+    this.#open.add(resolved)
+    const plain = isSeq(resolved)
+      ? resolved.items.map((item, index) => this.value(item, [...path, index], offset))
+      : isMap(resolved)
+        ? this.#map(resolved.items, path, offset)
+        : null
+    this.#open.delete(resolved)
+    return plain
+  }
+
+  #areTooMany(more: number): boolean {
+    this.#values += more
+    return this.#values > MAX_VALUES
+  }
+
+  #beyond(message: string, offset: number, path: Path): undefined {
+    if (this.#limitsMet.has(message)) return
+    this.#limitsMet.add(message)
+    this.troubles.push({ offset, path: path.slice(0, 3), message })
+  }
+
+  #alias(name: string, offset: number, path: Path): Node | undefined {
+    const target = this.#anchors.get(name)
+    if (target !== undefined && !this.#open.has(target)) return target
+    const message =
+      target === undefined ? 'the alias (*name) has no anchor (&name) before it' : 'the alias is inside its own anchor'
+    this.troubles.push({ offset, path, message })
+    return undefined
+  }
+
+  #map(pairs: readonly Pair[], path: Path, before: number): Record<string, unknown> {
+    const plain: Record<string, unknown> = Object.create(null)
+    const merged: { pair: Pair; offset: number }[] = []
+    for (const pair of pairs) {
+      const offset = offsetOf(pair.key) ?? before
+      const name = isScalar(pair.key) && pair.key.value !== null ? String(pair.key.value) : undefined
+      if (name === undefined) {
+        this.troubles.push({ offset, path, message: 'a key must be plain text' })
+      } else if (name === '<<') {
+        merged.push({ pair, offset })
+      } else {
+        plain[name] = this.value(pair.value, [...path, name], offset, offset)
+      }
+    }
+    for (const { pair, offset } of merged) this.#merge(plain, pair.value, path, offset)
+    return plain
+  }
+
+  /** `<<: *name`: the keys of another map, where they are not given here. */
+  #merge(plain: Record<string, unknown>, node: unknown, path: Path, before: number): void {
+    const offset = offsetOf(node) ?? before
+    const source = isAlias(node) ? this.#alias(node.source, offset, path) : node
+    if (isSeq(source)) {
+      for (const item of source.items) this.#merge(plain, item, path, offset)
+    } else if (isMap(source)) {
+      // Looking at a key costs time whether it is taken or not.
+      if (this.#areTooMany(source.items.length)) return this.#beyond(TOO_MANY, offset, path)
+      const absent = source.items.filter((pair) => isScalar(pair.key) && !Object.hasOwn(plain, String(pair.key.value)))
+      Object.assign(plain, this.#map(absent, path, offset))
+    } else if (source !== undefined) {
+      this.troubles.push({ offset, path, message: '`<<` takes a map, such as `<<: *name`' })
+    }
+  }
+}
+
+function offsetOf(node: unknown): number | undefined {
+  return (node as { range?: readonly number[] } | null | undefined)?.range?.[0]
+}

@@ -1,0 +1,119 @@
+import type { EventCode } from '../../codes.ts'
+import { spell } from '../../phrase.ts'
+import { outletsAre } from '../../power/arbiter.ts'
+import { outletList, type PowerOperation } from '../../power/types.ts'
+import { reached } from '../../time.ts'
+import type { Sight } from './condition.ts'
+import { type Condition, isRaised, nameOf, wordOf } from './condition.ts'
+import type { ConditionName } from './table.ts'
+
+/** Before the subject of an outlet that is owed an ON but has no operation: its device is not configured any more. */
+export const ORPHAN = 'orphan:'
+/** How long an overdue ON is tried before everybody is called: most are done within seconds. */
+const OVERDUE_SLACK_MS = 60_000
+/** The events that say how a power operation ended. */
+const ENDINGS: readonly EventCode[] = [
+  'cycle-done',
+  'cycle-failed',
+  'cycle-abandoned',
+  'switched-on',
+  'claim-made',
+  'cycle-fallback',
+]
+
+type OfOperations = Extract<ConditionName, 'ProxmoxPowerCycle' | 'ProxmoxOutletNotOn'>
+
+export const operationConditions: Record<OfOperations, Condition> = {
+  ProxmoxPowerCycle: {
+    isTouched: (before, after) => before.intents !== after.intents,
+    judge: (sight, target) => {
+      const operation = sight.operationFor(target)
+      return operation !== undefined && isCycle(operation) && hasCut(operation) ? 'holds' : 'over'
+    },
+    // It has to read well when it is over, too.
+    summary: (_sight, target) => `Power cycle of ${nameOf(target)}`,
+    why(sight, target) {
+      const operation = sight.operationFor(target)
+      if (operation === undefined) return ''
+      const { state } = sight
+      const cycles = operation.purpose === 'recovery' ? state.hosts[target]?.outage?.cycles : undefined
+      const count = cycles === undefined ? '' : ` (cycle ${cycles} of ${state.policy.maxCyclesPerOutage})`
+      return `${outletsAre(operation)} being turned off for ${spell(operation.holdMs)}${count}${orderOf(sight, operation)}: ${operation.reason}.`
+    },
+    end(sight, target) {
+      const word = lastWord(sight, target) ?? `The power cycle of ${nameOf(target)} is over.`
+      const early = Object.values(sight.before.intents).find((operation) => operation.target === target)?.aborted
+      return early === undefined ? word : `${word} It was ended early: ${early.sentence}`
+    },
+  },
+  ProxmoxOutletNotOn: {
+    isTouched: (before, after) => before.intents !== after.intents || before.devicesNow !== after.devicesNow,
+    judge(sight, subject, record) {
+      if (subject.startsWith(ORPHAN)) return isRaised(record) && !isOn(sight, subject) ? 'holds' : 'over'
+      const operation = sight.operationFor(subject)
+      return operation !== undefined && isNotOn(sight, operation) ? 'holds' : 'over'
+    },
+    summary(_sight, subject) {
+      if (!subject.startsWith(ORPHAN)) return `${nameOf(subject)} cannot be turned on: go there`
+      const key = subject.slice(ORPHAN.length)
+      return key === ''
+        ? 'An outlet that the watchdog turned off may still be off: go there'
+        : `Outlet ${key} must be turned on by hand: go there`
+    },
+    why(sight, subject, record) {
+      if (subject.startsWith(ORPHAN)) return wordOf(record)
+      const operation = sight.operationFor(subject)
+      if (operation === undefined) return ''
+      const off = operation.legs.filter(({ step }) => step !== 'on')
+      const why = off.find(({ lastError }) => lastError !== undefined)?.lastError?.sentence ?? 'It stays off.'
+      const since =
+        operation.turningOnSince === undefined ? '' : ` for ${spell(sight.sinceMs(operation.turningOnSince))}`
+      return `The watchdog turned off ${outletList(off)} and has been trying to restore power${since}: ${why} The watchdog keeps trying. Turn it on by hand.`
+    },
+    end(sight, subject) {
+      if (subject.startsWith(ORPHAN))
+        return 'No outlet is waiting to be turned on any more, as far as the watchdog can see.'
+      const operation = sight.operationFor(subject)
+      if (operation?.kind === 'off') return `${nameOf(subject)} is to stay off now, on request: ${operation.reason}.`
+      return lastWord(sight, subject) ?? `Every outlet of ${nameOf(subject)} is verified on.`
+    },
+  },
+}
+
+/** A power operation that was made from a breadcrumb only turns on. */
+export function isCycle({ kind, claim: request }: PowerOperation): boolean {
+  return kind === 'cycle' && !request.id.startsWith('breadcrumb:')
+}
+
+/** From the decision on in which an OFF of it is written down. */
+export function hasCut({ legs }: PowerOperation): boolean {
+  for (const { offCommittedAt } of legs) if (offCommittedAt !== undefined) return true
+  return false
+}
+
+/** Its ON fails, or an outlet of it is off for longer than was promised when it was cut. */
+export function isNotOn(sight: Sight, operation: PowerOperation): boolean {
+  if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck') return false
+  if (operation.onFailedTold === true || operation.barrier === 'stuck') return true
+  if (operation.mustBeOnBy === undefined || operation.turningOnSince === undefined || !hasCut(operation)) return false
+  if (!reached(operation.mustBeOnBy, sight.now)) return false
+  const leftMs = OVERDUE_SLACK_MS - sight.sinceMs(operation.turningOnSince)
+  if (leftMs > 0) sight.draft.wakeIn(leftMs)
+  return leftMs <= 0
+}
+
+function isOn(sight: Sight, subject: string): boolean {
+  const [device = '', ...outlet] = subject.slice(ORPHAN.length).split('/')
+  const now = sight.state.devicesNow[device]
+  return now?.identityOk === true && now.readings[outlet.join('/')]?.state === 'on'
+}
+
+function orderOf({ state }: Sight, operation: PowerOperation): string {
+  if (operation.purpose === 'recovery') return ''
+  return `, at the request of ${state.claims[operation.claim.id]?.by ?? operation.purpose}`
+}
+
+/** What this decision reported about how a power operation for the target ended. */
+function lastWord({ draft }: Sight, target: string): string | undefined {
+  return draft.events.findLast(({ host, code }) => host === target && ENDINGS.includes(code))?.sentence
+}

@@ -1,0 +1,73 @@
+import { spell } from '../phrase.ts'
+import { finding } from './finding.ts'
+import type { Finding, OwnPath } from './types.ts'
+
+const WEEK_MS = 7 * 86_400_000
+
+/** Whether a person would hear of it, and whether anybody would notice a failure of the watchdog. */
+export function notificationFindings(path: OwnPath): readonly Finding[] {
+  return [...channels(path), ...outside(path), ...drills(path), ...machine(path)]
+}
+
+function channels({ channels: names }: OwnPath): Finding[] {
+  if (names.length === 0) {
+    return [
+      finding(
+        'no-channel',
+        'No channel is configured.',
+        'Configure two channels of different kinds; see docs/alerting.md.',
+      ),
+    ]
+  }
+  if (names.length > 1) return []
+  const sentence = `Only one channel is configured: ${names[0]}.`
+  return [finding('one-channel', sentence, 'Add a second channel of another kind, with another provider.')]
+}
+
+function outside({ heartbeats, relay }: OwnPath): Finding[] {
+  if (heartbeats.length > 0 || relay) return []
+  const sentence = 'Nobody is notified if the watchdog itself fails.'
+  return [
+    finding(
+      'nobody-outside',
+      sentence,
+      'Configure a heartbeat to an external service, or a second watchdog as a relay.',
+    ),
+  ]
+}
+
+function drills({ drill, nowMs, channels: names }: OwnPath): Finding[] {
+  if (drill === undefined || names.length === 0) return []
+  const remedy = 'Run proxmox-watchdog alerts drill to test every channel.'
+  if (drill.lastOk === false) return [finding('drill-failed', 'The last drill failed.', remedy)]
+  if (drill.lastOkMs !== undefined && nowMs - drill.lastOkMs <= WEEK_MS) return []
+  const sentence =
+    drill.lastOkMs === undefined
+      ? 'No drill has tested the channels yet.'
+      : `The last successful drill was ${spell(nowMs - drill.lastOkMs)} ago.`
+  return [finding('no-drill', sentence, remedy)]
+}
+
+function machine({ fping, stateDirectory, stateOnTmpfs, image }: OwnPath): Finding[] {
+  return [
+    ...(fping ? [] : [finding('fping-missing', 'fping is not installed here.', 'apt install fping')]),
+    ...(stateOnTmpfs
+      ? [
+          finding(
+            'state-on-tmpfs',
+            `${stateDirectory} is on tmpfs and does not survive a reboot of this machine.`,
+            'Put stateDirectory on a disk.',
+          ),
+        ]
+      : []),
+    ...(image === undefined || image.pinned
+      ? []
+      : [
+          finding(
+            'image-unpinned',
+            `The container image ${image.reference} is not pinned by its digest.`,
+            'Refer to it as image@sha256:...',
+          ),
+        ]),
+  ]
+}

@@ -1,0 +1,258 @@
+import { compose, lateSentence, type NotifiedIncident, threadOf } from '../../../core/alerts/delivery/compose.ts'
+import {
+  editOf,
+  incidentsOf,
+  mayEdit,
+  onlyUpdates,
+  priorityOf,
+  weightiest,
+} from '../../../core/alerts/delivery/events.ts'
+import { isRest, withoutParts } from '../../../core/alerts/delivery/outcome.ts'
+import { asState, stateOf } from '../../../core/alerts/delivery/states.ts'
+import { eventOf, isFromHook } from '../../../core/alerts/incidents/incident.ts'
+import type { AlertEvent, Delivery, Incident } from '../../../core/alerts/types.ts'
+import { parseJson } from '../../../core/json.ts'
+import type { Message } from '../../../ports/notifier.ts'
+import { reviewNotification } from '../grouping/notifications.ts'
+import { addLines, type Work } from '../ledger.ts'
+import type { Fact } from './direct.ts'
+import type { Relay } from './relay.ts'
+
+/** Queued deliveries that are covered by the one that is sent: these incidents of them. */
+export type Merged = { readonly delivery: number; readonly incidents: readonly number[] }
+
+/** A message as it leaves, and what else it says; kept as `frozen` where only a part of it has left. */
+export type Sent = {
+  readonly message: Message
+  readonly incidents: readonly number[]
+  readonly merged: readonly Merged[]
+  readonly edit?: string
+  /** With `edit`: it only changes what is there. */
+  readonly update?: boolean
+}
+
+export type Prepared =
+  /** Nothing is due; `dueMs`: when something is. */
+  | { readonly kind: 'idle'; readonly dueMs?: number }
+  /** Something was put away without sending it: look again. */
+  | { readonly kind: 'again' }
+  /** The other relay must be asked about these first. */
+  | { readonly kind: 'ask'; readonly keys: readonly string[] }
+  | { readonly kind: 'send'; readonly delivery: Delivery; readonly sent: Sent }
+
+const AGAIN: Prepared = { kind: 'again' }
+const MAX_MERGED = 50
+const STORY_LINES = 20
+const BEHIND_MS = 1_000
+
+/** Picks the next delivery of a channel, writes it down as being sent, and composes what it says. */
+export function prepareDelivery(work: Work, channel: string, elsewhere: NotifiedElsewhere): Prepared {
+  const { rows, nowMs } = work
+  const delivery = rows.nextDelivery(channel, nowMs)
+  if (delivery === undefined) {
+    const dueMs = rows.nextDeliveryMs(channel)
+    return { kind: 'idle', dueMs }
+  }
+  const begun = sentBefore(delivery)
+  if (begun !== undefined) return sending(work, delivery, begun)
+  const ask = keysToAsk(work, delivery, elsewhere)
+  if (ask.length > 0) return { kind: 'ask', keys: ask }
+  if (dropSentElsewhere(work, delivery, elsewhere)) return AGAIN
+  const events = rows.deliveryEvents(delivery.id)
+  const others = rows
+    .queuedAbout(channel, incidentsOf(events), delivery.id, MAX_MERGED)
+    .filter((other) => !isRest(other))
+  const before = others.find(({ progress }) => progress !== undefined)
+  if (before !== undefined) return behind(work, delivery, before)
+  const updates = onlyUpdates(events)
+  // A message that is yet to come covers it anyway.
+  if (updates && others.length > 0) return drop(work, delivery)
+  return prepareMessage(work, delivery, events, others)
+}
+
+/** The first that waits is due now. */
+export function bringForward({ rows, nowMs }: Work, channel: string): void {
+  const first = rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
+  if (first !== undefined && first.dueMs > nowMs) rows.updateDelivery({ ...first, dueMs: nowMs })
+}
+
+function prepareMessage(
+  work: Work,
+  delivery: Delivery,
+  events: readonly AlertEvent[],
+  others: readonly Delivery[],
+): Prepared {
+  const { rows, setup } = work
+  const { channel } = delivery
+  const incidents = new Set(incidentsOf(events))
+  const merged = others.map((other) => ({ id: other.id, events: rows.deliveryEvents(other.id) }))
+  const all = [...events, ...merged.flatMap((other) => other.events.filter(({ incident }) => incidents.has(incident)))]
+  const shownBy = (incident: number) => rows.messageOf(channel, incident)
+  const edit = setup.edits(channel) !== false && mayEdit(all) ? editOf(events, shownBy) : undefined
+  if (edit === undefined && onlyUpdates(all)) return drop(work, delivery)
+  const notified = shownIncidents(work, all, setup.keepsStates(channel))
+  if (notified.length === 0) return drop(work, delivery)
+  const thread = threadOf(firstShown(work, channel, notified))
+  const late = edit === undefined && !delivery.digest ? lateSentence(delivery, work.nowMs) : undefined
+  const message = compose(delivery, notified, { thread, late }, setup.speaker)
+  return sending(work, delivery, {
+    message,
+    incidents: notified.map(({ incident }) => incident.id),
+    merged: [
+      ...merged.map((other) => ({
+        delivery: other.id,
+        incidents: incidentsOf(other.events).filter((incident) => incidents.has(incident)),
+      })),
+      ...endsSentWith(work, delivery, all, notified),
+    ],
+    ...(edit === undefined ? {} : { edit, update: onlyUpdates(all) }),
+  })
+}
+
+/**
+ * A message about something that is over by now reports its end, too. That is noted like any other delivery that is merged
+ * with this one, or the end would be sent a second time when its turn comes.
+ */
+function endsSentWith(
+  { rows, nowMs }: Work,
+  delivery: Delivery,
+  events: readonly AlertEvent[],
+  notified: readonly NotifiedIncident[],
+): readonly Merged[] {
+  const ends = notified
+    .filter(({ incident }) => incident.status === 'resolved')
+    .map(({ incident }) => eventOf(incident, 'resolved', incident.endsMs ?? incident.updatedMs))
+    .filter(({ key }) => !events.some((event) => event.key === key))
+  if (ends.length === 0) return []
+  const { id: _, lastError: __, ...rest } = withoutParts(delivery)
+  const priority = priorityOf([{ kind: 'resolved', severity: delivery.severity }], false)
+  const end = rows.insertDelivery({ ...rest, priority, state: 'queued', dueMs: nowMs, attempts: 0, plain: false }, ends)
+  return end === undefined ? [] : [{ delivery: end.id, incidents: incidentsOf(ends) }]
+}
+
+function shownIncidents({ rows }: Work, events: readonly AlertEvent[], asStates: boolean): readonly NotifiedIncident[] {
+  const shown = weightiest(events)
+  const incidents = new Map(rows.incidents(incidentsOf(shown)).map((incident) => [incident.id, incident]))
+  return shown.flatMap(({ incident: id, kind }): NotifiedIncident[] => {
+    const incident = incidents.get(id)
+    if (incident === undefined) return []
+    const folded = incident.status === 'firing' ? rows.countInhibitedBy(id) : 0
+    const state = asStates ? stateOf(incident, events) : undefined
+    if (asStates && state === undefined && firesAgain(rows, incident)) return []
+    const story = rows.timeline(id, STORY_LINES)
+    return [
+      {
+        incident: asStates ? asState(incident) : incident,
+        event: kind,
+        story,
+        folded,
+        state,
+      },
+    ]
+  })
+}
+
+/** Where alerts are states, the end of one that fires again by now would end that. */
+function firesAgain(rows: Work['rows'], { id, status, fingerprint }: Incident): boolean {
+  const last = status === 'resolved' ? rows.lastIncident(fingerprint) : undefined
+  return last !== undefined && last.id !== id && last.status === 'firing' && last.told
+}
+
+/** The oldest incident of the message that shows one of these already; so that a thread stays one as alerts join and end. */
+function firstShown({ rows }: Work, channel: string, notified: readonly NotifiedIncident[]) {
+  const ids = notified.flatMap(({ incident }) => [
+    incident.id,
+    ...(rows.messageOf(channel, incident.id)?.incidents ?? []),
+  ])
+  const first = notified[0]?.incident
+  return rows.incidents([Math.min(...ids)])[0] ?? first ?? { fingerprint: 'none', startsMs: 0 }
+}
+
+function sending(work: Work, delivery: Delivery, sent: Sent): Prepared {
+  const next: Delivery = { ...delivery, state: 'sending', attempts: delivery.attempts + 1 }
+  work.rows.updateDelivery(next)
+  return { kind: 'send', delivery: next, sent }
+}
+
+/** What is half sent is sent to its end before anything else is said of the same. */
+function behind(work: Work, delivery: Delivery, before: Delivery): Prepared {
+  work.rows.updateDelivery({ ...delivery, dueMs: Math.max(before.dueMs, work.nowMs) + BEHIND_MS })
+  return AGAIN
+}
+
+function drop(work: Work, delivery: Delivery): Prepared {
+  work.rows.updateDelivery({ ...delivery, state: 'dropped' })
+  return AGAIN
+}
+
+function sentBefore({ frozen, progress }: Delivery): Sent | undefined {
+  if (frozen === undefined || progress === undefined) return undefined
+  return parseJson(frozen) as Sent | undefined
+}
+
+/** Who may have sent an event already, other than by a delivery of ours. */
+export type NotifiedElsewhere = {
+  readonly relay: Relay
+  /** Sent straight from memory while the state could not be written. What was not sent yet is left to the delivery. */
+  readonly sentDirectly: (channel: string, fact: Fact) => boolean
+}
+
+/** We were down for that long, or the channel was: the other relay may have delivered it meanwhile. */
+const OLD_MS = 60_000
+
+/** The events of a delivery that the other relay must be asked about before they are sent. */
+function keysToAsk(work: Work, delivery: Delivery, { relay }: NotifiedElsewhere): readonly string[] {
+  return hookEvents(work, delivery, relay)
+    .filter(({ key }) => relay.verdict(key) === 'ask' || relay.verdict(key) === 'asking')
+    .map(({ key }) => key)
+}
+
+/** Takes out of a delivery what was sent elsewhere. Answers whether nothing of it is left to send. */
+function dropSentElsewhere(work: Work, delivery: Delivery, elsewhere: NotifiedElsewhere): boolean {
+  const { rows } = work
+  const { relay, sentDirectly } = elsewhere
+  const events = rows.deliveryEvents(delivery.id)
+  const byOther = new Set(
+    hookEvents(work, delivery, relay)
+      .filter(({ key }) => relay.verdict(key) === 'delivered')
+      .map(({ key }) => key),
+  )
+  const incidents = new Map(rows.incidents(incidentsOf(events)).map((incident) => [incident.id, incident]))
+  const isDirect = ({ incident: id, kind }: AlertEvent) => {
+    const incident = incidents.get(id)
+    return incident !== undefined && sentDirectly(delivery.channel, { ...incident, kind })
+  }
+  const directly = new Set(events.filter(isDirect).map(({ key }) => key))
+  if (byOther.size + directly.size === 0) return false
+  const notified = incidentsOf(events).filter((incident) =>
+    events.every((event) => event.incident !== incident || byOther.has(event.key) || directly.has(event.key)),
+  )
+  if (notified.length === 0) return false
+  addLines(work, notified, [{ kind: 'sent', sentence: sentenceOf(delivery.channel, byOther.size > 0) }])
+  if (notified.length < incidentsOf(events).length) {
+    rows.removeDeliveryEvents(delivery.id, notified)
+    return false
+  }
+  const state = byOther.size > 0 ? 'dropped' : 'delivered'
+  rows.updateDelivery({ ...delivery, state, ...(state === 'delivered' ? { deliveredMs: work.nowMs } : {}) })
+  reviewNotification(work, delivery.notification)
+  return true
+}
+
+function sentenceOf(channel: string, byOther: boolean): string {
+  return byOther
+    ? `The other relay has delivered it, so it is not sent to ${channel}.`
+    : `It was delivered by ${channel} while the state could not be written.`
+}
+
+function hookEvents({ rows, nowMs }: Work, delivery: Delivery, relay: Relay): readonly AlertEvent[] {
+  if (!relay.isThere || nowMs - delivery.createdMs < OLD_MS) return []
+  const events = rows.deliveryEvents(delivery.id).filter(({ kind }) => kind !== 'update')
+  const fromHooks = new Set(
+    rows
+      .incidents(incidentsOf(events))
+      .filter(isFromHook)
+      .map(({ id }) => id),
+  )
+  return events.filter(({ incident }) => fromHooks.has(incident))
+}
