@@ -1,45 +1,55 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { build } from 'rolldown'
 import type { Core } from './core.ts'
 import type { Mutant } from './mutant.ts'
 
 const SOURCE = join(import.meta.dirname, '../../src/core')
 
-/** The core with one bug in it, loaded from a copy. `remove` takes the copy away. */
-export async function mutate({ name, edits }: Mutant): Promise<{ core: Core; remove: () => void }> {
-  const folder = mkdtempSync(join(tmpdir(), 'mutant-'))
-  const remove = () => rmSync(folder, { recursive: true, force: true })
-  try {
-    cpSync(SOURCE, folder, { recursive: true, filter: (file) => !file.endsWith('.test.ts') })
-    for (const { file, from, to } of edits ?? []) {
-      const path = join(folder, file)
-      const text = readFileSync(path, 'utf8')
-      const found = text.split(from).length - 1
-      if (found !== 1) throw new Error(`the mutant “${name}” does not apply: ${file} holds ${found} times: ${from}`)
-      writeFileSync(
-        path,
-        text.replace(from, () => to),
-      )
+/** The core with one bug in it. It is bundled, since one file loads many times faster than a copy of each. */
+export async function mutate({ name, edits = [] }: Mutant): Promise<Core> {
+  const edited = new Map<string, string>()
+  for (const { file, from, to } of edits) {
+    const path = join(SOURCE, file)
+    const parts = (edited.get(path) ?? readFileSync(path, 'utf8')).split(from)
+    if (parts.length !== 2) {
+      throw new Error(`the mutant “${name}” does not apply: ${file} holds ${parts.length - 1} times: ${from}`)
     }
-    return { core: await load(folder), remove }
-  } catch (error) {
-    remove()
-    throw error
+    edited.set(path, parts.join(to))
+  }
+  const folder = mkdtempSync(join(tmpdir(), 'mutant-'))
+  try {
+    const file = join(folder, 'core.mjs')
+    await build({
+      input: join(import.meta.dirname, 'core.ts'),
+      plugins: [{ name: 'mutant', load: (path) => edited.get(path) }],
+      output: { file },
+    })
+    return (await import(pathToFileURL(file).href)).realCore
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
   }
 }
 
-async function load(folder: string): Promise<Core> {
-  const bring = (file: string) => import(/* @vite-ignore */ pathToFileURL(join(folder, file)).href)
-  const [{ decide }, { apply, snapshotOf }, { initialState }, { owesPower }, ...cluster] = await Promise.all([
-    bring('state/decide.ts'),
-    bring('state/apply.ts'),
-    bring('state/initial.ts'),
-    bring('state/restart.ts'),
-    bring('cluster/model.ts'),
-    bring('cluster/feeds.ts'),
-    bring('cluster/clean-stops.ts'),
-  ])
-  return { decide, apply, snapshotOf, initialState, owesPower, cluster: Object.assign({}, ...cluster) }
+/** The stories in the order in which they are tried on a mutant. */
+export function likelyFirst<Story extends { readonly name: string }>(
+  stories: readonly Story[],
+  { first = '' }: Mutant,
+): Story[] {
+  const likely = stories.filter(({ name }) => name.startsWith(first))
+  if (likely.length === 0) throw new Error(`no story begins with “${first}”`)
+  return [...likely, ...stories.filter((story) => !likely.includes(story))]
+}
+
+/** Why a run fails; undefined where it passes. A mutant that names something that is gone proves nothing, and throws. */
+export function failureOf(run: () => unknown): string | undefined {
+  try {
+    run()
+    return undefined
+  } catch (error) {
+    if (error instanceof ReferenceError) throw error
+    return String(error).split('\n')[0]
+  }
 }
