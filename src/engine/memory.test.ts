@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { AlertNote, AlertUpdate } from '../core/alerts/types.ts'
+import { apply } from '../core/state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
 import type { Change, Decision, Event } from '../core/state/types.ts'
 import { Memory } from './memory.ts'
@@ -17,6 +18,7 @@ const seen: Change = {
   value: { device: 'strip', reachable: true, since: AT, readings: {}, highPower: {}, troubleTold: false, failures: 0 },
 }
 const decision = (changes: Change[], words: Event[] = []): Decision => ({
+  state: apply(initialState(EMPTY_SNAPSHOT, POLICY, AT), changes),
   changes,
   events: words,
   incoming: [],

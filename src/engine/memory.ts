@@ -1,5 +1,5 @@
 import type { Incoming } from '../core/alerts/types.ts'
-import { apply, isDurable } from '../core/state/apply.ts'
+import { isDurable } from '../core/state/apply.ts'
 import type { Change, Decision, Event, State } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
 
@@ -43,7 +43,7 @@ export class Memory {
   /** Puts a decision on disk and then into memory. Memory takes it whether or not the disk did. */
   take(decision: Decision): Taken {
     const taken = this.#commit(decision.changes.filter(isDurable), decision.events, decision.incoming)
-    this.#state = apply(this.#state, decision.changes)
+    this.#state = decision.state
     return taken
   }
 

@@ -113,8 +113,8 @@ const KEPT: readonly Mutant[] = [
     name: 'unknown left out of storm',
     edits: edit(
       'recovery/guards/storm.ts',
-      "if (now?.verdict === 'up' && now.failures === 0) continue",
-      "if (now?.verdict === 'unknown' || (now?.verdict === 'up' && now.failures === 0)) continue",
+      "=> now?.verdict === 'up' && now.failures === 0",
+      "=> now?.verdict === 'unknown' || (now?.verdict === 'up' && now.failures === 0)",
     ),
     first: 'storm: hosts of which nothing',
   },

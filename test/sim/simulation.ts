@@ -263,7 +263,7 @@ export class Simulation extends Onlooker {
     const busy = decision.effects.some(({ kind }) => kind === 'command')
     if (this.#flaws.sendsBeforeCommit === true) this.#carryOut(decision.effects, true)
     if (busy && this.#diesAt('before-commit')) return
-    const after = this.#core.apply(before, decision.changes)
+    const after = decision.state
     const ok = !this.diskFull
     if (ok) this.durable = this.#core.snapshotOf(after)
     this.#state = after

@@ -116,9 +116,12 @@ function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[
   const verdict = seen === 'down' && longContradicted(draft, contradictedSince) ? 'wedged' : seen
   const latest: Record<string, Evidence> = {}
   for (const each of answers) latest[each.channel] = each
-  draft.put('hostsNow', host.name, {
-    ...before,
-    ...lifeOf(answers, before),
+  const { lastLifeAt, lastUserlandLifeAt } = lifeOf(answers, before)
+  // Field by field: this runs for each host in each round, and spreading rows of many shapes is slow.
+  const after = {
+    host: host.name,
+    lastLifeAt,
+    lastUserlandLifeAt,
     latest,
     verdict,
     verdictSince: verdict === before.verdict ? before.verdictSince : draft.now,
@@ -127,8 +130,13 @@ function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[
     unknownRounds,
     contradictedSince,
     healthySince: verdict !== 'up' || conclusion !== 'up' ? undefined : (before.healthySince ?? draft.now),
-  })
-  reportHost(draft, host, before, nowOf(draft, host.name), answers)
+    refusals: before.refusals,
+    refusedSince: before.refusedSince,
+    heldTold: before.heldTold,
+    abandoned: before.abandoned,
+  } satisfies Record<keyof HostNow, unknown>
+  draft.put('hostsNow', host.name, after)
+  reportHost(draft, host, before, after, answers)
 }
 
 /** Not responding to probes, but its peers have just seen it: one side is wrong. */
@@ -172,14 +180,17 @@ function reportHost(
 ): void {
   const about = { host: host.name }
   const threshold = draft.state.policy.failureThreshold
-  const seen = describe(answers)
   if (after.failures > 0 && after.failures < threshold && before.verdict === 'up') {
-    draft.report('host-silent', `${host.name} did not answer (${after.failures} of ${threshold}): ${seen}.`, about)
+    draft.report(
+      'host-silent',
+      `${host.name} did not answer (${after.failures} of ${threshold}): ${describe(answers)}.`,
+      about,
+    )
   }
   if (after.unknownRounds === threshold) {
     draft.report(
       'host-unknown',
-      `The state of ${host.name} has been unknown for ${count(threshold, 'round')}: ${seen}.`,
+      `The state of ${host.name} has been unknown for ${count(threshold, 'round')}: ${describe(answers)}.`,
       about,
     )
   }
@@ -188,15 +199,19 @@ function reportHost(
   if (after.verdict === 'down' && expected !== undefined) {
     draft.report('host-down', `${host.name} is not responding: ${expected}.`, { ...about, severity: 'info' })
   } else if (after.verdict === 'down') {
-    draft.report('host-down', `${host.name} is down: no reply in ${count(after.failures, 'round')} (${seen}).`, about)
+    draft.report(
+      'host-down',
+      `${host.name} is down: no reply in ${count(after.failures, 'round')} (${describe(answers)}).`,
+      about,
+    )
   } else if (after.verdict === 'wedged') {
     const why =
       after.contradictedSince === undefined
         ? 'its kernel answers, its userland does not'
         : 'it is not responding to probes, but the other nodes still see it as a member of the cluster'
-    draft.report('host-wedged', `${host.name} is wedged: ${why} (${seen}).`, about)
+    draft.report('host-wedged', `${host.name} is wedged: ${why} (${describe(answers)}).`, about)
   } else if (after.verdict === 'up' && draft.state.hosts[host.name]?.outage === undefined) {
-    draft.report('host-up', `${host.name} answers (${seen}).`, about)
+    draft.report('host-up', `${host.name} answers (${describe(answers)}).`, about)
   }
 }
 

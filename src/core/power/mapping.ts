@@ -31,12 +31,12 @@ export function observeForOperations(draft: Draft, evidence: readonly Evidence[]
 function checkMapping(draft: Draft, operation: PowerOperation, byHost: ReadonlyMap<string, readonly Evidence[]>): void {
   const offAt = operation.allOffAt
   if (offAt === undefined) return
-  const outlets = operation.legs.map(({ ref }) => outletKey(ref)).join(', ')
+  const outlets = () => operation.legs.map(({ ref }) => outletKey(ref)).join(', ')
   const own = (byHost.get(operation.target) ?? []).filter(({ sentAt }) =>
     reached(later(offAt, STILL_ALIVE_AFTER_MS), sentAt),
   )
   if (own.some(({ says, proves }) => says === 'life' && proves !== 'none')) {
-    return wrongMapping(draft, operation, `${operation.target} still answers although its outlet ${outlets} is off.`)
+    return wrongMapping(draft, operation, `${operation.target} still answers although its outlet ${outlets()} is off.`)
   }
   if (own.some(({ says }) => says === 'silence') && operation.sawSilence !== true) {
     putOperation(draft, operation.id, { sawSilence: true })
@@ -49,7 +49,7 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: ReadonlyM
       return wrongMapping(
         draft,
         operation,
-        `${name} stopped responding when outlet ${outlets} of ${operation.target} was turned off.`,
+        `${name} stopped responding when outlet ${outlets()} of ${operation.target} was turned off.`,
       )
     }
   }

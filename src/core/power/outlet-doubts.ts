@@ -16,7 +16,14 @@ export type OutletFacts = Pick<State, 'policy' | 'pins' | 'hosts'>
 
 /** What speaks against each outlet of a host; none where its devices agree, were never heard, or call it nothing. */
 export function outletDoubts(facts: OutletFacts, host: HostPolicy): OutletDoubt[] {
-  return host.levels.flat().flatMap((ref) => outletDoubt(facts, host, ref) ?? [])
+  const doubts: OutletDoubt[] = []
+  for (const level of host.levels) {
+    for (const ref of level) {
+      const doubt = outletDoubt(facts, host, ref)
+      if (doubt !== undefined) doubts.push(doubt)
+    }
+  }
+  return doubts
 }
 
 export function outletDoubt(facts: OutletFacts, host: HostPolicy, ref: DeviceRef): OutletDoubt | undefined {

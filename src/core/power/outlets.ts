@@ -113,6 +113,7 @@ export function observeDevice(
 
 /** A device that was replaced by a smaller one keeps nothing of what the larger one had. */
 function onlyOf(taken: Readonly<Record<string, Reading>>, before: DeviceNow, fresh: Readonly<Record<string, Reading>>) {
+  if (fresh === taken) return taken
   return Object.fromEntries(
     Object.entries(taken).map(([outlet, reading]) => [outlet, fresh[outlet] ?? before.readings[outlet] ?? reading]),
   )
@@ -193,7 +194,8 @@ function aliasesOf(readings: Readonly<Record<string, Reading>>): Record<string, 
 /** A renamed outlet may be a moved plug: its host's mapping is not trusted until that is verified. */
 function rememberAliases(draft: Draft, pin: Pin, readings: Readonly<Record<string, Reading>>): void {
   const fresh: Record<string, string> = {}
-  for (const [outlet, alias] of Object.entries(aliasesOf(readings))) {
+  for (const [outlet, { alias }] of Object.entries(readings)) {
+    if (alias === undefined) continue
     const pinned = pin.aliases[outlet]
     if (pinned === undefined) fresh[outlet] = alias
     if (pinned === undefined || pinned === alias) continue
@@ -235,8 +237,9 @@ export function suspectMapping(draft: Draft, host: string, sentence: string): vo
 /** An outlet that is off without a power operation was turned off by a person. */
 function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   const key = outletKey(ref)
-  if (reading.state === 'unknown' || isBeingSwitched(draft.state, key)) return
   const before: OutletRecord = draft.state.outlets[key] ?? { key }
+  const wasOn = before.lastState === 'on' && before.personOffSince === undefined && before.offOnPurpose === undefined
+  if (reading.state === 'unknown' || (reading.state === 'on' && wasOn) || isBeingSwitched(draft.state, key)) return
   const about = { device: ref.device, outlet: ref.outlet, host: hostsOn(draft.state, ref)[0]?.name }
   if (reading.state === 'off') {
     if (before.offOnPurpose !== undefined || before.personOffSince !== undefined) return
@@ -252,7 +255,6 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
     }
     return
   }
-  if (before.lastState === 'on' && before.personOffSince === undefined && before.offOnPurpose === undefined) return
   const { timerUntil } = before
   draft.put('outlets', key, { key, lastState: 'on', timerUntil })
   if (before.offOnPurpose !== undefined || before.personOffSince !== undefined) letBoot(draft, ref)
@@ -284,8 +286,7 @@ function observeMapping(
   readings: Readonly<Record<string, Reading>>,
 ): void {
   const legs = host.levels[0] ?? []
-  if (legs.length === 0 || legs.some((leg) => leg.device !== device || isBeingSwitched(draft.state, outletKey(leg))))
-    return
+  if (legs.length === 0 || legs.some((leg) => leg.device !== device)) return
   const lifeAt = draft.state.hostsNow[host.name]?.lastLifeAt
   if (lifeAt === undefined) return
   const powerless = (reading: Reading | undefined) =>
@@ -297,6 +298,7 @@ function observeMapping(
     const newer = powerless(readings[leg.outlet])
     if (!earlier || !newer || lifeAt.monoMs <= earlier.at.monoMs || lifeAt.monoMs >= newer.at.monoMs) return
   }
+  if (legs.some((leg) => isBeingSwitched(draft.state, outletKey(leg)))) return
   const keys = legs.map(outletKey).join(', ')
   suspectMapping(draft, host.name, `${host.name} answers although outlet ${keys} is off or draws nothing.`)
 }

@@ -3,7 +3,7 @@ import { policyIndex } from '../policy-index.ts'
 import type { Draft } from '../state/draft.ts'
 import { roundOf } from '../state/initial.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { describeStorm, notAlive, stormLimit } from './guards/storm.ts'
+import { describeStorm, isAlive, notAlive, stormLimit } from './guards/storm.ts'
 
 /** Remembers since when each cluster has had too many unresponsive hosts, and reports when that begins and ends. */
 export function watchStorms(draft: Draft): void {
@@ -12,10 +12,12 @@ export function watchStorms(draft: Draft): void {
   if (elapsedMs(round.graceFrom, draft.now) < draft.state.policy.startupGraceMs) return
   const storms: Record<string, At> = {}
   let changed = false
-  for (const cluster of policyIndex(draft.state.policy).clusters.keys()) {
-    const names = notAlive(draft.state, cluster)
+  for (const [cluster, hosts] of policyIndex(draft.state.policy).clusters) {
     const limit = stormLimit(draft.state, cluster)
     const since = round.storms[cluster]
+    // As a rule too few are in doubt for a storm, whatever would explain them.
+    const inDoubt = hosts.filter(({ name }) => !isAlive(draft.state.hostsNow[name]))
+    const names = inDoubt.length > limit ? notAlive(draft.state, cluster) : []
     if (names.length > limit) {
       storms[cluster] = since ?? draft.now
       if (since !== undefined) continue

@@ -10,7 +10,7 @@ const NOTHING = Symbol('nothing')
 export function derived<Rows extends object, Result>(work: (rows: Rows) => Result): (rows: Rows) => Result {
   const place = places
   places += 1
-  return (rows) => {
+  const lookUp = (rows: Rows): Result => {
     let results = known.get(rows)
     if (results === undefined) {
       results = []
@@ -21,6 +21,11 @@ export function derived<Rows extends object, Result>(work: (rows: Rows) => Resul
     const result = work(rows)
     results[place] = result === undefined ? NOTHING : result
     return result
+  }
+  let last: { readonly rows: Rows; readonly result: Result } | undefined
+  return (rows) => {
+    if (last?.rows !== rows) last = { rows, result: lookUp(rows) }
+    return last.result
   }
 }
 

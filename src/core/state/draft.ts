@@ -87,9 +87,9 @@ export class Draft {
   }
 
   decision(): Decision {
-    const { changes, events, incoming, effects, now } = this
-    if (this.#wakeInMs === undefined) return { changes, events, incoming, effects }
+    const { state, changes, events, incoming, effects, now } = this
+    if (this.#wakeInMs === undefined) return { state, changes, events, incoming, effects }
     const wakeAt: At = { wallMs: now.wallMs + this.#wakeInMs, bootId: now.bootId, monoMs: now.monoMs + this.#wakeInMs }
-    return { changes, events, incoming, effects, wakeAt }
+    return { state, changes, events, incoming, effects, wakeAt }
   }
 }

@@ -390,6 +390,8 @@ export type Effect =
     }
 
 export type Decision = {
+  /** The state with `changes` applied. */
+  readonly state: State
   readonly changes: readonly Change[]
   readonly events: readonly Event[]
   /** What goes to the alerts' inbox in the same transaction, in its order. */

@@ -22,7 +22,7 @@ export function notAlive(state: State, cluster: string): string[] {
   const isKnownOff = knownOffIn(state)
   for (const host of policyIndex(state.policy).clusters.get(cluster) ?? []) {
     const now = state.hostsNow[host.name]
-    if (now?.verdict === 'up' && now.failures === 0) continue
+    if (isAlive(now)) continue
     const isGivenUp = state.hosts[host.name]?.lockout !== undefined
     if (isGivenUp || isKnownOff(host) || isInHands(state, host)) continue
     if (seemsMistyped(now)) mistyped.push(host.name)
@@ -31,6 +31,8 @@ export function notAlive(state: State, cluster: string): string[] {
   // One is a slip of the pen. With more of them the name service may have lost them, as in a storm.
   return mistyped.length === 1 ? names.filter((name) => name !== mistyped[0]) : names
 }
+
+export const isAlive = (now: HostNow | undefined) => now?.verdict === 'up' && now.failures === 0
 
 /** Its address is a name that nobody knows, and it was never heard since we began to look. */
 function seemsMistyped(now: HostNow | undefined): boolean {
@@ -42,8 +44,9 @@ function seemsMistyped(now: HostNow | undefined): boolean {
 export type UnresponsiveHosts = (cluster: string) => { readonly names: readonly string[]; readonly limit: number }
 
 export function unresponsiveHosts(state: State): UnresponsiveHosts {
-  const counted = new Map<string, ReturnType<UnresponsiveHosts>>()
+  let counted: Map<string, ReturnType<UnresponsiveHosts>> | undefined
   return (cluster) => {
+    counted ??= new Map()
     const known = counted.get(cluster) ?? { names: notAlive(state, cluster), limit: stormLimit(state, cluster) }
     counted.set(cluster, known)
     return known

@@ -1,6 +1,6 @@
 import type { Evidence } from '../../evidence/types.ts'
 import type { Command, CommandResult, Reading } from '../../power/types.ts'
-import { apply, snapshotOf } from '../../state/apply.ts'
+import { snapshotOf } from '../../state/apply.ts'
 import { decide } from '../../state/decide.ts'
 import { feedsOf, initialState, roundOf } from '../../state/initial.ts'
 import type { Effect, Event, Input, State } from '../../state/types.ts'
@@ -144,7 +144,7 @@ export class ForecastRun {
     if (this.#away) return
     const now = this.#now()
     const decision = decide(this.state, input, now)
-    this.state = apply(this.state, decision.changes)
+    this.state = decision.state
     for (const event of decision.events) this.events.push({ ...event, afterMs: this.nowMs })
     this.#wakeAtMs = decision.wakeAt === undefined ? undefined : this.nowMs + decision.wakeAt.monoMs - now.monoMs
     for (const effect of decision.effects) this.#act(effect)
