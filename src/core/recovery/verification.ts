@@ -13,7 +13,7 @@ type Verifying = NonNullable<HostRecord['verifying']>
  * it was off is seen by its silence; one that is back between two rounds shows it by its uptime.
  */
 export function watchVerification(draft: Draft, host: HostPolicy, now: HostNow): void {
-  const { verifying } = recordOf(draft.state, host.name)
+  const verifying = draft.state.hosts[host.name]?.verifying
   if (verifying === undefined) return
   const answeredSince = now.lastLifeAt !== undefined && reached(verifying.since, now.lastLifeAt)
   const alive = now.verdict === 'up' && now.failures === 0 && answeredSince

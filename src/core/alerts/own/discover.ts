@@ -43,7 +43,7 @@ const OF_OUTAGES = known(['PowerNodeNotOff', 'PowerHostNotBack'])
  * that is known to be dead a few more.
  */
 export function discover(sight: Sight): void {
-  const { changes, state } = sight.draft
+  const { changes } = sight.draft
   discoverOperations(sight)
   // What is opened here is a change as well.
   const count = changes.length
@@ -51,7 +51,7 @@ export function discover(sight: Sight): void {
     const change = changes[at]
     switch (change?.collection) {
       case 'hostsNow':
-        if (state.hostsNow[change.key]?.verdict !== 'up') discoverDead(sight, change.key)
+        if (change.value?.verdict !== 'up') discoverDead(sight, change.key)
         break
       case 'hosts':
         discoverRecord(sight, change.key)
