@@ -23,9 +23,9 @@ export function issueProblems(
 ): Problem[] {
   const context = { data, places, schema }
   // A text where a list belongs has no length that matters.
-  const isOfWrongKind = ({ path }: Issue) =>
-    issues.some((other) => other.code === 'invalid_type' && formatPath(other.path as Path) === formatPath(path as Path))
-  const relevant = issues.filter((issue) => !/^too_/.test(issue.code) || !isOfWrongKind(issue))
+  const placeOf = ({ path }: Issue) => formatPath(path as Path)
+  const ofWrongKind = new Set(issues.filter(({ code }) => code === 'invalid_type').map(placeOf))
+  const relevant = issues.filter((issue) => !/^too_/.test(issue.code) || !ofWrongKind.has(placeOf(issue)))
   return relevant.flatMap((issue) => translate(issue, [], context))
 }
 
