@@ -81,7 +81,7 @@ function upsFindings(audited: AuditedCluster, stages: readonly UpsStage[]): Find
         local: false,
       })),
     }
-    const left = quorumMargin(status, undefined, model?.qdevice?.value)
+    const left = quorumMargin(status, model?.votes, model?.qdevice?.value)
     if (left.presentVotes >= left.neededVotes || disarmsHa) return []
     const rest = fencingNodes(audited).filter((node) => !stops.includes(node))
     if (rest.length === 0) return []

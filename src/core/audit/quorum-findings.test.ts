@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest'
+import { judgeCluster } from '../cluster/model.ts'
+import { lab, NOW, read } from '../cluster/testing/lab.ts'
+import { quorumFindings } from './quorum-findings.ts'
+import type { NodeFacts } from './types.ts'
+
+it.each([
+  ['the node with three of five votes costs quorum', ['pve1'], true],
+  ['the two nodes with two of five votes keeps quorum', ['pve2', 'pve3'], false],
+])('a stage of the power failure plan that shuts down %s', (_, stops, fences) => {
+  const votes = [3, 1, 1].map((votes, index) => ({ node: `pve${index + 1}`, nodeId: index + 1, votes }))
+  const findings = quorumFindings({
+    cluster: 'home',
+    model: judgeCluster(lab({ view: { votes: read(votes, 5, NOW) } }), NOW),
+    nodes: votes.map(
+      ({ node }) => ({ node, master: false, lrm: { state: 'active', watchdog: 'active' } }) as NodeFacts,
+    ),
+    endpoints: [],
+    features: [],
+    disarmed: [],
+    upsStages: [{ name: 'early', stops, disarmsHa: false }],
+  })
+  expect(findings.some(({ code }) => code === 'ups-phase-fences')).toBe(fences)
+})
