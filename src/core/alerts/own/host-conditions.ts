@@ -31,6 +31,8 @@ const byRecord: Touched = (before, after, host) => before.hosts[host] !== after.
 const byLife: Touched = (before, after, host) =>
   before.hostsNow[host] !== after.hostsNow[host] || byHands(before, after, host)
 
+const SEEN_ONLY_BY_PEERS = 'is not responding to probes, but the other nodes still see it as a member of the cluster'
+
 export const hostConditions: Record<OfHosts, Condition> = {
   ProxmoxHostDown: {
     isTouched: byLife,
@@ -45,7 +47,9 @@ export const hostConditions: Record<OfHosts, Condition> = {
       return `No reply in ${count(now?.failures ?? 0, 'round')} (${answers(now)}). ${whatIsDone(sight, host)}`.trim()
     },
     end(sight, host, record) {
-      if (seen(sight, host).now?.verdict === 'wedged') {
+      const { now } = seen(sight, host)
+      if (now?.verdict === 'wedged') {
+        if (now.contradictedSince !== undefined) return `${host} is wedged now: it ${SEEN_ONLY_BY_PEERS}.`
         return `${host} is wedged now: its kernel answers again, its userland does not.`
       }
       return `${host} answers again after ${lasted(sight, record)} (${cyclesOf(sight, host)}).`
@@ -61,7 +65,9 @@ export const hostConditions: Record<OfHosts, Condition> = {
     summary: (_sight, host) => `${host} is wedged`,
     why(sight, host) {
       const { now } = seen(sight, host)
-      return `Its kernel answers, its userland does not (${answers(now)}). ${whatIsDone(sight, host)}`.trim()
+      const signs =
+        now?.contradictedSince === undefined ? 'Its kernel answers, its userland does not' : `It ${SEEN_ONLY_BY_PEERS}`
+      return `${signs} (${answers(now)}). ${whatIsDone(sight, host)}`.trim()
     },
     end(sight, host, record) {
       if (seen(sight, host).now?.verdict === 'down')
