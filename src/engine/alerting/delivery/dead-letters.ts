@@ -1,7 +1,7 @@
 import { incidentsOf } from '../../../core/alerts/delivery/events.ts'
 import { spell } from '../../../core/phrase.ts'
 import { announce } from '../grouping/groups.ts'
-import { bury, NO_CHANNEL } from '../grouping/notifications.ts'
+import { bury, hadNoChannel, NO_CHANNEL } from '../grouping/notifications.ts'
 import type { Work } from '../ledger.ts'
 
 // What becomes of deliveries that no worker will send: they expired, their channel is gone, or there never was one.
@@ -55,10 +55,13 @@ const MAX_TAKEN_UP = 50
 export class FirstChannel {
   /** Since when it is looked for; what is announced then has one key, however many letters it left. */
   #sinceMs: number | undefined = 0
+  /** Where the next page begins. */
+  #beforeId: number | undefined
 
   /** Channels may have been configured. */
   look(): void {
     this.#sinceMs = 0
+    this.#beforeId = undefined
   }
 
   /** Takes up a page of what reached nobody; answers whether more may be left. */
@@ -66,7 +69,10 @@ export class FirstChannel {
     if (this.#sinceMs === undefined) return false
     const { rows, setup, nowMs } = work
     const isThere = setup.policy.channels.some(({ name }) => setup.isThere(name))
-    const letters = isThere ? work.listDeliveries({ channel: NO_CHANNEL, states: ['dead'], limit: MAX_TAKEN_UP }) : []
+    const page = isThere
+      ? work.listDeliveries({ channel: NO_CHANNEL, states: ['dead'], limit: MAX_TAKEN_UP, beforeId: this.#beforeId })
+      : []
+    const letters = page.filter(hadNoChannel)
     const sinceMs = this.#sinceMs || nowMs
     const ids = letters.flatMap(({ id }) => incidentsOf(rows.deliveryEvents(id)))
     for (const letter of letters) rows.updateDelivery({ ...letter, state: 'dropped' })
@@ -75,9 +81,10 @@ export class FirstChannel {
         incident.status !== 'firing' || incident.muted !== undefined || incident.acknowledged !== undefined
       if (!isHeard) announce(work, incident, 'reminder', sinceMs)
     }
-    const more = letters.length === MAX_TAKEN_UP
+    const more = page.length === MAX_TAKEN_UP
     work.after(() => {
       this.#sinceMs = more ? sinceMs : undefined
+      this.#beforeId = page.at(-1)?.id
     })
     return more
   }

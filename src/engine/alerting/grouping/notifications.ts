@@ -100,7 +100,7 @@ function leaveUndelivered(
   about: readonly Incident[],
 ): void {
   const channel = receiver.chain.flat()[0] ?? NO_CHANNEL
-  const why = `No channel of the receiver ${receiver.name} is configured.`
+  const why = `${NO_CHANNEL_OF} ${receiver.name} is configured.`
   const fresh = { ...newDelivery(work, notification, channel, 0, events, about), state: 'queued' as const }
   const delivery = work.rows.insertDelivery(fresh, events)
   if (delivery !== undefined) return bury(work, delivery, 'channel-gone', why)
@@ -363,11 +363,19 @@ function needsSomebody({ status, acknowledged }: Incident): boolean {
 
 /** Stands for a channel where none is configured at all. */
 export const NO_CHANNEL = 'none'
+/** Stored dead letters are recognised by these words: they must not change. */
+const NO_CHANNEL_OF = 'No channel of the receiver'
+
+/** Whether a dead letter never had a channel. The name is not enough: a real channel may be called `none`. */
+export function hadNoChannel({ channel, lastError }: Delivery): boolean {
+  return channel === NO_CHANNEL && lastError?.sentence.startsWith(NO_CHANNEL_OF) === true
+}
 
 /** A delivery becomes a dead letter: the timeline says why, and the next step of the chain takes over. */
 export function bury(work: Work, delivery: Delivery, code: string, sentence: string): void {
-  work.rows.updateDelivery(dead(delivery, code, sentence))
-  const isNobodys = delivery.channel === NO_CHANNEL
+  const letter = dead(delivery, code, sentence)
+  work.rows.updateDelivery(letter)
+  const isNobodys = hadNoChannel(letter)
   const line = isNobodys ? sentence : `It could not be delivered by ${delivery.channel}: ${sentence}`
   addLines(work, incidentsOf(work.rows.deliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
   const { channel } = delivery
