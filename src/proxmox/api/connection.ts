@@ -224,8 +224,9 @@ function readBody(incoming: IncomingMessage, limit: BodyLimit): Promise<Body> {
     let droppedBytes = 0
     const stream = unpacked(incoming)
     const finish = (body: Body) => {
-      if (!body.ok) incoming.destroy()
+      // First: `destroy` emits `aborted` at once, which would be taken for the reason.
       resolve(body)
+      if (!body.ok) incoming.destroy()
     }
     const cut = () =>
       finish({ ok: false, code: 'malformed-answer', sentence: `broke off its reply after ${wireBytes} bytes` })

@@ -258,6 +258,11 @@ describe('what goes wrong', () => {
     })
   })
 
+  test('an answer of more than 8 MiB is a failed call that names the limit', async () => {
+    const { code, sentence } = await failing(() => ({ data: 'x'.repeat(8 * 1024 * 1024) }))
+    expect([code, sentence]).toEqual(['too-large', expect.stringMatching(/8 MiB|8,?388,?608/)])
+  })
+
   test('an answer of more than it wants, packed small', async () => {
     const server = await serving(() => ({ data: 'x'.repeat(5_000_000), gzip: true }))
     const outcome = await endpointAt(server.url).call(STATUS, { ...FOR, maxBytes: 1_000_000 })
