@@ -132,6 +132,14 @@ describe('a program that does not', () => {
     },
   )
 
+  test('prints more than 64 KiB: even a valid answer is malformed', async () => {
+    write(`printf 'on%65534s' ''`)
+    expect(await (await device()).read('', never)).toMatchObject({ value: { state: 'on' } })
+    write(`printf 'on%65535s' ''`)
+    const sentence = expect.stringContaining('more than 64 KiB')
+    expect(errorOf(await (await device()).read('', never))).toMatchObject({ code: 'malformed-answer', sentence })
+  })
+
   test('prints garbage without end', async () => {
     write('head -c 5000000 /dev/urandom')
     expect(errorOf(await (await device()).read('', never)).code).toBe('malformed-answer')

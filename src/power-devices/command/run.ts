@@ -83,7 +83,11 @@ function judge(outcome: ChildOutcome, action: CommandAction, secrets: readonly s
     const code = BY_EXIT_CODE[end.exitCode] ?? 'agent-failed'
     return error(code, `the ${action} command failed with exit code ${end.exitCode}`)
   }
-  if (outcome.truncated) return error('malformed-answer', `the ${action} command printed far more than one line`)
+  if (outcome.truncated)
+    return error(
+      'malformed-answer',
+      `the ${action} command printed more than ${MAX_OUTPUT_BYTES / 1024} KiB; one line is expected`,
+    )
   return { stdout: outcome.stdout }
 }
 
