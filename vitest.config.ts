@@ -1,6 +1,8 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { capFlags, TEST_HEAP_MIB } from './test/limits/heap-cap.ts'
+import { CAPPED } from './test/limits/rows.ts'
 
 /** Tests of whole processes mostly wait, and the longest of them for minutes: they begin first, beside what computes. */
 class WaitingFirst extends BaseSequencer {
@@ -39,10 +41,23 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { name: 'whole', include: ['src/**/*.test.ts', 'test/**/*.test.ts'], exclude: [...PURE, ...SIMULATED] },
+        test: {
+          name: 'whole',
+          include: ['src/**/*.test.ts', 'test/**/*.test.ts'],
+          exclude: [...PURE, ...SIMULATED, ...CAPPED],
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'capped',
+          include: CAPPED,
+          execArgv: capFlags(TEST_HEAP_MIB),
+          setupFiles: ['test/limits/require-cap.ts'],
+        },
       },
       { extends: true, test: { name: 'simulated', include: SIMULATED, setupFiles } },
-      { extends: true, test: { name: 'pure', include: PURE, isolate: false, setupFiles } },
+      { extends: true, test: { name: 'pure', include: PURE, exclude: CAPPED, isolate: false, setupFiles } },
     ],
   },
 })

@@ -68,23 +68,23 @@ test('a few breadcrumbs go with the start, the oldest first, and what cannot be 
 })
 
 test('thousands wait until the rounds run, and all are paid in parts: outlets in use first, then the oldest', async () => {
-  leave(3_000, (index) => ({ device: index % 3 === 2 ? `gone${index}` : 'strip', offAtWallMs: 10_000 - index }))
+  leave(4_000, (index) => ({ device: index % 3 === 2 ? `gone${index}` : 'strip', offAtWallMs: 10_000 - index }))
   for (let index = 0; index < 200; index++) writeFileSync(join(directory, 'breadcrumbs', `odd${index}.json`), '{')
   const { owed, events, notes, paid, sleeps } = opened()
-  expect(owed.begin()).toEqual({ breadcrumbs: [], unreadBreadcrumbs: { lastId: 2_999 } })
+  expect(owed.begin()).toEqual({ breadcrumbs: [], unreadBreadcrumbs: { lastId: 3_999 } })
   // Which devices are concerned is not known before all breadcrumbs have been read.
   expect(owed.concerns('another')).toBe(true)
   await owed.run()
   expect(owed.concerns('another')).toBe(false)
   expect(owed.left).toBe(0)
-  const expected = Array.from({ length: 3_000 }, (_, index) => 2_999 - index).filter((index) => index % 3 !== 2)
+  const expected = Array.from({ length: 4_000 }, (_, index) => 3_999 - index).filter((index) => index % 3 !== 2)
   expect(paid()).toEqual(['7', '3', ...expected.filter((index) => index !== 7 && index !== 3).map(String)])
   expect(events[0]?.breadcrumbs).toEqual([])
   expect(Math.max(...events.map(({ breadcrumbs }) => breadcrumbs.length))).toBeLessThanOrEqual(20)
   expect(sleeps()).toBeGreaterThan(100)
   expect(notes).toHaveLength(1)
   expect(notes[0]).toMatch(
-    /^200 breadcrumbs .* and 192 more\. .* 1000 outlets whose device is no longer configured: .* and 992 more\./,
+    /^200 breadcrumbs .* and 192 more\. .* 1333 outlets whose device is no longer configured: .* and 1325 more\./,
   )
   expect(notes[0]?.length).toBeLessThan(1_500)
 })

@@ -32,6 +32,7 @@ test('checks in, and with an exit status when something is wrong', async () => {
     { ok: true, message: 'pve-watch: healthy' },
     { ok: false, message: expect.stringMatching(/^pve-watch: The outbox is stuck\. x+…$/) },
   ])
+  expect(Buffer.byteLength(checkIns[1]?.message ?? '')).toBe(256)
   expect(server.requests.map(({ method }) => method)).toEqual(['GET', 'GET'])
 })
 

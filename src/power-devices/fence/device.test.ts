@@ -223,6 +223,11 @@ describe('an agent that fails', () => {
     expect(errorOf(await (await device()).read('', never)).sentence).not.toContain('typed-in-clear')
   })
 
+  test('prints more than 256 KiB: the rest is ignored', async () => {
+    fakeAgent(`echo 1,first,ON; printf '%262000s\\n' ''; echo 2,within,ON; printf '%200s\\n' ''; echo 3,beyond,ON`)
+    expect(await (await device()).readAll(never)).toMatchObject({ value: [{ alias: 'first' }, { alias: 'within' }] })
+  })
+
   test('prints garbage without end', async () => {
     fakeAgent(`head -c 3000000 /dev/urandom >&2; printf '\\033[2J' ; exit 1`)
     const { code, sentence } = errorOf(await (await device()).read('', never))

@@ -78,6 +78,14 @@ test('a long log is read in parts, over several looks', async () => {
   expect((await look())[0]?.log).toMatchObject({ whole: true, guests: { 100: { ok: true }, 101: { why: 'full' } } })
 })
 
+test('an endless log is read for 100,000 lines, and counts as incomplete', async () => {
+  const { state, look, asked, dump } = cluster(() => Array(2_000).fill('INFO: 1 %'))
+  state.rows = [dump(1, { status: 'job errors' })]
+  for (let count = 0; count < 12; count += 1) await look()
+  expect((await look())[0]?.log).toMatchObject({ whole: false })
+  expect(asked()).toHaveLength(100_000 / 2_000)
+})
+
 test('a log that cannot be had is given up, and that of a node that is away asked for seldom', async () => {
   const refused = cluster(() => ({ status: 403, reason: 'Permission check failed' }))
   refused.state.rows = [refused.dump(1)]

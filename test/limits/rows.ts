@@ -1,0 +1,345 @@
+type Row = {
+  /** Where the numbers of its limit stand in the code: `FILE CONSTANT` or `FILE CONSTANT.FIELD`. */
+  readonly constants?: readonly string[]
+  /** The tests that exceed the limit and check what the row says: `FILE > TITLE`, with the title as it is written there. */
+  readonly tests: readonly string[]
+}
+
+/** Every row of docs/limits.md, by its first cell. */
+export const ROWS: Readonly<Record<string, Row>> = {
+  'size of the configuration file': {
+    constants: ['src/config/yaml/document.ts MAX_FILE_BYTES'],
+    tests: [
+      'src/config/yaml/document.test.ts > names the limit that a file goes beyond, and the place',
+      'test/e2e/too-much.test.ts > huge wrong files on SIGHUP are refused while the rounds go on',
+    ],
+  },
+  'keys and values in the file': {
+    constants: ['src/config/yaml/plain.ts MAX_VALUES'],
+    tests: [
+      'src/config/yaml/document.test.ts > is not blown up by aliases of aliases, nor by merging one map again and again',
+    ],
+  },
+  'nesting of lists and maps': {
+    constants: ['src/config/yaml/plain.ts MAX_DEPTH'],
+    tests: [
+      'src/config/yaml/document.test.ts > names the limit that a file goes beyond, and the place',
+      'test/e2e/too-much.test.ts > huge wrong files on SIGHUP are refused while the rounds go on',
+    ],
+  },
+  'YAML syntax errors shown': {
+    constants: ['src/config/yaml/document.ts MAX_PROBLEMS'],
+    tests: [
+      'src/config/yaml/document.test.ts > reports the first slips of a text of nothing else, and how many follow',
+    ],
+  },
+  'time and memory for a reload (`SIGHUP`, `reload`)': {
+    constants: ['src/app/configuration/read-apart.ts MAX_READ_MS'],
+    tests: [
+      'test/limits/files.test.ts > a reload that is still reading after 5 min is refused',
+      'test/limits/files.test.ts > a reload reads with a heap of 1 GiB, and is refused if that process dies',
+      'test/e2e/too-much.test.ts > huge wrong files on SIGHUP are refused while the rounds go on',
+    ],
+  },
+  'configuration problems shown': {
+    constants: ['src/app/configuration/read-apart.ts MAX_PROBLEMS', 'src/config/problem.ts MAX_PROBLEMS_SHOWN'],
+    tests: ['test/limits/files.test.ts > of 60 problems an event names 8 and a check 50, and both count the rest'],
+  },
+  'wait for a configuration from a pipe': {
+    constants: ['src/app/configuration/read-file.ts PIPE_WAIT_MS'],
+    tests: ['test/limits/files.test.ts > a pipe that stays empty is refused after 30 s'],
+  },
+  'outlets left off by an earlier run that a start turns on at once': {
+    constants: ['src/app/owed-breadcrumbs.ts MAX_AT_START'],
+    tests: [
+      'src/app/owed-breadcrumbs.test.ts > thousands wait until the rounds run, and all are paid in parts: outlets in use first, then the oldest',
+      'src/app/daemon.test.ts > breadcrumbs by the hundred are paid while it watches, and none is left',
+    ],
+  },
+  'wait during a stop for outlets that the watchdog turned off': {
+    constants: ['src/app/run.ts STOP_WITHIN_MS'],
+    tests: [
+      'test/e2e/too-much.test.ts > a stop ends after 150 s although an outlet is still off, and the next start turns it on',
+    ],
+  },
+  'wait during a stop for messages being sent': {
+    constants: ['src/engine/alerting/delivery/workers.ts STOP_PATIENCE_MS'],
+    tests: [
+      'src/engine/alerting/delivery/stopping.test.ts > waits only some seconds for a service that is not responding, and says which',
+      'src/engine/alerting/delivery/stopping.test.ts > gives up the message after its time, and the next process sends it',
+      'test/e2e/too-much.test.ts > a stop gives up on a mail server that is not responding, and names it',
+    ],
+  },
+  'a line of `why --journal`': {
+    constants: ['src/cli/journal/raw-lines.ts MAX_LINE'],
+    tests: [
+      'test/limits/files.test.ts > a journal line of 8 MiB is cut to 1 MiB, and the next line is read',
+      'test/limits/files.test.ts > why finds the cause at the end of a journal twice as large as its heap',
+    ],
+  },
+  'open connections': {
+    constants: ['src/http/connections.ts MAX_CONNECTIONS'],
+    tests: [
+      'src/http/connections.test.ts > the one that is idle for longest goes, and not one that has just come or waits for its answer',
+      'src/http/connections.test.ts > there is room for the next though all are busy, and what is brought goes last',
+      'src/http/connections.test.ts > shut out neither health checks, nor hooks, nor the control socket, and are logged',
+      'test/e2e/too-much.test.ts > a watchdog with a small heap bears everything that is too large, and goes on watching',
+    ],
+  },
+  'time to receive a request': {
+    constants: ['src/http/listen.ts REQUEST_TIMEOUT_MS', 'src/http/listen.ts HEADERS_TIMEOUT_MS'],
+    tests: ['test/limits/http.test.ts > a request whose headers or body never end gets 408 and is closed'],
+  },
+  'idle time of a connection': {
+    constants: ['src/http/listen.ts KEEP_ALIVE_MS'],
+    tests: ['test/limits/http.test.ts > a connection that stays idle after its answer is closed'],
+  },
+  'URL and headers of a request': {
+    tests: ['src/http/connections.test.ts > learns what is wrong with it'],
+  },
+  'body of an API call that changes something': {
+    constants: ['src/http/apps.ts MAX_BODY_BYTES'],
+    tests: ['src/http/control-socket.test.ts > refuses a body that is too large'],
+  },
+  'open event streams': {
+    constants: ['src/http/event-stream.ts MAX_STREAMS'],
+    tests: ['src/http/event-stream.test.ts > has an end to how many'],
+  },
+  'events, alerts or messages in one response': {
+    constants: ['src/api/events.ts MAX_EVENTS', 'src/api/alerts.ts MAX_ALERTS', 'src/api/alerts.ts MAX_DELIVERIES'],
+    tests: ['test/limits/http.test.ts > a request for 1,001 %s gets 400 with the limit'],
+  },
+  'concurrent history queries to Proxmox': {
+    constants: ['src/http/views/history.ts MAX_ASKED_AT_ONCE'],
+    tests: ['test/limits/http.test.ts > the 17th history query gets 503, and is answered once the others are'],
+  },
+  'share of time spent on scrapes of a large site': {
+    tests: [
+      'src/http/metrics/spared.test.ts > a text that takes long to make is made for many at once, and a quick one for each',
+      'test/limits/http.test.ts > a scrape is never served again after 5 s, however long it took',
+    ],
+  },
+  'body of a hook call': {
+    constants: ['src/app/alerting/hook-gate.ts DEFAULT_MAX_BODY_BYTES'],
+    tests: [
+      'src/http/hooks/too-large.test.ts > of Alertmanager are taken as far as they fit, and people learn who sent them and what to set',
+      'src/http/hooks/too-large.test.ts > of Proxmox loses the end of its log, and not its severity',
+      'test/e2e/too-much.test.ts > a watchdog with a small heap bears everything that is too large, and goes on watching',
+    ],
+  },
+  'nesting in the body of a hook call': {
+    constants: ['src/http/hooks/parse-body.ts MAX_NESTING'],
+    tests: ['test/limits/http.test.ts > a body nested 33 deep gets 400, and its text becomes an alert'],
+  },
+  'labels of an alert': {
+    constants: ['src/http/hooks/converted.ts OF_LABELS.max', 'src/http/hooks/converted.ts OF_LABELS.valueLength'],
+    tests: ['src/http/hooks/alertmanager.test.ts > cuts what is too long and says so, without making two alerts one'],
+  },
+  'annotations of an alert': {
+    constants: [
+      'src/http/hooks/converted.ts OF_ANNOTATIONS.max',
+      'src/http/hooks/converted.ts OF_ANNOTATIONS.valueLength',
+    ],
+    tests: [
+      'src/http/hooks/alertmanager.test.ts > cuts what is too long and says so, without making two alerts one',
+      'test/limits/http.test.ts > of 40 annotations 32 are kept, with a note',
+    ],
+  },
+  'unknown fields of an alert': {
+    constants: ['src/http/hooks/converted.ts MAX_EXTRA_LENGTH'],
+    tests: [
+      'test/limits/http.test.ts > unknown fields that are too long are replaced by a note, and the alert is kept',
+    ],
+  },
+  'body of an incoming heartbeat': {
+    constants: ['src/http/hooks/heartbeat-hook.ts MAX_BODY_BYTES'],
+    tests: ['src/http/hooks/too-large.test.ts > is a sign of life all the same'],
+  },
+  'query from the other relay': {
+    constants: ['src/http/hooks/relay-hook.ts MAX_BODY_BYTES', 'src/api/hooks.ts MAX_RELAY_KEYS'],
+    tests: [
+      'src/http/hooks/too-large.test.ts > is refused as a question of the other relay, with its size',
+      'src/http/hooks/serve-hooks.test.ts > is refused as %s',
+      'src/engine/alerting/delivery/relay.test.ts > delivers what the first %s, after its time',
+    ],
+  },
+  'hook calls waiting for the disk': {
+    constants: ['src/store/alerts/inbox.ts MAX_WAITING_ROWS'],
+    tests: [
+      'src/store/alerts/alert-store.test.ts > too many that wait are refused at once, and the others are written',
+      'src/http/hooks/serve-hooks.test.ts > says that it cannot be written, and when to come back',
+    ],
+  },
+  'matchers of a silence': {
+    constants: ['src/engine/alerting/orders.ts MAX_MATCHERS'],
+    tests: ['src/engine/alerting/intake/muting.test.ts > of too many matchers is refused'],
+  },
+  'stored alerts': {
+    constants: ['src/store/alerts/retention.ts DEFAULT_MAX_ALERTS'],
+    tests: [
+      'src/store/alerts/retention.test.ts > the oldest that are over go, whatever the clocks say, a bounded number a call',
+      'src/store/alerts/retention.test.ts > what is queued stays, however many there are',
+    ],
+  },
+  'dead letters in one replay': {
+    constants: ['src/engine/alerting/orders.ts MAX_REPLAYED'],
+    tests: [
+      'test/limits/messages.test.ts > a replay takes 10,000 dead letters and says so, and the next takes the rest',
+    ],
+  },
+  'alerts in one message': {
+    constants: ['src/core/alerts/delivery/events.ts MAX_ALERTS'],
+    tests: [
+      'src/engine/alerting/alert-path.test.ts > of many in one payload goes out with the others, none lost, at most 50 in a message',
+    ],
+  },
+  'time a message waits for a channel': {
+    tests: [
+      'src/engine/alerting/delivery/channels.test.ts > that is not delivered for three days is a dead letter, and can be sent again',
+    ],
+  },
+  Telegram: {
+    constants: ['src/notify/telegram/layout.ts MAX_TEXT'],
+    tests: ['test/limits/messages.test.ts > a full message is split for Telegram'],
+  },
+  Discord: {
+    constants: ['src/notify/discord/layout.ts MAX_EMBEDS', 'src/notify/discord/layout.ts MAX_IN_EMBEDS'],
+    tests: ['test/limits/messages.test.ts > a full message is split for Discord'],
+  },
+  Slack: {
+    constants: ['src/notify/slack/layout.ts MAX_ALERTS', 'src/notify/slack/layout.ts MAX_IN_BLOCKS'],
+    tests: ['test/limits/messages.test.ts > a full message is split for Slack'],
+  },
+  ntfy: {
+    constants: ['src/notify/ntfy/notifier.ts LIMITS.maxText'],
+    tests: ['test/limits/messages.test.ts > a full message is split for ntfy'],
+  },
+  Pushover: {
+    constants: ['src/notify/pushover/notifier.ts LIMITS.maxText'],
+    tests: ['test/limits/messages.test.ts > a full message is split for Pushover'],
+  },
+  Gotify: {
+    constants: ['src/notify/gotify/notifier.ts LIMITS.maxText'],
+    tests: ['test/limits/messages.test.ts > a full message is split for Gotify'],
+  },
+  'e-mail': {
+    tests: [
+      'test/limits/messages.test.ts > a mail that is too large for the server arrives as 64 KiB of plain text',
+      'src/engine/alerting/delivery/channels.test.ts > whose rich form is refused goes as plain text, and then to the dead letters',
+    ],
+  },
+  'webhook, Alertmanager': {
+    tests: [
+      'src/notify/webhook/notifier.test.ts > is shortened where the receiver wants less',
+      'test/limits/messages.test.ts > alerts that are too large for an Alertmanager all arrive with short texts',
+      'src/engine/alerting/delivery/channels.test.ts > whose rich form is refused goes as plain text, and then to the dead letters',
+    ],
+  },
+  'text in the environment of a command': {
+    constants: ['src/notify/command/notifier.ts TEXT_MAX_BYTES'],
+    tests: [
+      'test/limits/messages.test.ts > a command gets 32 KiB of text in its environment, and everything on standard input',
+    ],
+  },
+  'reasons in an outgoing heartbeat': {
+    constants: [
+      'src/heartbeats/healthchecks.ts USUAL_BODY_LIMIT',
+      'src/heartbeats/uptime-kuma.ts MAX_MESSAGE_BYTES',
+      'src/heartbeats/dead-mans-snitch.ts MAX_MESSAGE_BYTES',
+    ],
+    tests: [
+      'src/heartbeats/healthchecks.test.ts > is at most 10 kB, and what the server says once it said so; never half a character',
+      'src/heartbeats/uptime-kuma.test.ts > is not sent more than fits into an address',
+      'src/heartbeats/dead-mans-snitch.test.ts > checks in, and with an exit status when something is wrong',
+    ],
+  },
+  'age of events': {
+    constants: ['src/store/retention.ts DEFAULT_RETENTION.retentionMs'],
+    tests: ['src/store/event-history.test.ts > removes what is too old, a bounded number a call, and keeps the rest'],
+  },
+  'stored events': {
+    constants: ['src/store/retention.ts DEFAULT_RETENTION.maxEvents'],
+    tests: ['src/store/event-history.test.ts > removes the oldest beyond the number, whatever the clocks say'],
+  },
+  'stored reboots per node': {
+    constants: ['src/store/tails/limits.ts LIMITS.reboots'],
+    tests: [
+      'src/store/tails/journal-tails.test.ts > are bounded: lines and characters of a boot, boots of a node, lines of a kernel, reboots',
+    ],
+  },
+  'stored journals per node': {
+    constants: ['src/store/tails/limits.ts LIMITS.boots', 'src/store/tails/limits.ts LIMITS.lines'],
+    tests: [
+      'src/store/tails/journal-tails.test.ts > are bounded: lines and characters of a boot, boots of a node, lines of a kernel, reboots',
+    ],
+  },
+  'stored netconsole lines per host': {
+    constants: ['src/store/tails/limits.ts LIMITS.kernelLines'],
+    tests: [
+      'src/store/tails/journal-tails.test.ts > are bounded: lines and characters of a boot, boots of a node, lines of a kernel, reboots',
+    ],
+  },
+  'netconsole lines per host and second': {
+    constants: ['src/netconsole/host-lines.ts MAX_PER_SECOND'],
+    tests: ['src/netconsole/sink.test.ts > are bounded in rate'],
+  },
+  'entries of a list in the configuration, such as hosts': {
+    constants: ['src/config/schema/configuration.ts MAX_ENTRIES'],
+    tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
+  },
+  'routes, receivers and inhibitions': {
+    constants: ['src/config/schema/alerts.ts MAX'],
+    tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
+  },
+  'Proxmox clusters, UPSes, entries of `ups.hosts`': {
+    constants: ['src/config/schema/proxmox.ts MAX', 'src/config/schema/ups.ts MAX'],
+    tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
+  },
+  'power supplies and probes of a host': {
+    constants: ['src/config/schema/hosts.ts MAX_SUPPLIES', 'src/config/schema/probes.ts MAX_PROBES'],
+    tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
+  },
+  'outlets listed for a power device': {
+    constants: ['src/config/schema/power-devices.ts MAX_OUTLETS'],
+    tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
+  },
+  'expected heartbeats': {
+    constants: ['src/config/schema/heartbeats.ts MAX'],
+    tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
+  },
+  'hosts pinged without `fping`': {
+    constants: ['src/probes/echo/ping.ts MAX_BY_PING'],
+    tests: ['src/probes/icmp.test.ts > more than a few targets are not pinged one by one'],
+  },
+  'a response from Proxmox': {
+    constants: ['src/proxmox/api/endpoint.ts MAX_BYTES'],
+    tests: [
+      'src/proxmox/api/endpoint.test.ts > an answer of more than 8 MiB is a failed call that names the limit',
+      'src/core/cluster/conditions/upkeep-rules.test.ts > a response that was too large raises PveApiUnreadable',
+    ],
+  },
+  'lines read from a task log': {
+    constants: ['src/proxmox/polling/tasks-section.ts MAX_LINES'],
+    tests: [
+      'src/proxmox/polling/tasks-section.test.ts > an endless log is read for 100,000 lines, and counts as incomplete',
+    ],
+  },
+  'output of a power command': {
+    constants: ['src/power-devices/command/run.ts MAX_OUTPUT_BYTES'],
+    tests: ['src/power-devices/command/device.test.ts > prints more than 64 KiB: even a valid answer is malformed'],
+  },
+  'output of a fence agent': {
+    constants: ['src/power-devices/fence/device.ts MAX_OUTPUT_BYTES'],
+    tests: ['src/power-devices/fence/device.test.ts > prints more than 256 KiB: the rest is ignored'],
+  },
+}
+
+export function fileAndTitle(test: string): { readonly file: string; readonly title: string } {
+  const [file = '', ...title] = test.split(' > ')
+  return { file, title: title.join(' > ') }
+}
+
+/** The test files that run with a capped heap: all that a row names. */
+export const CAPPED = [
+  ...new Set(Object.values(ROWS).flatMap(({ tests }) => tests.map((test) => fileAndTitle(test).file))),
+]
