@@ -165,7 +165,7 @@ type StateDirectory = Result<{ directory: string }, CliFailure>
  * file), else STATE_DIRECTORY, else the default; where nothing is there, that of a running lab of this user, if that will
  * do. A usual file that cannot be read is passed over; a named one is not.
  */
-async function stateDirectory(cli: Cli, withLab = true): Promise<StateDirectory> {
+export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDirectory> {
   const { stateDirectory: given, config, lab } = cli.globals()
   if (given !== undefined) return { ok: true, directory: resolve(given) }
   if (lab !== undefined && withLab) return ofLab(cli)
@@ -196,7 +196,7 @@ async function ofLab(cli: Cli): Promise<StateDirectory> {
   return found.ok ? { ok: true, directory: found.paths.state } : found
 }
 
-export /** Only this one key is read: a file that is wrong elsewhere still says where the running watchdog is. */
+/** Only this one key is read: a file that is wrong elsewhere still says where the running watchdog is. */
 async function fromFile(file: string): Promise<{ directory: string | undefined } | { sentence: string }> {
   const { readFileSync } = await import('node:fs')
   const { decodeText } = await import('../config/saved-text.ts')

@@ -1,8 +1,8 @@
+import { clockTime } from '../api/words/format.ts'
 import { type Cli, fail } from './cli.ts'
 import type { Client } from './client.ts'
 import type { Exit } from './exit-codes.ts'
 import { interruption, pause } from './interruption.ts'
-import { clockTime } from './text/format.ts'
 import { tame } from './text/paint.ts'
 
 export type FollowedNode = { readonly node: string; readonly cluster?: string; readonly goal: 'armed' | 'disarmed' }

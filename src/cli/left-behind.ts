@@ -1,5 +1,7 @@
 import { existsSync } from 'node:fs'
 import type { Status } from '../api/status.ts'
+import { until } from '../api/words/format.ts'
+import { outletName } from '../api/words/power.ts'
 import { outletKey } from '../core/power/types.ts'
 import type { Result } from '../core/result.ts'
 import type { Snapshot } from '../core/state/types.ts'
@@ -7,8 +9,6 @@ import { breadcrumbsIn } from '../store/breadcrumbs.ts'
 import { openOffline } from '../store/offline.ts'
 import { stateFile } from '../store/state-directory.ts'
 import type { CliFailure } from './client.ts'
-import { outletName } from './render/power.ts'
-import { until } from './text/format.ts'
 
 export type Left = Result<{ things: readonly string[] }, CliFailure>
 

@@ -127,7 +127,13 @@ describe('switching by hand', () => {
     await until(() => line.err.includes('Waiting for it'))
     daemon.report('cycle-done', 'Done while nobody looked.', about)
     daemon.current = calm()
-    const again = await serveHttp({ daemon, socketPath: served.socketPath, port: 0, host: '127.0.0.1' })
+    const again = await serveHttp({
+      access: served.access,
+      daemon,
+      socketPath: served.socketPath,
+      port: 0,
+      host: '127.0.0.1',
+    })
     expect(await line.ended).toMatchObject({ code: 0, out: expect.stringContaining('Done while nobody looked.') })
     await again.close()
   })
@@ -160,7 +166,13 @@ describe('watching', () => {
     await until(() => line.out.includes('pve1 answers.'))
     await served.http.close()
     daemon.report('host-up', 'pve2 answers.', { host: 'pve2' })
-    const again = await serveHttp({ daemon, socketPath: served.socketPath, port: 0, host: '127.0.0.1' })
+    const again = await serveHttp({
+      access: served.access,
+      daemon,
+      socketPath: served.socketPath,
+      port: 0,
+      host: '127.0.0.1',
+    })
     await until(() => line.out.includes('pve2 answers.'))
     line.child.kill('SIGINT')
     const { code, out } = await line.ended

@@ -20,3 +20,8 @@ function escaped(character: string): string {
   const units = Array.from({ length: character.length }, (_, index) => character.charCodeAt(index))
   return units.map((unit) => `\\u${unit.toString(16).padStart(4, '0')}`).join('')
 }
+
+/** Text from a device or a network on one line, without anything that a terminal would take as a command. */
+export function tame(text: string): string {
+  return visible(text.replaceAll(/[\t-\r\u0085\p{Zl}\p{Zp}]+/gu, ' '))
+}

@@ -22,6 +22,7 @@ export class Rounds {
   readonly #engine: Engine
   readonly #clock: Clock
   readonly #onLate: (sentence: string, fatal: boolean) => void
+  readonly #onRound: (() => void) | undefined
   readonly #closing = new AbortController()
   #probing: Probing
   #round = 0
@@ -30,11 +31,18 @@ export class Rounds {
   #lagMs = 0
   #running: Promise<void> | undefined
 
-  constructor(engine: Engine, clock: Clock, probing: Probing, onLate: (sentence: string, fatal: boolean) => void) {
+  constructor(
+    engine: Engine,
+    clock: Clock,
+    probing: Probing,
+    onLate: (sentence: string, fatal: boolean) => void,
+    onRound?: () => void,
+  ) {
     this.#engine = engine
     this.#clock = clock
     this.#probing = probing
     this.#onLate = onLate
+    this.#onRound = onRound
   }
 
   health(): RoundHealth {
@@ -81,7 +89,9 @@ export class Rounds {
     this.#running = this.#probing
       .ask(round, intervalMs * DEADLINE_PART, this.#closing.signal)
       .then((evidence) => {
-        if (!this.#closing.signal.aborted) this.#engine.feed({ kind: 'round', round, evidence })
+        if (this.#closing.signal.aborted) return
+        this.#engine.feed({ kind: 'round', round, evidence })
+        this.#onRound?.()
       })
       .finally(() => {
         this.#running = undefined

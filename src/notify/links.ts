@@ -6,6 +6,7 @@ const MAX_ADDRESS = 400
 /** The pages about an alert that can be shown as links, with a word for each. */
 export function links(alert: MessageAlert): { readonly word: string; readonly address: string }[] {
   const found = [
+    { word: 'Open', address: webAddress(alert.pageUrl) },
     { word: 'Runbook', address: webAddress(alert.runbookUrl) },
     { word: 'Source', address: webAddress(alert.link) },
   ]
@@ -14,8 +15,9 @@ export function links(alert: MessageAlert): { readonly word: string; readonly ad
 
 /** The lines of an alert without those that `links` gives; what is no web address stays a line of text. */
 export function linesWithoutLinks(alert: MessageAlert, message: Message): string[] {
-  const { runbookUrl, link, ...rest } = alert
+  const { pageUrl, runbookUrl, link, ...rest } = alert
   const asText = {
+    ...(pageUrl === undefined || webAddress(pageUrl) !== undefined ? {} : { pageUrl }),
     ...(runbookUrl === undefined || webAddress(runbookUrl) !== undefined ? {} : { runbookUrl }),
     ...(link === undefined || webAddress(link) !== undefined ? {} : { link }),
   }

@@ -17,7 +17,7 @@ const SHORT_TEXT = 2000
  * - `title` and `text`: what a person reads in a channel without markup. `late`: a sentence where it comes late.
  * - `alerts`: each with `fingerprint` (16 hex digits), `event` (firing, escalated, reminder, resolved, notice or update),
  *   `status`, `severity`, `summary`, `description`, `labels`, `annotations`, `startsAt`, `endsAt`, `runbookUrl`, `link`,
- *   `acknowledgedBy`, `folded` (how many alerts it inhibits) and `timeline` (`at`, `sentence`).
+ *   `pageUrl` (its card), `acknowledgedBy`, `folded` (how many alerts it inhibits) and `timeline` (`at`, `sentence`).
  *
  * Times are RFC 3339 in UTC. What is not known is left out. Text is plain and not escaped: it may hold anything that a
  * label can. `short`: the same form with long texts cut, without annotations and timeline.
@@ -48,7 +48,7 @@ function payloadOf(message: Message, short: boolean): object {
 }
 
 function alertOf(alert: MessageAlert, short: boolean): object {
-  const { fingerprint, event, status, severity, folded, runbookUrl, link, acknowledgedBy } = alert
+  const { fingerprint, event, status, severity, folded, pageUrl, runbookUrl, link, acknowledgedBy } = alert
   const line = (text: string) => (short ? cut(text, SHORT_LINE) : text)
   const annotations = Object.fromEntries(
     Object.entries(alert.annotations).map(([name, value]) => [name.toWellFormed(), value]),
@@ -67,6 +67,7 @@ function alertOf(alert: MessageAlert, short: boolean): object {
     endsAt: timeOf(alert.endsMs),
     runbookUrl,
     link,
+    pageUrl,
     acknowledgedBy,
     folded,
     timeline: short ? [] : alert.timeline.map(({ atMs, sentence }) => ({ at: timeOf(atMs), sentence })),

@@ -41,6 +41,7 @@ export function alertLines(alert: MessageAlert, message: Pick<Message, 'timeZone
   if (alert.folded > 0)
     lines.push(`${alert.folded} more ${alert.folded === 1 ? 'alert is' : 'alerts are'} inhibited by this one.`)
   for (const { atMs, sentence } of alert.timeline) lines.push(`${clock(atMs, timeZone)} ${sentence}`)
+  if (alert.pageUrl !== undefined) lines.push(`Open: ${alert.pageUrl}`)
   if (alert.runbookUrl !== undefined) lines.push(`Runbook: ${alert.runbookUrl}`)
   if (alert.link !== undefined) lines.push(`Source: ${alert.link}`)
   return lines.map(oneLine).filter((line) => line !== '')

@@ -14,6 +14,8 @@ export interface Daemon {
   readonly about: About
   /** The alert path; missing where none runs. */
   readonly alerting?: Alerting
+  /** The last rounds of each host; missing where none are kept. */
+  readonly histories?: Histories
   /** The whole state as of the last commit. Immutable: a later call answers another object. */
   state(): State
   now(): At
@@ -125,6 +127,18 @@ export type ProbeStat = {
   readonly life: number
   readonly silence: number
   readonly broken: number
+}
+
+/** Which probes of a host replied in one round. `unknown`: none did, but one was broken. */
+export type Replies = 'all' | 'some' | 'none' | 'unknown'
+
+/** One round of one host. `answerMs`: of the fastest probe that replied. */
+export type HostSample = { readonly at: At; readonly answerMs?: number; readonly watts?: number }
+
+/** Oldest first; empty for a name that is not watched. */
+export interface Histories {
+  replies(host: string, rounds: number): readonly Replies[]
+  samples(host: string): readonly HostSample[]
 }
 
 export type ReloadAnswer = { readonly ok: boolean; readonly sentence: string }

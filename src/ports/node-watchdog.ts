@@ -41,6 +41,8 @@ export interface NodeWatchdogs {
   work(name: NodeName): NodeWatchdogWork | undefined
   /** Answers once it is begun or refused; `work` shows how it goes on. */
   disarm(request: DisarmRequest): Promise<NodeWatchdogAnswer>
+  /** Why `disarm` would do nothing, by the same look at the cluster; undefined where it would begin. */
+  whyNotDisarm(request: DisarmRequest): Promise<NodeWatchdogAnswer | undefined>
   arm(name: NodeName & { readonly by: string }): Promise<NodeWatchdogAnswer>
 }
 

@@ -24,6 +24,8 @@ export type AlertServiceParts = {
   readonly store: AlertStore
   readonly configuration: AlertingConfiguration
   readonly senders: Senders
+  /** The base address of the page, to which notifications link. */
+  readonly pageUrl?: string
   /** Feeds the core. */
   readonly feed: (input: Input) => void
   readonly state: () => State
@@ -95,7 +97,7 @@ export class AlertService {
       heartbeatsOut: () => this.#heartbeatsOut.status(),
       onObserved: (observation) => this.#observed(observation),
       log,
-      ...pathSettings(configuration, senders),
+      ...pathSettings(configuration, senders, parts.pageUrl),
     })
   }
 
@@ -112,11 +114,11 @@ export class AlertService {
     await this.path.stop(signal)
   }
 
-  reconfigure(configuration: AlertingConfiguration, senders: Senders): void {
+  reconfigure(configuration: AlertingConfiguration, senders: Senders, pageUrl?: string): void {
     if (drillOf(this.#configuration) === undefined) this.#drillsSinceMs = this.#parts.clock.now().wallMs
     this.#configuration = configuration
     this.#gate = hookGate(configuration)
-    this.path.reconfigure(pathSettings(configuration, senders))
+    this.path.reconfigure(pathSettings(configuration, senders, pageUrl))
     this.#heartbeatsIn.reconfigure(expectationsOf(configuration))
     this.#heartbeatsOut.reconfigure(senders.heartbeats)
   }
@@ -169,10 +171,10 @@ export class AlertService {
 }
 
 /** The part of the alert path that a reload replaces. */
-function pathSettings(configuration: AlertingConfiguration, { channels, peer }: Senders) {
+function pathSettings(configuration: AlertingConfiguration, { channels, peer }: Senders, pageUrl: string | undefined) {
   const { notifiers, policies } = channels
   return {
-    policy: toAlertPolicy(configuration, policies),
+    policy: { ...toAlertPolicy(configuration, policies), pageUrl },
     channels: notifiers,
     sender: senderOf(configuration),
     timeZone: ownTimeZone(),

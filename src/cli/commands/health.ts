@@ -25,7 +25,7 @@ async function health(cli: Cli, options: Options): Promise<Exit> {
     cli.terminal.out(JSON.stringify(value, null, 2))
     return exit
   }
-  const { count, span } = await import('../text/format.ts')
+  const { count, span } = await import('../../api/words/format.ts')
   const last = value.lastRound === undefined ? 'no round yet' : `last round ${span(value.lastRound.agoMs)} ago`
   const lag = `${Math.round(value.loopLagMs)} ms late`
   const words = healthy ? 'Healthy' : value.live ? 'Alive, not ready' : 'Unhealthy'

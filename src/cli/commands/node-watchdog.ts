@@ -79,7 +79,8 @@ async function disarm(cli: Cli, node: string, options: DisarmOptions): Promise<E
   const lasting = options.for === undefined ? undefined : await durationOf('--for', options.for)
   if (lasting?.ok === false) return fail(cli, lasting)
   const { confirm } = await import('../confirm.ts')
-  const agreed = await confirm(cli, warning(node, forGood), options.yes === true)
+  const { disarmWarning } = await import('../../api/words/actions.ts')
+  const agreed = await confirm(cli, disarmWarning(node, forGood), options.yes === true)
   if (!agreed.ok) return fail(cli, agreed)
   return order(cli, { node, cluster }, 'disarmed', async (client, by, named) => {
     const body = {
@@ -92,12 +93,6 @@ async function disarm(cli: Cli, node: string, options: DisarmOptions): Promise<E
     }
     return client.call('disarmNodeWatchdog', { node: named.node, body, timeoutMs: TIMEOUT_MS })
   })
-}
-
-function warning(node: string, forGood: boolean): string {
-  const whole = `HA, if in use, will be disarmed for the whole cluster of ${node}: until it is armed again, nothing is recovered when a node dies.`
-  if (!forGood) return whole
-  return `${whole} In addition, watchdog-mux on ${node} will be stopped and masked: HA can run no service on it until it is armed again.`
 }
 
 async function arm(cli: Cli, node: string, cluster: string | undefined): Promise<Exit> {

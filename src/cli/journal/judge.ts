@@ -1,10 +1,9 @@
+import { count } from '../../api/words/format.ts'
 import { NewestBoots } from '../../core/reboots/boots.ts'
 import { classifyReboot } from '../../core/reboots/classify.ts'
 import { betweenMs, type JournalLine, parseLine, plainLine } from '../../core/reboots/journal-line.ts'
 import type { BootRecord, RebootVerdict } from '../../core/reboots/types.ts'
 import type { Result } from '../../core/result.ts'
-
-import { count } from '../text/format.ts'
 import { Entries } from './entries.ts'
 import { decoded, NoText, rawLines } from './raw-lines.ts'
 

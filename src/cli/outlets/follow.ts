@@ -1,10 +1,10 @@
 import type { Status } from '../../api/status.ts'
+import { clockTime } from '../../api/words/format.ts'
+import { operationBrief } from '../../api/words/power.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
 import { interruption, pause } from '../interruption.ts'
-import { operationBrief } from '../render/power.ts'
-import { clockTime } from '../text/format.ts'
 import { type Paint, painter, SEVERITY_STYLE, tame } from '../text/paint.ts'
 import { concerns, Progress, type Subject, subjectOf, type Wanted } from './progress.ts'
 

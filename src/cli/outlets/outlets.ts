@@ -1,14 +1,14 @@
-import type { OrderRequest, Outlet } from '../../api/power.ts'
+import type { OrderRequest } from '../../api/power.ts'
 import type { Status } from '../../api/status.ts'
+import { switchedLines, switchSentence } from '../../api/words/actions.ts'
 import { durationOf } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import { type Client, clientOf, type Reply } from '../client.ts'
 import { confirm } from '../confirm.ts'
 import type { Exit } from '../exit-codes.ts'
 import { who } from '../orders.ts'
-import { deviceLines, outletName, outletsTable, watts } from '../render/power.ts'
+import { deviceLines, outletsTable } from '../render/power.ts'
 import { canvasOf } from '../text/canvas.ts'
-import { span } from '../text/format.ts'
 import { followOrder } from './follow.ts'
 import { type Subject, subjectOf, type Wanted } from './progress.ts'
 
@@ -114,16 +114,7 @@ type Details = { readonly protected?: boolean; readonly untilMs?: number | 'rele
 /** What an order will do, for the person who is about to agree to it. */
 function foretell(status: Status, subject: Subject, wanted: Wanted, times: Details): string {
   const host = status.hosts.find(({ name }) => name === subject.host)
-  const outlets = subject.outlets.filter(({ level }) => (level ?? 0) === 0 || subject.outlets.length === 1)
-  const lines = outlets.map(
-    (outlet) =>
-      `Outlet ${outletName(outlet)}${nameOf(outlet)} is ${[outlet.state, watts(outlet.watts)].filter((part) => part !== '').join(', ')}.`,
-  )
-  if (host !== undefined) {
-    lines.push(`It feeds ${host.name} (${host.address}), which is ${host.verdict}.`)
-    if (wanted !== 'on' && host.verdict === 'up')
-      lines.push(`${host.name} is responding: everything that runs on it will lose power.`)
-  }
+  const lines = switchedLines(subject.outlets, host, wanted)
   for (const { sentence } of host?.mapping.doubts ?? []) lines.push(`WARNING: ${sentence} Follow the cable first.`)
   if (subject.outlets.some((outlet) => outlet.protected)) {
     lines.push(
@@ -132,25 +123,5 @@ function foretell(status: Status, subject: Subject, wanted: Wanted, times: Detai
         : 'It is protected: this needs --protected.',
     )
   }
-  return [...lines, actionOf(wanted, times)].join('\n')
-}
-
-function nameOf({ label, alias }: Outlet): string {
-  const name = label ?? alias
-  return name === undefined ? '' : ` (${name})`
-}
-
-function actionOf(wanted: Wanted, { untilMs, holdMs }: Details): string {
-  switch (wanted) {
-    case 'on':
-      return 'It will be turned on.'
-    case 'off':
-      return untilMs === 'release' || untilMs === undefined
-        ? 'It will be turned off and stay off until `outlets on`.'
-        : `It will be turned off, and on again after ${span(untilMs)}.`
-    case 'cycle':
-      return `It will be turned off, verified off, held off for ${holdMs === undefined ? 'the configured time' : span(holdMs)}, and turned on.`
-    case 'verify':
-      return 'It will be turned off for a short while and on again, and the host must stop responding and come back with it.'
-  }
+  return [...lines, switchSentence(wanted, times, '`outlets on`')].join('\n')
 }

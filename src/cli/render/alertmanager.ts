@@ -1,8 +1,8 @@
 import type { PlacedFinding, Way } from '../../alertmanager/check.ts'
 import { withBothNames } from '../../api/former-names.ts'
+import { span } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { span } from '../text/format.ts'
 import { type Style, tame } from '../text/paint.ts'
 
 export type Checked = {

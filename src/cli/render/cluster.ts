@@ -1,10 +1,10 @@
-import type { Cluster, ClusterNode, ClusterStorage, Ha, Quorum, Unread } from '../../api/cluster.ts'
+import type { Cluster, ClusterNode, ClusterStorage, Unread } from '../../api/cluster.ts'
+import { cephWords, guestsLine, haWords, isUnused, qdeviceWords, standingWords } from '../../api/words/cluster.ts'
+import { count, percent, share, span } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { count, percent, share, span } from '../text/format.ts'
 import { type Paint, type Style, tame } from '../text/paint.ts'
 import { type Cell, table } from '../text/table.ts'
-import { guestsLine } from './guests.ts'
 
 /** One cluster on one screen, trouble first. */
 export function renderCluster(cluster: Cluster, canvas: Canvas): string {
@@ -30,25 +30,9 @@ function troubles({ troubles: all = [] }: Cluster, { paint, columns }: Canvas): 
 }
 
 function headline(cluster: Cluster, { paint, columns }: Canvas): string {
-  const { name, trusted, viewsAgree, nodes, quorum } = cluster
+  const { name, nodes } = cluster
   if (nodes.length === 0) return paint('bold', tame(`Cluster ${name}`))
-  const lost = nodes.some(({ standing }) => standing === 'no-quorum') ? 'has NO QUORUM' : 'is NOT RESPONDING'
-  const standing = trusted ? paint('green', 'has quorum') : paint('red', lost)
-  const alone = trusted && viewsAgree === null && nodes.length > 1 ? ' according to the only node that responds' : ''
-  const votes = quorum === undefined ? '' : `: ${quorumWords(quorum, paint)}`
-  return wrap(`${paint('bold', tame(`Cluster ${name}`))} ${standing}${alone}${votes}`, columns, '  ')
-}
-
-/** `3 of 3 votes, 2 needed; survives 1 more failure`. */
-export function quorumWords(quorum: Quorum, paint: Paint): string {
-  const { votesPresent, votesExpected, votesNeeded, survivesFailures, qdevice, qdeviceVotes } = quorum
-  const ofQdevice = qdevice === 'connected' ? ` (${qdeviceVotes} from the QDevice)` : ''
-  const votes = `${votesPresent} of ${count(votesExpected, 'vote')}${ofQdevice}, ${votesNeeded} needed`
-  const margin =
-    survivesFailures === 0
-      ? paint('red', 'CANNOT survive another failure')
-      : paint(votesPresent < votesExpected ? 'yellow' : 'green', `survives ${count(survivesFailures, 'more failure')}`)
-  return `${votes}; ${margin}`
+  return wrap(`${paint('bold', tame(`Cluster ${name}`))} ${standingWords(cluster, paint)}`, columns, '  ')
 }
 
 function facts({ quorum, ha, ceph, guests, troubles: listed }: Cluster, { paint, columns }: Canvas): string[] {
@@ -64,36 +48,6 @@ function facts({ quorum, ha, ceph, guests, troubles: listed }: Cluster, { paint,
   const width = Math.max(0, ...lines.map(([title]) => title.length))
   const indent = ' '.repeat(width + 4)
   return lines.map(([title, words]) => wrap(`  ${title.padEnd(width)}  ${words}`, columns, indent))
-}
-
-function qdeviceWords({ qdevice, qdeviceVotes, qdeviceWords: words }: Quorum, paint: Paint): string {
-  const detail = words === undefined ? '' : ` (${tame(words)})`
-  return `${paint('red', qdevice.toUpperCase())}, ${count(qdeviceVotes, 'vote')} missing${detail}`
-}
-
-function isUnused({ armed, services }: Ha): boolean {
-  return services.length === 0 && (armed === 'standby' || armed === 'unknown')
-}
-
-/** Failed services are among the troubles on top, unless an older watchdog lists none. */
-function haWords({ armed, master, services }: Ha, troublesListed: boolean, paint: Paint): string {
-  const isOnTop = (state: string) => troublesListed && (state === 'error' || state === 'fence')
-  const odd = services.filter(({ state, requested }) => state !== (requested ?? 'started') && !isOnTop(state))
-  const state =
-    armed === 'unknown' ? [] : [armed === 'disarmed' || armed === 'disarming' ? paint('yellow', armed) : armed]
-  const chief = master === undefined ? [] : [`master ${tame(master)}`]
-  const all = services.length === 0 ? 'no services' : `${count(services.length, 'service')}`
-  const wrong = odd.map(({ sid, node, state: is, requested }) => {
-    return paint(
-      'yellow',
-      tame(`${sid} on ${node} is ${is}${requested === undefined ? '' : `, should be ${requested}`}`),
-    )
-  })
-  return [[...state, ...chief, all].join(', '), ...wrong].join('; ')
-}
-
-function cephWords({ health }: NonNullable<Cluster['ceph']>, paint: Paint): string {
-  return paint(health === 'HEALTH_OK' ? 'green' : health === 'HEALTH_WARN' ? 'yellow' : 'red', tame(health))
 }
 
 /** More of them are a node that is away. */

@@ -1,7 +1,7 @@
 import type { Event } from '../../api/events.ts'
+import { clockTime, localTime } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { clockTime, localTime } from '../text/format.ts'
 import { SEVERITY_STYLE, tame } from '../text/paint.ts'
 
 /** With less than this a sentence beside all the rest would have no room. */

@@ -1,8 +1,9 @@
 import type { Guest, Guests, GuestsBrief } from '../../api/cluster.ts'
+import { guestsLine } from '../../api/words/cluster.ts'
+import { percent, share, span } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { count, percent, share, span } from '../text/format.ts'
-import { type Paint, tame } from '../text/paint.ts'
+import { tame } from '../text/paint.ts'
 import { type Cell, table } from '../text/table.ts'
 
 const COLUMNS = [
@@ -63,31 +64,6 @@ function remarks(guest: Guest): string[] {
     guest.task === undefined ? '' : `${guest.task} running`,
     guest.backedUp === false && !guest.template ? 'in no enabled backup job' : '',
   ].filter((text) => text !== '')
-}
-
-/** `4 running, 1 stopped, 1 template; 1 in no enabled backup job`. Those that are down stand among the troubles. */
-export function guestsLine(guests: GuestsBrief, paint: Paint): string {
-  const { running, stopped, unknown, templates, locked, notBackedUp } = guests
-  const numbers = [
-    `${running} running`,
-    ...(stopped === 0 ? [] : [`${stopped} stopped`]),
-    ...(unknown === 0 ? [] : [paint('yellow', `${unknown} unknown`)]),
-    ...(templates === 0 ? [] : [count(templates, 'template')]),
-  ]
-  return [
-    numbers.join(', '),
-    ...(locked.length === 0 ? [] : [`locked: ${some(locked)}`]),
-    ...(notBackedUp === undefined || notBackedUp === 0
-      ? []
-      : [paint('yellow', `${notBackedUp} in no enabled backup job`)]),
-  ].join('; ')
-}
-
-const MAX = 8
-
-function some(ids: readonly string[]): string {
-  const shown = ids.slice(0, MAX).map(tame).join(', ')
-  return ids.length > MAX ? `${shown} and ${ids.length - MAX} more` : shown
 }
 
 /** The guests of each cluster, counted as `cluster` counts them, and what is known only from before. */

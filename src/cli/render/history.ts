@@ -1,9 +1,9 @@
 import type { History, HistoryLine } from '../../api/cluster.ts'
+import { bytes, clockTime, localTime, percent, span } from '../../api/words/format.ts'
 import { chartRows, columnsOf, niceTop } from '../../core/history/chart.ts'
 import { sampleAt } from '../../core/history/lines.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { bytes, clockTime, localTime, percent, span } from '../text/format.ts'
 import { tame } from '../text/paint.ts'
 
 export type HistoryCanvas = Canvas & {

@@ -1,7 +1,7 @@
+import { localTime } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { HostPlan, Plan } from '../../core/plan/plan.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { localTime } from '../text/format.ts'
 import { tame, VERDICT_STYLE } from '../text/paint.ts'
 
 /** It is up, and nothing lies ahead of it. */

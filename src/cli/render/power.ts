@@ -1,31 +1,10 @@
-import type { Device, Operation, Outlet, PowerRequest } from '../../api/power.ts'
+import type { Device, Operation, Outlet } from '../../api/power.ts'
+import { span, until } from '../../api/words/format.ts'
+import { deviceState, operationTitle, outletName, outletRemarks, watts } from '../../api/words/power.ts'
 import { wrap } from '../../core/layout.ts'
-import { list } from '../../core/phrase.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { span, until } from '../text/format.ts'
 import { type Paint, type Style, tame } from '../text/paint.ts'
 import { type Cell, table } from '../text/table.ts'
-
-export function outletName(outlet: { readonly device: string; readonly outlet: string }): string {
-  return outlet.outlet === '' ? outlet.device : `${outlet.device}/${outlet.outlet}`
-}
-
-export function watts(value: number | undefined): string {
-  return value === undefined ? '' : `${value.toFixed(1)} W`
-}
-
-/** What of an outlet is worth a word beside its state. */
-export function outletRemarks(outlet: Outlet): string {
-  const remarks = [
-    outlet.protected ? 'protected' : '',
-    outlet.overLimit ? `over its limit of ${outlet.maxWatts} W` : '',
-    outlet.offByUs ? 'turned off by the watchdog, will be turned on again' : '',
-    outlet.deviceTimer === undefined ? '' : `its own timer turns it on ${until(outlet.deviceTimer.inMs)}`,
-    outlet.offOnPurpose === undefined ? '' : `off at the request of ${outlet.offOnPurpose.by}`,
-    outlet.offByPersonSince === undefined ? '' : `turned off by hand ${span(outlet.offByPersonSince.agoMs)} ago`,
-  ]
-  return remarks.filter((remark) => remark !== '').join('; ')
-}
 
 export function outletsTable(outlets: readonly Outlet[], canvas: Canvas): string[] {
   const columns = [
@@ -61,12 +40,10 @@ export function stateStyle(state: Outlet['state']): Style {
 export function deviceLines(devices: readonly Device[], { paint, columns }: Canvas): string[] {
   const width = Math.max(0, ...devices.map(({ name }) => name.length))
   return devices.map((device) => {
-    const answers =
-      device.reachable === null
-        ? paint('yellow', 'not checked yet')
-        : device.reachable
-          ? paint('green', 'responding')
-          : paint('red', `not responding${device.lastError === undefined ? '' : `: ${device.lastError.sentence}`}`)
+    const answers = paint(
+      device.reachable === null ? 'yellow' : device.reachable ? 'green' : 'red',
+      deviceState(device),
+    )
     const identity =
       device.identityOk === false
         ? paint('red', `not the pinned device; run \`devices accept ${device.name}\` if it was replaced`)
@@ -77,7 +54,6 @@ export function deviceLines(devices: readonly Device[], { paint, columns }: Canv
   })
 }
 
-const NOUN = { cycle: 'Power cycle of', off: 'Turning off', on: 'Turning on' } as const
 const STAGES = {
   cycle: ['checking', 'all-off', 'holding', 'all-on'],
   off: ['checking', 'all-off'],
@@ -87,8 +63,7 @@ const STAGE_NAMES = { checking: 'checking', 'all-off': 'turning off', holding: '
 
 /** A power operation with its stages, what it waits for, and each of its outlets. */
 export function operationLines(operation: Operation, { paint, columns }: Canvas): string[] {
-  const head = `${NOUN[operation.kind]} ${operation.target.replace(/^outlet:/, '')} by ${operation.purpose} (${operation.id}): ${operation.reason}`
-  const lines = [paint('bold', tame(head)), `  ${stages(operation, paint)}`]
+  const lines = [paint('bold', tame(operationTitle(operation))), `  ${stages(operation, paint)}`]
   if (operation.aborted !== undefined) lines.push(paint('yellow', `  ended early: ${operation.aborted.sentence}`))
   for (const leg of operation.legs) {
     const parts = [
@@ -123,31 +98,4 @@ function detail(operation: Operation, paint: Paint): string {
   if (overdue) return paint('red', `, ${until(operation.mustBeOnBy?.inMs ?? 0)}`)
   if (operation.barrier !== 'holding' || operation.holdEnds === undefined || operation.kind === 'off') return ''
   return `, on ${until(operation.holdEnds.inMs)}`
-}
-
-/** What is being waited for, in a few words, for a line that is drawn again and again. */
-export function operationBrief(operation: Operation): string {
-  if (operation.barrier === 'checking') return 'checking once more before anything is switched'
-  if (operation.barrier === 'all-off') return 'turning off'
-  if (operation.barrier === 'holding')
-    return operation.holdEnds === undefined ? 'off' : `off, on ${until(operation.holdEnds.inMs)}`
-  if (operation.barrier === 'stuck') return 'turning on failed, retrying'
-  return 'turning on'
-}
-
-/** What is asked for, other than by recovery itself: one line for all hosts of which the same is asked. */
-export function requestLines(requests: readonly PowerRequest[]): string[] {
-  const asked = requests.filter(({ purpose }) => purpose !== 'recovery')
-  return [...Map.groupBy(asked, requestWords)].map(([words, those]) => {
-    const targets = those.map(({ target }) => (target === '*' ? 'every host' : target.replace(/^outlet:/, '')))
-    return `${list(targets)}: ${words}`
-  })
-}
-
-function requestWords({ goal, purpose, by, ends, reason }: PowerRequest): string {
-  const because = reason === '' ? '' : `: ${reason}`
-  // Renewed all the while: its end says nothing.
-  if (purpose === 'ups') return `${goal === 'hands-off' ? '' : `${goal} `}by the plan for power failures${because}`
-  const what = goal === 'hands-off' ? (purpose === 'operator' ? 'paused' : purpose) : goal
-  return `${what} by ${by} ${ends === undefined ? 'until further notice' : `for another ${span(ends.inMs)}`}${because}`
 }

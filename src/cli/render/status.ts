@@ -1,12 +1,22 @@
 import type { AlertingBrief } from '../../api/alerts.ts'
 import type { Host, Status } from '../../api/status.ts'
+import { span, withDue } from '../../api/words/format.ts'
+import { outletName, outletRemarks, requestLines, watts } from '../../api/words/power.ts'
+import {
+  deliveryTroubles,
+  dryRun,
+  healthySentence,
+  hostRemarks,
+  isolation,
+  rankOf,
+  watchTroubles,
+} from '../../api/words/status.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { count, span, until, withDue } from '../text/format.ts'
 import { type Paint, type Style, VERDICT_STYLE } from '../text/paint.ts'
 import { type Cell, tableRows } from '../text/table.ts'
 import { eventLine } from './events.ts'
-import { deviceLines, operationLines, outletName, outletRemarks, requestLines, watts } from './power.ts'
+import { deviceLines, operationLines } from './power.ts'
 
 export type { Canvas } from '../text/canvas.ts'
 
@@ -35,17 +45,11 @@ export function renderStatus(status: Status, canvas: Canvas): string {
 
 /** How the site is: what is wrong with it, the worst first, or that nothing is. */
 function site(status: Status, { paint, columns }: Canvas): string[] {
-  const { hosts, round, selfIsolated, troubles = hostsNotUp(hosts) } = status
-  const isolated =
-    selfIsolated === undefined
-      ? []
-      : [
-          `No reference has responded for ${span(selfIsolated.agoMs)}: the watchdog itself may be cut off. Automatic power cycles are on hold.`,
-        ]
+  const { hosts, round, troubles = hostsNotUp(hosts) } = status
   const critical = troubles.filter(({ severity }) => severity === 'critical').map(({ sentence }) => sentence)
   const warnings = troubles.filter(({ severity }) => severity === 'warning').map(({ sentence }) => sentence)
   const all = [
-    ...[...isolated, ...critical].map((sentence) => ({ style: 'red' as const, sentence })),
+    ...[...isolation(status), ...critical].map((sentence) => ({ style: 'red' as const, sentence })),
     ...warnings.map((sentence) => ({ style: 'yellow' as const, sentence })),
   ]
   if (all.length === 0)
@@ -65,12 +69,6 @@ function hostsNotUp(hosts: readonly Host[]): NonNullable<Status['troubles']> {
     )
 }
 
-function healthySentence(hosts: readonly Host[], hasLooked: boolean): string {
-  if (hosts.length === 0) return 'No host is watched.'
-  if (!hasLooked) return 'Nothing is known yet: the first round is in progress.'
-  return hosts.length === 1 ? `${hosts[0]?.name} is up.` : `All ${hosts.length} hosts are up.`
-}
-
 /** How the watchdog is, and whether anybody hears of it. */
 function watchdog(status: Status, { paint, columns }: Canvas): string[] {
   const { round, health, version, started, mode } = status
@@ -80,27 +78,13 @@ function watchdog(status: Status, { paint, columns }: Canvas): string[] {
       ? paint('green', 'healthy')
       : paint('yellow', 'starting')
     : paint('red', 'UNHEALTHY')
-  const troubles = [
-    ...health.reasons,
-    ...status.storms.map(
-      ({ cluster, since }) =>
-        `Storm in ${cluster} for ${span(since.agoMs)}: too many hosts stopped responding at the same time.`,
-    ),
-    ...status.brokenProbes.map((probe) => `The ${probe} probe is broken.`),
-  ]
+  const troubles = [...health.reasons, ...watchTroubles(status)]
   return [
     wrap(`Watchdog ${state}, mode ${mode}, ${turn}, up ${span(started.agoMs)} (${version})`, columns, '  '),
     ...troubles.map((sentence) => paint('red', wrap(`! ${sentence}`, columns, '  '))),
     ...dryRun(status).map((sentence) => paint('yellow', wrap(sentence, columns, '  '))),
     ...(health.alerting === undefined ? [] : [wrap(alertsBrief(health.alerting, paint), columns, '  ')]),
   ]
-}
-
-function dryRun({ mode, dryRunForced, configuration }: Status): string[] {
-  if (mode === 'act') return []
-  const where = configuration === 'environment' ? 'a configuration file' : configuration
-  const why = dryRunForced === undefined ? `Set mode: act in ${where} to act.` : `${dryRunForced} \`resume\` ends this.`
-  return [`DRY RUN: power cycles are only reported, not carried out. ${why}`]
 }
 
 const COLUMNS = [
@@ -119,7 +103,7 @@ function hosts(status: Status, canvas: Canvas): string[] {
   if (status.hosts.length === 0) return []
   const severalClusters = new Set(status.hosts.map(({ cluster }) => cluster)).size > 1
   const remarksOf = new Map(status.hosts.map((host) => [host, remarks(host, canvas)]))
-  const ordered = status.hosts.toSorted((a, b) => rankOf(a, remarksOf) - rankOf(b, remarksOf))
+  const ordered = status.hosts.toSorted((a, b) => rankOf(a, remarksOf.get(a)) - rankOf(b, remarksOf.get(b)))
   const rows = ordered.map((host): Cell[] => [
     host.name,
     severalClusters ? host.cluster : '',
@@ -133,14 +117,6 @@ function hosts(status: Status, canvas: Canvas): string[] {
   ])
   const [titles = [], ...groups] = tableRows(COLUMNS, rows, canvas)
   return [...titles, ...groups.flatMap((lines, index) => [...lines, ...(remarksOf.get(ordered[index] as Host) ?? [])])]
-}
-
-const ORDER = { down: 0, wedged: 1, unknown: 2, up: 4 } as const
-
-/** What needs a look stands on top. */
-function rankOf(host: Host, remarksOf: ReadonlyMap<Host, readonly string[]>): number {
-  const isOdd = host.failures > 0 || (remarksOf.get(host)?.length ?? 0) > 0
-  return host.verdict === 'up' && isOdd ? 3 : ORDER[host.verdict]
 }
 
 function cycles({ watchedOnly, outage, lockout, maxCycles }: Host): Cell {
@@ -159,26 +135,11 @@ function power(host: Host): Cell {
 
 /** Only what is worth attention: a healthy host has its one line. */
 function remarks(host: Host, { paint, columns }: Canvas): string[] {
-  const healthy = host.verdict === 'up'
-  const doubts = host.mapping.doubts ?? []
-  const nameless = host.probes.find(({ noSuchName }) => noSuchName === true)
-  const graceShown = host.holds.some(({ code }) => code === 'boot-grace')
-  const isNews = ({ code, sentence }: { readonly code: string; readonly sentence: string }) =>
-    sentence !== host.lockout?.sentence && !doubts.some((doubt) => doubt.code === code)
-  const holds = host.holds.filter(isNews)
   const lines = [
-    ...(host.lockout === undefined ? [] : [`locked out: ${host.lockout.sentence}`]),
-    ...(host.mapping.suspect === undefined ? [] : [`mapping suspect: ${host.mapping.suspect.sentence}`]),
-    ...(nameless?.detail === undefined ? [] : [`address: ${nameless.detail}`]),
-    ...doubts.map(({ code, sentence }) => `${code}: ${sentence}`),
-    ...host.outlets
-      .map((outlet) => ({ outlet, says: outletRemarks(outlet) }))
-      .flatMap(({ outlet, says }) => (says === '' ? [] : [`${outletName(outlet)}: ${says}`])),
-    ...(healthy ? [] : holds.map(({ code, sentence }) => `${code}: ${sentence}`)),
-    ...(host.bootGraceUntil === undefined || healthy || graceShown
+    ...hostRemarks(host),
+    ...(host.verdict === 'up' || host.next === undefined
       ? []
-      : [`boot grace ends ${until(host.bootGraceUntil.inMs)}`]),
-    ...(healthy || host.next === undefined ? [] : [`next: ${withDue(host.next.sentence, host.next.due)}`]),
+      : [`next: ${withDue(host.next.sentence, host.next.due)}`]),
   ]
   return lines.map((line, index) => {
     const branch = index === lines.length - 1 ? '└' : '├'
@@ -257,19 +218,4 @@ function firing(brief: AlertingBrief): string {
     (brief.firing[severity] ?? 0) > 0 ? [`${brief.firing[severity]} ${severity}`] : [],
   )
   return kinds.length === 0 ? 'none' : `${kinds.join(', ')}`
-}
-
-function deliveryTroubles({ channels, failing, away = [], queued, dead, drill }: AlertingBrief): string[] {
-  return [
-    ...(channels === 0 ? ['nobody is notified, since no channel is configured'] : []),
-    ...failing.map(({ channel, since }) => `channel ${channel} has been failing for ${span(since.agoMs)}`),
-    ...away.map(
-      ({ channel, server, since }) => `${server} of ${channel} has been unreachable for ${span(since.agoMs)}`,
-    ),
-    ...(queued === 0 || failing.length === 0
-      ? []
-      : [`${count(queued, 'message')} ${queued === 1 ? 'is waiting' : 'are waiting'}`]),
-    ...(dead === 0 ? [] : [`${count(dead, 'message')} never arrived (\`alerts dead\`)`]),
-    ...(drill?.ok === false ? [`the last drill, ${span(drill.started.agoMs)} ago, FAILED`] : []),
-  ]
 }

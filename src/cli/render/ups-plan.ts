@@ -1,12 +1,7 @@
-import { list, spell } from '../../core/phrase.ts'
+import { clock, clusterSentences, NOT_OVER, planTitle, ROUTINE } from '../../api/words/ups-plan.ts'
+import { spell } from '../../core/phrase.ts'
 import type { PlanRisk } from '../../core/ups/forecast/risks.ts'
-import type {
-  Forecast,
-  ForecastCluster,
-  ForecastHost,
-  ForecastMoment,
-  ForecastUnit,
-} from '../../core/ups/forecast/types.ts'
+import type { Forecast, ForecastCluster, ForecastHost, ForecastUnit } from '../../core/ups/forecast/types.ts'
 import { tame } from '../text/paint.ts'
 import { table, wrap } from '../text/table.ts'
 import type { Canvas } from './status.ts'
@@ -14,11 +9,9 @@ import type { Canvas } from './status.ts'
 /** What would be done when, what it is reckoned from, and what is in the way. */
 export function renderUpsPlan(forecast: Forecast, risks: readonly PlanRisk[], canvas: Canvas): string {
   const { paint, columns } = canvas
-  const what = forecast.isLive ? 'How the power failure continues' : 'If mains failed now'
-  const dry = forecast.mode === 'dry-run' ? ' (dry-run: this would only be reported)' : ''
   const grave = risks.filter((risk) => risk.grave)
   return [
-    paint('bold', `${what}${dry}`),
+    paint('bold', planTitle(forecast)),
     ...(risks.length === 0 ? [] : ['', paint(grave.length > 0 ? 'red' : 'bold', 'Risks')]),
     ...risks.map(({ sentence, grave: isGrave }) => wrap(`  ${isGrave ? '!' : '-'} ${tame(sentence)}`, columns, '    ')),
     '',
@@ -90,34 +83,11 @@ function offOf({ offAfterMs, lostPowerAfterMs }: ForecastHost) {
   return offAfterMs === undefined ? '' : spell(offAfterMs)
 }
 
-const HA: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>, string> = {
-  disarm: 'HA is disarmed before the first node shuts down, and armed again afterwards',
-  ignore:
-    'HA resources are set to ignored before the first node shuts down, and restored afterwards; the nodes hold their watchdogs for ten more minutes',
-  none: 'HA stays armed',
-}
-
-/** The stage that leaves running nodes without quorum, and what is done about HA. Nothing where there is neither. */
-function clusterLines({ cluster, ha, why, stages }: ForecastCluster, { paint, columns }: Canvas): string[] {
-  const lost = stages.find(({ leftVotes, neededVotes }) => leftVotes > 0 && leftVotes < neededVotes)
-  const lines: string[] = []
-  if (lost !== undefined) {
-    const votes = `${lost.leftVotes} of ${lost.neededVotes} required votes left`
-    lines.push(`Quorum is lost after stage ${lost.stage} (${list(lost.hosts)}): ${votes}.`)
-  }
-  if (ha !== 'nothing-managed') lines.push(`${HA[ha]}${why === undefined ? '' : `: ${tame(why)}`}.`)
+function clusterLines(forecast: ForecastCluster, { paint, columns }: Canvas): string[] {
+  const lines = clusterSentences(forecast)
   if (lines.length === 0) return []
-  return [paint('bold', `Cluster ${cluster}`), ...lines.map((line) => wrap(`  ${line}`, columns, '    ')), '']
+  return [paint('bold', `Cluster ${forecast.cluster}`), ...lines.map((line) => wrap(`  ${line}`, columns, '    ')), '']
 }
-
-/** The tables or a neighbouring line say as much; `--json` has them all. */
-const ROUTINE: ReadonlySet<ForecastMoment['code']> = new Set([
-  'power-outage-begun',
-  'power-guest-stopped',
-  'power-stage-finished',
-  'power-mains-back',
-  'power-node-starting',
-])
 
 function timeLines({ timeline, ends }: Forecast, { paint, columns }: Canvas): string[] {
   const width = Math.max(7, ...timeline.map(({ afterMs }) => clock(afterMs).length))
@@ -127,14 +97,5 @@ function timeLines({ timeline, ends }: Forecast, { paint, columns }: Canvas): st
     const text = code === 'supposed' ? paint('dim', tame(sentence)) : tame(sentence)
     return wrap(`${clock(afterMs).padStart(width)}  ${text}`, columns, indent)
   })
-  return ends === 'over' ? lines : [...lines, `${indent}Still not over after a day.`]
-}
-
-/** `5:00`, `1:02:30`: since mains failed. */
-function clock(ms: number): string {
-  const seconds = Math.round(ms / 1_000)
-  const two = (value: number) => String(value).padStart(2, '0')
-  const hours = Math.floor(seconds / 3_600)
-  const minutes = Math.floor(seconds / 60) % 60
-  return `${hours > 0 ? `${hours}:${two(minutes)}` : minutes}:${two(seconds % 60)}`
+  return ends === 'over' ? lines : [...lines, `${indent}${NOT_OVER}`]
 }

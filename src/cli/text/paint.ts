@@ -1,6 +1,8 @@
 import { randomInt } from 'node:crypto'
 import { visible } from '../../core/visible.ts'
 
+export { tame } from '../../core/visible.ts'
+
 const CODES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36 } as const
 export type Style = keyof typeof CODES
 
@@ -27,11 +29,6 @@ export function forTerminal(text: string): string {
   // Every second part is the code of a colour.
   const parts = text.split(SEALED)
   return parts.map((part, index) => (index % 2 === 1 ? `\u001b[${part}m` : visible(part))).join('')
-}
-
-/** Text from a device or a network on one line, without anything that a terminal would take as a command. */
-export function tame(text: string): string {
-  return visible(text.replaceAll(/[\t-\r\u0085\p{Zl}\p{Zp}]+/gu, ' '))
 }
 
 export const VERDICT_STYLE = { up: 'green', wedged: 'yellow', down: 'red', unknown: 'yellow' } as const

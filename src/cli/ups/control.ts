@@ -1,3 +1,4 @@
+import { forcedShutdownWarning } from '../../api/words/actions.ts'
 import type { Result } from '../../core/result.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure } from '../client.ts'
@@ -80,8 +81,7 @@ export async function forceUpsShutdown(
   if (!found.ok) return fail(cli, found)
   const which = await unitOf(found.client, ups)
   if (!which.ok) return fail(cli, which)
-  const what = `Everything on UPS ${which.name} will be shut down now, even on mains: by the watchdog, and by every upsmon that monitors it. Its primary may then cut the power. FSD stays until upsd is restarted.`
-  const agreed = await confirm(cli, what, options.yes === true)
+  const agreed = await confirm(cli, forcedShutdownWarning(which.name), options.yes === true)
   if (!agreed.ok) return fail(cli, agreed)
   const reply = await found.client.call('upsForce', { body: { ups: which.name }, timeoutMs: TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)

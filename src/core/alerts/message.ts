@@ -15,6 +15,8 @@ export type MessageAlert = {
   readonly annotations: Labels
   readonly startsMs: number
   readonly endsMs?: number
+  /** Its card on the watchdog's page, where the page's address is configured. */
+  readonly pageUrl?: string
   readonly runbookUrl?: string
   readonly link?: string
   readonly acknowledgedBy?: string

@@ -22,6 +22,8 @@ export type AlertPolicy = {
   readonly disabled: readonly string[]
   /** Where the runbook of the owner's copy is. */
   readonly runbookUrl?: string
+  /** The base address of the page, without a slash at its end. */
+  readonly pageUrl?: string
 }
 
 export type ChannelPolicy = {

@@ -97,6 +97,7 @@ export function setupOf(
       sender,
       timeZone,
       runbookUrl: policy.runbookUrl,
+      pageUrl: policy.pageUrl,
     },
     relayWaitMs: parts.peer === undefined ? 0 : (policy.relayWaitMs ?? 0),
     receiver: (name) => receivers.get(name),

@@ -96,6 +96,24 @@ export class DisarmService implements NodeWatchdogs {
   }
 
   async disarm(request: DisarmRequest): Promise<NodeWatchdogAnswer> {
+    const checked = await this.#check(request)
+    if ('code' in checked) return checked
+    const { wanted, inside } = checked
+    if (!this.#store.put(wanted)) return failure('store-unavailable', DISARM_REFUSALS['store-unavailable'])
+    this.#run(wanted, inside)
+    const until = request.forMs === undefined ? 'permanently' : `for ${spell(request.forMs)}`
+    const sentence = `The watchdog of ${request.node} is being disarmed ${until}.`
+    this.#parts.report(wanted, sentence, 'begun')
+    return { ok: true, code: 'disarming', sentence }
+  }
+
+  async whyNotDisarm(request: DisarmRequest): Promise<NodeWatchdogAnswer | undefined> {
+    const checked = await this.#check(request)
+    return 'code' in checked ? checked : undefined
+  }
+
+  /** Looks, and changes nothing. */
+  async #check(request: DisarmRequest): Promise<NodeWatchdogAnswer | { wanted: DisarmRow; inside?: Inside }> {
     const found = this.#find(request)
     if (!found.ok) return found
     const { watch } = found
@@ -106,12 +124,7 @@ export class DisarmService implements NodeWatchdogs {
     if (inside?.ok === false) return failure('no-inside', inside.sentence)
     const refused = this.#refused(wanted, watch, inside)
     if (refused !== undefined) return { ok: refused.code === 'nothing-to-disarm', ...refused }
-    if (!this.#store.put(wanted)) return failure('store-unavailable', DISARM_REFUSALS['store-unavailable'])
-    this.#run(wanted, inside)
-    const until = request.forMs === undefined ? 'permanently' : `for ${spell(request.forMs)}`
-    const sentence = `The watchdog of ${request.node} is being disarmed ${until}.`
-    this.#parts.report(wanted, sentence, 'begun')
-    return { ok: true, code: 'disarming', sentence }
+    return { wanted, inside }
   }
 
   async arm({ by, ...name }: NodeName & { readonly by: string }): Promise<NodeWatchdogAnswer> {

@@ -191,7 +191,7 @@ export function guestsBriefOf({ guests, backups }: ClusterModel): GuestsBrief {
 const critical = (sentence: string): Trouble => ({ severity: 'critical', sentence })
 const warning = (sentence: string): Trouble => ({ severity: 'warning', sentence })
 
-const FULL_RATIO = 0.9
+export const FULL_RATIO = 0.9
 /** More of a kind are counted, not named. */
 const MAX_NAMED = 4
 

@@ -60,7 +60,7 @@ function postable(alert: MessageAlert, message: Message, { nowMs, firingForMs, p
   const fires = isOnce || status === 'firing'
   // An end before the beginning is refused, and one that lies ahead of Alertmanager's clock is no end.
   const endsMs = Math.max(startsMs, fires ? nowMs + forMs : Math.min(alert.endsMs ?? nowMs, nowMs))
-  const address = plain ? undefined : webAddress(alert.link)
+  const address = plain ? undefined : (webAddress(alert.link) ?? webAddress(alert.pageUrl))
   const isLate = isOnce && status === 'resolved'
   const summary = isLate ? `${alert.summary} (${times(alert, message.timeZone)})` : alert.summary
   const labels = acceptable(alert.labels)

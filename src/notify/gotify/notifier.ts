@@ -80,7 +80,7 @@ function bodyOf(message: Message, part: TextPart, plain: boolean): object {
   const { title, text } = part
   const basic = { title, message: text, priority: priorityOf(message, part) }
   if (plain) return basic
-  const links = part.alerts.flatMap(({ link, runbookUrl }) => [webAddress(link), webAddress(runbookUrl)])
+  const links = part.alerts.flatMap(({ pageUrl, link, runbookUrl }) => [pageUrl, link, runbookUrl].map(webAddress))
   const url = links.find((link) => link !== undefined)
   return {
     ...basic,

@@ -208,8 +208,8 @@ function withTitleAsIs(message: Message): Message {
 }
 
 function linkOf({ alerts }: TextPart): string | undefined {
-  for (const { link, runbookUrl } of alerts) {
-    const found = webAddress(link) ?? webAddress(runbookUrl)
+  for (const { pageUrl, link, runbookUrl } of alerts) {
+    const found = webAddress(pageUrl) ?? webAddress(link) ?? webAddress(runbookUrl)
     if (found !== undefined) return found
   }
   return undefined

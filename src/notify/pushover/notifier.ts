@@ -158,8 +158,8 @@ function priorityOf({ kind, status, severity }: Message, { first }: TextPart, se
 }
 
 function linkOf({ alerts }: TextPart): Readonly<Record<string, string>> {
-  for (const { link, runbookUrl } of alerts) {
-    const page = webAddress(link)
+  for (const { pageUrl, link, runbookUrl } of alerts) {
+    const page = webAddress(pageUrl) ?? webAddress(link)
     if (page !== undefined) return { url: page, url_title: 'Open' }
     const runbook = webAddress(runbookUrl)
     if (runbook !== undefined) return { url: runbook, url_title: 'Runbook' }

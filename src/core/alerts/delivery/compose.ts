@@ -19,6 +19,8 @@ export type Speaker = {
   readonly timeZone?: string
   /** Where the project's own pages are to be read, in place of their path within it. */
   readonly runbookUrl?: string
+  /** The base address of the watchdog's page. */
+  readonly pageUrl?: string
 }
 
 /** Lines of a story that a message shows. That it was sent, and where, is of no use to who reads it. */
@@ -31,9 +33,9 @@ export function compose(
   delivery: Pick<Delivery, 'id' | 'createdMs' | 'digest'>,
   shown: readonly NotifiedIncident[],
   { thread, late }: { readonly thread: string; readonly late: string | undefined },
-  { sender, timeZone, runbookUrl }: Speaker,
+  { sender, timeZone, runbookUrl, pageUrl }: Speaker,
 ): Message {
-  const alerts = shown.map((each) => alertOf(each, runbookUrl))
+  const alerts = shown.map((each) => ({ ...alertOf(each, runbookUrl), pageUrl: cardUrl(each.incident, pageUrl) }))
   const firing = alerts.filter(({ status }) => status === 'firing')
   return {
     key: `d-${delivery.id}-${Math.round(delivery.createdMs).toString(36)}`,
@@ -53,6 +55,12 @@ export function compose(
 /** The same for all messages about an incident. */
 export function threadOf({ fingerprint, startsMs }: Pick<Incident, 'fingerprint' | 'startsMs'>): string {
   return `i-${fingerprint.replace(/[^0-9a-zA-Z]/g, '-')}-${Math.abs(Math.round(startsMs)).toString(36)}`
+}
+
+/** An alert that could not be stored has no number and no card: the overview says what is wrong. */
+function cardUrl({ id }: Incident, base: string | undefined): string | undefined {
+  if (base === undefined) return undefined
+  return id > 0 ? `${base}/#/alerts/${id}` : `${base}/`
 }
 
 /** The path of the page that says what to do about alerts of ours. */

@@ -64,6 +64,30 @@ function dueByBudget(question: DueQuestion, index: number, { runtimeMs }: Batter
   }
 }
 
+/**
+ * When `dueFor` will say yes if the battery drains as the UPS reckons: for a countdown, never for deciding. Infinite where
+ * the UPS reports too little to tell; undefined where the host is not on battery.
+ */
+export function dueInMs(question: DueQuestion, index: number): number | undefined {
+  if (dueFor(question, index) !== undefined) return 0
+  const { outage, host, policy, state, now } = question
+  const plan = outage.stages[index]?.plan
+  const battery = batteryOf(state, policy, outage, host.fed, now)
+  if (plan === undefined || battery === undefined) return undefined
+  const { onBatteryMs, chargePercent, runtimeMs } = battery
+  const byTimeMs = (plan.afterMs ?? Number.POSITIVE_INFINITY) - onBatteryMs
+  if (runtimeMs === undefined) return byTimeMs
+  const needMs = needFrom(question, index)
+  const waitMs = waitFrom(question, index)
+  const dueAtRuntimeMs = Math.max(
+    plan.runtimeBelowMs ?? 0,
+    chargePercent ? (runtimeMs * (plan.chargeBelowPercent ?? 0)) / chargePercent : 0,
+    needMs + policy.marginMs,
+    waitMs > 0 && runtimeMs >= needMs + waitMs ? needMs + waitMs + Math.max(policy.marginMs, MIN_BAND_MS) : 0,
+  )
+  return Math.min(byTimeMs, runtimeMs - dueAtRuntimeMs)
+}
+
 /** Whether what is still to be done from this stage on only just fits into what the battery has left. */
 export function isOutOfBudget(question: DueQuestion, index: number): boolean {
   const { state, policy, outage, host, now } = question

@@ -1,3 +1,5 @@
+export { count } from '../../core/phrase.ts'
+
 const UNITS = [
   ['d', 86_400_000],
   ['h', 3_600_000],
@@ -67,9 +69,4 @@ export function share(part: number, whole: number): string {
   const size = 1024 ** Math.max(0, BYTES.indexOf(unit as (typeof BYTES)[number]))
   const value = part / size
   return `${value < 9.95 && size > 1 ? value.toFixed(1) : Math.round(value)} of ${shown}`
-}
-
-/** `1 failure`, `2 failures`. */
-export function count(amount: number, word: string, several = `${word}s`): string {
-  return `${amount} ${amount === 1 ? word : several}`
 }

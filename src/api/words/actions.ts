@@ -1,0 +1,55 @@
+import type { Outlet } from '../power.ts'
+import type { Host } from '../status.ts'
+import { span } from './format.ts'
+import { outletName, watts } from './power.ts'
+
+/** What a person is shown before agreeing to an action. */
+
+type Wanted = 'on' | 'off' | 'cycle' | 'verify'
+type Times = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
+
+/** The outlets that are switched, and what they feed. */
+export function switchedLines(all: readonly Outlet[], host: Host | undefined, wanted: Wanted): string[] {
+  const outlets = all.filter(({ level }) => (level ?? 0) === 0 || all.length === 1)
+  const lines = outlets.map(
+    (outlet) =>
+      `Outlet ${outletName(outlet)}${nameOf(outlet)} is ${[outlet.state, watts(outlet.watts)].filter((part) => part !== '').join(', ')}.`,
+  )
+  if (host !== undefined) {
+    lines.push(`It feeds ${host.name} (${host.address}), which is ${host.verdict}.`)
+    if (wanted !== 'on' && host.verdict === 'up')
+      lines.push(`${host.name} is responding: everything that runs on it will lose power.`)
+  }
+  return lines
+}
+
+function nameOf({ label, alias }: Outlet): string {
+  const name = label ?? alias
+  return name === undefined ? '' : ` (${name})`
+}
+
+/** `release`: how a person ends an OFF that has no end. */
+export function switchSentence(wanted: Wanted, { untilMs, holdMs }: Times, release: string): string {
+  switch (wanted) {
+    case 'on':
+      return 'It will be turned on.'
+    case 'off':
+      return untilMs === 'release' || untilMs === undefined
+        ? `It will be turned off and stay off until ${release}.`
+        : `It will be turned off, and on again after ${span(untilMs)}.`
+    case 'cycle':
+      return `It will be turned off, verified off, held off for ${holdMs === undefined ? 'the configured time' : span(holdMs)}, and turned on.`
+    case 'verify':
+      return 'It will be turned off for a short while and on again, and the host must stop responding and come back with it.'
+  }
+}
+
+export function disarmWarning(node: string, forGood: boolean): string {
+  const whole = `HA, if in use, will be disarmed for the whole cluster of ${node}: until it is armed again, nothing is recovered when a node dies.`
+  if (!forGood) return whole
+  return `${whole} In addition, watchdog-mux on ${node} will be stopped and masked: HA can run no service on it until it is armed again.`
+}
+
+export function forcedShutdownWarning(ups: string): string {
+  return `Everything on UPS ${ups} will be shut down now, even on mains: by the watchdog, and by every upsmon that monitors it. Its primary may then cut the power. FSD stays until upsd is restarted.`
+}

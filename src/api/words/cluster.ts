@@ -1,0 +1,82 @@
+import { tame } from '../../core/visible.ts'
+import type { Cluster, GuestsBrief, Ha, Quorum } from '../cluster.ts'
+import { count } from './format.ts'
+
+/** Marks what is good or bad within a sentence: a terminal colours it, the page takes its tone from it. */
+export type Paint = (colour: 'green' | 'yellow' | 'red', text: string) => string
+
+/** `has quorum: 3 of 3 votes, 2 needed; survives 1 more failure`. */
+export function standingWords({ trusted, viewsAgree, nodes, quorum }: Cluster, paint: Paint): string {
+  const lost = nodes.some(({ standing }) => standing === 'no-quorum') ? 'has NO QUORUM' : 'is NOT RESPONDING'
+  const standing = trusted ? paint('green', 'has quorum') : paint('red', lost)
+  const alone = trusted && viewsAgree === null && nodes.length > 1 ? ' according to the only node that responds' : ''
+  const votes = quorum === undefined ? '' : `: ${quorumWords(quorum, paint)}`
+  return `${standing}${alone}${votes}`
+}
+
+/** `3 of 3 votes, 2 needed; survives 1 more failure`. */
+export function quorumWords(quorum: Quorum, paint: Paint): string {
+  const { votesPresent, votesExpected, votesNeeded, survivesFailures, qdevice, qdeviceVotes } = quorum
+  const ofQdevice = qdevice === 'connected' ? ` (${qdeviceVotes} from the QDevice)` : ''
+  const votes = `${votesPresent} of ${count(votesExpected, 'vote')}${ofQdevice}, ${votesNeeded} needed`
+  const margin =
+    survivesFailures === 0
+      ? paint('red', 'CANNOT survive another failure')
+      : paint(votesPresent < votesExpected ? 'yellow' : 'green', `survives ${count(survivesFailures, 'more failure')}`)
+  return `${votes}; ${margin}`
+}
+
+export function qdeviceWords({ qdevice, qdeviceVotes, qdeviceWords: words }: Quorum, paint: Paint): string {
+  const detail = words === undefined ? '' : ` (${tame(words)})`
+  return `${paint('red', qdevice.toUpperCase())}, ${count(qdeviceVotes, 'vote')} missing${detail}`
+}
+
+export function isUnused({ armed, services }: Ha): boolean {
+  return services.length === 0 && (armed === 'standby' || armed === 'unknown')
+}
+
+/** Failed services are among the troubles on top, unless an older watchdog lists none. */
+export function haWords({ armed, master, services }: Ha, troublesListed: boolean, paint: Paint): string {
+  const isOnTop = (state: string) => troublesListed && (state === 'error' || state === 'fence')
+  const odd = services.filter(({ state, requested }) => state !== (requested ?? 'started') && !isOnTop(state))
+  const state =
+    armed === 'unknown' ? [] : [armed === 'disarmed' || armed === 'disarming' ? paint('yellow', armed) : armed]
+  const chief = master === undefined ? [] : [`master ${tame(master)}`]
+  const all = services.length === 0 ? 'no services' : `${count(services.length, 'service')}`
+  const wrong = odd.map(({ sid, node, state: is, requested }) => {
+    return paint(
+      'yellow',
+      tame(`${sid} on ${node} is ${is}${requested === undefined ? '' : `, should be ${requested}`}`),
+    )
+  })
+  return [[...state, ...chief, all].join(', '), ...wrong].join('; ')
+}
+
+export function cephWords({ health }: NonNullable<Cluster['ceph']>, paint: Paint): string {
+  return paint(health === 'HEALTH_OK' ? 'green' : health === 'HEALTH_WARN' ? 'yellow' : 'red', tame(health))
+}
+
+/** `4 running, 1 stopped, 1 template; 1 in no enabled backup job`. Those that are down stand among the troubles. */
+export function guestsLine(guests: GuestsBrief, paint: Paint): string {
+  const { running, stopped, unknown, templates, locked, notBackedUp } = guests
+  const numbers = [
+    `${running} running`,
+    ...(stopped === 0 ? [] : [`${stopped} stopped`]),
+    ...(unknown === 0 ? [] : [paint('yellow', `${unknown} unknown`)]),
+    ...(templates === 0 ? [] : [count(templates, 'template')]),
+  ]
+  return [
+    numbers.join(', '),
+    ...(locked.length === 0 ? [] : [`locked: ${some(locked)}`]),
+    ...(notBackedUp === undefined || notBackedUp === 0
+      ? []
+      : [paint('yellow', `${notBackedUp} in no enabled backup job`)]),
+  ].join('; ')
+}
+
+const MAX_NAMED = 8
+
+function some(ids: readonly string[]): string {
+  const shown = ids.slice(0, MAX_NAMED).map(tame).join(', ')
+  return ids.length > MAX_NAMED ? `${shown} and ${ids.length - MAX_NAMED} more` : shown
+}

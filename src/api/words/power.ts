@@ -1,0 +1,62 @@
+import { list } from '../../core/phrase.ts'
+import type { Device, Operation, Outlet, PowerRequest } from '../power.ts'
+import { span, until } from './format.ts'
+
+export function outletName(outlet: { readonly device: string; readonly outlet: string }): string {
+  return outlet.outlet === '' ? outlet.device : `${outlet.device}/${outlet.outlet}`
+}
+
+export function watts(value: number | undefined): string {
+  return value === undefined ? '' : `${value.toFixed(1)} W`
+}
+
+/** What of an outlet is worth a word beside its state. */
+export function outletRemarks(outlet: Outlet): string {
+  const remarks = [
+    outlet.protected ? 'protected' : '',
+    outlet.overLimit ? `over its limit of ${outlet.maxWatts} W` : '',
+    outlet.offByUs ? 'turned off by the watchdog, will be turned on again' : '',
+    outlet.deviceTimer === undefined ? '' : `its own timer turns it on ${until(outlet.deviceTimer.inMs)}`,
+    outlet.offOnPurpose === undefined ? '' : `off at the request of ${outlet.offOnPurpose.by}`,
+    outlet.offByPersonSince === undefined ? '' : `turned off by hand ${span(outlet.offByPersonSince.agoMs)} ago`,
+  ]
+  return remarks.filter((remark) => remark !== '').join('; ')
+}
+
+export function deviceState({ reachable, lastError }: Device): string {
+  if (reachable === null) return 'not checked yet'
+  return reachable ? 'responding' : `not responding${lastError === undefined ? '' : `: ${lastError.sentence}`}`
+}
+
+const NOUN = { cycle: 'Power cycle of', off: 'Turning off', on: 'Turning on' } as const
+
+export function operationTitle(operation: Operation): string {
+  return `${NOUN[operation.kind]} ${operation.target.replace(/^outlet:/, '')} by ${operation.purpose} (${operation.id}): ${operation.reason}`
+}
+
+/** What is being waited for, in a few words, for a line that is drawn again and again. */
+export function operationBrief(operation: Operation): string {
+  if (operation.barrier === 'checking') return 'checking once more before anything is switched'
+  if (operation.barrier === 'all-off') return 'turning off'
+  if (operation.barrier === 'holding')
+    return operation.holdEnds === undefined ? 'off' : `off, on ${until(operation.holdEnds.inMs)}`
+  if (operation.barrier === 'stuck') return 'turning on failed, retrying'
+  return 'turning on'
+}
+
+/** What is asked for, other than by recovery itself: one line for all hosts of which the same is asked. */
+export function requestLines(requests: readonly PowerRequest[]): string[] {
+  const asked = requests.filter(({ purpose }) => purpose !== 'recovery')
+  return [...Map.groupBy(asked, requestWords)].map(([words, those]) => {
+    const targets = those.map(({ target }) => (target === '*' ? 'every host' : target.replace(/^outlet:/, '')))
+    return `${list(targets)}: ${words}`
+  })
+}
+
+function requestWords({ goal, purpose, by, ends, reason }: PowerRequest): string {
+  const because = reason === '' ? '' : `: ${reason}`
+  // Renewed all the while: its end says nothing.
+  if (purpose === 'ups') return `${goal === 'hands-off' ? '' : `${goal} `}by the plan for power failures${because}`
+  const what = goal === 'hands-off' ? (purpose === 'operator' ? 'paused' : purpose) : goal
+  return `${what} by ${by} ${ends === undefined ? 'until further notice' : `for another ${span(ends.inMs)}`}${because}`
+}

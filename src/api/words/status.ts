@@ -1,0 +1,83 @@
+import type { AlertingBrief } from '../alerts.ts'
+import type { Host, Status } from '../status.ts'
+import { count, span, until } from './format.ts'
+import { outletName, outletRemarks } from './power.ts'
+
+export function healthySentence(hosts: readonly Host[], hasLooked: boolean): string {
+  if (hosts.length === 0) return 'No host is watched.'
+  if (!hasLooked) return 'Nothing is known yet: the first round is in progress.'
+  return hosts.length === 1 ? `${hosts[0]?.name} is up.` : `All ${hosts.length} hosts are up.`
+}
+
+export function dryRun({ mode, dryRunForced, configuration }: Status): string[] {
+  if (mode === 'act') return []
+  const where = configuration === 'environment' ? 'a configuration file' : configuration
+  const why = dryRunForced === undefined ? `Set mode: act in ${where} to act.` : `${dryRunForced} \`resume\` ends this.`
+  return [`DRY RUN: power cycles are only reported, not carried out. ${why}`]
+}
+
+export function isolation({ selfIsolated }: Status): string[] {
+  return selfIsolated === undefined
+    ? []
+    : [
+        `No reference has responded for ${span(selfIsolated.agoMs)}: the watchdog itself may be cut off. Automatic power cycles are on hold.`,
+      ]
+}
+
+/** What keeps the watchdog from judging hosts one by one. */
+export function watchTroubles(status: Status): string[] {
+  return [
+    ...status.storms.map(
+      ({ cluster, since }) =>
+        `Storm in ${cluster} for ${span(since.agoMs)}: too many hosts stopped responding at the same time.`,
+    ),
+    ...status.brokenProbes.map((probe) => `The ${probe} probe is broken.`),
+  ]
+}
+
+/** What is worth attention about a host, but for what happens next. */
+export function hostRemarks(host: Host): string[] {
+  const healthy = host.verdict === 'up'
+  const doubts = host.mapping.doubts ?? []
+  const nameless = host.probes.find(({ noSuchName }) => noSuchName === true)
+  const graceShown = host.holds.some(({ code }) => code === 'boot-grace')
+  const isNews = ({ code, sentence }: { readonly code: string; readonly sentence: string }) =>
+    sentence !== host.lockout?.sentence && !doubts.some((doubt) => doubt.code === code)
+  const holds = host.holds.filter(isNews)
+  return [
+    ...(host.lockout === undefined ? [] : [`locked out: ${host.lockout.sentence}`]),
+    ...(host.mapping.suspect === undefined ? [] : [`mapping suspect: ${host.mapping.suspect.sentence}`]),
+    ...(nameless?.detail === undefined ? [] : [`address: ${nameless.detail}`]),
+    ...doubts.map(({ code, sentence }) => `${code}: ${sentence}`),
+    ...host.outlets
+      .map((outlet) => ({ outlet, says: outletRemarks(outlet) }))
+      .flatMap(({ outlet, says }) => (says === '' ? [] : [`${outletName(outlet)}: ${says}`])),
+    ...(healthy ? [] : holds.map(({ code, sentence }) => `${code}: ${sentence}`)),
+    ...(host.bootGraceUntil === undefined || healthy || graceShown
+      ? []
+      : [`boot grace ends ${until(host.bootGraceUntil.inMs)}`]),
+  ]
+}
+
+const ORDER = { down: 0, wedged: 1, unknown: 2, up: 4 } as const
+
+/** What needs a look stands on top. */
+export function rankOf(host: Host, remarks: readonly string[] = []): number {
+  const isOdd = host.failures > 0 || remarks.length > 0
+  return host.verdict === 'up' && isOdd ? 3 : ORDER[host.verdict]
+}
+
+export function deliveryTroubles({ channels, failing, away = [], queued, dead, drill }: AlertingBrief): string[] {
+  return [
+    ...(channels === 0 ? ['nobody is notified, since no channel is configured'] : []),
+    ...failing.map(({ channel, since }) => `channel ${channel} has been failing for ${span(since.agoMs)}`),
+    ...away.map(
+      ({ channel, server, since }) => `${server} of ${channel} has been unreachable for ${span(since.agoMs)}`,
+    ),
+    ...(queued === 0 || failing.length === 0
+      ? []
+      : [`${count(queued, 'message')} ${queued === 1 ? 'is waiting' : 'are waiting'}`]),
+    ...(dead === 0 ? [] : [`${count(dead, 'message')} never arrived (\`alerts dead\`)`]),
+    ...(drill?.ok === false ? [`the last drill, ${span(drill.started.agoMs)} ago, FAILED`] : []),
+  ]
+}

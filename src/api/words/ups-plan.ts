@@ -1,0 +1,68 @@
+import { list, spell } from '../../core/phrase.ts'
+import type { Forecast, ForecastCluster, ForecastMoment } from '../../core/ups/forecast/types.ts'
+import type { StagePolicy } from '../../core/ups/policy.ts'
+import { tame } from '../../core/visible.ts'
+
+export const NOT_OVER = 'Still not over after a day.'
+
+export function planTitle(forecast: Forecast): string {
+  const what = forecast.isLive ? 'How the power failure continues' : 'If mains failed now'
+  const dry = forecast.mode === 'dry-run' ? ' (dry-run: this would only be reported)' : ''
+  return `${what}${dry}`
+}
+
+/** `Stage first, after 5 min or below 50 % charge: pve2 and pve3 shut down.` */
+export function stageSentence(stage: StagePolicy): string {
+  const { name, afterMs, chargeBelowPercent, runtimeBelowMs } = stage
+  const when = [
+    ...(afterMs === undefined ? [] : [`after ${spell(afterMs)}`]),
+    ...(chargeBelowPercent === undefined ? [] : [`below ${chargeBelowPercent} % charge`]),
+    ...(runtimeBelowMs === undefined ? [] : [`with less than ${spell(runtimeBelowMs)} left`]),
+  ]
+  return `Stage ${name}, ${when.join(' or ') || 'as late as the battery allows'}: ${stageWork(stage)}.`
+}
+
+export function stageWork({ shedTags, hosts }: StagePolicy): string {
+  const guests = shedTags.length === 0 ? [] : [`guests tagged ${list(shedTags)}`]
+  const all = [...guests, ...(hosts.length > MAX_NAMED ? [`${hosts.length} hosts`] : hosts)]
+  return `${list(all) || 'nothing'} ${guests.length === 0 && hosts.length <= 1 ? 'shuts' : 'shut'} down`
+}
+
+const MAX_NAMED = 8
+
+const HA: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>, string> = {
+  disarm: 'HA is disarmed before the first node shuts down, and armed again afterwards',
+  ignore:
+    'HA resources are set to ignored before the first node shuts down, and restored afterwards; the nodes hold their watchdogs for ten more minutes',
+  none: 'HA stays armed',
+}
+
+/** The stage that leaves running nodes without quorum, and what is done about HA. Nothing where there is neither. */
+export function clusterSentences({ ha, why, stages }: ForecastCluster): string[] {
+  const lost = stages.find(({ leftVotes, neededVotes }) => leftVotes > 0 && leftVotes < neededVotes)
+  const lines: string[] = []
+  if (lost !== undefined) {
+    const votes = `${lost.leftVotes} of ${lost.neededVotes} required votes left`
+    lines.push(`Quorum is lost after stage ${lost.stage} (${list(lost.hosts)}): ${votes}.`)
+  }
+  if (ha !== 'nothing-managed') lines.push(`${HA[ha]}${why === undefined ? '' : `: ${tame(why)}`}.`)
+  return lines
+}
+
+/** The tables or a neighbouring line say as much; `--json` has them all. */
+export const ROUTINE: ReadonlySet<ForecastMoment['code']> = new Set([
+  'power-outage-begun',
+  'power-guest-stopped',
+  'power-stage-finished',
+  'power-mains-back',
+  'power-node-starting',
+])
+
+/** `5:00`, `1:02:30`: since mains failed. */
+export function clock(ms: number): string {
+  const seconds = Math.round(ms / 1_000)
+  const two = (value: number) => String(value).padStart(2, '0')
+  const hours = Math.floor(seconds / 3_600)
+  const minutes = Math.floor(seconds / 60) % 60
+  return `${hours > 0 ? `${hours}:${two(minutes)}` : minutes}:${two(seconds % 60)}`
+}

@@ -1,0 +1,103 @@
+import { hostWatts } from '../core/host-watts.ts'
+import type { HostPolicy } from '../core/policy.ts'
+import type { State } from '../core/state/types.ts'
+import type { At } from '../core/time.ts'
+import type { Histories, HostSample, ProbeStat, Replies } from '../ports/daemon.ts'
+
+export const MAX_HISTORY_ROUNDS = 720
+/** Of all hosts together, at 12 bytes each: a large site keeps fewer rounds instead of more memory. */
+export const MAX_HISTORY_SAMPLES = 72_000
+
+/** Stored by position. Zero, with which a new array is filled, says that the host was not watched then. */
+const REPLIES: readonly (Replies | undefined)[] = [undefined, 'all', 'some', 'none', 'unknown']
+/** Replies, answer time and watts; NaN for what was not measured. */
+const FIELDS = 3
+
+type Round = { readonly at: At; readonly values: Float32Array }
+
+/** The last rounds of every host, for people to look at. In memory only, and nothing is decided by it. */
+export class HostHistories implements Histories {
+  #hosts: readonly HostPolicy[] = []
+  #offsets = new Map<string, number>()
+  #rounds: Round[] = []
+
+  /** To be called once after each round. */
+  record(state: State, stats: readonly ProbeStat[]): void {
+    const round = state.roundNow.now
+    if (round === undefined) return
+    const { hosts } = state.policy
+    if (hosts !== this.#hosts) this.#rearrange(hosts)
+    const fastest = fastestReplies(stats)
+    const values = new Float32Array(hosts.length * FIELDS)
+    hosts.forEach((host, index) => {
+      const replies = repliesOf(state, host)
+      const answerMs = replies === 'all' || replies === 'some' ? fastest.get(host.name) : undefined
+      values.set(
+        [REPLIES.indexOf(replies), answerMs ?? Number.NaN, hostWatts(state, host) ?? Number.NaN],
+        index * FIELDS,
+      )
+    })
+    this.#rounds.push({ at: round.at, values })
+    this.#trim()
+  }
+
+  replies(host: string, rounds: number): Replies[] {
+    const offset = this.#offsets.get(host)
+    if (offset === undefined) return []
+    const all = this.#rounds.slice(-rounds).map(({ values }) => REPLIES[values[offset] ?? 0])
+    return all.filter((replies) => replies !== undefined)
+  }
+
+  samples(host: string): HostSample[] {
+    const offset = this.#offsets.get(host)
+    if (offset === undefined) return []
+    return this.#rounds
+      .filter(({ values }) => values[offset] !== 0)
+      .map(({ at, values }) => ({ at, answerMs: measured(values[offset + 1]), watts: measured(values[offset + 2]) }))
+  }
+
+  /** After a reload, hosts keep their history by name. */
+  #rearrange(hosts: readonly HostPolicy[]): void {
+    const before = hosts.map(({ name }) => this.#offsets.get(name))
+    this.#hosts = hosts
+    this.#offsets = new Map(hosts.map(({ name }, index) => [name, index * FIELDS]))
+    this.#trim()
+    this.#rounds = this.#rounds.map(({ at, values: old }) => {
+      const values = new Float32Array(hosts.length * FIELDS)
+      before.forEach((offset, index) => {
+        if (offset !== undefined) values.set(old.subarray(offset, offset + FIELDS), index * FIELDS)
+      })
+      return { at, values }
+    })
+  }
+
+  #trim(): void {
+    const kept = Math.min(MAX_HISTORY_ROUNDS, Math.floor(MAX_HISTORY_SAMPLES / this.#hosts.length))
+    this.#rounds.splice(0, this.#rounds.length - kept)
+  }
+}
+
+/** A probe that proves nothing, such as that of a BMC, replies for a dead host as well. */
+function repliesOf(state: State, host: HostPolicy): Replies {
+  const latest = state.hostsNow[host.name]?.latest ?? {}
+  const said = host.channels.filter(({ proves }) => proves !== 'none').map(({ name }) => latest[name]?.says)
+  if (said.includes('life')) {
+    const isWedging = (state.hostsNow[host.name]?.wedgedRounds ?? 0) > 0
+    return !isWedging && said.every((says) => says === 'life') ? 'all' : 'some'
+  }
+  return said.length > 0 && said.every((says) => says === 'silence') ? 'none' : 'unknown'
+}
+
+function fastestReplies(stats: readonly ProbeStat[]): Map<string, number> {
+  const fastest = new Map<string, number>()
+  for (const { of, target, last } of stats) {
+    if (of !== 'host' || last?.says !== 'life') continue
+    fastest.set(target, Math.min(last.durationMs, fastest.get(target) ?? last.durationMs))
+  }
+  return fastest
+}
+
+/** Rounded, since 32 bits turn 0.3 into 0.30000001. */
+function measured(value = Number.NaN): number | undefined {
+  return Number.isFinite(value) ? Math.round(value * 100) / 100 : undefined
+}

@@ -1,0 +1,66 @@
+import { randomUUID } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import type { Overview, Row, Tables, TableUpdate, Update } from '../../api/page.ts'
+
+type Stamped<T> = { readonly value: T; readonly changed: number }
+type Table = {
+  readonly source: readonly Row[]
+  readonly rows: ReadonlyMap<Row['id'], Stamped<Row>>
+  readonly order: Stamped<readonly Row['id'][]>
+}
+
+const TABLES: Record<keyof Tables, true> = {
+  hosts: true,
+  devices: true,
+  clusters: true,
+  guestsDown: true,
+  alerts: true,
+}
+
+/**
+ * The newest overview, each part stamped with the version in which it last changed. That answers what a page lacks however
+ * far behind it is, without a backlog.
+ */
+export class Changes {
+  readonly #epoch = randomUUID().slice(0, 8)
+  readonly #sections = new Map<string, Stamped<unknown>>()
+  readonly #tables = new Map<string, Table>()
+  #count = 0
+
+  get version(): string {
+    return `${this.#epoch}-${this.#count}`
+  }
+
+  take(overview: Overview): void {
+    const next = this.#count + 1
+    const stamp = <T>(before: Stamped<T> | undefined, value: T): Stamped<T> => {
+      if (before !== undefined && isDeepStrictEqual(before.value, value)) return { value, changed: before.changed }
+      this.#count = next
+      return { value, changed: next }
+    }
+    for (const [name, value] of Object.entries(overview)) {
+      const before = this.#tables.get(name)
+      if (!(name in TABLES)) this.#sections.set(name, stamp(this.#sections.get(name), value))
+      else if (before?.source !== value) {
+        const source = value as readonly Row[]
+        const rows = new Map(source.map((row) => [row.id, stamp(before?.rows.get(row.id), row)]))
+        this.#tables.set(name, { source, rows, order: stamp(before?.order, [...rows.keys()]) })
+      }
+    }
+  }
+
+  /** Everything, for a version that is not one of ours. */
+  since(version: string | undefined): Omit<Update, 'now'> {
+    if (version === this.version) return { version }
+    const [epoch, count] = version?.split('-') ?? []
+    const known = epoch === this.#epoch && Number(count) < this.#count ? Number(count) : 0
+    const isNew = ({ changed }: Stamped<unknown>) => changed > known
+    const sections = [...this.#sections].filter(([, part]) => isNew(part)).map(([name, { value }]) => [name, value])
+    const tables = [...this.#tables].flatMap(([name, table]): [string, TableUpdate<Row>][] => {
+      const rows = [...table.rows.values()].filter(isNew).map(({ value }) => value)
+      const order = isNew(table.order) ? table.order.value : undefined
+      return rows.length === 0 && order === undefined ? [] : [[name, { rows, order }]]
+    })
+    return { version: this.version, sections: Object.fromEntries(sections), tables: Object.fromEntries(tables) }
+  }
+}

@@ -1,0 +1,113 @@
+import type { Writable } from 'node:stream'
+import { HEARTBEAT_MS, type Overview, type Update } from '../../api/page.ts'
+import { Changes } from './changes.ts'
+
+export const MAX_PAGE_STREAMS = 100
+/** A reader that takes nothing for so long is dropped. Until then nothing more is written to it. */
+export const MAX_STALL_MS = 30_000
+export const LOOK_EVERY_MS = 500
+/** After each look the rounds have the thread for this many times as long, however large the site. */
+const REST_FACTOR = 4
+
+export type FeedParts = {
+  readonly overview: () => Promise<Overview>
+  readonly wallMs: () => number
+  readonly onFault?: (error: unknown) => void
+}
+
+type Reader = { readonly out: Writable; readonly mayRead: () => boolean; version?: string; sentMs: number }
+
+/** Keeps every open page up to date from one overview. While no page asks, it does nothing. */
+export class Feed {
+  readonly #parts: FeedParts
+  readonly #changes = new Changes()
+  readonly #readers = new Set<Reader>()
+  #timer: NodeJS.Timeout | undefined
+  #look: Promise<void> = Promise.resolve()
+  #nextLookMs = 0
+
+  constructor(parts: FeedParts) {
+    this.#parts = parts
+  }
+
+  get isFull(): boolean {
+    return this.#readers.size >= MAX_PAGE_STREAMS
+  }
+
+  async poll(version: string | undefined): Promise<Update> {
+    await this.#refresh()
+    return this.#update(version)
+  }
+
+  /** Writes server-sent events to `out` until it closes, stalls, or may read no longer. */
+  follow(out: Writable, version: string | undefined, mayRead: () => boolean): void {
+    const reader = { out, mayRead, version, sentMs: performance.now() - HEARTBEAT_MS }
+    this.#readers.add(reader)
+    out.once('close', () => this.#readers.delete(reader))
+    void this.#tick()
+  }
+
+  /** Ends the streams that are open. */
+  hangUp(): void {
+    clearTimeout(this.#timer)
+    for (const reader of this.#readers) this.#drop(reader)
+  }
+
+  #refresh(): Promise<void> {
+    const startedMs = performance.now()
+    if (startedMs < this.#nextLookMs) return this.#look
+    this.#nextLookMs = Number.POSITIVE_INFINITY
+    this.#look = this.#parts
+      .overview()
+      .then((overview) => this.#changes.take(overview))
+      .finally(() => {
+        this.#nextLookMs = startedMs + Math.max(LOOK_EVERY_MS, (1 + REST_FACTOR) * (performance.now() - startedMs))
+      })
+    return this.#look
+  }
+
+  #update(version: string | undefined): Update {
+    return { ...this.#changes.since(version), now: this.#parts.wallMs() }
+  }
+
+  async #tick(): Promise<void> {
+    if (this.#readers.size === 0) return
+    try {
+      await this.#refresh()
+      this.#send()
+    } catch (error) {
+      // Heartbeats would vouch for an overview that is no longer kept up.
+      this.#parts.onFault?.(error)
+      return this.hangUp()
+    }
+    clearTimeout(this.#timer)
+    const waitMs = Math.min(LOOK_EVERY_MS, Math.max(1, Math.ceil(this.#nextLookMs - performance.now())))
+    this.#timer = setTimeout(() => void this.#tick(), waitMs).unref()
+  }
+
+  #send(): void {
+    const nowMs = performance.now()
+    const { version } = this.#changes
+    const frames = new Map<string | undefined, Buffer>()
+    for (const reader of this.#readers) {
+      const quietMs = nowMs - reader.sentMs
+      if (reader.version === version && quietMs < HEARTBEAT_MS - LOOK_EVERY_MS) continue
+      const isStalled = reader.out.writableNeedDrain
+      if (reader.out.destroyed || !reader.mayRead() || (isStalled && quietMs > MAX_STALL_MS)) this.#drop(reader)
+      else if (!isStalled) {
+        const frame =
+          frames.get(reader.version) ?? Buffer.from(`data: ${JSON.stringify(this.#update(reader.version))}\n\n`)
+        frames.set(reader.version, frame)
+        reader.out.write(frame)
+        reader.version = version
+        reader.sentMs = nowMs
+      }
+    }
+  }
+
+  #drop(reader: Reader): void {
+    this.#readers.delete(reader)
+    if (reader.out.writableNeedDrain) reader.out.destroy()
+    else reader.out.end()
+  }
+}

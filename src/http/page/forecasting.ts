@@ -1,0 +1,40 @@
+import { writeFileSync } from 'node:fs'
+import { constants, setPriority } from 'node:os'
+import type { PowerPlan } from '../../api/page.ts'
+import { clusterSentences, NOT_OVER, planTitle, ROUTINE } from '../../api/words/ups-plan.ts'
+import { forecastOutage } from '../../core/ups/forecast/forecast.ts'
+import { planRisks } from '../../core/ups/forecast/risks.ts'
+import type { PlanQuestion } from './plan.ts'
+
+// The process that plan.ts starts: it answers one question, and is gone with all the memory that it took.
+
+function planOf({ state, at }: PlanQuestion): PowerPlan {
+  const { ups } = state.policy
+  const forecast = forecastOutage(state, at)
+  if (ups === undefined || forecast === undefined) throw new TypeError('a forecast needs a UPS')
+  return {
+    title: planTitle(forecast),
+    risks: [
+      ...planRisks(state, ups).map(
+        ({ grave, sentence }) => ({ tone: grave ? 'critical' : 'warning', sentence }) as const,
+      ),
+      ...(forecast.ends === 'over' ? [] : [{ tone: 'warning', sentence: NOT_OVER } as const]),
+    ],
+    timeline: forecast.timeline
+      .filter(({ code }) => !ROUTINE.has(code))
+      .map(({ afterMs, code, sentence }) => ({ afterMs, sentence, supposed: code === 'supposed' })),
+    hosts: forecast.hosts,
+    clusters: forecast.clusters.flatMap((each) =>
+      clusterSentences(each).map((line) => `Cluster ${each.cluster}: ${line}`),
+    ),
+    assumptions: forecast.supposed,
+  }
+}
+
+try {
+  setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
+  writeFileSync('/proc/self/oom_score_adj', '900')
+} catch {
+  // Giving way to the watchdog when CPU or memory runs short is not possible everywhere.
+}
+process.on('message', (question: PlanQuestion) => process.send?.(planOf(question)))

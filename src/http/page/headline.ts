@@ -1,0 +1,127 @@
+import type { AlertingBrief } from '../../api/alerts.ts'
+import type { AlertRow, DeviceRow, Remark, Sections, Sentence, Tone } from '../../api/page.ts'
+import type { Host, Status } from '../../api/status.ts'
+import { outletName } from '../../api/words/power.ts'
+import { deliveryTroubles, healthySentence, isolation, watchTroubles } from '../../api/words/status.ts'
+import { clause, count } from '../../core/phrase.ts'
+import type { At } from '../../core/time.ts'
+import { named } from '../views/cluster.ts'
+import { byTone, nextOf } from './rows.ts'
+
+export type Headline = Sections['headline']
+
+/** The rest is in the tables below them. */
+const MAX_TROUBLES = 8
+
+/** Every sentence about the site that could be the headline, the most important first; never none. */
+export function siteHeadlines(
+  status: Status,
+  devices: readonly DeviceRow[],
+  power: Sections['powerFailure'],
+  now: At,
+): Headline[] {
+  const { health, hosts, troubles = [] } = status
+  const toned = (tone: Tone, sentences: readonly string[]) => sentences.map((sentence) => ({ tone, sentence }))
+  const site = troubles.map(({ severity, sentence }): Headline => ({ tone: severity, sentence }))
+  // Where a host is down or wedged, the first trouble is about that.
+  const lost = mostUrgent(status)
+  if (site[0] !== undefined && lost !== undefined) {
+    site[0] = { ...site[0], host: lost.name, doing: doingAbout(lost, status, now) }
+  }
+  const missing = hosts.filter(({ verdict, failures }) => verdict === 'up' && failures > 0)
+  const locked = hosts.filter(({ verdict, lockout }) => verdict === 'up' && lockout !== undefined)
+  const stuck = status.operations.filter(({ barrier }) => barrier === 'stuck')
+  const all: Headline[] = [
+    // These put everything below them in doubt.
+    ...toned('critical', health.live ? [] : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]),
+    ...toned('critical', isolation(status)),
+    ...toned(
+      'critical',
+      stuck.map(({ legs }) => `Turning on ${named(legs.map(outletName))} failed, and is being retried.`),
+    ),
+    ...site,
+    ...aboutHosts(missing, 'not responding', status, now),
+    ...aboutHosts(locked, 'locked out', status, now),
+    ...toned('warning', watchTroubles(status)),
+    ...devices
+      .filter(({ tone }) => tone === 'warning')
+      .map(({ id, tone, sentence }) => ({ tone, sentence: `Power device ${id} is ${clause(sentence)}.` })),
+  ]
+  if (all.length > 0) return all
+  if (power !== null) return toned(power.tone, [power.sentence])
+  return toned(health.ready && hosts.length > 0 ? 'ok' : 'unknown', [healthySentence(hosts, health.ready)])
+}
+
+/** Of several, the one that is being switched. */
+function mostUrgent({ hosts, operations }: Status): Host | undefined {
+  const down = hosts.filter(({ verdict }) => verdict === 'down')
+  const lost = down.length > 0 ? down : hosts.filter(({ verdict }) => verdict === 'wedged')
+  const switched = new Set(operations.map(({ target }) => target))
+  return lost.find(({ name }) => switched.has(name)) ?? lost[0]
+}
+
+function aboutHosts(hosts: readonly Host[], what: string, status: Status, now: At): Headline[] {
+  const [first] = hosts
+  if (first === undefined) return []
+  const sentence = `${named(hosts.map(({ name }) => name))} ${hosts.length === 1 ? 'is' : 'are'} ${what}.`
+  const doing = hosts.length === 1 ? doingAbout(first, status, now) : undefined
+  return [{ tone: 'warning', sentence, host: first.name, doing }]
+}
+
+/** Waiting does not end these, so a person has to hear of them before one that passes by itself. */
+const LASTING_GUARDS = [
+  'unmapped',
+  'maintenance',
+  'paused',
+  'ups-on-battery',
+  'dry-run',
+  'runs-here',
+  'protected-outlet',
+]
+
+function doingAbout(host: Host, { operations }: Status, now: At): Sentence | undefined {
+  const next = nextOf(host, now)
+  const operation = operations.find(({ target }) => target === host.name)
+  if (operation?.kind === 'cycle') {
+    const isOff = operation.barrier === 'holding'
+    const sentence = `${host.name} is being power-cycled${isOff ? ': it is off, and will be turned on again' : ''}.`
+    return { sentence, due: next?.due }
+  }
+  const hold = host.holds.find(({ code }) => LASTING_GUARDS.includes(code)) ?? host.holds[0]
+  if (operation !== undefined || host.verdict === 'up' || hold === undefined) return next
+  return { sentence: `No power cycle for now. ${hold.sentence}` }
+}
+
+/** Alerts have their own list, and lead only where they are worse than all that the watchdog sees itself. */
+export function headlineOf(
+  site: readonly Headline[],
+  alerts: readonly AlertRow[],
+  firing: number,
+): Pick<Sections, 'headline' | 'troubles'> {
+  const loud = alerts
+    .filter(({ severity, muted }) => severity !== 'info' && muted === undefined)
+    .map(
+      ({ severity, summary, acknowledgedBy }): Headline => ({
+        tone: severity === 'warning' ? 'warning' : 'critical',
+        sentence: `${clause(summary)}.`,
+        doing: acknowledgedBy === undefined ? undefined : { sentence: `Acknowledged by ${acknowledgedBy}.` },
+      }),
+    )
+  const unlisted: Headline[] =
+    firing > alerts.length ? [{ tone: 'warning', sentence: `${count(firing, 'alert is', 'alerts are')} firing.` }] : []
+  const headline = [...site, ...loud, ...unlisted].reduce((worst, each) => (byTone(each, worst) < 0 ? each : worst))
+  const others = site.filter((each) => each !== headline && each.tone !== 'ok').sort(byTone)
+  const troubles = others.slice(0, MAX_TROUBLES).map(({ tone, sentence }) => ({ tone, sentence }))
+  const hidden = others[MAX_TROUBLES]
+  if (hidden !== undefined) troubles.push({ tone: hidden.tone, sentence: `And ${others.length - MAX_TROUBLES} more.` })
+  return { headline, troubles }
+}
+
+/** Critical where channels are configured and none of them works. */
+export function undeliveredOf(brief: AlertingBrief): Remark[] {
+  const tone = brief.channels > 0 && brief.failing.length >= brief.channels ? 'critical' : 'warning'
+  // The name of a server keeps its spelling.
+  const capital = (words: string) =>
+    words.replace(/^(?:nobody|channel|the) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
+  return deliveryTroubles(brief).map((words) => ({ tone, sentence: `${capital(words)}.` }))
+}

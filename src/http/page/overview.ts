@@ -1,0 +1,146 @@
+import type { Action, Overview, Sections } from '../../api/page.ts'
+import type { PowerRequest } from '../../api/power.ts'
+import type { Status } from '../../api/status.ts'
+import { span } from '../../api/words/format.ts'
+import { requestLines } from '../../api/words/power.ts'
+import { dryRun } from '../../api/words/status.ts'
+import type { DisarmRow } from '../../core/node-watchdog/types.ts'
+import type { At } from '../../core/time.ts'
+import { configuredChannels } from '../../ports/alerting.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { briefOf } from '../views/alerts.ts'
+import { clustersNow } from '../views/cluster-models.ts'
+import { eventsOf } from '../views/events.ts'
+import { leftMs, maybe } from '../views/moments.ts'
+import { outletsOf } from '../views/power.ts'
+import { STATUS_EVENTS, statusOf } from '../views/status.ts'
+import { headlineOf, siteHeadlines, undeliveredOf } from './headline.ts'
+import { powerFailureOf, upsSection } from './power-failure.ts'
+import { alertRows, byTone, clusterRow, deviceRows, guestRows, hostRows, momentOf } from './rows.ts'
+
+/** The newest; the others are counted. */
+export const MAX_PAGE_ALERTS = 200
+/** With the same state only time passes: ages within sentences, and what has gone stale, are right to this. */
+const SITE_GOOD_FOR_MS = 5_000
+const STALE_INTERVALS = 3
+
+/** Makes overviews. The part that grows with the site is made again only when something has changed there. */
+export function overviews(daemon: Daemon): () => Promise<Overview> {
+  let last:
+    | { readonly sources: readonly unknown[]; readonly at: At; readonly site: ReturnType<typeof siteOf> }
+    | undefined
+  return async () => {
+    const { events } = eventsOf(await daemon.events({ limit: STATUS_EVENTS }))
+    const now = daemon.now()
+    const sources = [daemon.state(), daemon.health().live, ...(daemon.clusters?.() ?? []).map((watch) => watch.views())]
+    const isSame = sources.every((source, index) => source === last?.sources[index])
+    if (last === undefined || !isSame || Math.abs(now.wallMs - last.at.wallMs) >= SITE_GOOD_FOR_MS) {
+      last = { sources, at: now, site: siteOf(daemon, now) }
+    }
+    const { headlines, watchdog, requests, ...site } = last.site
+    const { channels, ...alerting } = alertingOf(daemon, now)
+    const disarmed = daemon.nodeWatchdogs?.()?.rows() ?? []
+    return {
+      ...site,
+      ...alerting,
+      ...headlineOf(headlines, alerting.alerts, alerting.firing),
+      watchdog: { ...watchdog, channels },
+      requests: [...requests, ...disarmed.map((row) => disarmRequest(row, now))],
+      events: events.toReversed(),
+    }
+  }
+}
+
+function siteOf(daemon: Daemon, now: At) {
+  const state = daemon.state()
+  const status = statusOf(daemon, [])
+  const { version, started, round, health } = status
+  const models = clustersNow(daemon).map(({ model }) => model)
+  const devices = deviceRows(status, outletsOf(state, now))
+  const powerFailure = powerFailureOf(state, now)
+  return {
+    headlines: siteHeadlines(status, devices, powerFailure, now),
+    mode: modeOf(status),
+    watchdog: {
+      version,
+      started: momentOf(started, now),
+      intervalMs: round.intervalMs,
+      lastRound: maybe(health.lastRound, (at) => momentOf(at, now)),
+      stale: (health.lastRound ?? started).agoMs > STALE_INTERVALS * round.intervalMs,
+    },
+    powerFailure,
+    ups: upsSection(state, now),
+    // What the plan for power failures asks for is in its banner.
+    requests: status.requests
+      .filter(({ purpose }) => purpose !== 'ups')
+      .flatMap((request) =>
+        requestLines([request]).map((sentence) => ({ id: request.id, sentence, end: endOf(request) })),
+      ),
+    hosts: hostRows(daemon, status, models, now),
+    devices,
+    clusters: models.map(clusterRow).sort(byTone),
+    guestsDown: models.flatMap(guestRows),
+  }
+}
+
+function modeOf(status: Status): Sections['mode'] {
+  const holds = status.requests.filter(({ target, goal }) => target === '*' && goal === 'hands-off')
+  const resumable = holds.some(({ purpose }) => purpose === 'operator') || status.dryRunForced !== undefined
+  const [dry] = dryRun(status)
+  if (dry !== undefined) return { state: 'dry-run', sentence: dry, resumable }
+  if (holds.length > 0) return { state: 'paused', sentence: 'Recovery of all hosts is paused.', resumable }
+  return { state: 'armed', sentence: 'A host that is down is power-cycled, unless a guard holds.', resumable }
+}
+
+function endOf({ purpose, goal, target }: PowerRequest): Action | undefined {
+  if (purpose === 'maintenance') return { order: 'maintenance-end', host: target }
+  if (purpose !== 'operator') return undefined
+  if (goal === 'hands-off') return { order: 'resume', target }
+  if (goal !== 'off') return undefined
+  return { order: 'switch', target: target.replace(/^outlet:/, ''), goal: 'on', reason: 'released' }
+}
+
+function disarmRequest({ cluster, node, goal, by, rearmAt, note }: DisarmRow, now: At): Sections['requests'][number] {
+  const id = `node-watchdog ${cluster}/${node}`
+  if (goal === 'armed') return { id, sentence: `Watchdog of ${node}: ${note}` }
+  const long = rearmAt === undefined ? 'permanently' : `for another ${span(leftMs(rearmAt, now))}`
+  return {
+    id,
+    sentence: `Watchdog of ${node}: disarmed by ${by} ${long}. ${note}`,
+    end: { order: 'arm', cluster, node },
+  }
+}
+
+type AlertParts = Pick<Overview, 'undelivered' | 'alerts' | 'firing' | 'silences'> & { readonly channels: string[] }
+
+const NO_ALERTING: AlertParts = {
+  undelivered: [
+    { tone: 'critical', sentence: 'Alerts cannot be read, and notifications may not be sent. See the log.' },
+  ],
+  alerts: [],
+  firing: 0,
+  silences: [],
+  channels: [],
+}
+
+/** A broken alert path must not take the page with it: that is when the page is needed most. */
+function alertingOf(daemon: Daemon, now: At): AlertParts {
+  try {
+    const { alerting } = daemon
+    if (alerting === undefined) return NO_ALERTING
+    const status = alerting.status()
+    const alerts = alertRows(alerting.list({ status: 'firing', limit: MAX_PAGE_ALERTS }))
+    const counted = Object.values(status.firing).reduce((sum, each) => sum + each, 0)
+    return {
+      undelivered: undeliveredOf(briefOf(status, now)),
+      alerts,
+      firing: alerts.length < MAX_PAGE_ALERTS ? alerts.length : Math.max(counted, alerts.length),
+      silences: alerting
+        .silences()
+        .map(({ id, matchers, endsMs, by, comment }) => ({ id, matchers, ends: endsMs, by, comment })),
+      channels: configuredChannels(status).map(({ channel }) => channel),
+    }
+  } catch {
+    return NO_ALERTING
+  }
+}

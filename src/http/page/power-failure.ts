@@ -1,0 +1,61 @@
+import type { Sections, Sentence } from '../../api/page.ts'
+import { stageSentence, stageWork } from '../../api/words/ups-plan.ts'
+import type { State } from '../../core/state/types.ts'
+import type { At } from '../../core/time.ts'
+import { anyOnBattery, liveOutage } from '../../core/ups/battery/supply.ts'
+import { dueInMs } from '../../core/ups/timing/due.ts'
+import type { PowerOutage } from '../../core/ups/types.ts'
+import { maybe, pastOf } from '../views/moments.ts'
+import { upsOf } from '../views/ups.ts'
+import { momentOf } from './rows.ts'
+
+const SUPPLY_TONES = { mains: 'ok', battery: 'critical', unknown: 'warning' } as const
+
+export function upsSection(state: State, now: At): Sections['ups'] {
+  const { ups } = state.policy
+  if (ups === undefined) return null
+  const units = upsOf(state, now).units.map((unit) => ({
+    ...unit,
+    tone: SUPPLY_TONES[unit.supply === 'mains' && !unit.heard ? 'unknown' : unit.supply],
+    since: maybe(unit.since, (since) => momentOf(since, now)),
+  }))
+  return { units, plan: ups.stages.map(stageSentence) }
+}
+
+export function powerFailureOf(state: State, now: At): Sections['powerFailure'] {
+  const outage = liveOutage(state)
+  if (outage === undefined) return null
+  const since = momentOf(pastOf(outage.startedAt, now), now)
+  const dry = outage.dryRun ? ' Dry-run: nothing is done.' : ''
+  const latest = maybe(outage.story.at(-1), ({ sentence }) => ({ sentence }))
+  if (outage.phase === 'returning') return { tone: 'warning', sentence: `Mains is back.${dry}`, since, next: latest }
+  const running = outage.stages.findLast(({ begunAt, finishedAt }) => begunAt !== undefined && finishedAt === undefined)
+  const stage =
+    running === undefined || outage.dryRun ? '' : ` Stage ${running.name} is in progress: ${stageWork(running.plan)}.`
+  // A forced shutdown runs on mains, and so does a stage that was committed before mains came back.
+  const what = anyOnBattery(state, now) ? 'Power failure: on battery.' : 'The plan for power failures is running.'
+  return { tone: 'critical', sentence: `${what}${stage}${dry}`, since, next: nextStage(state, outage, now) ?? latest }
+}
+
+/** The stage that is due first, which need not be the first in the plan. */
+function nextStage(state: State, outage: PowerOutage, now: At): Sentence | undefined {
+  const policy = state.policy.ups
+  if (policy === undefined) return undefined
+  const ahead = outage.stages.flatMap(({ plan, begunAt }, index) => {
+    if (begunAt !== undefined) return []
+    const sheds = plan.shedTags.length > 0
+    const hosts = Object.values(outage.hosts).filter(({ stage, step }) =>
+      sheds ? stage < 0 || stage >= index : stage === index && step === 'running',
+    )
+    // Hosts that are fed alike are due together.
+    const kinds = new Map(hosts.map((host) => [`${host.cluster} ${host.fed.onBatteryWhen} ${host.fed.units}`, host]))
+    const times = [...kinds.values()].flatMap((host) => dueInMs({ state, policy, outage, host, now }, index) ?? [])
+    return times.length === 0 ? [] : [{ plan, inMs: Math.min(...times) }]
+  })
+  const [next] = ahead.sort((one, other) => one.inMs - other.inMs)
+  if (next === undefined) return undefined
+  const { plan, inMs } = next
+  const sentence = `${outage.dryRun ? 'Next would be' : 'Next is'} stage ${plan.name}: ${stageWork(plan)}.`
+  // One that is due already waits for the stage before it, for as long as that takes.
+  return { sentence, due: inMs > 0 && Number.isFinite(inMs) ? Math.round(now.wallMs + inMs) : undefined }
+}

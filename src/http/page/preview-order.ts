@@ -1,0 +1,146 @@
+import type { Preview } from '../../api/page.ts'
+import { switchedLines, switchSentence } from '../../api/words/actions.ts'
+import { requestLines } from '../../api/words/power.ts'
+import type { GuardCode, Refusal } from '../../core/codes.ts'
+import { takeOrder } from '../../core/orders/take-order.ts'
+import { spell } from '../../core/phrase.ts'
+import type { HostPolicy } from '../../core/policy.ts'
+import { hostOf as policyOf } from '../../core/power/arbiter.ts'
+import { hostsOn } from '../../core/power/outlets.ts'
+import { outletKey } from '../../core/power/types.ts'
+import { unresponsiveIn } from '../../core/recovery/explain.ts'
+import { refusalsFor } from '../../core/recovery/guards/evaluate.ts'
+import { Draft } from '../../core/state/draft.ts'
+import type { Order, State } from '../../core/state/types.ts'
+import type { At } from '../../core/time.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { named } from '../views/cluster.ts'
+import { hostOf, type Look, lookAt } from '../views/hosts.ts'
+import { maybe } from '../views/moments.ts'
+import { requestOf } from '../views/power.ts'
+import { modeOf } from '../views/status.ts'
+
+/** A preview without its call. `facts`: what the basis is made of; free of ages and readings, which change all the time. */
+export type Foreseen = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'> & {
+  readonly against?: readonly string[]
+  readonly facts?: unknown
+}
+
+type Switch = Extract<Order, { order: 'switch' }>
+
+/** The core takes the order on a draft that is thrown away, so the preview cannot differ from what it would decide. */
+export function foreseeOrder(daemon: Daemon, order: Order): Foreseen {
+  const look = lookAt(daemon)
+  const draft = new Draft(look.state, look.now)
+  takeOrder(draft, order)
+  const answer = draft.effects.find((effect) => effect.kind === 'answer')
+  if (answer === undefined) throw new TypeError('every order is answered')
+  const refused = answer.ok ? undefined : { code: answer.code, sentence: answer.sentence }
+  if (order.order === 'switch') return { ...foreseeSwitch(order, look, refused?.sentence ?? ''), refused }
+  if (refused !== undefined) return { will: [], refused }
+  if (draft.changes.length === 0) return { will: [answer.sentence], facts: 'nothing' }
+  const freed = freedBy(look.state, draft.state, look.now)
+  const ended = Object.values(look.state.claims).filter(({ id }) => draft.state.claims[id] === undefined)
+  return {
+    will: [
+      willOf(order) ?? answer.sentence,
+      ...requestLines(ended.map((each) => requestOf(each, look.now))).map((line) => `This ends: ${line}`),
+    ],
+    against: [
+      ...lifted(order, look.state),
+      ...(freed.length === 0
+        ? []
+        : [`No guard would hold any more for ${named(freed)}: a power cycle begins at once.`]),
+    ],
+    typeToConfirm: freed[0],
+    facts: [freed, ended.map(({ id }) => id)],
+  }
+}
+
+/** The core answers as if it were done, which before the click would read as if nothing were left to do. */
+function willOf(order: Exclude<Order, Switch>): string | undefined {
+  const whom = (target: string) => (target === '*' ? 'all hosts' : target)
+  switch (order.order) {
+    case 'pause': {
+      const long = order.forMs === undefined ? 'until resumed' : `for ${spell(order.forMs)}`
+      return `Recovery of ${whom(order.target)} will be paused ${long}. A power cycle already in progress will finish.`
+    }
+    case 'resume':
+      return `Recovery of ${whom(order.target)} will be resumed.`
+    case 'maintenance':
+      return `${order.host} will be in maintenance for ${spell(order.forMs)}: watched, and not power-cycled.`
+    case 'maintenance-end':
+      return `The maintenance of ${order.host} will end.`
+    case 'clear-lockout':
+      return `The lockout, the cycle counter and any outlet mapping warning of ${order.host} will be cleared.`
+    case 'accept-device':
+      return undefined
+  }
+}
+
+/** Why the precaution that the order lifts was taken. */
+function lifted(order: Order, state: State): string[] {
+  if (order.order === 'resume' && order.target === '*')
+    return maybe(state.meta.meta?.forcedDryRun, (why) => [why]) ?? []
+  const record = order.order === 'clear-lockout' ? state.hosts[order.host] : undefined
+  return [record?.lockout, record?.mappingSuspect].flatMap((each) => each?.sentence ?? [])
+}
+
+/** Hosts whose last guard the order takes away: for them it cuts power as surely as a cycle does. */
+function freedBy(before: State, after: State, now: At): string[] {
+  const isHeld = (state: State, host: HostPolicy) =>
+    refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state)).length > 0
+  const isLost = ({ name }: HostPolicy) => ['down', 'wedged'].includes(before.hostsNow[name]?.verdict ?? '')
+  return before.policy.hosts
+    .filter((host) => isLost(host) && !isHeld(after, host) && isHeld(before, host))
+    .map(({ name }) => name)
+}
+
+/** These say what the watchdog does by itself. Before a person's order they would promise what does not hold. */
+const ONLY_AUTOMATIC: ReadonlySet<GuardCode> = new Set(['dry-run', 'startup-grace', 'protected-outlet'])
+
+function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
+  const { state, now } = look
+  const own = policyOf(state, order.target)
+  const keys = own === undefined ? [order.target] : (own.levels[0] ?? []).map(outletKey)
+  const outlets = look.outlets.filter((outlet) => keys.includes(outletKey(outlet)))
+  if (outlets.length === 0) return { will: [] }
+  const fed = [
+    ...new Set([...(own === undefined ? [] : [own]), ...outlets.flatMap((outlet) => hostsOn(state, outlet))]),
+  ]
+  const hosts = fed.map((host) => hostOf(host, undefined, look))
+  const wanted = order.verify === true ? 'verify' : order.goal
+  // An outlet that is all of a host's power means that host, with its own hold.
+  const whole = own ?? fed.find(({ levels }) => levels[0]?.map(outletKey).join() === order.target)
+  const holdMs = order.holdMs ?? whole?.offHoldMs ?? state.policy.offHoldMs
+  const will = [
+    ...switchedLines(outlets, undefined, wanted),
+    ...hosts.flatMap((host) => switchedLines([], host, wanted)),
+    switchSentence(wanted, { untilMs: order.untilMs, holdMs }, 'somebody turns it on'),
+  ]
+  const subject = [keys, holdMs, fed.map(({ name, mappingHash }) => [name, mappingHash])]
+  if (order.goal === 'on') {
+    const targets = [...fed.map(({ name }) => name), ...keys.map((key) => `outlet:${key}`)]
+    const offs = Object.values(state.claims).filter(({ goal, target }) => goal === 'off' && targets.includes(target))
+    return {
+      will,
+      against: requestLines(offs.map((each) => requestOf(each, now))),
+      facts: [subject, offs.map(({ id }) => id)],
+    }
+  }
+  const guards: Refusal[] = fed
+    .flatMap((host) => refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state)))
+    .filter(({ code, sentence }) => !ONLY_AUTOMATIC.has(code) && !refusal.includes(sentence))
+  const notes = [
+    ...(modeOf(state) === 'dry-run' ? ['Dry-run does not apply to this order: the power really is cut.'] : []),
+    ...(order.protected && outlets.some((outlet) => outlet.protected)
+      ? ['It is protected, but will be switched anyway.']
+      : []),
+  ]
+  return {
+    will,
+    against: [...new Set([...notes, ...guards.map(({ sentence }) => sentence)])],
+    typeToConfirm: fed[0]?.name ?? order.target,
+    facts: [subject, notes, hosts.map(({ verdict }) => verdict), guards.map(({ code }) => code)],
+  }
+}

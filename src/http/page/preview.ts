@@ -1,0 +1,190 @@
+import { createHash } from 'node:crypto'
+import { z } from 'zod'
+import { acknowledgement, legsRequest, MAX_ALERTS, silenceEnd, silenceRequest } from '../../api/alerts.ts'
+import { armRequest, disarmRequest } from '../../api/audit.ts'
+import type { Preview } from '../../api/page.ts'
+import { order } from '../../api/power.ts'
+import { ROUTES, type RouteName } from '../../api/routes.ts'
+import { upsForceRequest } from '../../api/ups.ts'
+import { line } from '../../api/values.ts'
+import { disarmWarning, forcedShutdownWarning } from '../../api/words/actions.ts'
+import { summaryOf } from '../../core/alerts/incidents/incident.ts'
+import { matchedLabels, matchesAll, parseMatcher } from '../../core/alerts/routing/matchers.ts'
+import { clause, count, list, spell } from '../../core/phrase.ts'
+import { planRisks } from '../../core/ups/forecast/risks.ts'
+import { configuredChannels } from '../../ports/alerting.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import type { DisarmRequest, NodeName } from '../../ports/node-watchdog.ts'
+import { type Parsed, parse } from '../answers.ts'
+import { named } from '../views/cluster.ts'
+import { modeOf } from '../views/status.ts'
+import { type Foreseen, foreseeOrder } from './preview-order.ts'
+
+const id = z.int().min(1)
+const node = line(255)
+const by = z.string()
+
+/** By the schemas of the calls themselves: what is previewed is not rejected for its form afterwards. */
+const action = z.discriminatedUnion('order', [
+  ...order.options,
+  acknowledgement.extend({ order: z.literal('acknowledge'), id }),
+  silenceRequest.extend({ order: z.literal('silence') }),
+  silenceEnd.extend({ order: z.literal('end-silence'), id }),
+  legsRequest.extend({ order: z.literal('drill'), by }),
+  disarmRequest.extend({ order: z.literal('disarm'), node }),
+  armRequest.extend({ order: z.literal('arm'), node }),
+  z.strictObject({ order: z.literal('rehearse'), by }),
+  upsForceRequest.extend({ order: z.literal('force-shutdown'), by }),
+])
+type Asked = z.output<typeof action>
+
+/** What an `Action` would do and what speaks against it, or what is wrong with its form. Changes nothing. */
+export async function previewOf(daemon: Daemon, given: object): Promise<Parsed<Preview>> {
+  const asked = parse(action, { ...given, by: 'preview' })
+  if (!asked.ok) return asked
+  const [route, { facts, against = [], ...foreseen }] = await foresee(daemon, asked.value)
+  const basis = createHash('sha256')
+    .update(JSON.stringify([facts, foreseen.refused?.code]))
+    .digest('base64url')
+  return { ok: true, value: { ...foreseen, against, basis, call: callOf(route, asked.value) } }
+}
+
+function callOf(route: RouteName, asked: Readonly<Record<string, unknown>>): Preview['call'] {
+  const path = ROUTES[route].path.replace(/:(\w+)/, (_, name: string) => encodeURIComponent(String(asked[name])))
+  const elsewhere = route === 'orders' ? ['by'] : ['by', 'order', 'id', 'node']
+  return { path, body: Object.fromEntries(Object.entries(asked).filter(([name]) => !elsewhere.includes(name))) }
+}
+
+async function foresee(daemon: Daemon, asked: Asked): Promise<[RouteName, Foreseen]> {
+  switch (asked.order) {
+    case 'acknowledge':
+      return ['acknowledge', acknowledge(daemon, asked.id)]
+    case 'silence':
+      return ['silence', silence(daemon, asked.matchers, asked.forMs)]
+    case 'end-silence':
+      return ['endSilence', endSilence(daemon, asked.id)]
+    case 'drill':
+      return ['drill', drill(daemon, asked.channel)]
+    case 'disarm':
+      return ['disarmNodeWatchdog', await disarm(daemon, asked)]
+    case 'arm':
+      return ['armNodeWatchdog', arm(daemon, asked)]
+    case 'rehearse':
+      return ['rehearseUps', rehearse(daemon)]
+    case 'force-shutdown':
+      return ['upsForce', forceShutdown(daemon, asked.ups)]
+    default:
+      return ['orders', foreseeOrder(daemon, asked)]
+  }
+}
+
+function refuse(code: string, sentence: string): Foreseen {
+  return { will: [], refused: { code, sentence } }
+}
+
+function acknowledge({ alerting }: Daemon, alert: number): Foreseen {
+  const incident = alerting?.show(alert)?.incident
+  if (incident === undefined) return refuse('unknown-alert', `There is no alert ${alert}.`)
+  const what = clause(summaryOf(incident))
+  if (incident.status !== 'firing') return refuse('not-firing', `The alert is not firing: ${what}.`)
+  if (incident.acknowledged !== undefined) {
+    return refuse('already-acknowledged', `${incident.acknowledged.by} has already acknowledged it: ${what}.`)
+  }
+  return { will: [`Reminders and escalation will stop for: ${what}.`, 'It keeps firing until it is resolved.'] }
+}
+
+function silence({ alerting }: Daemon, texts: readonly string[], forMs: number): Foreseen {
+  const parsed = texts.map(parseMatcher)
+  const wrong = parsed.find((each) => !each.ok)
+  if (wrong !== undefined) return refuse('invalid-matcher', wrong.sentence)
+  const matchers = parsed.flatMap((each) => (each.ok ? [each.matcher] : []))
+  const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []
+  const muted = firing.filter((incident) => matchesAll(matchers, matchedLabels(incident)))
+  const atLeast = firing.length === MAX_ALERTS ? 'at least ' : ''
+  const which = muted.length === 0 ? '' : `: ${named(muted.map((incident) => clause(summaryOf(incident))))}`
+  return {
+    will: [
+      `For ${spell(forMs)}, nobody will be notified of alerts that match ${texts.join(' and ')}.`,
+      `That mutes ${atLeast}${count(muted.length, 'firing alert')}${which}.`,
+      'A silence does not hold back a power cycle.',
+    ],
+    facts: muted.map((incident) => incident.id),
+  }
+}
+
+function endSilence({ alerting }: Daemon, number: number): Foreseen {
+  const found = alerting?.silences().find((each) => each.id === number)
+  if (found === undefined) return refuse('unknown-silence', `There is no silence ${number}, or it has expired.`)
+  const which = `The silence of ${found.matchers.join(' and ')} by ${found.by}`
+  return { will: [`${which} will end: muted alerts that are still firing will be sent.`] }
+}
+
+function drill({ alerting }: Daemon, only: string | undefined): Foreseen {
+  const all = alerting === undefined ? [] : configuredChannels(alerting.status()).map(({ channel }) => channel)
+  if (all.length === 0) return refuse('no-channel', 'No channel is configured.')
+  if (only !== undefined && !all.includes(only)) {
+    return refuse('no-channel', `No channel is called ${only}. Configured: ${list(all)}.`)
+  }
+  return {
+    will: [
+      `A test alert will be sent ${only === undefined ? 'along each delivery path' : `through ${only}`}, and checked for arrival.`,
+    ],
+    against: ['People may be notified of it.'],
+  }
+}
+
+async function disarm(daemon: Daemon, request: DisarmRequest): Promise<Foreseen> {
+  const watchdogs = daemon.nodeWatchdogs?.()
+  if (watchdogs === undefined) return refuse('no-such-node', 'No Proxmox cluster is configured.')
+  const { forMs } = request
+  const why = await watchdogs.whyNotDisarm(request)
+  return {
+    will: [
+      `The watchdog of ${request.node} will be disarmed ${forMs === undefined ? 'permanently' : `for ${spell(forMs)}, and then armed again`}.`,
+    ],
+    against: [disarmWarning(request.node, forMs === undefined)],
+    refused: why && { code: why.code, sentence: why.sentence },
+    typeToConfirm: request.node,
+  }
+}
+
+function arm(daemon: Daemon, name: NodeName): Foreseen {
+  const work = daemon.nodeWatchdogs?.()?.work(name)
+  if (work === undefined) return refuse('no-such-node', `No cluster has a node called ${name.node}, or several have.`)
+  const { row } = work
+  return {
+    will: [
+      `The watchdog of ${name.node} will be armed again: with HA in use, the node resets itself if it loses quorum.`,
+    ],
+    against:
+      row?.goal === 'disarmed' ? [`It was disarmed by ${row.by}${row.reason ? `: ${clause(row.reason)}` : ''}.`] : [],
+    facts: row?.madeAt,
+  }
+}
+
+function rehearse(daemon: Daemon): Foreseen {
+  if (daemon.state().policy.ups === undefined) return refuse('not-found', 'No UPS is configured.')
+  return {
+    will: ['Each UPS, API, shell and power device will be asked whether it could do its part. Nothing is shut down.'],
+  }
+}
+
+function forceShutdown(daemon: Daemon, unit: string): Foreseen {
+  const state = daemon.state()
+  const { ups } = state.policy
+  if (ups?.units.some(({ name }) => name === unit) !== true) return refuse('not-found', `No UPS is called ${unit}.`)
+  const hosts = ups.hosts.filter(({ units }) => units.includes(unit)).map(({ host }) => host)
+  const mode = modeOf(state)
+  return {
+    will: [forcedShutdownWarning(unit), ...(hosts.length === 0 ? [] : [`It feeds ${named(hosts)}.`])],
+    against: [
+      'It cannot be stopped once it has begun.',
+      ...(mode === 'act'
+        ? []
+        : ['In dry-run the watchdog shuts nothing down, but FSD really is set: hosts may lose power while they run.']),
+      ...planRisks(state, ups).flatMap(({ grave, sentence }) => (grave ? [sentence] : [])),
+    ],
+    typeToConfirm: unit,
+    facts: [hosts, mode],
+  }
+}

@@ -1,0 +1,98 @@
+import { promisify } from 'node:util'
+import { gzip } from 'node:zlib'
+import type { HttpBindings } from '@hono/node-server'
+import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response'
+import type { Context, Hono } from 'hono'
+import { z } from 'zod'
+import { type HostHistory, PAGE_PATHS } from '../../api/page.ts'
+import { hostOf } from '../../core/power/arbiter.ts'
+import { elapsedMs } from '../../core/time.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { visitorOf } from '../access/visitor.ts'
+import { bodyOf, errorAnswer } from '../answers.ts'
+import { Feed, MAX_PAGE_STREAMS } from './feed.ts'
+import { overviews } from './overview.ts'
+import { forecasts } from './plan.ts'
+
+export type PageApiParts = {
+  readonly daemon: Daemon
+  readonly onFault?: (error: unknown) => void
+  /** Ends streams and forecasts. */
+  readonly closing: AbortSignal
+}
+
+const STREAM_HEADERS = {
+  'content-type': 'text/event-stream',
+  'x-content-type-options': 'nosniff',
+  // Both ask a proxy to pass each event on at once.
+  'cache-control': 'no-store, no-transform',
+  'x-accel-buffering': 'no',
+}
+const COMPRESS_FROM_BYTES = 4_096
+
+/** What only the page asks. Whether the visitor may read has been checked before; nothing here changes anything. */
+export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiParts): void {
+  const feed = new Feed({ overview: overviews(daemon), wallMs: () => daemon.now().wallMs, onFault })
+  const forecast = forecasts(daemon, closing)
+  closing.addEventListener('abort', () => feed.hangUp(), { once: true })
+
+  app.get(PAGE_PATHS.overview, async (context) => compressed(context, await feed.poll(context.req.query('after'))))
+
+  app.get(PAGE_PATHS.stream, (context) => {
+    if (closing.aborted) return errorAnswer(context, 'unavailable', 'The watchdog is stopping.')
+    if (feed.isFull) {
+      const sentence = `${MAX_PAGE_STREAMS} pages are open, and no more are streamed to: poll ${PAGE_PATHS.overview}.`
+      return errorAnswer(context, 'too-many-streams', sentence)
+    }
+    const { incoming, outgoing } = context.env as HttpBindings
+    if (incoming.method === 'HEAD') return context.body(null, 200, STREAM_HEADERS)
+    const visitor = visitorOf(context)
+    // Written to the socket itself: only there can a reader be seen to stall.
+    feed.follow(outgoing.writeHead(200, STREAM_HEADERS), context.req.query('after'), () => visitor.mayStillRead())
+    return RESPONSE_ALREADY_SENT
+  })
+
+  app.get(PAGE_PATHS.history, (context) => {
+    const host = context.req.param('host')
+    if (hostOf(daemon.state(), host) === undefined)
+      return errorAnswer(context, 'no-such-host', `There is no host ${host}.`)
+    return compressed(context, historyOf(daemon, host))
+  })
+
+  app.get(PAGE_PATHS.plan, async (context) => {
+    if (daemon.state().policy.ups === undefined) return errorAnswer(context, 'not-found', 'No UPS is configured.')
+    const planned = await forecast()
+    return planned.ok ? compressed(context, planned.plan) : errorAnswer(context, 'unavailable', planned.sentence)
+  })
+
+  app.post(PAGE_PATHS.preview, async (context) => {
+    // A preview may ask Proxmox, or look into a node.
+    const { by, mayAct } = visitorOf(context)
+    if (!mayAct)
+      return errorAnswer(context, by === undefined ? 'unauthorized' : 'forbidden', 'Log in as an operator to act.')
+    const body = await bodyOf(context, z.looseObject({}))
+    const { previewOf } = await import('./preview.ts')
+    const preview = body.ok ? await previewOf(daemon, body.value) : body
+    return preview.ok ? context.json(preview.value) : errorAnswer(context, 'bad-request', preview.sentence)
+  })
+}
+
+/** Counted back from now, so that times keep their order where the wall clock was set in between. */
+function historyOf(daemon: Daemon, host: string): HostHistory {
+  const now = daemon.now()
+  const samples = daemon.histories?.samples(host) ?? []
+  return {
+    timesS: samples.map(({ at }) => Math.round(now.wallMs - elapsedMs(at, now)) / 1000),
+    answerMs: samples.map(({ answerMs }) => answerMs ?? null),
+    watts: samples.map(({ watts }) => watts ?? null),
+  }
+}
+
+/** A thousand hosts would take a slow phone more than a second to fetch as they are. */
+async function compressed(context: Context, value: object): Promise<Response> {
+  const text = JSON.stringify(value)
+  const headers = { 'content-type': 'application/json', 'cache-control': 'no-store' }
+  const takesGzip = /\bgzip\s*(?:,|$)/.test(context.req.header('accept-encoding') ?? '')
+  if (!takesGzip || text.length < COMPRESS_FROM_BYTES) return context.body(text, 200, headers)
+  return context.body(new Uint8Array(await promisify(gzip)(text)), 200, { ...headers, 'content-encoding': 'gzip' })
+}

@@ -1,0 +1,217 @@
+import type { Cluster, ClusterStorage } from '../../api/cluster.ts'
+import {
+  type AlertRow,
+  ANSWER,
+  BAR_ROUNDS,
+  type ClusterRow,
+  type DeviceRow,
+  type GuestRow,
+  type HostRow,
+  type Moment,
+  type OutletRow,
+  type Remark,
+  type Sentence,
+  type Tone,
+} from '../../api/page.ts'
+import type { Outlet } from '../../api/power.ts'
+import type { Host, Status } from '../../api/status.ts'
+import type { Future, Past } from '../../api/values.ts'
+import {
+  cephWords,
+  guestsLine,
+  haWords,
+  isUnused,
+  type Paint,
+  qdeviceWords,
+  standingWords,
+} from '../../api/words/cluster.ts'
+import { share } from '../../api/words/format.ts'
+import { deviceState, outletRemarks } from '../../api/words/power.ts'
+import { hostRemarks, rankOf } from '../../api/words/status.ts'
+import { summaryOf } from '../../core/alerts/incidents/incident.ts'
+import { ALERT_SEVERITIES, type Incident } from '../../core/alerts/types.ts'
+import { hostsByNode } from '../../core/cluster/feeds.ts'
+import type { ClusterModel } from '../../core/cluster/model-types.ts'
+import { hostWatts } from '../../core/host-watts.ts'
+import { hostOf } from '../../core/power/arbiter.ts'
+import type { At } from '../../core/time.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { clusterOf, FULL_RATIO, guestsBriefOf } from '../views/cluster.ts'
+import { maybe } from '../views/moments.ts'
+
+const CLOCK_STEP_MS = 2_000
+
+/** A number that stays the same from look to look, and that gives the true age even after the wall clock was set. */
+export function momentOf(time: Past | Future, now: At): Moment {
+  const measured = now.wallMs + ('inMs' in time ? time.inMs : -time.agoMs)
+  const recorded = Date.parse(time.at)
+  return recorded + Math.round((measured - recorded) / CLOCK_STEP_MS) * CLOCK_STEP_MS
+}
+
+const WORST_FIRST: readonly Tone[] = ['critical', 'warning', 'unknown', 'ok']
+
+export function byTone(one: { readonly tone: Tone }, other: { readonly tone: Tone }): number {
+  return WORST_FIRST.indexOf(one.tone) - WORST_FIRST.indexOf(other.tone)
+}
+
+export function hostRows(daemon: Daemon, status: Status, models: readonly ClusterModel[], now: At): HostRow[] {
+  const state = daemon.state()
+  const nodes = nodesByHost(status.hosts, models)
+  const handsOff = status.requests.filter(({ goal }) => goal === 'hands-off')
+  const held = new Set(handsOff.map(({ purpose, target }) => `${purpose} ${target}`))
+  return status.hosts
+    .map((host) => ({ host, remarks: hostRemarks(host) }))
+    .sort((one, other) => rankOf(one.host, one.remarks) - rankOf(other.host, other.remarks))
+    .map(({ host, remarks }) => ({
+      id: host.name,
+      address: host.address,
+      cluster: host.cluster,
+      verdict: host.verdict,
+      tone: toneOf(host),
+      since: maybe(host.since, (since) => momentOf(since, now)),
+      answers: (daemon.histories?.replies(host.name, BAR_ROUNDS) ?? []).map((replies) => ANSWER[replies]).join(''),
+      watts: maybe(hostOf(state, host.name), (policy) => hostWatts(state, policy)),
+      cycles: host.outage?.cycles ?? 0,
+      maxCycles: host.maxCycles,
+      watchedOnly: host.watchedOnly,
+      lockedOut: host.lockout !== undefined,
+      paused: held.has(`operator ${host.name}`),
+      inMaintenance: held.has(`maintenance ${host.name}`),
+      remarks,
+      next: nextOf(host, now),
+      node: nodes.get(host.name),
+    }))
+}
+
+export function nextOf({ next }: Host, now: At): Sentence | undefined {
+  return maybe(next, ({ sentence, due }) => ({ sentence, due: maybe(due, (at) => momentOf(at, now)) }))
+}
+
+function toneOf({ verdict, failures, lockout, mapping }: Host): Tone {
+  if (verdict !== 'up') return verdict === 'unknown' ? 'unknown' : 'critical'
+  return failures > 0 || lockout !== undefined || mapping.suspect !== undefined ? 'warning' : 'ok'
+}
+
+function nodesByHost(hosts: readonly Host[], models: readonly ClusterModel[]): Map<string, string> {
+  const inCluster = Map.groupBy(hosts, ({ cluster }) => cluster)
+  const pairs = models.flatMap(({ cluster, nodes }) => [...hostsByNode(nodes, inCluster.get(cluster) ?? [])])
+  return new Map(pairs.map(([node, host]) => [host, node]))
+}
+
+export function deviceRows({ devices }: Status, outlets: readonly Outlet[]): DeviceRow[] {
+  const ofDevice = Map.groupBy(outlets, ({ device }) => device)
+  const rows = devices.map((device): DeviceRow => {
+    const replaced = device.identityOk === false
+    const stale = device.reachable === false
+    return {
+      id: device.name,
+      driver: device.driver,
+      model: device.pinned?.model,
+      tone: replaced || stale ? 'warning' : device.reachable === null ? 'unknown' : 'ok',
+      sentence: replaced ? 'not the pinned device' : deviceState(device),
+      replaced,
+      stale,
+      outlets: (ofDevice.get(device.name) ?? []).map(outletRow),
+    }
+  })
+  return rows.sort(byTone)
+}
+
+function outletRow(of: Outlet): OutletRow {
+  const { device, outlet, host, state, watts, overLimit } = of
+  const names = { outlet, target: `${device}/${outlet}`, label: of.label ?? of.alias, host }
+  return { ...names, state, watts, overLimit, protected: of.protected, remarks: outletRemarks(of) }
+}
+
+export function clusterRow(model: ClusterModel): ClusterRow {
+  const cluster = clusterOf(model)
+  const { name, trusted, nodes, ha, ceph } = cluster
+  const troubles = (cluster.troubles ?? []).map(({ severity, sentence }) => ({ tone: severity, sentence }))
+  return {
+    id: name,
+    trusted,
+    tone: troubles[0]?.tone ?? 'ok',
+    quorum: quorumOf(cluster),
+    qdevice: qdeviceOf(cluster),
+    ha: ha === undefined || isUnused(ha) ? undefined : toned((paint) => haWords(ha, false, paint)),
+    ceph: maybe(ceph, (health) => toned((paint) => cephWords(health, paint))),
+    guests: toned((paint) => guestsLine(cluster.guests, paint)).sentence,
+    nodes: nodes.map((node) => ({ name: node.name, online: trusted ? node.online : null })),
+    storages: storagesOf(cluster.storages),
+    troubles,
+  }
+}
+
+/** The words of the command line, with the tone of the worst colour in them. */
+function toned(words: (paint: Paint) => string): Remark {
+  const colours = new Set<string>()
+  const sentence = words((colour, text) => {
+    colours.add(colour)
+    return text
+  })
+  return { tone: colours.has('red') ? 'critical' : colours.has('yellow') ? 'warning' : 'ok', sentence }
+}
+
+function quorumOf(cluster: Cluster): Remark {
+  if (cluster.nodes.length === 0) return { tone: 'unknown', sentence: 'has not responded yet' }
+  // It never survives its own loss, which is no reason for a red mark all year.
+  if (cluster.nodes.length === 1 && cluster.trusted) return { tone: 'ok', sentence: 'is a single node' }
+  return toned((paint) => standingWords(cluster, paint))
+}
+
+function qdeviceOf({ quorum }: Cluster): Remark | undefined {
+  if (quorum === undefined || quorum.qdevice === 'none') return undefined
+  return toned((paint) => (quorum.qdevice === 'connected' ? quorum.qdevice : qdeviceWords(quorum, paint)))
+}
+
+function storagesOf(all: readonly ClusterStorage[]): ClusterRow['storages'] {
+  const groups = Map.groupBy(all, ({ storage, node, shared }) => (shared ? storage : `${storage} on ${node}`))
+  const rows = [...groups].map(([name, those]): ClusterRow['storages'][number] => {
+    if (those.some(({ active }) => active === false)) return { name, tone: 'critical', sentence: 'inactive' }
+    const known = those.find(({ active, totalBytes }) => active === true && totalBytes > 0)
+    if (known === undefined) return { name, tone: 'unknown', sentence: 'unknown' }
+    const ratio = known.usedBytes / known.totalBytes
+    const sentence = share(known.usedBytes, known.totalBytes)
+    return { name, tone: ratio > FULL_RATIO ? 'warning' : 'ok', sentence, usedRatio: Math.floor(ratio * 100) / 100 }
+  })
+  return rows.sort(byTone)
+}
+
+export function guestRows(model: ClusterModel): GuestRow[] {
+  const { cluster, guests } = model
+  const down = new Set(guestsBriefOf(model).down)
+  return guests
+    .filter(({ id }) => down.has(id))
+    .map(({ id, vmid, name, node }) => ({ id: `${cluster}/${id}`, cluster, vmid, name, node }))
+}
+
+/** Those that nobody has seen to come first, the loudest of them on top. */
+export function alertRows(firing: readonly Incident[]): AlertRow[] {
+  const seenTo = ({ acknowledged, muted }: Incident) => Number(acknowledged !== undefined || muted !== undefined)
+  const loudness = ({ severity }: Incident) => ALERT_SEVERITIES.indexOf(severity)
+  return firing
+    .toSorted((one, other) => seenTo(one) - seenTo(other) || loudness(other) - loudness(one))
+    .map((incident) => ({
+      id: incident.id,
+      severity: incident.severity,
+      name: incident.labels.alertname ?? '',
+      summary: summaryOf(incident),
+      started: incident.startsMs,
+      host: incident.labels.host,
+      acknowledgedBy: incident.acknowledged?.by,
+      muted: incident.muted?.by,
+      matchers: matchersOf(incident),
+    }))
+}
+
+/** As many and as long as the request for a silence takes. */
+const MAX_MATCHERS = 32
+const MATCHER = /^[\w.-]{1,200}="\P{Cc}{0,400}"$/u
+
+/** Every label that a matcher can name, so that no other alert is silenced with it. */
+function matchersOf({ labels }: Incident): string[] {
+  return Object.entries(labels)
+    .map(([name, value]) => `${name}="${value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`)
+    .filter((matcher) => MATCHER.test(matcher))
+    .slice(0, MAX_MATCHERS)
+}
