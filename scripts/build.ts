@@ -1,8 +1,9 @@
 // Makes `dist/`, or the folder that is named, the program in the form in which packages carry it: `npm run build`.
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, type OutputChunk, type Plugin } from 'rolldown'
+import { bundlePage } from './page/bundle.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const target = resolve(process.argv[2] ?? join(root, 'dist'))
@@ -91,7 +92,10 @@ const { output } = await build({
 for (const [from, to] of Object.entries(DATA)) cpSync(join(root, from), join(target, to), { recursive: true })
 const chunks = output.filter((file) => file.type === 'chunk')
 for (const { fileName, code } of chunks) writeFileSync(join(target, fileName), onlyAscii(withoutFacades(code)))
-writeFileSync(join(target, 'LICENSES.txt'), licences(chunks))
+const page = await bundlePage()
+mkdirSync(join(target, 'page/assets'), { recursive: true })
+for (const [path, body] of page.files) writeFileSync(join(target, 'page', path), body)
+writeFileSync(join(target, 'LICENSES.txt'), licences([...chunks, ...page.chunks]))
 const kilobytes = Math.round(chunks.reduce((sum, { code }) => sum + code.length, 0) / 1000)
 console.log(
   `${relative(process.cwd(), target)}/ written: ${chunks.length} files of code, ${kilobytes.toLocaleString('en')} kB.`,

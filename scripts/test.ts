@@ -8,7 +8,7 @@ import { closingLines, type Named, SUMMARY_FILE, type Summary } from './test/sum
 
 /**
  * What `npm test` runs: the peers, the type check, the lint, all tests; then one line of counts. Arguments go to vitest.
- * The type check and the lint count as one test each.
+ * The type checks and the lint count as one test each.
  */
 const root = fileURLToPath(new URL('..', import.meta.url))
 const signals = ['SIGINT', 'SIGTERM'] as const
@@ -70,6 +70,8 @@ for (const signal of signals) {
 await bringPeers((line) => console.error(line))
 const checks = [
   { name: 'type check', ended: await tool('tsc', ['--noEmit']) },
+  { name: 'type check of the page', ended: await tool('tsc', ['-p', 'src/web']) },
+  { name: 'type check of what drives a browser', ended: await tool('tsc', ['-p', 'test/page']) },
   { name: 'lint', ended: await tool('biome', ['check', '.']) },
 ]
 const failedChecks: Named[] = checks

@@ -11,11 +11,11 @@ const reason = listed === undefined ? 'this is no git checkout, so which files a
 if (reason !== undefined) console.warn(`skipped: tidiness: ${reason}`)
 
 const files = listed ?? []
-const code = files.filter((path) => /\.(?:ts|mjs|js|sql|css|html)$/.test(path))
-const sources = files.filter((path) => /^src\/.*\.ts$/.test(path) && !path.endsWith('.test.ts'))
+const code = files.filter((path) => /\.(?:tsx?|mjs|js|sql|css|html)$/.test(path))
+const sources = files.filter((path) => /^src\/.*\.tsx?$/.test(path) && !path.endsWith('.test.ts'))
 const prose = files.filter((path) => path.endsWith('.md'))
 const readable = files.filter((path) =>
-  /\.(?:ts|mjs|js|sql|css|html|md|json|ya?ml|service|sh|env)$|(?:^|\/)[^.]+$/.test(path),
+  /\.(?:tsx?|mjs|js|sql|css|html|md|json|ya?ml|service|sh|env)$|(?:^|\/)[^.]+$/.test(path),
 )
 const own = (path: string) => !path.startsWith('test/tidy')
 
@@ -71,6 +71,13 @@ describe('the rule of directions', () => {
     ['src/tls/a.ts', '../http/b.ts'],
     ['src/lab/servers/a.ts', '../../power-devices/kasa/b.ts'],
     ['src/lab/a.ts', '../nut/b.ts'],
+    ['src/http/a.ts', '../accounts/b.ts'],
+    ['src/accounts/a.ts', '../store/b.ts'],
+    ['src/web/a.tsx', '../http/b.ts'],
+    ['src/web/a.tsx', '../config/secret.ts'],
+    ['src/web/a.tsx', 'node:fs'],
+    ['src/web/a.tsx', 'zod'],
+    ['src/cli/a.ts', '../web/b.ts'],
     ['src/app/a.ts', '../cli/b.ts'],
     ['src/cli/a.ts', '../main.ts'],
     ['src/cli/a.ts', '../../scripts/peers.ts'],
@@ -90,6 +97,8 @@ describe('the rule of directions', () => {
     ['src/notify/email/a.ts', '../retry.ts'],
     ['src/http/a.ts', '../api/b.ts'],
     ['src/app/a.ts', '../power-devices/kasa/b.ts'],
+    ['src/web/a.tsx', '../api/b.ts'],
+    ['src/web/a.tsx', 'preact/hooks'],
     ['src/lab/a.ts', 'node:http'],
     ['src/main.ts', './cli/a.ts'],
   ])('%s may import %s', (path, specifier) => {

@@ -14,6 +14,8 @@ export type Recipe = {
   readonly alwaysUnpacked?: true
   /** Its scripts are Python: run with the distribution's own interpreter, for which the packages are built. */
   readonly python?: true
+  /** It draws text: it sees the fonts of its packages and no others, so that a page looks the same everywhere. */
+  readonly fonts?: true
   /** Run once after unpacking; its output must match, or the peer counts as missing. */
   readonly check: { readonly args: readonly string[]; readonly says: RegExp }
 }
@@ -90,5 +92,13 @@ export const RECIPES: readonly Recipe[] = [
     packages: [['libnss3', 'libwrap0', 'libltdl7']],
     bare: ['nut-server', 'nut-client', 'libupsclient6'],
     check: { args: ['-V'], says: /Network UPS Tools upsd/ },
+  },
+  {
+    name: 'chromium',
+    // What the program reads from its own folder is in chromium-common, which the system may have already.
+    packages: [['chromium']],
+    bare: ['chromium-common', 'fonts-roboto-unhinted', 'fonts-dejavu-core'],
+    fonts: true,
+    check: { args: ['--version'], says: /^Chromium \d/ },
   },
 ]

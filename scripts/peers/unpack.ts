@@ -19,7 +19,16 @@ import type { Recipe } from './recipes.ts'
 export type Found = { readonly path: string } | { readonly reason: string }
 
 // What a package keeps of itself in a folder of its own goes before the scripts of the same names.
-const PROGRAM_DIRS = ['lib/nut', 'usr/bin', 'usr/sbin', 'bin', 'sbin', 'usr/libexec']
+const PROGRAM_DIRS = ['lib/nut', 'usr/lib/chromium', 'usr/bin', 'usr/sbin', 'bin', 'sbin', 'usr/libexec']
+
+/** Roboto, as on an Android phone, and DejaVu for the signs that it lacks. */
+const FONTS_CONF = `<fontconfig>
+  <dir prefix="relative">usr/share/fonts</dir>
+  <cachedir prefix="xdg">fontconfig</cachedir>
+  <alias><family>monospace</family><prefer><family>DejaVu Sans Mono</family></prefer></alias>
+  <match><edit name="family" mode="append_last"><string>Roboto</string></edit></match>
+</fontconfig>
+`
 
 /**
  * Unpacks one peer into `cache/NAME/`; a small wrapper `cache/NAME/run/PROGRAM` points each program at its own libraries. Nothing
@@ -91,6 +100,7 @@ async function assemble(recipe: Recipe, work: string, signal: AbortSignal): Prom
   if (failed) return failed
   rmSync(join(root, 'usr/share/doc'), { recursive: true, force: true })
   rmSync(join(root, 'usr/share/man'), { recursive: true, force: true })
+  if (recipe.fonts) writeFileSync(join(root, 'fonts.conf'), FONTS_CONF)
   mkdirSync(join(work, 'run'))
   for (const name of [recipe.name, ...(recipe.also ?? [])]) {
     const program = PROGRAM_DIRS.map((dir) => join(dir, name)).find((path) => existsSync(join(root, path)))
@@ -118,15 +128,17 @@ async function extract(work: string, root: string, signal: AbortSignal): Promise
 function wrapperScript(recipe: Recipe, program: string, root: string): string {
   const libraries = ['usr/lib', 'lib'].flatMap((dir) => {
     const folders = existsSync(join(root, dir)) ? readdirSync(join(root, dir)) : []
-    return [...folders.filter((name) => name.includes('-linux-gnu')), ''].map((name) =>
-      join('$root', dir, name).replace(/\/$/, ''),
-    )
+    const native = folders.filter((name) => name.includes('-linux-gnu'))
+    // libpulse looks for a part of itself by an absolute path.
+    const pulse = native.map((name) => join(name, 'pulseaudio')).filter((name) => existsSync(join(root, dir, name)))
+    return [...native, ...pulse, ''].map((name) => join('$root', dir, name).replace(/\/$/, ''))
   })
   const lines = [
     '#!/bin/sh',
     'root=$(CDPATH= cd -- "$(dirname -- "$(readlink -f -- "$0")")/../root" && pwd)',
     `export LD_LIBRARY_PATH="${libraries.join(':')}\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"`,
   ]
+  if (recipe.fonts) lines.push('export FONTCONFIG_FILE="$root/fonts.conf"')
   if (recipe.python) {
     lines.push(
       'export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$root/usr/share/fence:$root/usr/lib/python3/dist-packages"',

@@ -9,6 +9,7 @@ const INNER = new Set([
   'api',
   'app',
   'cli',
+  'web',
   'lab',
   'tls',
   'process',
@@ -45,7 +46,10 @@ export function forbidden(path: string, specifier: string): string | undefined {
   if (to === from) return undefined
   if (to === 'main.ts') return 'nothing imports main'
   if (to === 'cli') return from === 'main.ts' ? undefined : 'only main imports cli'
+  if (to === 'web') return 'web runs in a browser: nothing imports it'
   switch (from) {
+    case 'web':
+      return ['api', 'core'].includes(to) ? undefined : 'web imports api and core only'
     case 'core':
       return 'core imports nothing outside itself'
     case 'ports':
@@ -77,6 +81,8 @@ function forbiddenPackage(from: string, specifier: string): string | undefined {
   const node = specifier.startsWith('node:')
   if (from === 'core') return 'core imports nothing outside itself'
   if (from === 'ports' && specifier !== 'zod') return 'ports import no package but zod, for the schemas of drivers'
+  if (from === 'web' && !/^(?:preact|uplot)(?:\/|$)/.test(specifier))
+    return 'web imports no package but preact and uplot'
   if (from === 'api' && node) return 'api runs in a browser too: no node:'
   return undefined
 }

@@ -1,0 +1,79 @@
+// Makes the files of the page from src/web. Run as a program it prints them, for a watchdog that runs from a clone.
+import { hash } from 'node:crypto'
+import { readdirSync, readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { brotliCompressSync, constants, gzipSync } from 'node:zlib'
+import { build, type OutputChunk } from 'rolldown'
+
+const WEB = join(import.meta.dirname, '../../src/web')
+/** Ten times as fast as the best, for a tenth more bytes: in a clone somebody is waiting for the page. */
+const QUICK_BROTLI = 9
+
+export type BundledPage = {
+  /** By path: each file, and beside those that are text `PATH.gz` and `PATH.br`. */
+  readonly files: ReadonlyMap<string, Buffer>
+  readonly chunks: readonly OutputChunk[]
+  /** The scripts that every visit loads; the others come on demand. */
+  readonly firstScripts: readonly string[]
+}
+
+export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QUALITY): Promise<BundledPage> {
+  const { output } = await build({
+    cwd: WEB,
+    input: 'main.tsx',
+    platform: 'browser',
+    write: false,
+    preserveEntrySignatures: false,
+    transform: { target: 'es2022' },
+    // The bundler would leave such an import to the browser, and the page would stay blank.
+    onLog: (level, log, handle) => handle(log.code === 'UNRESOLVED_IMPORT' ? 'error' : level, log),
+    output: {
+      minify: true,
+      comments: false,
+      entryFileNames: 'assets/[name]-[hash].js',
+      chunkFileNames: 'assets/[name]-[hash].js',
+    },
+  })
+  const [entry] = output
+  const chunks = output.filter((file) => file.type === 'chunk')
+  const style = styleSheet(join(WEB, 'style.css'))
+  const stylePath = `assets/style-${hash('sha256', style).slice(0, 8)}.css`
+  const plain: (readonly [string, string | Buffer])[] = [
+    ['index.html', indexHtml(entry, stylePath)],
+    [stylePath, style],
+    ...chunks.map(({ fileName, code }) => [fileName, code] as const),
+    ...readdirSync(join(WEB, 'static')).map((name) => [name, readFileSync(join(WEB, 'static', name))] as const),
+  ]
+  const files = new Map<string, Buffer>()
+  for (const [path, content] of plain) {
+    files.set(path, Buffer.from(content))
+    if (path.endsWith('.png')) continue
+    files.set(`${path}.gz`, gzipSync(content, { level: constants.Z_BEST_COMPRESSION }))
+    files.set(
+      `${path}.br`,
+      brotliCompressSync(content, { params: { [constants.BROTLI_PARAM_QUALITY]: brotliQuality } }),
+    )
+  }
+  return { files, chunks, firstScripts: [entry.fileName, ...entry.imports] }
+}
+
+/** With its imports in place: each would cost a phone one more round trip before the first paint. */
+function styleSheet(file: string): string {
+  return readFileSync(file, 'utf8').replace(/^@import ["']([^"']+)["'];$/gm, (_, imported: string) => {
+    return styleSheet(createRequire(file).resolve(imported))
+  })
+}
+
+function indexHtml(entry: OutputChunk, stylePath: string): string {
+  const preloads = entry.imports.map((path) => `<link rel="modulepreload" href="${path}">`).join('')
+  return readFileSync(join(WEB, 'index.html'), 'utf8')
+    .replace(/"(?:\.\/)?main\.tsx"/, `"${entry.fileName}"`)
+    .replace(/"(?:\.\/)?style\.css"/, `"${stylePath}"`)
+    .replace('</head>', `${preloads}</head>`)
+}
+
+if (import.meta.main) {
+  const { files } = await bundlePage(QUICK_BROTLI)
+  process.stdout.write(JSON.stringify([...files].map(([path, body]) => [path, body.toString('base64')])))
+}

@@ -1,0 +1,59 @@
+import { brotliDecompressSync, gunzipSync } from 'node:zlib'
+import { Hono } from 'hono'
+import { expect, test, vi } from 'vitest'
+import { addPageAssets } from './assets.ts'
+import { loadPageFiles } from './files.ts'
+
+const files = await loadPageFiles()
+
+function serving(load = async () => files): Hono {
+  const app = new Hono().onError((error, context) => context.text(error.message, 500))
+  addPageAssets(app, load)
+  return app
+}
+
+const get = async (path: string, headers: Record<string, string> = {}) => serving().request(path, { headers })
+
+test('a clone serves every file that the page and its manifest name, by relative addresses', async () => {
+  const html = await (await get('/')).text()
+  const { icons } = (await (await get('/manifest.webmanifest')).json()) as { icons: { src: string }[] }
+  const named = [...html.matchAll(/(?:href|src)="([^"#]+)"/g)].map(([, path]) => path)
+  expect(named).toContainEqual(expect.stringMatching(/^assets\/main-.+\.js$/))
+  expect(named).toContainEqual(expect.stringMatching(/^assets\/style-.+\.css$/))
+  for (const path of [...named, ...icons.map(({ src }) => src)]) expect((await get(`/${path}`)).status, path).toBe(200)
+})
+
+test('a file with a hash in its name is cached for good, and the page itself is checked at each visit', async () => {
+  const script = [...files.keys()].find((path) => path.endsWith('.js'))
+  expect((await get(`/${script}`)).headers.get('cache-control')).toContain('immutable')
+  const { headers } = await get('/')
+  expect(headers.get('cache-control')).toBe('no-cache')
+  expect((await get('/', { 'if-none-match': headers.get('etag')! })).status).toBe(304)
+  expect((await get('/', { 'if-none-match': 'W/"of-the-last-version"' })).status).toBe(200)
+})
+
+test.each([
+  ['gzip, deflate, br, zstd', 'br', brotliDecompressSync],
+  ['gzip, deflate', 'gzip', gunzipSync],
+  ['br; q=0, GZIP;q=0.5', 'gzip', gunzipSync],
+  ['', null, (bytes: Buffer) => bytes],
+])('a browser that accepts "%s" gets the page in the encoding %s', async (accepted, encoding, decode) => {
+  const answer = await get('/', { 'accept-encoding': accepted })
+  expect(answer.headers.get('content-encoding')).toBe(encoding)
+  expect(decode(Buffer.from(await answer.arrayBuffer()))).toEqual(files.get('index.html')!.body)
+})
+
+test.each(['/assets/main-of-last-year.js', '/assets/..%2f..%2fpackage.json', '/main.tsx'])(
+  '%s is not a file of the page',
+  async (path) => expect((await get(path)).status).toBe(404),
+)
+
+test('the page is loaded at the first request, once for all who wait, and again only after a failure', async () => {
+  const load = vi.fn(async () => files).mockRejectedValueOnce(new Error('out of memory'))
+  const app = serving(load)
+  expect(load).not.toHaveBeenCalled()
+  expect((await app.request('/')).status).toBe(500)
+  const answers = await Promise.all([app.request('/'), app.request('/icon.svg'), app.request('/')])
+  expect(answers.map(({ status }) => status)).toEqual([200, 200, 200])
+  expect(load).toHaveBeenCalledTimes(2)
+})

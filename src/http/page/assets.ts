@@ -1,0 +1,67 @@
+import type { Context, Hono } from 'hono'
+import type { PageFiles } from './files.ts'
+
+/** Nothing inline, nothing from elsewhere, no string that becomes markup, and no frame around the buttons. */
+const CONTENT_SECURITY_POLICY = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self'",
+  "connect-src 'self'",
+  "manifest-src 'self'",
+  "form-action 'self'",
+  "base-uri 'none'",
+  "frame-ancestors 'none'",
+  "require-trusted-types-for 'script'",
+].join('; ')
+
+/** Each file in here has the hash of its content in its name. */
+const HASHED = '/assets/'
+const NAMED = ['/', '/manifest.webmanifest', '/icon.svg', '/icon-192.png', '/icon-512.png']
+
+/** Serves the page at `/`. Nothing is loaded before the first request; a load that fails is tried again at the next. */
+export function addPageAssets(app: Hono, load: () => Promise<PageFiles> = loadFiles): void {
+  let files: Promise<PageFiles> | undefined
+  app.on('GET', [...NAMED, `${HASHED}:name`], async (context) => {
+    files ??= load().catch((error: unknown) => {
+      files = undefined
+      throw error
+    })
+    return answer(context, await files)
+  })
+}
+
+async function loadFiles(): Promise<PageFiles> {
+  return (await import('./files.ts')).loadPageFiles()
+}
+
+function answer(context: Context, files: PageFiles): Response | Promise<Response> {
+  const { path } = context.req
+  const file = files.get(path === '/' ? 'index.html' : path.slice(1))
+  if (file === undefined) return context.notFound()
+  const headers = {
+    'content-type': file.type,
+    'cache-control': path.startsWith(HASHED) ? 'public, max-age=31536000, immutable' : 'no-cache',
+    // Weak, since it stands for the content in each of its encodings.
+    etag: `W/"${file.hash}"`,
+    vary: 'accept-encoding',
+    'content-security-policy': CONTENT_SECURITY_POLICY,
+    'referrer-policy': 'same-origin',
+  }
+  if (context.req.header('if-none-match')?.includes(`"${file.hash}"`)) return context.body(null, 304, headers)
+  const accepted = acceptedEncodings(context.req.header('accept-encoding'))
+  for (const encoding of ['br', 'gzip'] as const) {
+    const body = file[encoding]
+    if (body !== undefined && accepted.includes(encoding)) {
+      return context.body(body, 200, { ...headers, 'content-encoding': encoding })
+    }
+  }
+  return context.body(file.body, 200, headers)
+}
+
+function acceptedEncodings(header = ''): string[] {
+  return header.split(',').flatMap((entry) => {
+    const [name = '', weight = '1'] = entry.toLowerCase().replaceAll(' ', '').split(';q=')
+    return Number(weight) > 0 ? [name] : []
+  })
+}

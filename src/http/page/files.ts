@@ -1,0 +1,72 @@
+import { hash } from 'node:crypto'
+import { readdir, readFile } from 'node:fs/promises'
+import { extname, join, relative } from 'node:path'
+import { runChild } from '../../process/run-child.ts'
+
+type Bytes = Uint8Array<ArrayBuffer>
+
+export type PageFile = {
+  readonly type: string
+  readonly hash: string
+  readonly body: Bytes
+  readonly gzip?: Bytes
+  readonly br?: Bytes
+}
+
+/** By path, without a leading slash. */
+export type PageFiles = ReadonlyMap<string, PageFile>
+
+/** What the bundler makes, by path: each file, and beside those that are text `PATH.gz` and `PATH.br`. */
+type Bundle = ReadonlyMap<string, Bytes>
+
+const TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+  '.webmanifest': 'application/manifest+json',
+  '.svg': 'image/svg+xml',
+  '.png': 'image/png',
+}
+
+const BUNDLE_TIMEOUT_MS = 120_000
+const BUNDLE_OUTPUT_BYTES = 16 * 1024 * 1024
+
+/** A package carries the page beside its code; a clone bundles it now. Rejects if the installation is broken. */
+export async function loadPageFiles(): Promise<PageFiles> {
+  const isClone = import.meta.filename.endsWith('.ts')
+  const bundle = await (isClone ? bundleFromSource() : readBuilt(join(import.meta.dirname, 'page')))
+  const files = new Map<string, PageFile>()
+  for (const [path, body] of bundle) {
+    const type = TYPES[extname(path)]
+    if (type === undefined) continue
+    const [gzip, br] = [bundle.get(`${path}.gz`), bundle.get(`${path}.br`)]
+    files.set(path, { type, hash: hash('sha256', body, 'base64url'), body, gzip, br })
+  }
+  return files
+}
+
+async function readBuilt(folder: string): Promise<Bundle> {
+  const bundle = new Map<string, Bytes>()
+  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name)
+    if (entry.isFile()) bundle.set(relative(folder, path), await readFile(path))
+  }
+  return bundle
+}
+
+/** In a process of its own, which holds up no round and takes the bundler's memory with it. It writes no file. */
+async function bundleFromSource(): Promise<Bundle> {
+  const { end, stdout, stderr, timedOut } = await runChild({
+    command: process.execPath,
+    args: [join(import.meta.dirname, '../../../scripts/page/bundle.ts')],
+    env: { NO_COLOR: '1' },
+    timeoutMs: BUNDLE_TIMEOUT_MS,
+    maxOutputBytes: BUNDLE_OUTPUT_BYTES,
+  })
+  if (end.kind !== 'exited' || end.exitCode !== 0) {
+    const why = end.kind === 'not-started' ? end.sentence : timedOut ? 'It took too long.' : stderr.trim()
+    throw new Error(`The page could not be bundled. Run npm ci in the clone, then reload the page. ${why}`)
+  }
+  const printed: [path: string, base64: string][] = JSON.parse(stdout)
+  return new Map(printed.map(([path, base64]) => [path, Buffer.from(base64, 'base64')]))
+}

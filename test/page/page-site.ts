@@ -1,0 +1,147 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parse, stringify } from 'yaml'
+import { addUser } from '../../src/app/access/manage.ts'
+import { loadConfiguration } from '../../src/app/configuration/load.ts'
+import { LabChannel } from '../../src/app/lab/lab-channel.ts'
+import { labConfiguration } from '../../src/app/lab/lab-configuration.ts'
+import { type LabPaths, labPaths } from '../../src/app/lab/lab-directory.ts'
+import { createLog } from '../../src/app/log.ts'
+import { type Started, startDaemon } from '../../src/app/start.ts'
+import { PacedClock } from '../../src/app/system-clock.ts'
+import type { EventCode } from '../../src/core/codes.ts'
+import type { Event } from '../../src/core/state/types.ts'
+import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, startLab } from '../../src/lab/servers/index.ts'
+import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
+import { homeLabWithUps, type WorldSpec } from '../../src/lab/world/index.ts'
+import { paceFor } from '../e2e/site/slowness.ts'
+import { until } from '../e2e/site/until.ts'
+
+export const PASSWORD = 'password-of-the-test'
+const HOOK_TOKEN = 'hook-token-of-the-test'
+const PORT = 8000
+
+type Section = Record<string, unknown>
+export type Configuration = Section & { http: Section; recovery: Section; hosts: Section[]; powerDevices: Section[] }
+
+export type SiteOptions = {
+  /** Lab seconds in a real one, on a machine that keeps up. */
+  readonly pace?: number
+  readonly spec?: WorldSpec
+  readonly configure?: (configuration: Configuration, site: PageSite) => void | Promise<void>
+}
+
+/** The lab of `npm start` on a network of its own, with the whole watchdog on it and its page at `url`. */
+export class PageSite {
+  readonly lab: Lab
+  readonly channel: LabChannel
+  readonly url: string
+  readonly events: Event[] = []
+  /** Takes effect at the next start or reload. */
+  readonly configuration: Configuration
+  readonly #clock: PacedClock
+  readonly #paths: LabPaths
+  #started: Started | undefined
+
+  private constructor(lab: Lab, channel: LabChannel, clock: PacedClock, address: string) {
+    const paths = labPaths(mkdtempSync(join(tmpdir(), 'watchdog-page-')))
+    writeFileSync(paths.password, LAB_CREDENTIALS.password, { mode: 0o600 })
+    writeFileSync(paths.apiToken, LAB_API_TOKEN.secret, { mode: 0o600 })
+    writeFileSync(paths.upsPassword, LAB_UPSD_USER.password, { mode: 0o600 })
+    channel.writeWebhook(paths.webhook)
+    this.#clock = clock
+    this.#paths = paths
+    this.lab = lab
+    this.channel = channel
+    this.url = `http://${address}:${PORT}/`
+    this.configuration = {
+      ...parse(labConfiguration(lab, paths, PORT, clock.pace)),
+      http: { listen: address, port: PORT, url: this.url },
+      hooks: { token: this.secret('hook-token', HOOK_TOKEN) },
+    }
+  }
+
+  /** Resolves when every host is up. */
+  static async open({ pace = 15, spec = homeLabWithUps(), configure }: SiteOptions = {}): Promise<PageSite> {
+    const network = await claimNetwork()
+    const clock = new PacedClock(Math.ceil(await paceFor(pace)))
+    const proxmox = { wallStartMs: () => clock.now().wallMs, wallScale: 1 }
+    const lab = await startLab({ spec, timeScale: clock.pace, network, ports: FREE_PORTS, proxmox })
+    const site = new PageSite(lab, await LabChannel.open(`${network}.250`), clock, `${network}.2`)
+    try {
+      await configure?.(site.configuration, site)
+      await site.start()
+      await site.seesAllUp()
+      return site
+    } catch (error) {
+      await site.close()
+      throw error
+    }
+  }
+
+  get daemon(): Started['daemon'] {
+    if (this.#started === undefined) throw new Error('the watchdog is not running')
+    return this.#started.daemon
+  }
+
+  async start(): Promise<void> {
+    const file = this.#paths.configuration
+    const load = () => loadConfiguration({ file, text: stringify(this.configuration), env: {} })
+    const started = await startDaemon({ load, clock: this.#clock, log: createLog('silent'), onFatal: console.error })
+    if (!started.ok) throw new Error(JSON.stringify(started))
+    started.daemon.subscribe((event) => this.events.push(event))
+    this.#started = started
+  }
+
+  async stop(): Promise<void> {
+    await this.#started?.stop(AbortSignal.abort())
+    this.#started = undefined
+  }
+
+  /** As a configuration names it. */
+  secret(name: string, value: string): { file: string } {
+    const file = join(this.#paths.directory, name)
+    writeFileSync(file, value, { mode: 0o600 })
+    return { file }
+  }
+
+  /** With `PASSWORD`. */
+  async addUser(name: string, role: 'operator' | 'viewer' = 'operator'): Promise<void> {
+    const added = await addUser(this.#paths.state, { name, role, password: PASSWORD })
+    if (!added.ok) throw new Error(added.sentence)
+  }
+
+  /** Hands in an alert as another program would. */
+  async fire(alert: Section & { readonly title: string }): Promise<void> {
+    const answer = await fetch(`${this.url}hooks/generic`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${HOOK_TOKEN}`, 'content-type': 'application/json' },
+      body: JSON.stringify(alert),
+    })
+    if (!answer.ok) throw new Error(`the alert was refused: ${await answer.text()}`)
+  }
+
+  async seesAllUp(): Promise<void> {
+    const isSo = () => {
+      const { policy, hostsNow, devicesNow } = this.daemon.state()
+      return (
+        policy.hosts.every(({ name }) => hostsNow[name]?.verdict === 'up') &&
+        policy.devices.every(({ name }) => devicesNow[name]?.reachable === true)
+      )
+    }
+    if (!(await until(isSo))) throw new Error('not every host and device came up')
+  }
+
+  async reports(code: EventCode, host?: string): Promise<void> {
+    const isSo = () => this.events.some((event) => event.code === code && (host === undefined || event.host === host))
+    if (!(await until(isSo))) throw new Error(`no ${code} among ${this.events.map((event) => event.code).join(', ')}`)
+  }
+
+  async close(): Promise<void> {
+    await this.stop()
+    await this.channel.stop()
+    await this.lab.stop()
+    rmSync(this.#paths.directory, { recursive: true, force: true })
+  }
+}
