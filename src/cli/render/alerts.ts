@@ -1,7 +1,16 @@
 import type { Alert, AlertReport, Delivery, DrillLeg, Silence } from '../../api/alerts.ts'
+import {
+  alertRemarks,
+  alertSentences,
+  brief,
+  deliveryRemarks,
+  otherAnnotations,
+  reasonOf,
+  stateSentence,
+} from '../../api/words/alerts.ts'
+import { localTime, span, until } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { count, localTime, span, until } from '../text/format.ts'
 import { type Style, tame } from '../text/paint.ts'
 import { type Cell, table } from '../text/table.ts'
 
@@ -39,7 +48,7 @@ export function alertsTable(alerts: readonly Alert[], canvas: Canvas): string[] 
     span(alert.started.agoMs),
     brief(alert.name, 40),
     alert.summary === alert.name ? '' : brief(alert.summary, MAX_SUMMARY),
-    remarks(alert),
+    alertRemarks(alert),
   ])
   return table(COLUMNS, rows, canvas)
 }
@@ -48,30 +57,11 @@ function stateOf({ status, muted }: Alert): string {
   return status === 'firing' && muted !== undefined ? 'muted' : status
 }
 
-/** Why nobody is notified of it (any more). */
-export function remarks({ status, muted, acknowledged, started, ended }: Alert): string {
-  const parts = [
-    muted === undefined ? '' : muted.by === 'silence' ? `silenced by ${muted.id}` : `inhibited by ${muted.id}`,
-    acknowledged === undefined ? '' : `acknowledged by ${acknowledged.by}`,
-    status === 'resolved' && ended !== undefined ? `after ${span(started.agoMs - ended.agoMs)}` : '',
-  ]
-  return parts.filter((part) => part !== '').join('; ')
-}
-
-/** One line of at most so many characters; control characters are left to whoever prints it. */
-function brief(text: string, max: number): string {
-  const characters = [...text.replaceAll(/\s+/g, ' ').trim()]
-  return characters.length <= max ? characters.join('') : `${characters.slice(0, max - 1).join('')}…`
-}
-
-/** Annotations that have a place of their own. */
-const SHOWN = new Set(['summary', 'description'])
-
 /** One alert with everything that is known of it. */
 export function renderAlert(report: AlertReport, canvas: Canvas): string {
   const { alert, timeline, deliveries, extra } = report
   const inside = { ...canvas, columns: canvas.columns === 0 ? 0 : canvas.columns - 2 }
-  const others = Object.entries(alert.annotations).filter(([name]) => !SHOWN.has(name))
+  const others = otherAnnotations(alert)
   const sections = [
     head(report, canvas),
     titled('Labels', pairs(Object.entries(alert.labels)), canvas),
@@ -86,16 +76,11 @@ export function renderAlert(report: AlertReport, canvas: Canvas): string {
     .join('\n\n')
 }
 
-function head({ alert, inhibits }: AlertReport, { paint, columns }: Canvas): string[] {
-  const { id, name, summary, annotations, link, muted, acknowledged } = alert
+function head(report: AlertReport, { paint, columns }: Canvas): string[] {
+  const { alert } = report
+  const { id, name, summary, link } = alert
   const title = summary === name ? name : `${name}: ${summary}`
-  const said = [
-    annotations.description ?? '',
-    muted === undefined ? '' : mutedSentence(muted),
-    acknowledged === undefined ? '' : acknowledgedSentence(acknowledged),
-    inhibits === 0 ? '' : `It inhibits ${count(inhibits, 'other alert')}.`,
-    link === undefined ? '' : `Source: ${link}`,
-  ]
+  const said = [...alertSentences(report), link === undefined ? '' : `Source: ${link}`]
   return [
     paint('bold', wrap(`${id}  ${tame(title)}`, columns, '  ')),
     wrap(
@@ -105,36 +90,6 @@ function head({ alert, inhibits }: AlertReport, { paint, columns }: Canvas): str
     ),
     ...said.filter((text) => text !== '').map((text) => `  ${wrap(tame(text), columns === 0 ? 0 : columns - 2, '  ')}`),
   ]
-}
-
-/** `critical, firing for 5m0s since 2025-03-01 11:55:00, next reminder in 4h0m` */
-function stateSentence(alert: Alert): string {
-  const { severity, status, source, started, ended } = alert
-  const begun = localTime(started.at)
-  const state =
-    status === 'firing'
-      ? `firing for ${span(started.agoMs)} since ${begun}`
-      : status === 'resolved'
-        ? `from ${begun}, resolved ${ended === undefined ? '' : `after ${span(started.agoMs - ended.agoMs)}`}`.trim()
-        : `at ${begun}`
-  const by = source === 'own' ? 'the watchdog itself' : source
-  return [severity, state, `by ${by}`, ...notificationOf(alert)].join(', ')
-}
-
-/** What is muted or taken care of says so in a sentence of its own. */
-function notificationOf({ notified, reminder, muted, acknowledged }: Alert): string[] {
-  if (muted !== undefined || acknowledged !== undefined) return []
-  if (!notified) return ['nobody notified yet']
-  return reminder === undefined ? [] : [`next reminder ${until(reminder.inMs)}`]
-}
-
-function mutedSentence({ by, id, since }: NonNullable<Alert['muted']>): string {
-  const why = by === 'silence' ? `silence ${id} matches it` : `inhibited by alert ${id}`
-  return `Muted for ${span(since.agoMs)}: ${why}.`
-}
-
-function acknowledgedSentence({ by, since, comment }: NonNullable<Alert['acknowledged']>): string {
-  return `Acknowledged by ${by} ${span(since.agoMs)} ago${comment === '' ? '.' : `: ${comment}`}`
 }
 
 function storyOf(timeline: AlertReport['timeline'], { paint }: Canvas): string[] {
@@ -152,8 +107,6 @@ function titled(title: string, lines: readonly string[], { paint, columns }: Can
   if (lines.length === 0) return []
   return [paint('bold', title), ...lines.map((line) => `  ${wrap(line, columns === 0 ? 0 : columns - 2, '      ')}`)]
 }
-
-const MAX_REASON = 100
 
 const STATE_STYLE: Readonly<Record<Delivery['state'], Style | undefined>> = {
   queued: 'yellow',
@@ -208,22 +161,6 @@ export function deadLettersTable(deliveries: readonly Delivery[], canvas: Canvas
     reasonOf(delivery) || 'it expired',
   ])
   return table(columns, rows, canvas)
-}
-
-function deliveryRemarks(delivery: Delivery): string {
-  const { state, delivered, created, due, digest, plain } = delivery
-  const parts = [
-    state === 'delivered' && delivered !== undefined ? `within ${span(created.agoMs - delivered.agoMs)}` : '',
-    digest ? 'in the digest' : '',
-    plain ? 'as plain text' : '',
-    state === 'queued' && due !== undefined ? `next try ${until(due.inMs)}` : '',
-    state === 'delivered' ? '' : reasonOf(delivery),
-  ]
-  return parts.filter((part) => part !== '').join('; ')
-}
-
-function reasonOf({ lastError }: Delivery): string {
-  return lastError === undefined ? '' : `${lastError.code}: ${brief(lastError.sentence, MAX_REASON)}`
 }
 
 const MAX_MATCHERS = 80

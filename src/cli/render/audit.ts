@@ -1,4 +1,5 @@
 import type { AuditFinding } from '../../api/audit.ts'
+import { findingCounts, findingGroups, placeOf } from '../../api/words/audit.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, tame } from '../text/paint.ts'
@@ -13,25 +14,23 @@ export function renderAudit(findings: readonly AuditFinding[], canvas: Canvas, a
   const lines = findingLines(findings, canvas, all)
   const hint = !all && findings.some(({ severity }) => severity === 'info') ? ' (explained with --all)' : ''
   if (lines.length > 0) lines.push('')
-  return [...lines, canvas.paint('bold', wrap(`Audit: ${counts(findings)}${hint}.`, canvas.columns, '  '))].join('\n')
+  return [...lines, canvas.paint('bold', wrap(`Audit: ${findingCounts(findings)}${hint}.`, canvas.columns, '  '))].join(
+    '\n',
+  )
 }
 
-const RANK: Readonly<Record<AuditFinding['severity'], number>> = { critical: 0, warning: 1, info: 2 }
-
 export function findingLines(findings: readonly AuditFinding[], canvas: Canvas, all = true): string[] {
-  const ordered = findings.toSorted((a, b) => RANK[a.severity] - RANK[b.severity])
-  const groups = Map.groupBy(ordered, ({ severity, code, why }) => [severity, code, why].join('\n'))
-  return [...groups.values()].flatMap((those) => groupLines(those, canvas, all))
+  return findingGroups(findings).flatMap((those) => groupLines(those, canvas, all))
 }
 
 function groupLines(those: readonly AuditFinding[], { paint, columns }: Canvas, all: boolean): string[] {
   const [found] = those
   if (found === undefined) return []
   const { severity, code, why } = found
-  const titles = those.map(({ cluster, node, sentence }) => {
-    const place = node === undefined ? (cluster ?? '') : `${cluster}/${node}`
+  const titles = those.map((finding) => {
+    const place = placeOf(finding)
     const where = place === '' ? '' : `${tame(place)} `
-    return wrap(`${paint(STYLES[severity], severity)} ${where}${code}: ${tame(sentence)}`, columns, '  ')
+    return wrap(`${paint(STYLES[severity], severity)} ${where}${code}: ${tame(finding.sentence)}`, columns, '  ')
   })
   if (severity === 'info' && !all) return titles
   // A remedy may name its node.
@@ -41,12 +40,4 @@ function groupLines(those: readonly AuditFinding[], { paint, columns }: Canvas, 
     wrap(`  Why: ${tame(why)}`, columns, '       '),
     ...[...remedies].map((remedy) => wrap(`  Do:  ${tame(remedy)}`, columns, '       ')),
   ]
-}
-
-function counts(findings: readonly AuditFinding[]): string {
-  const words = (['critical', 'warning', 'info'] as const).flatMap((severity) => {
-    const count = findings.filter((found) => found.severity === severity).length
-    return count === 0 ? [] : [`${count} ${severity === 'warning' && count > 1 ? 'warnings' : severity}`]
-  })
-  return words.length === 0 ? 'no findings' : words.join(', ')
 }

@@ -1,12 +1,12 @@
 import type { UpsAnswer, UpsOutage, UpsUnit } from '../../api/ups.ts'
+import { clockTime, localTime } from '../../api/words/format.ts'
+import { chargeOf, loadOf, NO_UPS, outageSentence, stageSentence, statusOf } from '../../api/words/ups.ts'
 import { wrap } from '../../core/layout.ts'
 import { spell } from '../../core/phrase.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { clockTime, localTime } from '../text/format.ts'
 import { tame } from '../text/paint.ts'
 import { table } from '../text/table.ts'
 
-export const NO_UPS = 'No UPS is configured. See docs/power-management-setup.md.'
 const SHOWN_STORY = 8
 
 /** Each UPS on a line, and the power failure that is not over with every host. */
@@ -30,7 +30,7 @@ function unitLines(units: readonly UpsUnit[], canvas: Canvas): string[] {
     unit.name,
     { text: unit.supply, style: unit.supply === 'mains' ? ('green' as const) : ('red' as const) },
     unit.since === undefined ? '' : spell(unit.since.agoMs),
-    unit.chargePercent === undefined ? '' : `${Math.round(unit.chargePercent)} %`,
+    chargeOf(unit),
     unit.runtimeMs === undefined ? '' : spell(unit.runtimeMs),
     loadOf(unit),
     statusOf(unit),
@@ -42,33 +42,10 @@ function unitLines(units: readonly UpsUnit[], canvas: Canvas): string[] {
   ]
 }
 
-/** `OL` alone says no more than `mains` beside it. */
-function statusOf({ heard, status }: UpsUnit): string {
-  if (!heard) return 'no data'
-  const flags = status.join(' ')
-  return flags === 'OL' ? '' : flags
-}
-
-function loadOf({ loadPercent, watts }: UpsUnit): string {
-  const parts = [
-    ...(loadPercent === undefined ? [] : [`${Math.round(loadPercent)} %`]),
-    ...(watts === undefined ? [] : [`${Math.round(watts)} W`]),
-  ]
-  return parts.join(', ')
-}
-
 function outageLines(outage: UpsOutage, canvas: Canvas): string[] {
   const { paint, columns } = canvas
-  const state = outage.stage === 'returning' ? 'mains is back, hosts are starting' : 'on battery'
-  const head = `Power failure since ${localTime(outage.started)}: ${state}${outage.dryRun ? ' (dry-run: nothing is done)' : ''}`
-  const stages = outage.stages.map(({ name, begun, finished, why, waits }) => {
-    const how = finished !== undefined ? 'finished' : begun === undefined ? 'not started' : 'in progress'
-    return wrap(
-      `  ${name}: ${how}${why === undefined ? '' : `, ${tame(why)}`}${waits === undefined ? '' : ` (${tame(waits)})`}`,
-      columns,
-      '    ',
-    )
-  })
+  const head = outageSentence(outage)
+  const stages = outage.stages.map((stage) => wrap(`  ${tame(stageSentence(stage))}`, columns, '    '))
   const rows = outage.hosts.map(({ host, step, since, error }) => [host, step, spell(since.agoMs), error ?? ''])
   const titles = [...['HOST', 'STEP', 'FOR'].map((title) => ({ title })), { title: 'LAST ERROR', prose: true }]
   const story = outage.story

@@ -1,24 +1,16 @@
 import type { Reboot, Reboots, RebootVerdictReport } from '../../api/reboots.ts'
+import { localTime, span } from '../../api/words/format.ts'
+import { couldBe, downFor, howSure, SOURCES } from '../../api/words/why.ts'
 import { wrap, wrapLines } from '../../core/layout.ts'
-import { ADVICE, WOULD_SHOW } from '../../core/reboots/advice.ts'
-import { REBOOT_CAUSES, type RebootCause } from '../../core/reboots/types.ts'
+import { ADVICE } from '../../core/reboots/advice.ts'
+import type { RebootCause } from '../../core/reboots/types.ts'
 import { isExpected, severityOf } from '../../core/reboots/weight.ts'
 import type { Canvas } from '../text/canvas.ts'
-import { localTime, span } from '../text/format.ts'
 import { type Style, tame } from '../text/paint.ts'
 import { table } from '../text/table.ts'
 
 /** As many of the reboots before are named. */
 const MAX_EARLIER = 5
-
-const SOURCES: Readonly<Record<RebootVerdictReport['lines'][number]['source'], string>> = {
-  previous: 'the previous boot',
-  current: 'the next boot',
-  copy: 'the watchdog’s copy',
-  netconsole: 'netconsole',
-  peers: 'its peers',
-  watchdog: 'the watchdog',
-}
 
 /** Why a node rebooted: the cause and how sure it is, what shows it, what is missing, and what else it could be. */
 export function renderWhy({ cluster, node, host, reboots }: Reboots, boot: number, canvas: Canvas): string {
@@ -43,9 +35,9 @@ function verdictSections(verdict: RebootVerdictReport, { paint, columns }: Canva
   const line = (text: string) => `  ${wrap(tame(text), columns === 0 ? 0 : columns - 2, '    ')}`
   const { cause, sentence, missing } = verdict
   const sections: (readonly [string, readonly string[]])[] = [
-    ['Cause', [`  ${paint(styleOf(cause), cause)}${howSure(verdict)}${down(verdict)}`, line(sentence)]],
+    ['Cause', [`  ${paint(styleOf(cause), cause)}${howSure(verdict)}${downFor(verdict)}`, line(sentence)]],
     ['Shown by', shownBy(verdict).map((text) => wrap(`  ${text}`, columns, '      '))],
-    ['Could be', verdict.couldBe.map((each) => line(`${each}: ${REBOOT_CAUSES[each]}${wouldShow(each)}`))],
+    ['Could be', couldBe(verdict).map(line)],
     ['Missing', missing.map((each) => line(each))],
     ['To do', [line(ADVICE[cause]), line(`docs/reboots.md#${cause}`)]],
   ]
@@ -57,22 +49,6 @@ function verdictSections(verdict: RebootVerdictReport, { paint, columns }: Canva
 function styleOf(cause: RebootCause): Style {
   if (isExpected({ cause })) return 'green'
   return severityOf({ cause }) === 'critical' ? 'red' : 'yellow'
-}
-
-/** Nothing can be sure or unsure of a cause that is not known. */
-function howSure({ cause, confidence }: RebootVerdictReport): string {
-  return cause === 'abrupt-undetermined' || cause === 'cannot-tell' ? '' : `, ${confidence}`
-}
-
-/** How long it was down, where both ends are known. */
-function down(verdict: RebootVerdictReport & Partial<Pick<Reboot, 'began' | 'lastLife'>>): string {
-  const { began, lastLife } = verdict
-  return began === undefined || lastLife === undefined ? '' : `; down for ${span(lastLife.agoMs - began.agoMs)}`
-}
-
-function wouldShow(cause: RebootCause): string {
-  const what = WOULD_SHOW[cause]
-  return what === undefined ? '' : ` Would be shown by ${what}.`
 }
 
 function shownBy({ lines }: RebootVerdictReport): string[] {

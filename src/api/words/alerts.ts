@@ -1,0 +1,83 @@
+import type { Alert, AlertReport, Delivery } from '../alerts.ts'
+import { count, localTime, span, until } from './format.ts'
+
+/** Why nobody is notified of it (any more). */
+export function alertRemarks({ status, muted, acknowledged, started, ended }: Alert): string {
+  const parts = [
+    muted === undefined ? '' : muted.by === 'silence' ? `silenced by ${muted.id}` : `inhibited by ${muted.id}`,
+    acknowledged === undefined ? '' : `acknowledged by ${acknowledged.by}`,
+    status === 'resolved' && ended !== undefined ? `after ${span(started.agoMs - ended.agoMs)}` : '',
+  ]
+  return parts.filter((part) => part !== '').join('; ')
+}
+
+/** One line of at most so many characters; control characters are left to whoever prints it. */
+export function brief(text: string, max: number): string {
+  const characters = [...text.replaceAll(/\s+/g, ' ').trim()]
+  return characters.length <= max ? characters.join('') : `${characters.slice(0, max - 1).join('')}…`
+}
+
+/** `critical, firing for 5m0s since 2025-03-01 11:55:00, next reminder in 4h0m` */
+export function stateSentence(alert: Alert): string {
+  const { severity, status, source, started, ended } = alert
+  const begun = localTime(started.at)
+  const state =
+    status === 'firing'
+      ? `firing for ${span(started.agoMs)} since ${begun}`
+      : status === 'resolved'
+        ? `from ${begun}, resolved ${ended === undefined ? '' : `after ${span(started.agoMs - ended.agoMs)}`}`.trim()
+        : `at ${begun}`
+  const by = source === 'own' ? 'the watchdog itself' : source
+  return [severity, state, `by ${by}`, ...notificationOf(alert)].join(', ')
+}
+
+/** What is muted or taken care of says so in a sentence of its own. */
+function notificationOf({ notified, reminder, muted, acknowledged }: Alert): string[] {
+  if (muted !== undefined || acknowledged !== undefined) return []
+  if (!notified) return ['nobody notified yet']
+  return reminder === undefined ? [] : [`next reminder ${until(reminder.inMs)}`]
+}
+
+function mutedSentence({ by, id, since }: NonNullable<Alert['muted']>): string {
+  const why = by === 'silence' ? `silence ${id} matches it` : `inhibited by alert ${id}`
+  return `Muted for ${span(since.agoMs)}: ${why}.`
+}
+
+function acknowledgedSentence({ by, since, comment }: NonNullable<Alert['acknowledged']>): string {
+  return `Acknowledged by ${by} ${span(since.agoMs)} ago${comment === '' ? '.' : `: ${comment}`}`
+}
+
+const MAX_REASON = 100
+
+export function deliveryRemarks(delivery: Delivery): string {
+  const { state, delivered, created, due, digest, plain } = delivery
+  const parts = [
+    state === 'delivered' && delivered !== undefined ? `within ${span(created.agoMs - delivered.agoMs)}` : '',
+    digest ? 'in the digest' : '',
+    plain ? 'as plain text' : '',
+    state === 'queued' && due !== undefined ? `next try ${until(due.inMs)}` : '',
+    state === 'delivered' ? '' : reasonOf(delivery),
+  ]
+  return parts.filter((part) => part !== '').join('; ')
+}
+
+export function reasonOf({ lastError }: Delivery): string {
+  return lastError === undefined ? '' : `${lastError.code}: ${brief(lastError.sentence, MAX_REASON)}`
+}
+
+/** Annotations that have a place of their own. */
+const SHOWN = new Set(['summary', 'description'])
+
+export function otherAnnotations({ annotations }: Alert): [string, string][] {
+  return Object.entries(annotations).filter(([name]) => !SHOWN.has(name))
+}
+
+/** Its description, why it is muted, who takes care of it, and what it inhibits. */
+export function alertSentences({ alert: { annotations, muted, acknowledged }, inhibits }: AlertReport): string[] {
+  return [
+    annotations.description ?? '',
+    muted === undefined ? '' : mutedSentence(muted),
+    acknowledged === undefined ? '' : acknowledgedSentence(acknowledged),
+    inhibits === 0 ? '' : `It inhibits ${count(inhibits, 'other alert')}.`,
+  ].filter((text) => text !== '')
+}

@@ -1,0 +1,21 @@
+import type { AuditFinding } from '../audit.ts'
+
+export function findingCounts(findings: readonly AuditFinding[]): string {
+  const words = (['critical', 'warning', 'info'] as const).flatMap((severity) => {
+    const count = findings.filter((found) => found.severity === severity).length
+    return count === 0 ? [] : [`${count} ${severity === 'warning' && count > 1 ? 'warnings' : severity}`]
+  })
+  return words.length === 0 ? 'no findings' : words.join(', ')
+}
+
+const RANK: Readonly<Record<AuditFinding['severity'], number>> = { critical: 0, warning: 1, info: 2 }
+
+/** The worst first. What is the same on several nodes is one group, to be explained once. */
+export function findingGroups(findings: readonly AuditFinding[]): AuditFinding[][] {
+  const ordered = findings.toSorted((a, b) => RANK[a.severity] - RANK[b.severity])
+  return [...Map.groupBy(ordered, ({ severity, code, why }) => [severity, code, why].join('\n')).values()]
+}
+
+export function placeOf({ cluster, node }: AuditFinding): string {
+  return node === undefined ? (cluster ?? '') : `${cluster}/${node}`
+}

@@ -1,0 +1,52 @@
+import type { HostReport } from '../status.ts'
+import { count, span, until } from './format.ts'
+import { outletName, outletRemarks, watts } from './power.ts'
+
+export const PROBE_RESULTS = { life: 'ok', silence: 'no reply', 'probe-broken': 'probe broken' } as const
+
+/** Guards that hold for every host that answers: they say of a healthy one that it is healthy. */
+const OF_A_HEALTHY_HOST = new Set(['host-alive', 'peers-see-it', 'evidence-missing'])
+
+export function failedRounds({ failures, failureThreshold, lastLife }: HostReport['host']): string[] {
+  if (failures === 0 && lastLife !== undefined) return []
+  const life = lastLife === undefined ? 'no sign of life seen yet' : `last sign of life ${span(lastLife.agoMs)} ago`
+  if (failures === 0) return [life]
+  return [`${life}; no reply for ${count(failures, 'round')} (down after ${failureThreshold})`]
+}
+
+export function powerSentences({ host }: HostReport): string[] {
+  if (host.watchedOnly) return ['No power device: it is only watched.']
+  const lines = host.outlets.map((outlet) => {
+    const level = (outlet.level ?? 0) === 0 ? '' : `(fallback ${outlet.level})`
+    const parts = [outletName(outlet), outlet.state, watts(outlet.watts), level, outletRemarks(outlet)]
+    return parts.filter((part) => part !== '').join('  ')
+  })
+  lines.push(...cycles(host))
+  if (host.lockout !== undefined)
+    lines.push(`locked out for ${span(host.lockout.since.agoMs)}: ${host.lockout.sentence}`)
+  if (host.bootGraceUntil !== undefined) lines.push(`boot grace ends ${until(host.bootGraceUntil.inMs)}`)
+  const { suspect, verified, verifying, proven = [] } = host.mapping
+  const isProven = verified !== undefined || host.outlets.every((outlet) => proven.includes(outletName(outlet)))
+  if (suspect !== undefined) lines.push(`outlet in doubt: ${suspect.sentence}`)
+  else if (verifying !== undefined) lines.push('a supervised power cycle is waiting for the host to respond')
+  else if (!isProven) lines.push(`not proved to feed ${host.name}: \`outlets verify ${host.name}\` tests it`)
+  return lines
+}
+
+function cycles({ outage, maxCycles, cyclesInDay }: HostReport['host']): string[] {
+  const day = cyclesInDay === 0 ? '' : `, ${cyclesInDay} in 24 hours`
+  if (outage !== undefined) {
+    const since = `${outage.id}, started ${span(outage.started.agoMs)} ago`
+    return [`${outage.cycles} of ${maxCycles} power cycles in this outage (${since})${day}`]
+  }
+  return cyclesInDay === 0 ? [] : [`power-cycled ${cyclesInDay === 1 ? 'once' : `${cyclesInDay} times`} in 24 hours`]
+}
+
+export function isHealthy({ verdict, failures }: HostReport['host']): boolean {
+  return verdict === 'up' && failures === 0
+}
+
+/** The guards that hold and are worth a word, or `all` that hold. */
+export function holdingGuards({ host, guards }: HostReport, all = false): HostReport['guards'] {
+  return guards.filter(({ code, holds }) => holds && (all || !isHealthy(host) || !OF_A_HEALTHY_HOST.has(code)))
+}

@@ -1,0 +1,73 @@
+import type { NodeWatchdogStatusAnswer } from '../audit.ts'
+import { until } from './format.ts'
+
+/** The watchdog of one node, fact by fact: who holds it, who feeds it, and what is wanted of it. */
+export function nodeWatchdogFacts(status: NodeWatchdogStatusAnswer): [name: string, words: string][] {
+  const { inside, request, trouble } = status
+  const facts: [string, string][] = [
+    ['HA', haWords(status)],
+    ['device', deviceWords(status)],
+    ['clients', clientWords(status)],
+  ]
+  for (const words of unitWords(status)) facts.push(['service', words])
+  if (inside?.configuredModule !== undefined) facts.push(['configured', `WATCHDOG_MODULE=${inside.configuredModule}`])
+  if (request !== undefined) facts.push(['requested', requestWords(request)])
+  for (const sentence of trouble) facts.push(['not seen', sentence])
+  return facts
+}
+
+function haWords({ armed, lrm, journal }: NodeWatchdogStatusAnswer): string {
+  const local =
+    lrm === undefined
+      ? ''
+      : `; its LRM is ${lrm.state}${lrm.watchdog === 'unknown' ? '' : `, watchdog ${lrm.watchdog}`}`
+  const detail = journal?.crm === 'active' ? '; it was the manager and took the watchdog' : ''
+  return `${armed === 'unknown' ? 'unknown whether armed (before pve-ha-manager 5.1.3)' : armed}${local}${detail}`
+}
+
+function deviceWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
+  if (inside === undefined) {
+    if (journal === undefined) return 'not known'
+    const driver = journal.driver === undefined ? '' : `, driver '${journal.driver}'`
+    return `watchdog-mux ${journal.mux === 'unknown' ? 'state unknown' : journal.mux}${driver} (from its journal)`
+  }
+  const devices = inside.devices.map(({ name, identity, state, timeoutS, nowayout }) => {
+    const facts = [
+      identity,
+      state,
+      timeoutS === undefined ? undefined : `${timeoutS} s`,
+      nowayout ? 'nowayout' : undefined,
+    ]
+    return `${name} (${facts.filter((each) => each !== undefined).join(', ')})`
+  })
+  const there = inside.deviceNode ? devices.join(', ') || '/dev/watchdog is there' : 'none'
+  if (!inside.root) return `${there}; only root can see who holds it`
+  const holders = inside.holders.map(({ command, pid, device }) => `${command} (PID ${pid}) holds ${device}`)
+  return `${there}; ${holders.length === 0 ? 'nobody holds it' : holders.join(', ')}`
+}
+
+function clientWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
+  if (inside !== undefined)
+    return inside.marker ? 'connected: HA feeds it, and the node is reset when it stops' : 'none'
+  if (journal === undefined) return 'not known'
+  const active = journal.lrm === 'active' || journal.crm === 'active'
+  return active ? 'HA took the watchdog (from its journal)' : 'none in its journal'
+}
+
+function unitWords({ inside }: NodeWatchdogStatusAnswer): string[] {
+  return Object.entries(inside?.units ?? {}).map(([name, { enabled, active }]) => `${name}: ${active}, ${enabled}`)
+}
+
+export function requestWords({
+  goal,
+  forGood,
+  by,
+  rearm,
+  settled,
+  note,
+}: NonNullable<NodeWatchdogStatusAnswer['request']>): string {
+  const when = rearm === undefined ? (forGood ? 'permanently' : '') : `armed again ${until(rearm.inMs)}`
+  const stand = settled ? 'done' : 'in progress'
+  const words = [goal, when, `by ${by}`, stand].filter((each) => each !== '')
+  return `${words.join(', ')}. ${note}`
+}

@@ -1,0 +1,35 @@
+import type { UpsOutage, UpsUnit } from '../ups.ts'
+import { localTime } from './format.ts'
+
+type Reading = Omit<UpsUnit, 'since'>
+
+export const NO_UPS = 'No UPS is configured. See docs/power-management-setup.md.'
+
+/** `OL` alone says no more than `mains` beside it. */
+export function statusOf({ heard, status }: Reading): string {
+  if (!heard) return 'no data'
+  const flags = status.join(' ')
+  return flags === 'OL' ? '' : flags
+}
+
+export function loadOf({ loadPercent, watts }: Reading): string {
+  const parts = [
+    ...(loadPercent === undefined ? [] : [`${Math.round(loadPercent)} %`]),
+    ...(watts === undefined ? [] : [`${Math.round(watts)} W`]),
+  ]
+  return parts.join(', ')
+}
+
+export function chargeOf({ chargePercent }: Reading): string {
+  return chargePercent === undefined ? '' : `${Math.round(chargePercent)} %`
+}
+
+export function outageSentence({ stage, started, dryRun }: UpsOutage): string {
+  const state = stage === 'returning' ? 'mains is back, hosts are starting' : 'on battery'
+  return `Power failure since ${localTime(started)}: ${state}${dryRun ? ' (dry-run: nothing is done)' : ''}`
+}
+
+export function stageSentence({ name, begun, finished, why, waits }: UpsOutage['stages'][number]): string {
+  const how = finished !== undefined ? 'finished' : begun === undefined ? 'not started' : 'in progress'
+  return `${name}: ${how}${why === undefined ? '' : `, ${why}`}${waits === undefined ? '' : ` (${waits})`}`
+}

@@ -1,0 +1,34 @@
+import { WOULD_SHOW } from '../../core/reboots/advice.ts'
+import { REBOOT_CAUSES, type RebootCause } from '../../core/reboots/types.ts'
+import type { Reboot, RebootVerdictReport } from '../reboots.ts'
+import { span } from './format.ts'
+
+export const SOURCES: Readonly<Record<RebootVerdictReport['lines'][number]['source'], string>> = {
+  previous: 'the previous boot',
+  current: 'the next boot',
+  copy: 'the watchdog’s copy',
+  netconsole: 'netconsole',
+  peers: 'its peers',
+  watchdog: 'the watchdog',
+}
+
+/** Nothing can be sure or unsure of a cause that is not known. */
+export function howSure({ cause, confidence }: RebootVerdictReport): string {
+  return cause === 'abrupt-undetermined' || cause === 'cannot-tell' ? '' : `, ${confidence}`
+}
+
+/** How long it was down, where both ends are known. */
+export function downFor(verdict: RebootVerdictReport & Partial<Pick<Reboot, 'began' | 'lastLife'>>): string {
+  const { began, lastLife } = verdict
+  return began === undefined || lastLife === undefined ? '' : `; down for ${span(lastLife.agoMs - began.agoMs)}`
+}
+
+function wouldShow(cause: RebootCause): string {
+  const what = WOULD_SHOW[cause]
+  return what === undefined ? '' : ` Would be shown by ${what}.`
+}
+
+/** Other causes that leave the same record, and what would tell them apart. */
+export function couldBe(verdict: RebootVerdictReport): string[] {
+  return verdict.couldBe.map((cause) => `${cause}: ${REBOOT_CAUSES[cause]}${wouldShow(cause)}`)
+}
