@@ -1,0 +1,69 @@
+import type { Action } from '../../api/page.ts'
+
+/** Whatever is held back from the page ends by itself unless the person says otherwise. */
+export const DEFAULT_FOR_MS = 3_600_000
+export const DEFAULT_REASON = 'by hand'
+
+export const GOALS = { cycle: 'Power-cycle', off: 'Turn off', on: 'Turn on' } as const
+
+export function switching(target: string, goal: keyof typeof GOALS): Action {
+  return { order: 'switch', target, goal, reason: DEFAULT_REASON, untilMs: goal === 'off' ? DEFAULT_FOR_MS : undefined }
+}
+
+export function pausing(target: string): Action {
+  return { order: 'pause', target, forMs: DEFAULT_FOR_MS, reason: DEFAULT_REASON }
+}
+
+/** The words on an action's buttons, and the title of its dialog. */
+export function namesOf(action: Action): readonly [verb: string, title: string] {
+  switch (action.order) {
+    case 'switch':
+      return [GOALS[action.goal], `${GOALS[action.goal]} ${action.target.replace(/^outlet:/, 'outlet ')}`]
+    case 'pause':
+      return ['Pause', `Pause recovery of ${hostsOf(action.target)}`]
+    case 'resume':
+      return ['Resume', `Resume recovery of ${hostsOf(action.target)}`]
+    case 'maintenance':
+      return ['Start maintenance', `Start maintenance of ${action.host}`]
+    case 'maintenance-end':
+      return ['End maintenance', `End maintenance of ${action.host}`]
+    case 'clear-lockout':
+      return ['Clear lockout', `Clear the lockout of ${action.host}`]
+    case 'accept-device':
+      return ['Accept device', `Accept the replacement of ${action.device}`]
+    case 'acknowledge':
+      return ['Acknowledge', `Acknowledge alert ${action.id}`]
+    case 'silence':
+      return ['Silence', 'Silence matching alerts']
+    case 'end-silence':
+      return ['End silence', `End silence ${action.id}`]
+    case 'drill':
+      return ['Run a drill', 'Run a notification drill']
+    case 'disarm':
+      return ['Disarm', `Disarm the watchdog of ${action.node}`]
+    case 'arm':
+      return ['Arm', `Arm the watchdog of ${action.node}`]
+    case 'rehearse':
+      return ['Rehearse', 'Rehearse the power plan']
+    case 'force-shutdown':
+      return [`Shut down ${action.ups}`, `Shut down everything on UPS ${action.ups}`]
+  }
+}
+
+const hostsOf = (target: string) => (target === '*' ? 'every host' : target)
+
+export function isDangerous(action: Action): boolean {
+  return action.order === 'switch'
+    ? action.goal !== 'on'
+    : action.order === 'disarm' || action.order === 'force-shutdown'
+}
+
+/** The field of an action that takes a person's own words. */
+export const NOTE_FIELD: Partial<Record<Action['order'], 'reason' | 'comment'>> = {
+  switch: 'reason',
+  pause: 'reason',
+  maintenance: 'reason',
+  disarm: 'reason',
+  acknowledge: 'comment',
+  silence: 'comment',
+}

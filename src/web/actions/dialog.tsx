@@ -1,0 +1,188 @@
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { type Action, PAGE_PATHS, type Preview, type Remark } from '../../api/page.ts'
+import type { Session } from '../../api/session.ts'
+import { type Reply, SLOW_TIMEOUT_MS } from '../data/call.ts'
+import { post } from '../data/session.ts'
+import { useShared } from '../data/shared.ts'
+import { TextField } from '../parts/fields.tsx'
+import { Note } from '../parts/tone.tsx'
+import { Remarks, Sentences, Words } from '../parts/words.tsx'
+import { LoginForm } from '../screens/login.tsx'
+import { propose, proposed } from './button.tsx'
+import { isDangerous, NOTE_FIELD, namesOf } from './catalog.ts'
+import { ActionOptions } from './options.tsx'
+import { type Answer, outcomeOf } from './outcome.ts'
+
+const MAX_NOTE = 500
+
+const close = () => proposed.set(undefined)
+
+/** Every action takes this one way: log in, read what it will do, agree, read what came of it. */
+export function ActionDialog({ who }: { who: Session }) {
+  const action = useShared(proposed)
+  return action === undefined ? null : <Dialog action={action} who={who} />
+}
+
+function Dialog({ action, who }: { action: Action; who: Session }) {
+  const dialog = useRef<HTMLDialogElement>(null)
+  const title = useRef<HTMLHeadingElement>(null)
+  const [outcome, setOutcome] = useState<readonly Remark[] | 'sent'>()
+  useLayoutEffect(() => {
+    const element = dialog.current
+    element?.showModal()
+    // Closing, unlike removing, returns the focus to the button that opened it.
+    return () => element?.close()
+  }, [])
+  // Not on a field: a phone's keyboard would cover what has to be read first.
+  useLayoutEffect(() => title.current?.focus(), [who.mayAct, outcome === undefined])
+
+  const send = async ({ path, body }: Preview['call']) => {
+    setOutcome('sent')
+    setOutcome(outcomeOf(await post<Answer>(path, body, SLOW_TIMEOUT_MS)))
+  }
+  return (
+    <dialog ref={dialog} aria-labelledby="action" onClose={({ currentTarget }) => currentTarget.isConnected && close()}>
+      <div class="stack">
+        <div>
+          <h2 id="action" ref={title} tabIndex={-1}>
+            {namesOf(action)[1]}
+          </h2>
+          <div class="outcome" role="status">
+            {outcome === 'sent' ? 'Sent. Waiting for the answer…' : outcome && <Remarks remarks={outcome} />}
+          </div>
+        </div>
+        {outcome !== undefined ? (
+          <button type="button" onClick={close}>
+            {outcome === 'sent' ? 'Stop waiting' : 'Close'}
+          </button>
+        ) : who.mayAct ? (
+          <Confirmation action={action} send={send} />
+        ) : (
+          <>
+            <p>
+              {who.user === undefined
+                ? 'Log in first. Nothing is done until you confirm.'
+                : `${who.user.name} may only read. Log in as an operator to do this.`}
+            </p>
+            <LoginForm who={who} />
+            <button type="button" onClick={close}>
+              Cancel
+            </button>
+          </>
+        )}
+      </div>
+    </dialog>
+  )
+}
+
+function Confirmation({ action, send }: { action: Action; send: (call: Preview['call']) => void }) {
+  const [shown, setShown] = useState<{ of: Action; reply: Reply<Preview>; changed?: boolean }>()
+  const [note, setNote] = useState('')
+  const [typed, setTyped] = useState('')
+  const [checking, setChecking] = useState(false)
+  /** Grows with each preview and when the dialog closes: only the answer to the latest counts. */
+  const turn = useRef(0)
+  const ask = async (about: Action) => {
+    const mine = ++turn.current
+    setChecking(true)
+    const reply = await post<Preview>(PAGE_PATHS.preview, about)
+    if (mine !== turn.current) return undefined
+    setChecking(false)
+    return reply
+  }
+  const check = async () => {
+    const reply = await ask(action)
+    if (reply) setShown({ of: action, reply })
+  }
+  useLayoutEffect(() => {
+    void check()
+    return () => {
+      turn.current += 1
+    }
+  }, [action])
+
+  const preview = shown?.reply.ok ? shown.reply.value : undefined
+  const obstacle = shown?.reply.ok === false ? `${shown.reply.sentence} Nothing was done.` : preview?.refused?.sentence
+  const name = preview?.typeToConfirm
+  const noteField = NOTE_FIELD[action.order]
+  const ready =
+    shown?.of === action && !checking && obstacle === undefined && (name === undefined || typed.trim() === name)
+
+  /** The dialog may have been open for an hour. What is sent must be what the person has read. */
+  const confirm = async (event: Event) => {
+    event.preventDefault()
+    if (!ready) return
+    const reply = await ask(noteField && note.trim() ? { ...action, [noteField]: note.trim() } : action)
+    if (reply === undefined) return
+    if (reply.ok && reply.value.basis === preview?.basis && reply.value.refused === undefined)
+      return send(reply.value.call)
+    setTyped('')
+    setShown({ of: action, reply, changed: reply.ok })
+  }
+
+  return (
+    <form class="stack" onSubmit={confirm}>
+      <ActionOptions action={action} set={propose} refusal={preview?.refused?.code} />
+      <div class="stack" aria-live="polite" aria-busy={checking}>
+        {shown === undefined && <p class="dim">Checking what this would do…</p>}
+        {shown?.changed && (
+          <Note tone="info">Something changed while this was open, so nothing was done. Read it again.</Note>
+        )}
+        {preview && preview.will.length > 0 && (
+          <div class="tight">
+            <h3>What it {obstacle ? 'would' : 'will'} do</h3>
+            <Sentences of={preview.will} />
+          </div>
+        )}
+        {preview && preview.against.length > 0 && (
+          <Note tone="warning">
+            <h3>What speaks against it</h3>
+            <Sentences of={preview.against} />
+          </Note>
+        )}
+        {obstacle && (
+          <Note tone="critical">
+            <Words text={obstacle} />
+          </Note>
+        )}
+      </div>
+      {preview && !obstacle && (
+        <>
+          {noteField && (
+            <TextField
+              label={noteField === 'reason' ? 'Reason (optional)' : 'Comment (optional)'}
+              value={note}
+              set={setNote}
+              maxLength={MAX_NOTE}
+            />
+          )}
+          {name !== undefined && (
+            <TextField
+              label={
+                <>
+                  Type <b>{name}</b> to confirm
+                </>
+              }
+              value={typed}
+              set={setTyped}
+            />
+          )}
+        </>
+      )}
+      <div class="choices">
+        <button type="button" onClick={close}>
+          Cancel
+        </button>
+        {obstacle ? (
+          <button key="check" type="button" disabled={checking} onClick={check}>
+            Check again
+          </button>
+        ) : (
+          <button key="send" type="submit" class={isDangerous(action) ? 'primary danger' : 'primary'} disabled={!ready}>
+            {namesOf(action)[0]}
+          </button>
+        )}
+      </div>
+    </form>
+  )
+}

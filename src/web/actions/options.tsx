@@ -1,0 +1,123 @@
+import type { Action } from '../../api/page.ts'
+import { live } from '../data/live.ts'
+import { Checkbox, Choice, type Options } from '../parts/fields.tsx'
+import { GOALS, switching } from './catalog.ts'
+
+const HOUR_MS = 3_600_000
+const DURATIONS: Options<number> = [
+  [HOUR_MS / 4, '15 minutes'],
+  [HOUR_MS, '1 hour'],
+  [4 * HOUR_MS, '4 hours'],
+  [12 * HOUR_MS, '12 hours'],
+  [24 * HOUR_MS, '1 day'],
+  [168 * HOUR_MS, '1 week'],
+]
+const HOLDS: Options<number> = [
+  [0, 'the configured time'],
+  [10_000, '10 seconds'],
+  [60_000, '1 minute'],
+  [600_000, '10 minutes'],
+]
+
+/** `refusal`: the code that the action is refused with. An override is offered only once its guard has objected. */
+type Props = { action: Action; set: (action: Action) => void; refusal?: string }
+
+/** What can be chosen about an action: the flags of its command. */
+export function ActionOptions({ action, set, refusal }: Props) {
+  switch (action.order) {
+    case 'switch':
+      return (
+        <>
+          <div class="filters">
+            <Choice
+              label="Operation"
+              value={action.goal}
+              options={(['cycle', 'off', 'on'] as const).map((goal) => [goal, GOALS[goal]])}
+              set={(goal) => set(switching(action.target, goal))}
+            />
+            {action.goal === 'off' && (
+              <Choice<number | 'release'>
+                label="Duration"
+                value={action.untilMs ?? 'release'}
+                options={[...DURATIONS, ['release', 'until turned on']]}
+                set={(untilMs) => set({ ...action, untilMs })}
+              />
+            )}
+            {action.goal === 'cycle' && (
+              <Choice
+                label="Off for"
+                value={action.holdMs ?? 0}
+                options={HOLDS}
+                set={(ms) => set({ ...action, holdMs: ms || undefined })}
+              />
+            )}
+          </div>
+          {(action.protected || refusal === 'protected-outlet') && (
+            <Checkbox
+              label="Switch it although it is protected"
+              value={action.protected === true}
+              set={(yes) => set({ ...action, protected: yes })}
+            />
+          )}
+        </>
+      )
+    case 'pause':
+      return (
+        <Choice
+          label="Duration"
+          value={action.forMs ?? 0}
+          options={[...DURATIONS, [0, 'until resumed']]}
+          set={(ms) => set({ ...action, forMs: ms || undefined })}
+        />
+      )
+    case 'maintenance':
+    case 'silence':
+      return (
+        <Choice label="Duration" value={action.forMs} options={DURATIONS} set={(forMs) => set({ ...action, forMs })} />
+      )
+    case 'drill': {
+      const channels = live.value.overview?.watchdog.channels.map((name) => [name, name] as const) ?? []
+      return (
+        <Choice
+          label="Channel"
+          value={action.channel ?? ''}
+          options={[['', 'every channel'], ...channels]}
+          set={(name) => set({ ...action, channel: name || undefined })}
+        />
+      )
+    }
+    case 'disarm':
+      return (
+        <>
+          <div class="filters">
+            <Choice
+              label="Duration"
+              value={action.forMs ?? 0}
+              options={[...DURATIONS, [0, 'permanently']]}
+              set={(ms) => set({ ...action, forMs: ms || undefined })}
+            />
+            {action.forMs !== undefined && (
+              <Choice<'freeze' | 'ignore'>
+                label="HA services"
+                value={action.mode ?? 'freeze'}
+                options={[
+                  ['freeze', 'freeze'],
+                  ['ignore', 'ignore'],
+                ]}
+                set={(mode) => set({ ...action, mode })}
+              />
+            )}
+          </div>
+          {(action.acceptsQuorumLoss || refusal === 'quorum-cost') && (
+            <Checkbox
+              label="Accept that the cluster may lose quorum"
+              value={action.acceptsQuorumLoss === true}
+              set={(yes) => set({ ...action, acceptsQuorumLoss: yes })}
+            />
+          )}
+        </>
+      )
+    default:
+      return null
+  }
+}

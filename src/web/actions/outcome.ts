@@ -1,0 +1,42 @@
+import type { DrillLeg } from '../../api/alerts.ts'
+import type { Remark } from '../../api/page.ts'
+import type { RehearsedPart } from '../../api/ups.ts'
+import type { Reply } from '../data/call.ts'
+
+/** What the changing calls answer: an order, a drill, a rehearsal. */
+export type Answer =
+  | { readonly ok: boolean; readonly sentence: string }
+  | { readonly legs: readonly DrillLeg[] }
+  | { readonly parts: readonly RehearsedPart[] }
+
+const REHEARSED = { ok: 'ok', hint: 'warning', failed: 'critical' } as const
+
+export function outcomeOf(reply: Reply<Answer>): readonly Remark[] {
+  if (!reply.ok) {
+    // Ambiguous is not failed: whoever believed that it had failed would cut the power a second time.
+    return reply.code === 'no-reply' || reply.code === 'internal'
+      ? [
+          {
+            tone: 'warning',
+            sentence: `${reply.sentence} The order may have been carried out. Check the events before you try again.`,
+          },
+        ]
+      : [{ tone: 'critical', sentence: `Refused: ${reply.sentence}` }]
+  }
+  const answer = reply.value
+  if ('legs' in answer) return legRemarks(answer.legs)
+  if ('parts' in answer)
+    return answer.parts.map(({ about, result, sentence }) => ({
+      tone: REHEARSED[result],
+      sentence: `${about}: ${result}. ${sentence}`,
+    }))
+  return [{ tone: answer.ok ? 'ok' : 'critical', sentence: answer.sentence }]
+}
+
+export function legRemarks(legs: readonly DrillLeg[]): readonly Remark[] {
+  if (legs.length === 0) return [{ tone: 'warning', sentence: 'No channel was tested.' }]
+  return legs.map(({ channel, ok, sentence }) => ({
+    tone: ok ? 'ok' : 'critical',
+    sentence: `${channel}: ${ok ? 'ok' : 'failed'}. ${sentence}`,
+  }))
+}

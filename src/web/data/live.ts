@@ -1,0 +1,144 @@
+import {
+  applyUpdate,
+  HEARTBEAT_MS,
+  type Moment,
+  type Overview,
+  PAGE_PATHS,
+  type Sentence,
+  type Update,
+} from '../../api/page.ts'
+import { span, withDue } from '../../api/words/format.ts'
+import { call, relative } from './call.ts'
+import { isDenied, refreshSession, session } from './session.ts'
+import { Shared } from './shared.ts'
+
+const POLL_MS = 1_000
+/** A stream that is this far behind is being buffered, or is dead. */
+const MAX_LAG_MS = 1_500
+/** Long enough for a poll to stand in for a stream that has fallen behind. */
+const STALE_AFTER_MS = HEARTBEAT_MS + 2 * MAX_LAG_MS
+const RETRY_STREAM_MS = 30_000
+
+/** `problem`: why the last request for the overview failed. */
+export const live = new Shared<{ readonly overview?: Overview; readonly problem?: string }>({})
+
+let last:
+  | { readonly version: string; readonly now: Moment; readonly wallMs: number; readonly monotonicMs: number }
+  | undefined
+
+/** The age of what is shown. By both clocks: one stops while a phone sleeps, the other can be set back. */
+export function ageMs(): number {
+  return last === undefined ? 0 : Math.max(performance.now() - last.monotonicMs, Date.now() - last.wallMs)
+}
+
+export const isStale = () => live.value.problem !== undefined || ageMs() > STALE_AFTER_MS
+
+/** The time on the watchdog's clock, whatever this device's clock says. */
+export const now = (): Moment => (last?.now ?? 0) + ageMs()
+
+export const ageOf = (moment: Moment) => span(now() - moment)
+
+export function withCountdown({ sentence, due }: Sentence): string {
+  return withDue(sentence, due === undefined ? undefined : { inMs: due - now() })
+}
+
+/**
+ * Keeps `live` current while the page is in sight. A hidden tab lets go: a browser allows six connections to a server,
+ * and each notification that is opened is one more tab.
+ */
+export function stayConnected(): void {
+  let following: AbortController | undefined
+  let mayRead = true
+  const restart = () => {
+    following?.abort()
+    following = new AbortController()
+    if (!mayRead) last = undefined
+    live.set(mayRead ? live.value : {})
+    if (!document.hidden) void (mayRead ? follow : awaitAccess)(following.signal)
+  }
+  const wake = () => {
+    if (!document.hidden) void refreshSession()
+    restart()
+  }
+  session.subscribe(() => {
+    if (session.value?.mayRead === mayRead) return
+    mayRead = !mayRead
+    restart()
+  })
+  document.addEventListener('visibilitychange', wake)
+  addEventListener('online', wake)
+  addEventListener('offline', restart)
+  wake()
+}
+
+/** A wall display has nobody to reload it once the configuration lets it in. */
+async function awaitAccess(signal: AbortSignal): Promise<void> {
+  for (await sleep(RETRY_STREAM_MS); !signal.aborted; await sleep(RETRY_STREAM_MS)) await refreshSession()
+}
+
+/** Polls and streams by turns, never both: each update builds on the one before. */
+async function follow(signal: AbortSignal): Promise<void> {
+  let streamAtMs = 0
+  while (!signal.aborted) {
+    const pause = sleep(POLL_MS)
+    const reply = await call<Update>(sinceLast(PAGE_PATHS.overview), { signal })
+    if (isDenied(reply)) await refreshSession()
+    if (signal.aborted) return
+    if (reply.ok) {
+      if (session.value === undefined || live.value.problem !== undefined) void refreshSession()
+      take(reply.value)
+      if (performance.now() >= streamAtMs) {
+        const ending = await stream(reply.value.now, signal)
+        if (ending === 'unusable') streamAtMs = performance.now() + RETRY_STREAM_MS
+        // The server ends a stream when its login ends.
+        if (ending === 'closed') void refreshSession()
+      }
+    } else {
+      live.set({ ...live.value, problem: reply.sentence })
+      streamAtMs = 0
+    }
+    await pause
+  }
+}
+
+type Ending = 'closed' | 'unusable' | 'aborted'
+
+/** Takes updates for as long as they arrive in time. `opened` comes from a poll, which no proxy holds back. */
+function stream(opened: Moment, signal: AbortSignal): Promise<Ending> {
+  return new Promise((resolve) => {
+    const offsetMs = opened - performance.now()
+    const source = new EventSource(relative(sinceLast(PAGE_PATHS.stream)))
+    const end = (ending: Ending) => {
+      clearTimeout(timer)
+      signal.removeEventListener('abort', abort)
+      source.close()
+      resolve(ending)
+    }
+    const abort = () => end('aborted')
+    const giveUp = () => end('unusable')
+    let timer = setTimeout(giveUp, MAX_LAG_MS)
+    signal.addEventListener('abort', abort)
+    source.onerror = giveUp
+    source.onmessage = ({ data }) => {
+      const update: Update = JSON.parse(data)
+      if (performance.now() + offsetMs - update.now > MAX_LAG_MS) return giveUp()
+      clearTimeout(timer)
+      timer = setTimeout(giveUp, HEARTBEAT_MS + MAX_LAG_MS)
+      source.onerror = () => end('closed')
+      take(update)
+    }
+  })
+}
+
+function take(update: Update): void {
+  const before = live.value.overview
+  const overview = applyUpdate(before, update)
+  // This script understands only the version that served it.
+  if (before !== undefined && before.watchdog.version !== overview.watchdog.version) return location.reload()
+  last = { version: update.version, now: update.now, wallMs: Date.now(), monotonicMs: performance.now() }
+  live.set({ overview })
+}
+
+const sinceLast = (path: string) => (last === undefined ? path : `${path}?after=${encodeURIComponent(last.version)}`)
+
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))

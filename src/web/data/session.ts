@@ -1,0 +1,41 @@
+import type { LoginRequest, Session } from '../../api/session.ts'
+import { call, type Reply } from './call.ts'
+import { Shared } from './shared.ts'
+
+export const SESSION_PATH = '/api/v1/session'
+
+/** Undefined until the watchdog has answered. */
+export const session = new Shared<Session | undefined>(undefined)
+
+/** Counts logins and logouts, so that an answer from before one cannot undo it. */
+let changes = 0
+
+export async function refreshSession(): Promise<void> {
+  const before = changes
+  const reply = await call<Session>(SESSION_PATH)
+  // The server gives a problem only once.
+  if (reply.ok && before === changes) session.set({ problem: session.value?.problem, ...reply.value })
+}
+
+/** A POST as whoever is logged in. If the login has ended or changed in another tab, the page learns of it here. */
+export async function post<Value>(path: string, body: object, timeoutMs?: number): Promise<Reply<Value>> {
+  const reply = await call<Value>(path, { body, timeoutMs, csrf: session.value?.csrf })
+  if (isDenied(reply)) await refreshSession()
+  return reply
+}
+
+export function isDenied(reply: Reply<unknown>): boolean {
+  return !reply.ok && (reply.code === 'unauthorized' || reply.code === 'forbidden')
+}
+
+export const logIn = (request: LoginRequest) => change('login', request)
+export const logOut = () => change('logout', {})
+
+async function change(how: 'login' | 'logout', body: object): Promise<Reply<Session>> {
+  const reply = await post<Session>(`${SESSION_PATH}/${how}`, body)
+  if (reply.ok) {
+    changes += 1
+    session.set(reply.value)
+  }
+  return reply
+}

@@ -1,0 +1,31 @@
+import { useLayoutEffect, useState } from 'preact/hooks'
+
+/** A value that lives outside the components, and lets them know when it changes. */
+export class Shared<Value> {
+  #value: Value
+  readonly #listeners = new Set<() => void>()
+
+  constructor(value: Value) {
+    this.#value = value
+  }
+
+  get value(): Value {
+    return this.#value
+  }
+
+  set(value: Value): void {
+    this.#value = value
+    for (const listener of this.#listeners) listener()
+  }
+
+  subscribe(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+}
+
+export function useShared<Value>(shared: Shared<Value>): Value {
+  const [, redraw] = useState({})
+  useLayoutEffect(() => shared.subscribe(() => redraw({})), [shared])
+  return shared.value
+}

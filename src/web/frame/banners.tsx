@@ -1,0 +1,58 @@
+import type { Overview, Remark } from '../../api/page.ts'
+import { span } from '../../api/words/format.ts'
+import { clock } from '../../api/words/ups-plan.ts'
+import { ageMs, ageOf, isStale, live, now } from '../data/live.ts'
+import { Icon } from '../parts/icon.tsx'
+import { Words } from '../parts/words.tsx'
+
+/** Above everything: whoever sees this cannot count on being woken. */
+export function UndeliveredBanner({ remarks }: { remarks: readonly Remark[] }) {
+  if (remarks.length === 0) return null
+  return (
+    <section
+      class={`ribbon ${remarks.some(({ tone }) => tone === 'critical') ? 'critical' : 'warning'}`}
+      aria-label="Notification trouble"
+    >
+      <Icon name="bell" />
+      <p>
+        <span role="alert">
+          <Words text={remarks.map(({ sentence }) => sentence).join(' ')} />
+        </span>{' '}
+        <a href="#/alerts">Channels</a>
+      </p>
+    </section>
+  )
+}
+
+/** Says that what is shown is old, and how old. */
+export function ConnectionBanner() {
+  const { overview, problem } = live.value
+  const lost = isStale()
+  if (!lost && !overview?.watchdog.stale) return null
+  const age = overview && (lost ? span(ageMs()) : ageOf(overview.watchdog.lastRound ?? overview.watchdog.started))
+  return (
+    <div class="ribbon warning">
+      <Icon name="warning" />
+      <p>
+        <span role="alert">
+          {lost ? `Connection lost. ${problem ?? ''} Reconnecting…` : 'The watchdog has stopped probing.'}
+        </span>{' '}
+        {age && `What you see is ${age} old.`}
+      </p>
+    </div>
+  )
+}
+
+export function PowerFailureBanner({ tone, sentence, since, next }: NonNullable<Overview['powerFailure']>) {
+  return (
+    <section class={`countdown ${tone}`} aria-label="Power failure">
+      {next?.due !== undefined && <b role="timer">{clock(Math.max(0, next.due - now()))}</b>}
+      <div>
+        <b>{next?.sentence ?? sentence}</b>
+        <p class="dim">
+          {next && sentence} Mains failed {ageOf(since)} ago. <a href="#/ups">See the plan</a>
+        </p>
+      </div>
+    </section>
+  )
+}

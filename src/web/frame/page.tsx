@@ -1,0 +1,117 @@
+import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { Overview } from '../../api/page.ts'
+import { ActionDialog } from '../actions/dialog.tsx'
+import { ageOf, isStale, live } from '../data/live.ts'
+import { type Route, route } from '../data/route.ts'
+import { session } from '../data/session.ts'
+import { useShared } from '../data/shared.ts'
+import { OverviewScreen } from '../overview/overview.tsx'
+import { Note } from '../parts/tone.tsx'
+import { dotted } from '../parts/words.tsx'
+import { AlertScreen } from '../screens/alert.tsx'
+import { AlertsScreen } from '../screens/alerts.tsx'
+import { AuditScreen } from '../screens/audit.tsx'
+import { EventsScreen } from '../screens/events.tsx'
+import { GuestsScreen } from '../screens/guests.tsx'
+import { HostScreen } from '../screens/host/host.tsx'
+import { LoginScreen } from '../screens/login.tsx'
+import { PowerPlanScreen } from '../screens/power-plan.tsx'
+import { ConnectionBanner, PowerFailureBanner, UndeliveredBanner } from './banners.tsx'
+import { Headline } from './headline.tsx'
+import { TopBar } from './top-bar.tsx'
+
+/** Everything is drawn from here: on each update, and each second for the ages and countdowns. */
+export function Page() {
+  const { overview } = useShared(live)
+  const who = useShared(session)
+  const where = useShared(route)
+  const main = useRef<HTMLElement>(null)
+  const first = useRef(where)
+  const [, tick] = useState({})
+  const stale = isStale()
+  // A hidden tab is not kept current, so its title claims nothing.
+  const title = dotted(!document.hidden && (stale ? 'No connection' : overview?.headline.sentence), 'Proxmox Watchdog')
+  const needsLogin = who !== undefined && (!who.mayRead || where.screen === 'login')
+
+  useEffect(() => {
+    const timer = setInterval(() => document.hidden || tick({}), 1000)
+    return () => clearInterval(timer)
+  }, [])
+  useLayoutEffect(() => {
+    document.title = title
+  }, [title])
+  useLayoutEffect(() => {
+    if (where === first.current) return
+    main.current?.focus({ preventScroll: true })
+    scrollTo(0, 0)
+  }, [where])
+
+  return (
+    <div class={stale || overview?.watchdog.stale ? 'stale' : undefined}>
+      <UndeliveredBanner remarks={overview?.undelivered ?? []} />
+      <header class="top">
+        <button type="button" class="skip" onClick={() => main.current?.focus()}>
+          Skip to content
+        </button>
+        <TopBar overview={overview} />
+        <ConnectionBanner />
+      </header>
+      <main ref={main} class="stack" tabIndex={-1}>
+        {needsLogin ? (
+          <LoginScreen who={who} />
+        ) : overview === undefined || where.screen === 'login' ? (
+          <p class="dim">Connecting…</p>
+        ) : (
+          <>
+            <Headline {...overview.headline} stale={stale} brief={where.screen !== ''} />
+            {overview.powerFailure && <PowerFailureBanner {...overview.powerFailure} />}
+            <Screen key={`${where.screen}/${where.id}`} {...where} overview={overview} />
+          </>
+        )}
+      </main>
+      {overview && (
+        <footer class="dim">
+          {dotted(
+            `proxmox-watchdog ${overview.watchdog.version}`,
+            `started ${ageOf(overview.watchdog.started)} ago`,
+            overview.watchdog.lastRound !== undefined && `last round ${ageOf(overview.watchdog.lastRound)} ago`,
+            who?.user && `logged in as ${who.user.name} (${who.user.role})`,
+          )}
+        </footer>
+      )}
+      {who?.mayRead && <ActionDialog who={who} />}
+    </div>
+  )
+}
+
+/** A screen that fails must not freeze the headline above it. */
+function Screen({ screen, id, overview }: Route & { overview: Overview }) {
+  const [error] = useErrorBoundary(reportError)
+  if (error)
+    return (
+      <Note tone="critical">Internal error: this screen could not be drawn. Reload the page. ({String(error)})</Note>
+    )
+  switch (screen) {
+    case '':
+      return <OverviewScreen overview={overview} />
+    case 'hosts':
+      return <HostScreen name={id} overview={overview} />
+    case 'alerts':
+      return id === '' ? <AlertsScreen overview={overview} /> : <AlertScreen id={id} overview={overview} />
+    case 'guests':
+      return <GuestsScreen cluster={id} overview={overview} />
+    case 'ups':
+      return <PowerPlanScreen overview={overview} />
+    case 'events':
+      return <EventsScreen host={id} overview={overview} />
+    case 'audit':
+      return <AuditScreen />
+    default:
+      return (
+        <>
+          <h1>There is no such page</h1>
+          <a href="#/">Back to the overview</a>
+        </>
+      )
+  }
+}

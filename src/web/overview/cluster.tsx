@@ -1,0 +1,65 @@
+import type { ClusterRow, Remark } from '../../api/page.ts'
+import { linkTo } from '../data/route.ts'
+import { Card, Facts } from '../parts/card.tsx'
+import { Badge, Meter, Note } from '../parts/tone.tsx'
+import { Remarks } from '../parts/words.tsx'
+
+const STORAGES_IN_SIGHT = 3
+
+export function ClusterCard({ cluster }: { cluster: ClusterRow }) {
+  const { id, quorum, nodes, storages, trusted } = cluster
+  const inSight = storages.filter(
+    ({ tone }, index) => index < STORAGES_IN_SIGHT || tone === 'warning' || tone === 'critical',
+  )
+  const others = storages.filter((storage) => !inSight.includes(storage))
+  return (
+    <Card title={`Cluster ${id}`} aside={!trusted && <Badge tone="unknown">last known state</Badge>}>
+      <Note tone={quorum.tone}>{quorum.sentence}</Note>
+      <Remarks remarks={cluster.troubles} />
+      <ul class="row" aria-label="Nodes">
+        {nodes.map(({ name, online }) => (
+          <li key={name}>
+            <Badge tone={online === null || !trusted ? 'unknown' : online ? 'ok' : 'critical'}>
+              {name}
+              {!online && (online === null ? ' unknown' : ' offline')}
+            </Badge>
+          </li>
+        ))}
+      </ul>
+      <Facts
+        rows={[
+          ['QDevice', toned(cluster.qdevice)],
+          ['HA', toned(cluster.ha)],
+          ['Ceph', toned(cluster.ceph)],
+          ['Guests', cluster.guests && <a href={linkTo('guests', id)}>{cluster.guests}</a>],
+        ]}
+      />
+      <Storages storages={inSight} />
+      {others.length > 0 && (
+        <details>
+          <summary>More storage ({others.length})</summary>
+          <Storages storages={others} />
+        </details>
+      )}
+    </Card>
+  )
+}
+
+function Storages({ storages }: Pick<ClusterRow, 'storages'>) {
+  return (
+    <ul class="tight dim" aria-label="Storage">
+      {storages.map((storage) => (
+        <li key={storage.name}>
+          <p class="row spread">
+            <span>{storage.name}</span> {toned(storage)}
+          </p>
+          <Meter tone={storage.tone === 'ok' ? 'unknown' : storage.tone} ratio={storage.usedRatio ?? 0} />
+        </li>
+      ))}
+    </ul>
+  )
+}
+
+function toned(remark: Remark | undefined) {
+  return remark && <span class={remark.tone === 'ok' ? undefined : `toned ${remark.tone}`}>{remark.sentence}</span>
+}

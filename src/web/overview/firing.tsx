@@ -1,0 +1,69 @@
+import type { ComponentChildren } from 'preact'
+import type { AlertRow } from '../../api/page.ts'
+import { ActionButton } from '../actions/button.tsx'
+import { DEFAULT_FOR_MS } from '../actions/catalog.ts'
+import { ageOf } from '../data/live.ts'
+import { linkTo } from '../data/route.ts'
+import { Card } from '../parts/card.tsx'
+import { LongList } from '../parts/long-list.tsx'
+import { SEVERITY_TONE, Signed } from '../parts/tone.tsx'
+import { dotted } from '../parts/words.tsx'
+
+const MUTED = { silence: 'silenced', inhibition: 'inhibited' } as const
+
+export function Firing({
+  alerts,
+  total,
+  aside,
+}: {
+  alerts: readonly AlertRow[]
+  total: number
+  aside?: ComponentChildren
+}) {
+  return (
+    <Card title="Firing alerts" aside={aside}>
+      {alerts.length === 0 ? (
+        <p class="dim">Nothing is firing.</p>
+      ) : (
+        <LongList items={alerts} row={(alert) => <AlertLine key={alert.id} alert={alert} />} />
+      )}
+      {total > alerts.length && <p class="dim">and {total - alerts.length} more</p>}
+    </Card>
+  )
+}
+
+function AlertLine({ alert }: { alert: AlertRow }) {
+  const { id, severity, summary, started, acknowledgedBy, muted } = alert
+  return (
+    <li class="item with-buttons">
+      <Signed tone={SEVERITY_TONE[severity]}>
+        <a class="name summary" href={linkTo('alerts', id)}>
+          {summary || alert.name}
+        </a>
+        <p class="dim">
+          {dotted(
+            severity,
+            `for ${ageOf(started)}`,
+            muted && MUTED[muted],
+            acknowledgedBy && `acknowledged by ${acknowledgedBy}`,
+          )}
+        </p>
+      </Signed>
+      <AlertButtons {...alert} />
+    </li>
+  )
+}
+
+export function AlertButtons({
+  id,
+  acknowledgedBy,
+  muted,
+  matchers,
+}: Pick<AlertRow, 'id' | 'acknowledgedBy' | 'muted' | 'matchers'>) {
+  return (
+    <div class="row">
+      {acknowledgedBy === undefined && <ActionButton action={{ order: 'acknowledge', id }} />}
+      {muted !== 'silence' && <ActionButton action={{ order: 'silence', matchers, forMs: DEFAULT_FOR_MS }} />}
+    </div>
+  )
+}

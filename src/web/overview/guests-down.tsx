@@ -1,0 +1,32 @@
+import type { GuestRow } from '../../api/page.ts'
+import { linkTo } from '../data/route.ts'
+import { Card } from '../parts/card.tsx'
+import { Signed } from '../parts/tone.tsx'
+
+/** After a power failure they may all be down, and the hosts below matter more. */
+const MAX_GUESTS = 10
+
+export function GuestsDown({ guests }: { guests: readonly GuestRow[] }) {
+  const next = guests[MAX_GUESTS]
+  return (
+    <Card title="Guests that should be running">
+      <ul class="tight">
+        {guests.slice(0, MAX_GUESTS).map(({ id, name, vmid, node, cluster }) => (
+          <li key={id}>
+            <Signed tone="warning">
+              <b>{name}</b>{' '}
+              <span class="dim">
+                {vmid} on {node}, cluster {cluster}
+              </span>
+            </Signed>
+          </li>
+        ))}
+      </ul>
+      {next && (
+        <a class="more" href={linkTo('guests', next.cluster)}>
+          and {guests.length - MAX_GUESTS} more
+        </a>
+      )}
+    </Card>
+  )
+}

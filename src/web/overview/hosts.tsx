@@ -1,0 +1,112 @@
+import { useState } from 'preact/hooks'
+import { ANSWER, BAR_ROUNDS, type HostRow } from '../../api/page.ts'
+import { watts } from '../../api/words/power.ts'
+import { count } from '../../core/phrase.ts'
+import { ageOf, withCountdown } from '../data/live.ts'
+import { isKiosk, linkTo } from '../data/route.ts'
+import { Card } from '../parts/card.tsx'
+import { matches, TextField } from '../parts/fields.tsx'
+import { LongList } from '../parts/long-list.tsx'
+import { Badge } from '../parts/tone.tsx'
+import { dotted, Words } from '../parts/words.tsx'
+
+const MIN_HOSTS_TO_SEARCH = 13
+
+export function Hosts({ hosts }: { hosts: readonly HostRow[] }) {
+  const [search, setSearch] = useState('')
+  const found = hosts.filter(({ id, address, cluster, verdict }) => matches(search, id, address, cluster, verdict))
+  const up = hosts.filter(({ verdict }) => verdict === 'up').length
+  return (
+    <Card
+      title="Hosts"
+      aside={
+        <span class="dim">
+          {up} of {hosts.length} up
+        </span>
+      }
+    >
+      {!isKiosk && (hosts.length >= MIN_HOSTS_TO_SEARCH || search !== '') && (
+        <TextField label="Find a host" value={search} set={setSearch} />
+      )}
+      {found.length === 0 ? (
+        <p class="dim">{search === '' ? 'No host is watched.' : 'No host matches.'}</p>
+      ) : (
+        <LongList items={found} row={(host) => <HostLine key={host.id} host={host} />} />
+      )}
+    </Card>
+  )
+}
+
+function HostLine({ host }: { host: HostRow }) {
+  return (
+    <li class="host item">
+      <div class="row">
+        <a class="name" href={linkTo('hosts', host.id)}>
+          {host.id}
+        </a>{' '}
+        <HostState host={host} />
+      </div>
+      <p class="numbers dim">
+        {dotted(watts(host.watts), host.watchedOnly ? 'only watched' : `${host.cycles}/${host.maxCycles} cycles`)}
+      </p>
+      <HistoryBar answers={host.answers} />
+      <div class="remarks tight">
+        {host.next && (
+          <p>
+            <b>Next:</b> <Words text={withCountdown(host.next)} />
+          </p>
+        )}
+        {host.remarks.map((text) => (
+          <p key={text} class="dim">
+            <Words text={text} />
+          </p>
+        ))}
+      </div>
+    </li>
+  )
+}
+
+export function HostState({ host }: { host: HostRow }) {
+  return (
+    <>
+      <Badge tone={host.tone}>{host.verdict}</Badge>{' '}
+      {host.since !== undefined && <span class="dim">for {ageOf(host.since)}</span>}{' '}
+      {host.lockedOut && <Badge tone="critical">locked out</Badge>}
+      {host.inMaintenance && <Badge tone="info">maintenance</Badge>}
+      {host.paused && <Badge tone="warning">paused</Badge>}
+    </>
+  )
+}
+
+/** The worse a round, the taller its mark: the bar reads without colour, too. */
+const MARKS = [
+  [ANSWER.unknown, 'unknown', 6],
+  [ANSWER.all, 'ok', 6],
+  [ANSWER.some, 'warning', 8],
+  [ANSWER.none, 'critical', 10],
+] as const
+
+/** One mark a round, the newest on the right. */
+export function HistoryBar({ answers }: { answers: string }) {
+  const rounds = [...answers.padStart(BAR_ROUNDS, ANSWER.unknown)]
+  const replies = rounds.filter((round) => round === ANSWER.all || round === ANSWER.some).length
+  return (
+    <svg
+      class="history"
+      viewBox={`0 0 ${BAR_ROUNDS * 4 - 1} 10`}
+      preserveAspectRatio="none"
+      role="img"
+      aria-label={`Replied in ${replies} of the last ${count(answers.length, 'round')}`}
+    >
+      {MARKS.map(([answer, tone, height]) => (
+        <path
+          key={tone}
+          class={tone}
+          d={rounds
+            .map((round, index) => (round === answer ? `M${index * 4} ${5 - height / 2}h3v${height}h-3z` : ''))
+            .join('')}
+        />
+      ))}
+    </svg>
+  )
+}

@@ -1,0 +1,101 @@
+import { useState } from 'preact/hooks'
+import type { DeviceRow, OutletRow } from '../../api/page.ts'
+import { outletName, watts } from '../../api/words/power.ts'
+import { ActionButton, offersActions, propose } from '../actions/button.tsx'
+import { switching } from '../actions/catalog.ts'
+import { Card } from '../parts/card.tsx'
+import { Note } from '../parts/tone.tsx'
+import { dotted, Words } from '../parts/words.tsx'
+
+/** A site with a BMC in each host has as many devices as hosts. Those in trouble come first. */
+const DEVICES_AT_ONCE = 12
+
+export function PowerStrips({ devices }: { devices: readonly DeviceRow[] }) {
+  const [shown, setShown] = useState(DEVICES_AT_ONCE)
+  return (
+    <>
+      {devices.slice(0, shown).map((device) => (
+        <PowerStrip key={device.id} device={device} />
+      ))}
+      {devices.length > shown && (
+        <button type="button" onClick={() => setShown(shown * 2)}>
+          Show more of the {devices.length} power devices
+        </button>
+      )}
+    </>
+  )
+}
+
+function PowerStrip({ device }: { device: DeviceRow }) {
+  const { id, outlets, stale } = device
+  const metered = outlets.flatMap((outlet) => outlet.watts ?? [])
+  const total = metered.length > 0 && !stale && watts(metered.reduce((sum, each) => sum + each))
+  return (
+    <Card title={`Power device ${id}`} aside={<span class="dim">{dotted(device.model ?? device.driver, total)}</span>}>
+      {device.tone !== 'ok' && (
+        <Note tone={device.tone}>
+          <Words text={device.sentence} />
+        </Note>
+      )}
+      {device.replaced && (
+        <div class="row">
+          <ActionButton action={{ order: 'accept-device', device: id }} />
+        </div>
+      )}
+      <ul class="strip">
+        {outlets.map((outlet) => (
+          <li key={outlet.outlet}>
+            <Socket outlet={outlet} stale={stale} />
+          </li>
+        ))}
+      </ul>
+      <div class="tight dim">
+        {outlets
+          .filter(({ remarks }) => remarks !== '')
+          .map(({ outlet, remarks }) => (
+            <p key={outlet}>
+              <b>{outletName({ device: id, outlet })}</b>: {remarks}
+            </p>
+          ))}
+      </div>
+    </Card>
+  )
+}
+
+function Socket({ outlet, stale }: { outlet: OutletRow; stale: boolean }) {
+  const { state, host, label, target, overLimit } = outlet
+  const lamp = stale
+    ? 'unknown'
+    : state === 'on'
+      ? 'ok lit'
+      : state === 'off' && host !== undefined
+        ? 'critical'
+        : 'unknown'
+  const face = (
+    <>
+      <span class="row dim">
+        <span class="unseen">Outlet </span>
+        {outlet.outlet} <span class={`lamp ${lamp}`} />
+      </span>
+      <svg class="socket" viewBox="0 0 48 48" aria-hidden="true">
+        <rect x="1" y="1" width="46" height="46" rx="15" />
+        <path d="M15 13h3v12h-3zM30 14h3v10h-3zM21 36v-3a3 3 0 0 1 6 0v3z" />
+      </svg>
+      {host === undefined ? <span>{label ?? 'no host'}</span> : <b>{host}</b>}{' '}
+      <span class={overLimit ? 'critical toned' : 'dim'}>
+        {stale && state !== 'unknown' ? `was ${state}` : dotted(state, state === 'on' && watts(outlet.watts))}
+      </span>
+    </>
+  )
+  if (!offersActions()) return <div class="outlet">{face}</div>
+  return (
+    <button
+      type="button"
+      class="outlet"
+      aria-haspopup="dialog"
+      onClick={() => propose(switching(target, state === 'off' ? 'on' : 'cycle'))}
+    >
+      {face}
+    </button>
+  )
+}

@@ -1,0 +1,31 @@
+import type { Overview } from '../../api/page.ts'
+import { ActionButton } from '../actions/button.tsx'
+import { pausing } from '../actions/catalog.ts'
+import { Card } from '../parts/card.tsx'
+import { LongList } from '../parts/long-list.tsx'
+import { Words } from '../parts/words.tsx'
+
+/** Whether the watchdog would act, and what people have asked of it. */
+export function Recovery({ mode, requests }: Pick<Overview, 'mode' | 'requests'>) {
+  return (
+    <Card
+      title="Recovery"
+      aside={<ActionButton action={mode.resumable ? { order: 'resume', target: '*' } : pausing('*')} />}
+    >
+      <p class="dim">
+        <Words text={mode.sentence} />
+      </p>
+      {requests.length > 0 && (
+        <LongList
+          items={requests}
+          row={({ id, sentence, end }) => (
+            <li key={id} class="item with-buttons sentences">
+              <p>{sentence}</p>
+              {end && !(end.order === 'resume' && end.target === '*') && <ActionButton action={end} />}
+            </li>
+          )}
+        />
+      )}
+    </Card>
+  )
+}

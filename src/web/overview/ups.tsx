@@ -1,0 +1,57 @@
+import type { ComponentChildren } from 'preact'
+import type { Overview, UnitRow } from '../../api/page.ts'
+import { span } from '../../api/words/format.ts'
+import { chargeOf, loadOf, statusOf } from '../../api/words/ups.ts'
+import { ageOf } from '../data/live.ts'
+import { Card } from '../parts/card.tsx'
+import { Badge, Meter, Note } from '../parts/tone.tsx'
+import { dotted, Sentences } from '../parts/words.tsx'
+
+export function UpsCard({
+  units,
+  plan,
+  aside,
+  children,
+}: NonNullable<Overview['ups']> & { aside?: ComponentChildren; children?: ComponentChildren }) {
+  return (
+    <Card title="UPS" aside={aside}>
+      {units.map((unit) => (
+        <Unit key={unit.name} unit={unit} />
+      ))}
+      <div class="dim">
+        <Sentences of={plan} />
+      </div>
+      {children}
+    </Card>
+  )
+}
+
+function Unit({ unit }: { unit: UnitRow }) {
+  const { name, tone, supply, since, chargePercent, runtimeMs } = unit
+  const figures = [
+    ['Charge', chargeOf(unit)],
+    ['Time left', runtimeMs === undefined ? '' : span(runtimeMs)],
+    ['Load', loadOf(unit)],
+  ]
+  return (
+    <div class="tight">
+      <p class="row">
+        <b>{name}</b> <Badge tone={tone}>{supply === 'unknown' ? supply : `on ${supply}`}</Badge>{' '}
+        <span class="dim">{dotted(since !== undefined && `for ${ageOf(since)}`, statusOf(unit))}</span>
+      </p>
+      {!unit.heard && <Note tone="warning">{unit.why ?? 'No reply.'}</Note>}
+      <dl class="figures">
+        {figures.map(
+          ([title, value]) =>
+            value && (
+              <div key={title}>
+                <dt class="dim">{title}</dt>
+                <dd>{value}</dd>
+              </div>
+            ),
+        )}
+      </dl>
+      {chargePercent !== undefined && <Meter tone={tone} ratio={chargePercent / 100} />}
+    </div>
+  )
+}

@@ -1,0 +1,84 @@
+import type { ComponentChildren } from 'preact'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import type { Moment } from '../../api/page.ts'
+import { call, SLOW_TIMEOUT_MS } from '../data/call.ts'
+import { ageOf, now } from '../data/live.ts'
+import { Note } from './tone.tsx'
+
+const RETRY_MS = 5_000
+
+export type Fetch<Value> = {
+  readonly value?: Value
+  readonly at?: Moment
+  readonly problem?: string
+  readonly busy?: boolean
+  readonly again: () => void
+}
+
+type Options = {
+  /** Without it, it is fetched once. */
+  readonly everyMs?: number
+  /** It is also fetched whenever this changes. */
+  readonly on?: unknown
+  /** The watchdog has to ask other systems first. */
+  readonly slow?: boolean
+}
+
+/** Details that are not in the overview. One request at a time, and none while the tab is hidden. */
+export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {}): Fetch<Value> {
+  const [state, setState] = useState<Omit<Fetch<Value>, 'again'> & { path: string }>({ path })
+  const again = useRef(() => {})
+  const visible = !document.hidden
+  useEffect(() => again.current(), [on])
+  useEffect(() => {
+    if (!visible) return
+    const gone = new AbortController()
+    const merge = (news: Partial<typeof state>) =>
+      setState((old) => ({ ...(old.path === path ? old : { path }), ...news }))
+    let timer: ReturnType<typeof setTimeout> | undefined
+    let wanted = 0
+    const load = async () => {
+      wanted += 1
+      if (wanted > 1 || gone.signal.aborted) return
+      clearTimeout(timer)
+      merge({ busy: true })
+      const reply = await call<Value>(path, { signal: gone.signal, timeoutMs: slow ? SLOW_TIMEOUT_MS : undefined })
+      if (gone.signal.aborted) return
+      merge({
+        busy: false,
+        ...(reply.ok ? { value: reply.value, at: now(), problem: undefined } : { problem: reply.sentence }),
+      })
+      const usualMs = !reply.ok && reply.code === 'no-reply' ? Math.min(RETRY_MS, everyMs ?? RETRY_MS) : everyMs
+      const waitMs = wanted > 1 ? 0 : usualMs
+      wanted = 0
+      if (waitMs !== undefined) timer = setTimeout(load, waitMs)
+    }
+    again.current = load
+    void load()
+    return () => {
+      gone.abort()
+      clearTimeout(timer)
+    }
+  }, [path, everyMs, slow, visible])
+  return { ...(state.path === path ? state : {}), again: () => again.current() }
+}
+
+/** What was fetched, or why it is not there. What could not be refreshed stays, and says how old it is. */
+export function Fetched<Value>({
+  from: { value, at, problem },
+  children,
+}: {
+  from: Fetch<Value>
+  children: (value: Value) => ComponentChildren
+}) {
+  return (
+    <>
+      {problem && (
+        <Note tone="unknown">
+          {problem} {at !== undefined && `This is from ${ageOf(at)} ago.`}
+        </Note>
+      )}
+      {value === undefined ? !problem && <p class="dim">Loading…</p> : children(value)}
+    </>
+  )
+}

@@ -1,0 +1,70 @@
+import type { ComponentChildren, InputHTMLAttributes } from 'preact'
+import { useId } from 'preact/hooks'
+
+type Field<Value> = { label: ComponentChildren; value: Value; set: (value: Value) => void }
+type Extras = Pick<InputHTMLAttributes, 'name' | 'autocomplete' | 'required' | 'maxLength' | 'placeholder'>
+
+/** What is typed here is mostly names, which a phone must not correct or capitalize. */
+export function TextField({ label, value, set, secret, ...extras }: Field<string> & Extras & { secret?: boolean }) {
+  const kind = secret ? ({ type: 'password' } as const) : ({ type: 'text' } as const)
+  return (
+    <label>
+      <span>{label}</span>
+      <input
+        autocomplete="off"
+        autocapitalize="off"
+        spellcheck={false}
+        {...kind}
+        {...extras}
+        value={value}
+        onInput={(event) => set(event.currentTarget.value)}
+      />
+    </label>
+  )
+}
+
+export type Options<Value> = readonly (readonly [value: Value, label: string])[]
+
+export function Choice<Value extends string | number>({
+  label,
+  value,
+  set,
+  options,
+}: Field<Value> & { options: Options<Value> }) {
+  const id = useId()
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <select
+        id={id}
+        value={String(value)}
+        onChange={(event) => set(options[event.currentTarget.selectedIndex]?.[0] ?? value)}
+      >
+        {options.map(([each, words]) => (
+          <option key={each} value={String(each)}>
+            {words}
+          </option>
+        ))}
+      </select>
+    </div>
+  )
+}
+
+export function Checkbox({ label, value, set }: Field<boolean>) {
+  return (
+    <label class="check">
+      <input type="checkbox" checked={value} onChange={(event) => set(event.currentTarget.checked)} />
+      {label}
+    </label>
+  )
+}
+
+/** Whether every word of a search occurs in one of the texts. */
+export function matches(search: string, ...texts: readonly (string | undefined)[]): boolean {
+  if (search === '') return true
+  const all = texts.join(' ').toLowerCase()
+  return search
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => all.includes(word))
+}

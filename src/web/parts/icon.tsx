@@ -1,0 +1,30 @@
+const RING = 'M12 2a10 10 0 1 0 0 20a10 10 0 0 0 0-20'
+
+/** Each state has a shape of its own, so that none depends on colour. */
+const PATHS = {
+  ok: `${RING}M8 12.5l3 3 5-6`,
+  warning: 'M12 3 2 20.5h20zM12 10v4M12 17.2v.1',
+  critical: 'M8 2h8l6 6v8l-6 6H8l-6-6V8zM9 9l6 6M15 9l-6 6',
+  info: `${RING}M12 11v6M12 7.5v.1`,
+  unknown: `${RING}M9 9.5a3 3 0 1 1 4.5 2.5c-1 .5-1.5 1-1.5 2M12 17.2v.1`,
+  shield: 'M12 2 4 5v7c0 5 4 8.5 8 10 4-1.5 8-5 8-10V5z',
+  pause: 'M9 5v14M15 5v14',
+  eye: 'M2 12c5-9 15-9 20 0-5 9-15 9-20 0M12 10a2 2 0 1 0 0 4 2 2 0 0 0 0-4',
+  pulse: 'M2 12h5l3-8 4 16 3-8h5',
+  hosts: 'M3 4h18v6H3zM3 14h18v6H3zM7 7h.1M7 17h.1',
+  bell: 'M4 17h16l-2-3V9A6 6 0 0 0 6 9v5zM10 21h4',
+  box: 'M12 2 3 7v10l9 5 9-5V7zM3 7l9 5 9-5M12 12v10',
+  bolt: 'M13 2 4 14h7l-1 8 10-12h-8z',
+  list: 'M9 6h12M9 12h12M9 18h12M4 6h.1M4 12h.1M4 18h.1',
+} as const
+
+export type IconName = keyof typeof PATHS
+
+/** Decoration: the words beside it say the same. */
+export function Icon({ name }: { name: IconName }) {
+  return (
+    <svg class="icon" viewBox="0 0 24 24" aria-hidden="true">
+      <path d={PATHS[name]} />
+    </svg>
+  )
+}

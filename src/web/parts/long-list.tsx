@@ -1,0 +1,45 @@
+import type { ComponentChildren } from 'preact'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+
+const ROWS_IN_BLOCK = 20
+/** Up to here every row is drawn, so that the browser's own search finds it. */
+const ALWAYS_DRAWN = 40
+const ESTIMATED_ROW_PX = 64
+
+type Props<Item> = { items: readonly Item[]; row: (item: Item) => ComponentChildren }
+
+/** A list that draws only the rows near the screen, so that a thousand cost no more than a hundred. `row` returns an `li`. */
+export function LongList<Item>({ items, row }: Props<Item>) {
+  const blocks = []
+  for (let start = ALWAYS_DRAWN; start < items.length; start += ROWS_IN_BLOCK) {
+    blocks.push(<Block key={start} items={items.slice(start, start + ROWS_IN_BLOCK)} row={row} />)
+  }
+  return (
+    <div>
+      <ul>{items.slice(0, ALWAYS_DRAWN).map(row)}</ul>
+      {blocks}
+    </div>
+  )
+}
+
+function Block<Item>({ items, row }: Props<Item>) {
+  const list = useRef<HTMLUListElement>(null)
+  /** The room that it keeps while it is not drawn. */
+  const [emptyPx, setEmptyPx] = useState<number | undefined>(items.length * ESTIMATED_ROW_PX)
+  useEffect(() => {
+    const observer = new IntersectionObserver(
+      (entries) => {
+        for (const { isIntersecting, target, boundingClientRect } of entries) {
+          setEmptyPx(isIntersecting || target.contains(document.activeElement) ? undefined : boundingClientRect.height)
+        }
+      },
+      { rootMargin: '150% 0px' },
+    )
+    if (list.current) observer.observe(list.current)
+    return () => observer.disconnect()
+  }, [])
+  useLayoutEffect(() => {
+    if (list.current) list.current.style.height = emptyPx === undefined ? '' : `${emptyPx}px`
+  }, [emptyPx])
+  return <ul ref={list}>{emptyPx === undefined && items.map(row)}</ul>
+}

@@ -1,0 +1,35 @@
+import type { ComponentChildren } from 'preact'
+import { clockTime, localTime } from '../../api/words/format.ts'
+import type { Tone } from './tone.tsx'
+
+type Entry = { readonly tone: Tone; readonly text: ComponentChildren }
+
+export function Timeline({ entries }: { entries: readonly (Entry & { readonly when: string })[] }) {
+  return (
+    <ol class="timeline">
+      {entries.map(({ when, tone, text }, index) => (
+        <li key={index} class={`moment ${tone}`}>
+          <span class="dim">{when}</span>
+          <div>{text}</div>
+        </li>
+      ))}
+    </ol>
+  )
+}
+
+/** What happened, day by day in the reader's time zone, in the order given. */
+export function DatedTimeline({ entries }: { entries: readonly (Entry & { readonly at: string })[] }) {
+  const days = Map.groupBy(entries, ({ at }) => localTime(at).slice(0, 10))
+  return (
+    <>
+      {[...days].map(([day, those]) => (
+        <div key={day} class="tight">
+          <p class="dim">
+            <b>{day}</b>
+          </p>
+          <Timeline entries={those.map((entry) => ({ ...entry, when: clockTime(entry.at) }))} />
+        </div>
+      ))}
+    </>
+  )
+}

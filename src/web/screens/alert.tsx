@@ -1,0 +1,148 @@
+import type { AlertReport, Delivery } from '../../api/alerts.ts'
+import type { Overview } from '../../api/page.ts'
+import { alertSentences, deliveryRemarks, otherAnnotations, stateSentence } from '../../api/words/alerts.ts'
+import { localTime } from '../../api/words/format.ts'
+import { ActionButton } from '../actions/button.tsx'
+import { path } from '../data/call.ts'
+import { linkTo } from '../data/route.ts'
+import { AlertButtons } from '../overview/firing.tsx'
+import { Card, Facts } from '../parts/card.tsx'
+import { Fetched, useFetch } from '../parts/fetched.tsx'
+import { DatedTimeline } from '../parts/timeline.tsx'
+import { Badge, SEVERITY_TONE, type Tone } from '../parts/tone.tsx'
+import { dotted } from '../parts/words.tsx'
+
+const KIND_TONE: Partial<Record<AlertReport['timeline'][number]['kind'], Tone>> = {
+  fired: 'critical',
+  failed: 'critical',
+  escalated: 'warning',
+  acknowledged: 'info',
+  resolved: 'ok',
+}
+const DELIVERY_TONE = {
+  queued: 'warning',
+  sending: 'info',
+  delivered: 'ok',
+  merged: 'ok',
+  dropped: 'unknown',
+  dead: 'critical',
+} as const
+
+/** The card that a notification links to. */
+export function AlertScreen({ id, overview }: { id: string; overview: Overview }) {
+  const report = useFetch<AlertReport>(path`/api/v1/alerts/${id}`, {
+    everyMs: 2_000,
+    on: overview.alerts.find((row) => String(row.id) === id),
+  })
+  return (
+    <>
+      <h1>{report.value?.alert.summary || `Alert ${id}`}</h1>
+      <Fetched from={report}>
+        {(value) => (
+          <div class="columns">
+            <div class="stack">
+              <Summary report={value} overview={overview} />
+              <Card title="Timeline">
+                <DatedTimeline
+                  entries={value.timeline.map(({ at, kind, sentence }) => ({
+                    at,
+                    tone: KIND_TONE[kind] ?? 'unknown',
+                    text: sentence,
+                  }))}
+                />
+              </Card>
+            </div>
+            <div class="stack">
+              <Notified deliveries={value.deliveries} />
+              <Card title="Labels">
+                <Facts rows={[...Object.entries(value.alert.labels), ...otherAnnotations(value.alert)]} />
+              </Card>
+            </div>
+          </div>
+        )}
+      </Fetched>
+    </>
+  )
+}
+
+function Summary({ report, overview }: { report: AlertReport; overview: Overview }) {
+  const { alert } = report
+  const { id, status, severity, labels, muted, link } = alert
+  const host = overview.hosts.find((row) => row.id === labels.host)
+  return (
+    <Card
+      title={`Alert ${id}: ${alert.name}`}
+      aside={<Badge tone={status === 'resolved' ? 'ok' : SEVERITY_TONE[severity]}>{status}</Badge>}
+    >
+      <p class="dim">{stateSentence(alert)}</p>
+      {alertSentences(report).map((text) => (
+        <p key={text} class="prose">
+          {text}
+        </p>
+      ))}
+      <div class="row">
+        {status === 'firing' && (
+          <AlertButtons
+            id={id}
+            acknowledgedBy={alert.acknowledged?.by}
+            muted={muted?.by}
+            matchers={overview.alerts.find((row) => row.id === id)?.matchers ?? []}
+          />
+        )}
+        {status === 'firing' && muted?.by === 'silence' && (
+          <ActionButton action={{ order: 'end-silence', id: muted.id }} />
+        )}
+        {muted?.by === 'inhibition' && (
+          <a class="button" href={linkTo('alerts', muted.id)}>
+            Go to alert {muted.id}
+          </a>
+        )}
+        {host && (
+          <a class="button" href={linkTo('hosts', host.id)}>
+            Go to {host.id}
+          </a>
+        )}
+      </div>
+      {/* The sender of the alert chose this address, so only a web address becomes a link. */}
+      {link && (
+        <p class="dim">
+          Source:{' '}
+          {/^https?:\/\//i.test(link) ? (
+            <a href={link} target="_blank" rel="noreferrer">
+              {link}
+            </a>
+          ) : (
+            link
+          )}
+        </p>
+      )}
+    </Card>
+  )
+}
+
+function Notified({ deliveries }: { deliveries: readonly Delivery[] }) {
+  return (
+    <Card title="Who was notified">
+      {deliveries.length === 0 ? (
+        <p class="dim">Nobody.</p>
+      ) : (
+        <ul class="items">
+          {deliveries.map((delivery) => (
+            <li key={delivery.id}>
+              <p class="row spread">
+                <b>{delivery.channel}</b> <Badge tone={DELIVERY_TONE[delivery.state]}>{delivery.state}</Badge>
+              </p>
+              <p class="dim">
+                {dotted(
+                  localTime((delivery.delivered ?? delivery.created).at),
+                  `receiver ${delivery.receiver}`,
+                  deliveryRemarks(delivery),
+                )}
+              </p>
+            </li>
+          ))}
+        </ul>
+      )}
+    </Card>
+  )
+}

@@ -1,0 +1,123 @@
+import type { Alert, AlertingReport, NotificationChannel } from '../../api/alerts.ts'
+import type { Overview } from '../../api/page.ts'
+import { alertRemarks } from '../../api/words/alerts.ts'
+import { span, until } from '../../api/words/format.ts'
+import { ActionButton } from '../actions/button.tsx'
+import { legRemarks } from '../actions/outcome.ts'
+import { now } from '../data/live.ts'
+import { linkTo } from '../data/route.ts'
+import { Firing } from '../overview/firing.tsx'
+import { Card } from '../parts/card.tsx'
+import { Fetched, useFetch } from '../parts/fetched.tsx'
+import { DatedTimeline } from '../parts/timeline.tsx'
+import { Badge } from '../parts/tone.tsx'
+import { dotted, Remarks } from '../parts/words.tsx'
+
+export function AlertsScreen({ overview }: { overview: Overview }) {
+  return (
+    <>
+      <h1>Alerts</h1>
+      <div class="columns">
+        <div class="stack">
+          <Firing alerts={overview.alerts} total={overview.firing} />
+          {overview.silences.length > 0 && <Silences silences={overview.silences} />}
+        </div>
+        <div class="stack">
+          <Channels />
+          <Past firing={overview.firing} />
+        </div>
+      </div>
+    </>
+  )
+}
+
+function Silences({ silences }: Pick<Overview, 'silences'>) {
+  return (
+    <Card title="Silences">
+      <ul class="items">
+        {silences.map(({ id, matchers, ends, by, comment }) => (
+          <li key={id} class="with-buttons">
+            <div>
+              <code>{matchers.join(', ')}</code>
+              <p class="dim">{dotted(`ends ${until(ends - now())}`, `by ${by}`, comment)}</p>
+            </div>
+            <ActionButton action={{ order: 'end-silence', id }} />
+          </li>
+        ))}
+      </ul>
+    </Card>
+  )
+}
+
+function Channels() {
+  const report = useFetch<AlertingReport>('/api/v1/alerting', { everyMs: 3_000 })
+  return (
+    <Card title="Channels" aside={<ActionButton action={{ order: 'drill' }} />}>
+      <Fetched from={report}>
+        {({ channels, drill }) => (
+          <>
+            {channels.length === 0 ? (
+              <p>No channel is configured. See docs/alerting.md.</p>
+            ) : (
+              <ul class="items">
+                {channels.map((channel) => (
+                  <Channel key={channel.name} {...channel} />
+                ))}
+              </ul>
+            )}
+            {drill && (
+              <>
+                <h3>Last drill, {span(drill.started.agoMs)} ago</h3>
+                <Remarks remarks={legRemarks(drill.legs)} />
+              </>
+            )}
+          </>
+        )}
+      </Fetched>
+    </Card>
+  )
+}
+
+function Channel({ name, type, failing, queued, dead, lastDelivered }: NotificationChannel) {
+  return (
+    <li>
+      <p class="row">
+        <b>{name}</b> {failing && <Badge tone="critical">failing for {span(failing.since.agoMs)}</Badge>}
+      </p>
+      {failing?.error && <p class="sentences">{failing.error.sentence}</p>}
+      <p class="dim">
+        {dotted(
+          type !== name && type,
+          lastDelivered ? `last delivered ${span(lastDelivered.agoMs)} ago` : 'nothing delivered yet',
+          queued > 0 && `${queued} waiting`,
+          dead > 0 && `${dead} never arrived`,
+        )}
+      </p>
+    </li>
+  )
+}
+
+function Past({ firing }: Pick<Overview, 'firing'>) {
+  const recent = useFetch<{ alerts: Alert[] }>('/api/v1/alerts?limit=50', { everyMs: 15_000, on: firing })
+  const entries = (recent.value?.alerts ?? [])
+    .filter(({ status }) => status !== 'firing')
+    .map((alert) => ({
+      at: alert.started.at,
+      tone: 'unknown' as const,
+      text: (
+        <>
+          <a class="name summary" href={linkTo('alerts', alert.id)}>
+            {alert.summary || alert.name}
+          </a>
+          <p class="dim">{dotted(alert.status, alertRemarks(alert))}</p>
+        </>
+      ),
+    }))
+  return (
+    <Card title="Past alerts">
+      <Fetched from={recent}>
+        {() => (entries.length === 0 ? <p class="dim">None lately.</p> : <DatedTimeline entries={entries} />)}
+      </Fetched>
+    </Card>
+  )
+}

@@ -1,0 +1,64 @@
+import type { AuditFinding } from '../../api/audit.ts'
+import { findingCounts, findingGroups, placeOf } from '../../api/words/audit.ts'
+import { ageOf } from '../data/live.ts'
+import { Facts } from '../parts/card.tsx'
+import { Fetched, useFetch } from '../parts/fetched.tsx'
+import { Badge } from '../parts/tone.tsx'
+import { Words } from '../parts/words.tsx'
+
+/** An audit looks into every node, so it runs when asked and not on a timer. */
+export function AuditScreen() {
+  const audit = useFetch<{ findings: AuditFinding[] }>('/api/v1/audit', { slow: true })
+  return (
+    <>
+      <div class="row spread">
+        <h1>Audit</h1>
+        <button type="button" disabled={audit.busy} onClick={audit.again}>
+          Run again
+        </button>
+      </div>
+      <Fetched from={audit}>
+        {({ findings }) => (
+          <>
+            <p class="dim">
+              Run {ageOf(audit.at ?? 0)} ago: {findingCounts(findings)}.
+            </p>
+            {findingGroups(findings).map((group, index) => (
+              <Finding key={index} group={group} />
+            ))}
+          </>
+        )}
+      </Fetched>
+    </>
+  )
+}
+
+function Finding({ group }: { group: readonly AuditFinding[] }) {
+  const [first] = group
+  if (first === undefined) return null
+  const remedies = [...new Set(group.map(({ remedy }) => remedy))].map((text) => (
+    <p key={text}>
+      <Words text={text} />
+    </p>
+  ))
+  return (
+    <article class="card">
+      <h2 class="row">
+        <Badge tone={first.severity}>{first.severity}</Badge> {first.code}
+      </h2>
+      <ul class="tight">
+        {group.map((finding, index) => (
+          <li key={index}>
+            <Words text={finding.sentence} /> <span class="dim">{placeOf(finding)}</span>
+          </li>
+        ))}
+      </ul>
+      <Facts
+        rows={[
+          ['Why', <Words key="why" text={first.why} />],
+          ['Do', remedies],
+        ]}
+      />
+    </article>
+  )
+}

@@ -1,0 +1,97 @@
+import { useMemo, useState } from 'preact/hooks'
+import type { Event, Events } from '../../api/events.ts'
+import type { Overview } from '../../api/page.ts'
+import { count } from '../../core/phrase.ts'
+import { Fetched, useFetch } from '../parts/fetched.tsx'
+import { Choice, matches, type Options, TextField } from '../parts/fields.tsx'
+import { DatedTimeline } from '../parts/timeline.tsx'
+import { dotted, Words } from '../parts/words.tsx'
+
+const AT_FIRST = 100
+/** As many as the API gives at once. */
+const MAX_EVENTS = 1000
+const RANK = { debug: 0, info: 0, warning: 1, critical: 2 } as const
+const SEVERITIES: Options<number> = [
+  [0, 'all'],
+  [1, 'warning or worse'],
+  [2, 'critical'],
+]
+
+/** Host and code are filtered by the watchdog, over its whole history; severity and words here, over what it sent. */
+export function EventsScreen({ host: linked, overview }: { host: string; overview: Overview }) {
+  const [host, setHost] = useState(linked)
+  const [code, setCode] = useState('')
+  const [rank, setRank] = useState(0)
+  const [search, setSearch] = useState('')
+  const [older, setOlder] = useState(false)
+  const query = new URLSearchParams({ limit: String(MAX_EVENTS), ...(host && { host }), ...(code && { code }) })
+  const log = useFetch<Events>(`/api/v1/events?${query}`, { on: overview.events })
+  const events = log.value?.events
+  const found = useMemo(
+    () =>
+      (events ?? [])
+        .filter((event) => RANK[event.severity] >= rank && matches(search, event.sentence, event.code))
+        .reverse(),
+    [events, rank, search],
+  )
+  const list = useMemo(() => <EventList events={older ? found : found.slice(0, AT_FIRST)} codes />, [found, older])
+  return (
+    <>
+      <h1>Events</h1>
+      <div class="card">
+        <div class="filters">
+          <Choice
+            label="Host"
+            value={host}
+            set={setHost}
+            options={allOr([host, ...overview.hosts.map(({ id }) => id)])}
+          />
+          <Choice label="Severity" value={rank} set={setRank} options={SEVERITIES} />
+          <Choice
+            label="Code"
+            value={code}
+            set={setCode}
+            options={allOr([code, ...(events ?? []).map((event) => event.code)])}
+          />
+          <TextField label="Search" value={search} set={setSearch} />
+        </div>
+        <Fetched from={log}>{() => list}</Fetched>
+        {!older && found.length > AT_FIRST ? (
+          <button type="button" onClick={() => setOlder(true)}>
+            Show {count(found.length - AT_FIRST, 'older event')}
+          </button>
+        ) : (
+          events?.length === MAX_EVENTS && (
+            <p class="dim">
+              Only the newest {MAX_EVENTS} events were searched. Choose a host or a code to look further back.
+            </p>
+          )
+        )}
+      </div>
+    </>
+  )
+}
+
+function allOr(names: readonly string[]): Options<string> {
+  return [...new Set(['', ...names])].sort().map((name) => [name, name || 'all'])
+}
+
+export function EventList({ events, codes }: { events: readonly Event[]; codes?: boolean }) {
+  if (events.length === 0) return <p class="dim">No events.</p>
+  return (
+    <DatedTimeline
+      entries={events.map(({ at, severity, sentence, code }) => {
+        const grave = severity === 'warning' || severity === 'critical'
+        return {
+          at,
+          tone: grave ? severity : 'unknown',
+          text: (
+            <>
+              <Words text={sentence} /> {codes && <p class="dim">{dotted(grave && severity, code)}</p>}
+            </>
+          ),
+        }
+      })}
+    />
+  )
+}

@@ -1,0 +1,40 @@
+import type { HostReport } from '../../../api/status.ts'
+import { holdingGuards } from '../../../api/words/explain.ts'
+import { count } from '../../../core/phrase.ts'
+import { Card } from '../../parts/card.tsx'
+import { Signed, type Tone } from '../../parts/tone.tsx'
+import { Words } from '../../parts/words.tsx'
+
+/** Every guard in a sentence. That a healthy host is held back by being alive is no warning. */
+export function Guards({ report }: { report: HostReport }) {
+  const notable = holdingGuards(report)
+  const holding = report.guards.filter(({ holds }) => holds)
+  const passed = report.guards.filter(({ holds }) => !holds)
+  return (
+    <Card title="Guards">
+      <p class="dim">
+        {holding.length === 0 ? 'No guard holds' : count(holding.length, 'guard holds', 'guards hold')} back a power
+        cycle.
+      </p>
+      <ul class="tight sentences">
+        {holding.map((guard) => line(guard, notable.includes(guard) ? 'warning' : 'info'))}
+      </ul>
+      {passed.length > 0 && (
+        <details>
+          <summary>Guards that do not hold ({passed.length})</summary>
+          <ul class="tight sentences">{passed.map((guard) => line(guard, 'ok'))}</ul>
+        </details>
+      )}
+    </Card>
+  )
+}
+
+function line({ code, sentence }: HostReport['guards'][number], tone: Tone) {
+  return (
+    <li key={code}>
+      <Signed tone={tone}>
+        <Words text={sentence} /> <span class="dim">{code}</span>
+      </Signed>
+    </li>
+  )
+}

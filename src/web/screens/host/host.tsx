@@ -1,0 +1,144 @@
+import type { Events } from '../../../api/events.ts'
+import type { HostRow, Overview } from '../../../api/page.ts'
+import type { HostReport } from '../../../api/status.ts'
+import { failedRounds, PROBE_RESULTS, powerSentences } from '../../../api/words/explain.ts'
+import { operationBrief, operationTitle, requestLines } from '../../../api/words/power.ts'
+import { ActionButton } from '../../actions/button.tsx'
+import { DEFAULT_FOR_MS, DEFAULT_REASON, pausing, switching } from '../../actions/catalog.ts'
+import { path } from '../../data/call.ts'
+import { withCountdown } from '../../data/live.ts'
+import { linkTo } from '../../data/route.ts'
+import { HistoryBar, HostState } from '../../overview/hosts.tsx'
+import { Card } from '../../parts/card.tsx'
+import { Fetched, useFetch } from '../../parts/fetched.tsx'
+import { Badge, Note } from '../../parts/tone.tsx'
+import { dotted, Sentences, Words } from '../../parts/words.tsx'
+import { EventList } from '../events.tsx'
+import { Graphs } from './graphs.tsx'
+import { Guards } from './guards.tsx'
+import { LastReboot } from './last-reboot.tsx'
+import { NodeWatchdog } from './node-watchdog.tsx'
+
+const PROBE_TONE = { life: 'ok', silence: 'critical', 'probe-broken': 'warning' } as const
+
+export function HostScreen({ name, overview }: { name: string; overview: Overview }) {
+  const host = overview.hosts.find(({ id }) => id === name)
+  return host === undefined ? <h1>No host called {name} is watched.</h1> : <Host host={host} overview={overview} />
+}
+
+function Host({ host, overview }: { host: HostRow; overview: Overview }) {
+  const { id, cluster, node } = host
+  const report = useFetch<HostReport>(path`/api/v1/hosts/${id}`, { everyMs: 2_000, on: host })
+  const log = useFetch<Events>(path`/api/v1/events?host=${id}&limit=10`, { on: overview.events })
+  return (
+    <>
+      <div class="row spread">
+        <div class="row">
+          <h1>{id}</h1> <HostState host={host} />
+        </div>
+        <p class="dim">{dotted(host.address, `cluster ${cluster}`)}</p>
+      </div>
+      <div class="columns">
+        <div class="stack">
+          <Fetched from={report}>
+            {(value) => (
+              <>
+                <State host={host} report={value} />
+                <Power report={value} />
+                <Guards report={value} />
+              </>
+            )}
+          </Fetched>
+          <Graphs host={host} />
+        </div>
+        <div class="stack">
+          {node !== undefined && (
+            <>
+              <LastReboot cluster={cluster} node={node} verdict={host.verdict} />
+              <NodeWatchdog cluster={cluster} node={node} />
+            </>
+          )}
+          <Card
+            title="Events"
+            aside={
+              <a class="more" href={linkTo('events', id)}>
+                All its events
+              </a>
+            }
+          >
+            <Fetched from={log}>{({ events }) => <EventList events={events.toReversed()} />}</Fetched>
+          </Card>
+        </div>
+      </div>
+    </>
+  )
+}
+
+function State({ host, report }: { host: HostRow; report: HostReport }) {
+  const { id, next } = host
+  return (
+    <Card title="State">
+      {report.sentence && (
+        <p>
+          <Words text={report.sentence} />
+        </p>
+      )}
+      {next && (
+        <Note tone="info">
+          <b>Next:</b> <Words text={withCountdown(next)} />
+        </Note>
+      )}
+      <HistoryBar answers={host.answers} />
+      <ul class="tight sentences" aria-label="Probes">
+        {report.host.probes.map(({ name, says, detail }) => (
+          <li key={name} class="row">
+            {name}{' '}
+            <Badge tone={says ? PROBE_TONE[says] : 'unknown'}>{says ? PROBE_RESULTS[says] : 'not run yet'}</Badge>{' '}
+            <span class="dim">{detail}</span>
+          </li>
+        ))}
+      </ul>
+      <Sentences of={[...failedRounds(report.host), ...requestLines(report.requests)]} />
+      <div class="row">
+        {(host.lockedOut || report.host.mapping.suspect) && (
+          <ActionButton action={{ order: 'clear-lockout', host: id }} />
+        )}
+        <ActionButton
+          action={
+            host.inMaintenance
+              ? { order: 'maintenance-end', host: id }
+              : { order: 'maintenance', host: id, forMs: DEFAULT_FOR_MS, reason: DEFAULT_REASON }
+          }
+        />
+        <ActionButton action={host.paused ? { order: 'resume', target: id } : pausing(id)} />
+      </div>
+    </Card>
+  )
+}
+
+function Power({ report }: { report: HostReport }) {
+  const { name, watchedOnly } = report.host
+  return (
+    <Card title="Power">
+      {report.operations.map((operation) => (
+        <Note key={operation.id} tone={operation.barrier === 'stuck' ? 'critical' : 'info'}>
+          <p>{operationTitle(operation)}</p>
+          <b>Now: {operationBrief(operation)}</b>
+          <Sentences
+            of={[operation.aborted, ...operation.legs.map(({ lastError }) => lastError)].flatMap(
+              (problem) => problem?.sentence ?? [],
+            )}
+          />
+        </Note>
+      ))}
+      <Sentences of={powerSentences(report)} />
+      {!watchedOnly && (
+        <div class="row">
+          {(['on', 'off', 'cycle'] as const).map((goal) => (
+            <ActionButton key={goal} action={switching(name, goal)} />
+          ))}
+        </div>
+      )}
+    </Card>
+  )
+}

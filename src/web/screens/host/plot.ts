@@ -1,0 +1,51 @@
+import uPlot from 'uplot'
+
+/** Columns of one length, oldest first. Null is a gap. */
+export type Series = { readonly timesS: readonly number[]; readonly values: readonly (number | null)[] }
+
+export type Plot = { show(series: Series): void; destroy(): void }
+
+/** The only user of uPlot, which is about as large as the rest of the page: import it only for a graph. */
+export function createPlot(box: HTMLElement, onPoint: (index?: number) => void): Plot {
+  const colour = (name: string) => () => getComputedStyle(box).getPropertyValue(name)
+  const size = () => ({ width: box.clientWidth, height: box.clientHeight })
+  const axis = { stroke: colour('--dim'), font: '11px system-ui, sans-serif', ticks: { show: false } }
+  const clock = (timeS: number, stepS: number) => new Date(timeS * 1000).toTimeString().slice(0, stepS < 60 ? 8 : 5)
+  const plot = new uPlot(
+    {
+      ...size(),
+      legend: { show: false },
+      cursor: { y: false, points: { show: false }, drag: { x: false, y: false } },
+      scales: { y: { range: (_plot, _min, max) => [0, max * 1.15 || 1] } },
+      axes: [
+        {
+          ...axis,
+          size: 24,
+          space: 70,
+          grid: { show: false },
+          values: (_plot, times, _axis, _space, stepS) => times.map((timeS) => clock(timeS, stepS)),
+        },
+        { ...axis, size: 38, space: 24, grid: { stroke: colour('--line'), width: 1 } },
+      ],
+      series: [
+        {},
+        { stroke: colour('--blue'), fill: () => `${colour('--blue')()}22`, width: 1.5, points: { size: 3 } },
+      ],
+      hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? undefined)] },
+    },
+    [[], []],
+    box,
+  )
+  const resizing = new ResizeObserver(() => plot.setSize(size()))
+  resizing.observe(box)
+  const theme = matchMedia('(prefers-color-scheme: dark)')
+  theme.onchange = () => plot.redraw()
+  return {
+    show: ({ timesS, values }) => plot.setData([[...timesS], [...values]]),
+    destroy() {
+      theme.onchange = null
+      resizing.disconnect()
+      plot.destroy()
+    },
+  }
+}

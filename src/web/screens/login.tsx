@@ -1,0 +1,80 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { Session } from '../../api/session.ts'
+import { relative } from '../data/call.ts'
+import { route } from '../data/route.ts'
+import { logIn, SESSION_PATH } from '../data/session.ts'
+import { TextField } from '../parts/fields.tsx'
+import { Note } from '../parts/tone.tsx'
+import { Words } from '../parts/words.tsx'
+
+/** Where the person was going, such as the card that a notification links to. */
+let destination = '#/'
+function remember() {
+  if (route.value.screen !== 'login') destination = location.hash || '#/'
+}
+remember()
+route.subscribe(remember)
+
+export function LoginScreen({ who }: { who: Session }) {
+  const done = who.user !== undefined && who.mayRead
+  useEffect(() => {
+    if (done) location.replace(destination)
+  }, [done])
+  return (
+    <div class="card login">
+      <h1>Log in</h1>
+      <LoginForm who={who} />
+    </div>
+  )
+}
+
+/** The password is always offered: the identity provider may run on the cluster that is down. */
+export function LoginForm({ who }: { who: Session }) {
+  const [name, setName] = useState('')
+  const [password, setPassword] = useState('')
+  const [busy, setBusy] = useState(false)
+  const [refusal, setRefusal] = useState<string>()
+  const problem = refusal ?? who.problem
+  const submit = async (event: Event) => {
+    event.preventDefault()
+    setBusy(true)
+    const reply = await logIn({ name: name.trim(), password })
+    setBusy(false)
+    setPassword('')
+    setRefusal(reply.ok ? undefined : reply.sentence)
+  }
+  return (
+    <form class="stack" onSubmit={submit}>
+      {problem && !busy && (
+        <div role="alert">
+          <Note tone="critical">
+            <Words text={problem} />
+          </Note>
+        </div>
+      )}
+      {!who.logins.password && (
+        <Note tone="info">
+          There is no local account yet. Add one on the watchdog’s machine: <code>proxmox-watchdog users add NAME</code>
+        </Note>
+      )}
+      <TextField label="Name" name="username" autocomplete="username" required value={name} set={setName} />
+      <TextField
+        label="Password"
+        name="password"
+        autocomplete="current-password"
+        secret
+        required
+        value={password}
+        set={setPassword}
+      />
+      <button type="submit" class="primary" disabled={busy}>
+        Log in
+      </button>
+      {who.logins.openId && (
+        <a class="button" href={relative(`${SESSION_PATH}/openid?to=${encodeURIComponent(destination)}`)}>
+          Log in with {who.logins.openId.label}
+        </a>
+      )}
+    </form>
+  )
+}
