@@ -3,6 +3,7 @@ import { OWN_ALERTS } from '../core/alerts/own/table.ts'
 import type { OwnAlert } from '../core/alerts/own/types.ts'
 import { EVENT_CODES, GUARDS } from '../core/codes.ts'
 import { spell } from '../core/phrase.ts'
+import { PORT_RULES, type SocketRoute } from './access.ts'
 import {
   alert,
   alertingBrief,
@@ -36,6 +37,7 @@ import { device, leg, operation, outlet, problem, request } from './power.ts'
 import { reboot } from './reboots.ts'
 import type { Route } from './route.ts'
 import { ROUTES } from './routes.ts'
+import { SESSION_ROUTES } from './session.ts'
 import { health, host, probe, reference, refusal } from './status.ts'
 import { future, past } from './values.ts'
 
@@ -43,9 +45,10 @@ const INTRODUCTION = `# HTTP API
 
 Generated from the schemas in \`src/api\` by \`npm run generate\`; do not edit.
 
-The same API is served twice. On \`METRICS_PORT\` (8000) it can be read by anybody who reaches the port. On the Unix
-socket \`control.sock\` in the state directory (mode 0660) it also accepts calls that change something, from anybody
-who may open the socket.
+The same API is served twice. On the Unix socket \`control.sock\` in the state directory (mode 0660) it accepts every call
+from anybody who may open the socket. On \`METRICS_PORT\` (8000) it can be read by anybody who reaches the port, unless
+\`http.read\` is \`login\`. Calls that change something need an operator's login or token there, and \`by\` is set from it:
+see [access.md](access.md).
 
 \`\`\`sh
 curl http://127.0.0.1:8000/api/v1/status
@@ -71,7 +74,7 @@ authentication, or \`?token=TOKEN\`. 200 means that it is on disk. Never a redir
 
 /** docs/http-api.md, wholly. */
 export function renderHttpApiReference(): string {
-  const routes: Route[] = Object.values(ROUTES)
+  const routes = Object.entries<Route>({ ...ROUTES, ...SESSION_ROUTES })
   return [
     INTRODUCTION,
     '## Calls\n',
@@ -90,11 +93,19 @@ export function renderHttpApiReference(): string {
   ].join('\n')
 }
 
-function renderRoute(route: Route): string {
-  const parts = [
-    `### ${route.method} ${route.path}\n`,
-    `${route.says}${route.on === 'socket' ? ' Socket only.' : ''}\n`,
-  ]
+const NEEDS = {
+  socket: ' Socket only.',
+  viewer: ' On the port: with a login, or from this machine.',
+  operator: ' On the port: operators only.',
+}
+
+function whereOf(name: string, { on }: Route): string {
+  if (on === 'socket') return NEEDS[PORT_RULES[name as SocketRoute].needs]
+  return on === 'port' ? ' Port only.' : ''
+}
+
+function renderRoute([routeName, route]: [string, Route]): string {
+  const parts = [`### ${route.method} ${route.path}\n`, `${route.says}${whereOf(routeName, route)}\n`]
   if (route.query !== undefined) parts.push(`Query:\n\n${renderFields(fieldsOf(route.query, 'input'), true)}`)
   parts.push(...renderBody(route.body))
   const name = nameOf(route.answer)

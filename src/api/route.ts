@@ -3,8 +3,11 @@ import type { z } from 'zod'
 export type Route = {
   readonly method: 'GET' | 'POST'
   readonly path: string
-  /** `socket`: only on the Unix socket, whose file mode says who may call. */
-  readonly on: 'both' | 'socket'
+  /**
+   * `both`: the read-only API. `socket`: for whoever may open the Unix socket, and on the port for those whom
+   * `access.ts` names. `port`: only on the port.
+   */
+  readonly on: 'both' | 'socket' | 'port'
   readonly says: string
   readonly query?: z.ZodType
   readonly body?: z.ZodType

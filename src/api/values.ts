@@ -12,7 +12,7 @@ export const future = z.object({
 })
 export type Future = z.infer<typeof future>
 
-/** Who asks, for the history: `cli:root`. Not verified: the right to order is the right to open the socket. */
+/** Who asks, for the history: `cli:root`. The socket does not verify it; on the port it is set from the login. */
 export const by = z.string().regex(/^[\w.:@-]{1,64}$/, 'letters, digits and . : @ _ - are expected, at most 64')
 
 const ONE_LINE = /^\P{Cc}*$/u

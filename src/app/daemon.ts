@@ -1,3 +1,4 @@
+import type { Configuration } from '../config/configuration.ts'
 import type { Finding } from '../core/audit/types.ts'
 import type { EventCode } from '../core/codes.ts'
 import { situationOf } from '../core/plan/situation.ts'
@@ -10,6 +11,7 @@ import type { AlertPath } from '../engine/alerting/alert-path.ts'
 import { DeviceChecks } from '../engine/device-checks.ts'
 import { DeviceQueues } from '../engine/device-queues.ts'
 import { Engine } from '../engine/engine.ts'
+import { HostHistories } from '../engine/host-histories.ts'
 import { LOST_ROUNDS_LIMIT, Rounds } from '../engine/rounds.ts'
 import type { HookGate, Proof } from '../ports/alerting.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -62,6 +64,7 @@ const MAX_EVENTS = 10_000
 /** The running watchdog: engine, rounds and device checks on one store, and what its faces may ask. */
 export class RunningDaemon implements Daemon {
   readonly about: About
+  readonly histories = new HostHistories()
   readonly #parts: DaemonParts
   readonly #engine: Engine
   readonly #rounds: Rounds
@@ -72,6 +75,7 @@ export class RunningDaemon implements Daemon {
   readonly #queues: DeviceQueues
   readonly #listeners = new Set<(event: Event) => void>()
   #probing: Assembly['probing']
+  #http: Configuration['http']
   /** Devices of a new configuration that wait until no power operation uses the old ones. */
   #waiting: PowerDevice[] = []
   #pruneTimer: NodeJS.Timeout | undefined
@@ -86,6 +90,7 @@ export class RunningDaemon implements Daemon {
     this.about = parts.about
     this.#parts = parts
     this.#probing = assembly.probing
+    this.#http = assembly.configuration.http
     this.#queues = new DeviceQueues(assembly.devices, clock)
     this.#engine = new Engine({
       clock,
@@ -114,7 +119,13 @@ export class RunningDaemon implements Daemon {
       },
       assembly.configuration,
     )
-    this.#rounds = new Rounds(this.#engine, clock, assembly.probing, (sentence, fatal) => this.#late(sentence, fatal))
+    this.#rounds = new Rounds(
+      this.#engine,
+      clock,
+      assembly.probing,
+      (sentence, fatal) => this.#late(sentence, fatal),
+      () => this.histories.record(this.#engine.state, this.probeStats()),
+    )
     this.#owed = new OwedBreadcrumbs({
       breadcrumbs,
       clock,
@@ -159,6 +170,7 @@ export class RunningDaemon implements Daemon {
       state: () => this.#engine.state,
       health: () => ({ lostRounds: this.#rounds.health().lost, storeOk: this.#engine.storeOk }),
       senders,
+      pageUrl: assembly.configuration.http.url,
       log,
     })
     this.#alertService.start()
@@ -198,6 +210,11 @@ export class RunningDaemon implements Daemon {
   /** Who may hand alerts in, by the configuration in force. */
   hookGate(): HookGate {
     return this.#alerts.gate()
+  }
+
+  /** Who may read and act on the port, by the configuration in force. */
+  httpSettings(): Configuration['http'] {
+    return this.#http
   }
 
   clusters(): readonly ClusterWatch[] {
@@ -305,9 +322,10 @@ export class RunningDaemon implements Daemon {
     const { policy, probing, devices, configuration } = next.assembly
     const old = this.#probing
     this.#probing = probing
+    this.#http = configuration.http
     this.#rounds.useProbing(probing)
     this.#engine.reconfigure(policy, probing)
-    this.#alerts.reconfigure(configuration.alerting, next.senders)
+    this.#alerts.reconfigure(configuration.alerting, next.senders, configuration.http.url)
     await next.useServices()
     this.#waiting = [...devices]
     await this.#replaceIdleDevices()

@@ -131,7 +131,7 @@ async function superviseSignals(
   process.on('SIGHUP', onReload)
   const { http } = started
   const tcp = http.tcp()
-  if (tcp.ok) log.info(`Serving /metrics, /healthz and /api/v1 on port ${tcp.port}.`)
+  if (tcp.ok) log.info(`Serving the page, /metrics, /healthz and /api/v1 on port ${tcp.port}.`)
   const end = await ending.promise
   const lastResort = endAnyway(END_WITHIN_MS)
   const deadline = setTimeout(() => hurry.abort(), STOP_WITHIN_MS)

@@ -15,10 +15,12 @@ import { stateFile } from '../store/state-directory.ts'
 import type { Store } from '../store/store.ts'
 import { unavailableStore } from '../store/unavailable.ts'
 import { VERSION } from '../version.ts'
+import { createAccess } from './access/access.ts'
 import { assemble } from './assemble.ts'
 import { briefly, type ReadAgain } from './configuration/read-apart.ts'
 import { type Reassembled, RunningDaemon } from './daemon.ts'
 import { type Log, logEvent } from './log.ts'
+import { SystemClock } from './system-clock.ts'
 
 export type StartOptions = {
   readonly load: () => Loaded
@@ -189,11 +191,15 @@ function readAgain(loaded: Loaded): ReadAgain {
 
 async function reassemble(loaded: ReadAgain, running: Configuration, clock: Clock): Promise<Reassembled> {
   if (!loaded.ok) return loaded
-  const { configuration } = loaded
+  // The port stays as it was opened, and the audit must judge that one. Who may use it changes at once.
+  const { listen, port, tls } = running.http
+  const configuration = { ...loaded.configuration, http: { ...loaded.configuration.http, listen, port, tls } }
   if (hasNothingToDo(configuration)) return { ok: false, sentence: 'No hosts are configured.' }
   const late: string[] = []
   if (configuration.stateDirectory !== running.stateDirectory) late.push('stateDirectory')
-  if (JSON.stringify(configuration.http) !== JSON.stringify(running.http)) late.push('http')
+  for (const key of ['listen', 'port', 'tls'] as const) {
+    if (JSON.stringify(loaded.configuration.http[key]) !== JSON.stringify(running.http[key])) late.push(`http.${key}`)
+  }
   if (configuration.log.level !== running.log.level) late.push('log')
   const note = late.length === 0 ? '' : ` A change of ${late.join(', ')} takes effect at the next restart.`
   return { ok: true, assembly: await assemble(configuration, clock), note: `The new configuration is in force.${note}` }
@@ -207,12 +213,22 @@ async function serve(
   store: Store,
   lock: StateLock,
 ): Promise<Started> {
-  const { listen, port } = configuration.http
+  const { listen, port, tls } = configuration.http
   await daemon.loaded
   const { serveHttp } = await import('../http/serve.ts')
   daemon.watch()
+  const access = createAccess({
+    stateDirectory: configuration.stateDirectory,
+    // People log in in real time, however fast the clock of a lab runs.
+    clock: new SystemClock(),
+    settings: () => daemon.httpSettings(),
+    record: (sentence) => daemon.note('operator-asked', sentence),
+    log: (level, sentence) => options.log[level](sentence),
+  })
   const http = await serveHttp({
     daemon,
+    access,
+    tls,
     socketPath: join(configuration.stateDirectory, SOCKET_NAME),
     port,
     host: listen,
@@ -232,6 +248,7 @@ async function serve(
     clearInterval(retry)
     await daemon.stop(signal)
     await http.close()
+    access.close()
     store.close()
     lock.release()
   }

@@ -2,6 +2,7 @@ import { Command } from 'commander'
 import { VERSION } from '../version.ts'
 import { numberArgument } from './arguments.ts'
 import type { Cli } from './cli.ts'
+import { tokensCommand, usersCommand } from './commands/accounts.ts'
 import { alertmanagerCommand } from './commands/alertmanager.ts'
 import { alertsCommand } from './commands/alerts.ts'
 import { auditCommand } from './commands/audit.ts'
@@ -57,6 +58,8 @@ const COMMANDS: readonly ((cli: Cli) => Command)[] = [
   discoverCommand,
   initCommand,
   configCommand,
+  usersCommand,
+  tokensCommand,
   alertmanagerCommand,
   proxmoxCommand,
   planCommand,

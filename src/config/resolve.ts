@@ -57,13 +57,16 @@ type ProbesOf = (entries: readonly ProbeEntry[], path: Path) => readonly ProbeCo
 /** Whatever is not named here passes through as the schema gives it. */
 export function configurationOf(parsed: ParsedFile, registries: Registries, probesOf: ProbesOf, file?: string) {
   const { channels, alerts, hooks, relay, heartbeats, deadman, guests, ...sections } = parsed
-  const { rounds, recovery } = sections
+  const { rounds, recovery, http } = sections
+  const absolute = (path: string) => resolvePath(file === undefined ? '.' : dirname(file), path)
+  const tls = http.tls && { certificateFile: absolute(http.tls.certificateFile), keyFile: absolute(http.tls.keyFile) }
   return {
     ...sections,
     /** Undefined where the environment alone gave the configuration. */
     file,
     /** Absolute. */
-    stateDirectory: resolvePath(file === undefined ? '.' : dirname(file), parsed.stateDirectory),
+    stateDirectory: absolute(parsed.stateDirectory),
+    http: tls === undefined ? http : { ...http, tls },
     recovery: {
       ...recovery,
       bootGraceMs: recovery.bootGraceMs ?? recovery.offHoldMs,

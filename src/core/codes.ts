@@ -57,6 +57,7 @@ export const EVENT_CODES = {
   ],
   'http-unavailable': ['warning', 'The HTTP server is unavailable; everything else goes on.'],
   'http-available': ['info', 'The HTTP server is running.'],
+  'operator-asked': ['info', 'An operator asked over HTTP for a reload, a drill, a test or something about a UPS.'],
   'watchdog-late': ['warning', 'A round started late or was lost.'],
   'watchdog-late-exit': ['critical', 'Three rounds were lost; the process exits so that it can be restarted.'],
   'configuration-loaded': ['info', 'A configuration took effect.'],

@@ -1,10 +1,11 @@
-import { Hono, type MiddlewareHandler } from 'hono'
-import { bodyLimit } from 'hono/body-limit'
+import type { Hono } from 'hono'
 import { eventsQuery, streamQuery } from '../api/events.ts'
 import { order } from '../api/power.ts'
 import { backupRequest, ROUTES } from '../api/routes.ts'
 import type { Daemon } from '../ports/daemon.ts'
-import { bodyOf, bodyTooLarge, errorAnswer, parse, routeAnswer } from './answers.ts'
+import type { GuardedParts } from './access/guarded-app.ts'
+import { bodyOf, errorAnswer, parse, routeAnswer } from './answers.ts'
+import { baseApp, limitBody, onDemand, readablePaths } from './base-app.ts'
 import type { EventStreams } from './event-stream.ts'
 import type { Metrics } from './metrics/metrics.ts'
 import { addAlertChanging, addAlertReading } from './routes/alerts.ts'
@@ -23,22 +24,9 @@ type AppParts = {
   readonly onFault?: (error: unknown) => void
 }
 
-/** What may be read by anybody who reaches it: no secrets, and nothing that changes anything. `first` sees every request. */
-function readApp({ daemon, metrics, onFault }: AppParts, first?: MiddlewareHandler): Hono {
-  const app = new Hono()
-  app.use(async (context, next) => {
-    await next()
-    context.header('cache-control', 'no-store')
-    context.header('x-content-type-options', 'nosniff')
-  })
-  if (first !== undefined) app.use(first)
-  app.onError((error, context) => {
-    onFault?.(error)
-    return errorAnswer(context, 'internal', 'Internal error; the watchdog’s log has the details.')
-  })
-  app.notFound((context) =>
-    errorAnswer(context, 'not-found', `There is nothing at ${context.req.method} ${context.req.path} here.`),
-  )
+/** The read-only API: no secrets, and nothing that changes anything. */
+function readApp({ daemon, metrics, onFault }: AppParts): Hono {
+  const app = baseApp(onFault)
   addProbes(app, daemon, metrics)
   addReading(app, daemon)
   addAlertReading(app, daemon)
@@ -96,22 +84,17 @@ async function recentEvents(daemon: Daemon) {
   }
 }
 
-/** The read-only side, for the network. */
-export function tcpApp(parts: AppParts): Hono {
-  return readApp(parts, onlyReading)
-}
-
-const onlyReading: MiddlewareHandler = async (context, next) => {
-  if (context.req.method === 'GET' || context.req.method === 'HEAD') return next()
-  context.header('allow', 'GET, HEAD')
-  return errorAnswer(
-    context,
-    'method-not-allowed',
-    'Only GET and HEAD are accepted here; calls that change something go to the Unix socket.',
+/** The side for the network. Scrapers and health checks are served without loading the page or the logins. */
+export function tcpApp(parts: AppParts & GuardedParts): Hono {
+  const reading = readApp(parts)
+  const guarded = onDemand(async () => (await import('./access/guarded-app.ts')).guardedApp(parts, reading))
+  const app = baseApp(parts.onFault)
+  app.on('GET', readablePaths(reading), ({ req, env }) =>
+    parts.access.settings().read === 'login' ? guarded(req.raw, env) : reading.fetch(req.raw, env),
   )
+  app.all('*', ({ req, env }) => guarded(req.raw, env))
+  return app
 }
-
-const MAX_BODY_BYTES = 64 * 1024
 
 export type SocketAppParts = AppParts & { readonly streams: EventStreams }
 
@@ -119,15 +102,7 @@ export type SocketAppParts = AppParts & { readonly streams: EventStreams }
 export function socketApp(parts: SocketAppParts): Hono {
   const { daemon, streams } = parts
   const app = readApp(parts)
-  app.use(
-    bodyLimit({
-      maxSize: MAX_BODY_BYTES,
-      onError: (context) => {
-        const bytes = Number(context.req.header('content-length'))
-        return errorAnswer(context, 'too-large', `${bodyTooLarge(bytes || undefined, MAX_BODY_BYTES)}.`)
-      },
-    }),
-  )
+  app.use(limitBody)
   app.get(ROUTES.stream.path, (context) => {
     const query = parse(streamQuery, context.req.query())
     return query.ok ? streams.open(context, query.value) : errorAnswer(context, 'bad-request', query.sentence)

@@ -45,6 +45,7 @@ export class Connections {
     this.#rules = rules
     this.#nowMs = rules.nowMs ?? (() => performance.now())
     server.on('connection', (socket) => this.#come(socket))
+    server.on('secureConnection', (socket: Socket) => this.#secured(socket))
     server.on('request', (incoming, outgoing) => this.#ask(incoming, outgoing))
     server.on('error', (error: NodeJS.ErrnoException) => this.#fail(error))
   }
@@ -53,6 +54,19 @@ export class Connections {
   mayBeAnswered(socket: Socket): boolean {
     const answers = this.#open.get(socket)
     return answers !== undefined && [...answers].every(({ headersSent }) => !headersSent)
+  }
+
+  /** Node's own `closeAllConnections` misses those that have not finished a TLS handshake. */
+  closeAll(): void {
+    for (const socket of this.#open.keys()) socket.destroy()
+  }
+
+  /** After a TLS handshake requests arrive on a new socket, which takes the place of the one below it. */
+  #secured(socket: Socket): void {
+    const ends = ['remotePort', 'remoteAddress', 'localAddress'] as const
+    const below = [...this.#idle.keys()].find((each) => ends.every((end) => each[end] === socket[end]))
+    if (below !== undefined) this.#forget(below)
+    this.#come(socket)
   }
 
   #come(socket: Socket): void {

@@ -144,6 +144,7 @@ describe('what may be in the way of the control socket', () => {
     const { port } = other.address() as { port: number }
     const http = await serveHttp({
       daemon: new FakeDaemon(),
+      access: served.access,
       socketPath: join(directory, 's'),
       port,
       host: '127.0.0.1',
@@ -161,6 +162,7 @@ describe('what may be in the way of the control socket', () => {
   it('an address that is not local is reported', async () => {
     const http = await serveHttp({
       daemon: new FakeDaemon(),
+      access: served.access,
       socketPath: join(directory, 's'),
       port: 0,
       host: '192.0.2.1',

@@ -6,6 +6,7 @@ import { createAdaptorServer } from '@hono/node-server'
 import type { Hono } from 'hono'
 import type { CodedFailure, Result } from '../core/result.ts'
 import { failure } from '../core/result.ts'
+import type { CreateServer, TlsFiles } from './certificate.ts'
 import { answerClientErrors, type ConnectionRules, Connections } from './connections.ts'
 
 export type ListenFailureCode =
@@ -16,6 +17,7 @@ export type ListenFailureCode =
   | 'socket-in-use'
   | 'socket-not-ours'
   | 'socket-failed'
+  | 'certificate-unusable'
   | 'listen-failed'
 
 type Listening = Result<{ server: Server }, CodedFailure<ListenFailureCode>>
@@ -31,16 +33,25 @@ const SWEEP_MS = 20
 /** Takes a request and answers true, or leaves it to the app and answers false. */
 export type RawHandler = (incoming: IncomingMessage, outgoing: ServerResponse) => boolean
 
-function serverOf(app: Hono, rules: ConnectionRules, first: RawHandler = () => false): Server {
+const CONNECTIONS = new WeakMap<Server, Connections>()
+
+function serverOf(
+  app: Hono,
+  rules: ConnectionRules,
+  first: RawHandler = () => false,
+  create: CreateServer = createServer,
+): Server {
   const before = (_: unknown, rest: RequestListener): Server =>
-    createServer({ connectionsCheckingInterval: TIMEOUTS_CHECKED_MS }, (incoming, outgoing) => {
+    create({ connectionsCheckingInterval: TIMEOUTS_CHECKED_MS }, (incoming, outgoing) => {
       if (!first(incoming, outgoing)) rest(incoming, outgoing)
     })
   const server = createAdaptorServer({ fetch: app.fetch, createServer: before as typeof createServer }) as Server
   server.headersTimeout = HEADERS_TIMEOUT_MS
   server.requestTimeout = REQUEST_TIMEOUT_MS
   server.keepAliveTimeout = KEEP_ALIVE_MS
-  answerClientErrors(server, new Connections(server, rules))
+  const connections = new Connections(server, rules)
+  CONNECTIONS.set(server, connections)
+  answerClientErrors(server, connections)
   return server
 }
 
@@ -59,7 +70,10 @@ export function listening(
 /** Takes no new connections, lets answers under way end, and after a second cuts what is left. */
 export function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
-    const cut = setTimeout(() => server.closeAllConnections(), CLOSE_GRACE_MS)
+    const cut = setTimeout(() => {
+      server.closeAllConnections()
+      CONNECTIONS.get(server)?.closeAll()
+    }, CLOSE_GRACE_MS)
     // A kept-alive connection becomes idle when its answer ends, which may be after the first sweep.
     const sweep = setInterval(() => server.closeIdleConnections(), SWEEP_MS)
     server.close(() => {
@@ -75,14 +89,17 @@ export type TcpOptions = {
   readonly port: number
   /** Every address, IPv6 and IPv4, without it. */
   readonly host?: string | undefined
+  readonly tls?: TlsFiles
   readonly rules: ConnectionRules
   /** Sees each request before the app. */
   readonly first: RawHandler
 }
 
 /** Serves on a TCP port. */
-export async function listenTcp(app: Hono, { port, host, rules, first }: TcpOptions): Promise<Listening> {
-  const server = serverOf(app, rules, first)
+export async function listenTcp(app: Hono, { port, host, tls, rules, first }: TcpOptions): Promise<Listening> {
+  const https = tls && (await (await import('./certificate.ts')).httpsFrom(tls, rules.onNotice))
+  if (https?.ok === false) return https
+  const server = serverOf(app, rules, first, https?.create)
   const error = await listening(server, () => server.listen({ port, host, exclusive: true }))
   if (error === undefined) return { ok: true, server }
   switch (error.code) {

@@ -69,14 +69,14 @@ describe('the read-only side', () => {
     }
   })
 
-  it('has nothing else, and nothing that changes anything', async () => {
-    for (const path of ['/', '/nothing', '/api/v1', '/api/v1/export', '/api/v1/events/stream', '/api/v1/hosts/']) {
+  it('does not have what is for the socket alone', async () => {
+    for (const path of ['/nothing', '/api/v1', '/api/v1/export', '/api/v1/events/stream', '/api/v1/hosts/']) {
       const answer = await get(path)
       expect(answer.status, path).toBe(404)
       expect(apiError.parse(await answer.json()).error.code).toBe('not-found')
     }
     for (const method of ['POST', 'PUT', 'DELETE', 'PATCH', 'OPTIONS']) {
-      for (const path of ['/api/v1/orders', '/api/v1/status', '/api/v1/reload']) {
+      for (const path of ['/api/v1/backup', '/api/v1/status']) {
         const answer = await get(path, { method })
         expect(answer.status, `${method} ${path}`).toBe(405)
         expect(answer.headers.get('allow')).toBe('GET, HEAD')

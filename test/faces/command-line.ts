@@ -12,7 +12,7 @@ export class CommandLine {
   out = ''
   err = ''
 
-  constructor(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
+  constructor(args: readonly string[], env: Readonly<Record<string, string>> = {}, input?: string) {
     this.child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', MAIN, ...args], {
       env: { PATH: process.env.PATH ?? '', HOME: '/nonexistent', TZ: 'UTC', SUDO_USER: 'anna', ...env },
       cwd: '/',
@@ -23,7 +23,7 @@ export class CommandLine {
     this.child.stderr.setEncoding('utf8').on('data', (chunk) => {
       this.err += chunk
     })
-    this.child.stdin.end()
+    this.child.stdin.end(input)
     this.ended = new Promise((resolve) => {
       this.child.on('close', (code) => resolve({ code, out: this.out, err: this.err }))
     })

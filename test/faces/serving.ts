@@ -2,28 +2,54 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { createAccess } from '../../src/app/access/access.ts'
+import { SystemClock } from '../../src/app/system-clock.ts'
+import type { Configuration } from '../../src/config/configuration.ts'
 import { type Http, SOCKET_NAME, serveHttp } from '../../src/http/serve.ts'
+import type { Access } from '../../src/ports/access.ts'
 import type { HookGate } from '../../src/ports/alerting.ts'
 import { FakeDaemon } from './fake-daemon.ts'
+
+type Settings = Partial<Configuration['http']>
 
 export type Serving = {
   readonly daemon: FakeDaemon
   readonly http: Http
+  readonly access: Access
   readonly directory: string
   readonly socketPath: string
   readonly url: string
   readonly faults: unknown[]
   readonly notices: string[]
+  /** What would be events that name a caller. */
+  readonly recorded: string[]
+  /** Puts these settings in force, over the defaults. */
+  configure(settings: Settings): void
   close(): Promise<void>
 }
 
 /** Both sides of the API on real sockets, in front of a daemon that the test steers. */
-export async function serving(daemon = new FakeDaemon(), hooks?: () => HookGate): Promise<Serving> {
+export async function serving(
+  daemon = new FakeDaemon(),
+  hooks?: () => HookGate,
+  initial: Settings = {},
+): Promise<Serving> {
   const directory = mkdtempSync(join(tmpdir(), 'watchdog-faces-'))
   const socketPath = join(directory, SOCKET_NAME)
   const faults: unknown[] = []
   const notices: string[] = []
+  const recorded: string[] = []
+  let settings = initial
+  const access = createAccess({
+    stateDirectory: directory,
+    clock: new SystemClock(),
+    settings: () => ({ listen: '127.0.0.1', port: 8000, read: 'local', ...settings }),
+    record: (sentence) => recorded.push(sentence),
+    log: (_level, sentence) => notices.push(sentence),
+  })
   const http = await serveHttp({
+    access,
+    tls: initial.tls,
     daemon,
     socketPath,
     port: 0,
@@ -37,13 +63,19 @@ export async function serving(daemon = new FakeDaemon(), hooks?: () => HookGate)
   return {
     daemon,
     http,
+    access,
     directory,
     socketPath,
     faults,
     notices,
-    url: `http://127.0.0.1:${tcp.port}`,
+    recorded,
+    configure: (next) => {
+      settings = next
+    },
+    url: `${initial.tls === undefined ? 'http' : 'https'}://127.0.0.1:${tcp.port}`,
     close: async () => {
       await http.close()
+      access.close()
       rmSync(directory, { recursive: true, force: true })
     },
   }

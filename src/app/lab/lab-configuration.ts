@@ -23,7 +23,7 @@ export function labConfiguration(
     '# The lab of `proxmox-watchdog lab`, rewritten at each start. Ports are unusual so that no root is needed.',
     'mode: act',
     `stateDirectory: ${paths.state}`,
-    `http: { listen: 127.0.0.1, port: ${httpPort} }`,
+    `http: { listen: 127.0.0.1, port: ${httpPort}, url: "http://127.0.0.1:${httpPort}" }`,
     'rounds: { interval: 30s, failureThreshold: 3 }',
     'recovery: { offHold: 10m, bootGrace: 10m, startupGrace: 60s }',
     'references:',

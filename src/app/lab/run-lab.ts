@@ -1,10 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs'
+import { randomSecret } from '../../accounts/secrets.ts'
 import { formatProblems } from '../../config/problem.ts'
 import { spell } from '../../core/phrase.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import type { Event } from '../../core/state/types.ts'
 import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, LabFault, startLab } from '../../lab/servers/index.ts'
 import { homeLabWithUps } from '../../lab/world/index.ts'
+import { addUser } from '../access/manage.ts'
 import { loadConfiguration } from '../configuration/load.ts'
 import { createLog } from '../log.ts'
 import { type Started, startDaemon } from '../start.ts'
@@ -60,6 +62,8 @@ export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
       import('../proxmox/cluster-service.ts'),
       import('../ups/ups-service.ts'),
       import('../../http/serve.ts'),
+      import('../../http/access/guarded-app.ts'),
+      import('../../accounts/logins.ts'),
     ])
     const clock = new PacedClock(options.pace ?? (await paceOfMachine()))
     const place = await openLab(options, clock)
@@ -69,7 +73,7 @@ export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
     try {
       const channel = await LabChannel.open(`${networkOf(number)}.${CHANNEL}`)
       try {
-        return await runIn({ lab, channel, clock, number }, paths, options, interrupted)
+        return await runIn({ lab, channel, clock, number, password: randomSecret(9) }, paths, options, interrupted)
       } finally {
         await channel.stop()
       }
@@ -125,12 +129,15 @@ const networkOf = (number: number) => `127.77.${number - 1}`
 const CHANNEL = 250
 /** Of the first lab; each further one has the next. */
 const HTTP_PORT = 8000
+const PAGE_USER = 'lab'
 
 type Site = {
   readonly lab: Lab
   readonly channel: LabChannel
   readonly clock: PacedClock
   readonly number: number
+  /** Of the page, for this run only. */
+  readonly password: string
 }
 
 async function runIn(
@@ -146,6 +153,8 @@ async function runIn(
   writeFileSync(paths.apiToken, `${LAB_API_TOKEN.secret}\n`, { mode: 0o600 })
   writeFileSync(paths.upsPassword, `${LAB_UPSD_USER.password}\n`, { mode: 0o600 })
   writeFileSync(paths.configuration, labConfiguration(lab, paths, HTTP_PORT + number - 1, clock.pace))
+  const user = await addUser(paths.state, { name: PAGE_USER, password: site.password, role: 'operator' })
+  if (!user.ok) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${user.sentence}` }
   const narrator = new Narrator({ ...options, startMs: clock.now().monoMs })
   const started = await startDaemon({
     // The lab never takes over what the environment says of real machines.
@@ -187,6 +196,7 @@ async function play(
   introduce(site, started, narrator)
   const end = options.tour ? await tour({ lab, daemon: started.daemon, narrator, clock, signal }) : 'done'
   if (!options.stay || signal.aborted) return end
+  if (options.tour) showPage(site, started, narrator)
   narrator.heading('The lab goes on until Ctrl-C. From another terminal:')
   const which = number === 1 ? '' : ` --lab ${number}`
   narrator.pairs(HINTS.map(([command, words]) => [`bin/proxmox-watchdog${which} ${command}`, words]))
@@ -206,7 +216,18 @@ const HINTS = [
   ['alerts list', 'what is firing, and who was notified'],
 ] as const
 
-function introduce({ lab, channel, clock }: Site, started: Started, narrator: Narrator): void {
+function showPage({ password }: Site, started: Started, narrator: Narrator): void {
+  const tcp = started.http.tcp()
+  if (!tcp.ok) return
+  narrator.heading('Watch it in a browser')
+  narrator.pairs([
+    ['page', `http://127.0.0.1:${tcp.port}/`],
+    ['login', `${PAGE_USER}, password ${password} (to act; for this run only)`],
+  ])
+}
+
+function introduce(site: Site, started: Started, narrator: Narrator): void {
+  const { lab, channel, clock } = site
   const { hosts, strips, gateway, upses, upsd } = lab.state()
   const tcp = started.http.tcp()
   narrator.greet(hosts.map(({ name }) => name))
@@ -227,5 +248,6 @@ function introduce({ lab, channel, clock }: Site, started: Started, narrator: Na
     ['discord', `${channel.address}, where alerts arrive`],
     ['metrics', tcp.ok ? `http://127.0.0.1:${tcp.port}/metrics` : `none: ${tcp.sentence}`],
   ])
+  showPage(site, started, narrator)
   narrator.heading('What happens (minutes and seconds of the lab)')
 }

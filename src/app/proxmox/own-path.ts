@@ -4,6 +4,7 @@ import { statfsSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Configuration } from '../../config/configuration.ts'
+import { isOpenToNetwork } from '../../config/risks/plain.ts'
 import { SecretMissing } from '../../config/secret.ts'
 import type { OwnPath, Relied } from '../../core/audit/types.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
@@ -41,6 +42,7 @@ export async function ownPath(
     fping: inPath('fping', process.env.PATH ?? ''),
     stateDirectory: configuration.stateDirectory,
     stateOnTmpfs: inMemory(configuration.stateDirectory),
+    openApi: openApiOf(configuration.http),
     ...(image === undefined || image === ''
       ? {}
       : { image: { reference: image, pinned: /@sha256:[0-9a-f]{64}$/.test(image) } }),
@@ -128,4 +130,8 @@ function hostOf(text: string): string[] {
 
 function bracketed(text: string): string {
   return isIP(text) === 6 ? `[${text}]` : text
+}
+
+function openApiOf(http: Configuration['http']): OwnPath['openApi'] {
+  return isOpenToNetwork(http) ? { where: `port ${http.port}`, withPage: http.read === 'everybody' } : undefined
 }

@@ -81,6 +81,11 @@ function staysHere(host: string, { ownAddresses = [] }: Pick<Surroundings, 'ownA
   return LOOPBACK.test(host) || ownAddresses.includes(host.replace(/^\[|\]$/g, ''))
 }
 
+/** Whether other machines can use the read-only API without a login. */
+export function isOpenToNetwork({ listen, read }: Configuration['http']): boolean {
+  return read !== 'login' && !LOOPBACK.test(listen)
+}
+
 /** What others can read at our port, and the tokens that they send there. */
 export const apiOpen: RiskRule = ({ http, alerting }: Configuration): Risk[] => {
   if (LOOPBACK.test(http.listen)) return []
@@ -89,19 +94,21 @@ export const apiOpen: RiskRule = ({ http, alerting }: Configuration): Risk[] => 
     ...(hooks === undefined ? [] : ['hooks']),
     ...(relay === undefined ? [] : ['relay']),
     ...(listOf(expectations).some(holdsSecret) ? ['deadman'] : []),
+    ...(http.proxy === undefined ? [] : ['http.proxy']),
   ]
   const read: Risk = {
     code: 'api-open',
     sentence: `Whoever reaches port ${http.port} of this machine can read its hosts, outlets and alerts without a login (http.listen is ${http.listen}).`,
-    remedy: 'Set `http: { listen: 127.0.0.1 }` where only this machine asks, or let a firewall choose who may.',
+    remedy: 'Set `http: { read: login }`, or `http: { listen: 127.0.0.1 }` where only this machine asks.',
   }
-  if (callers.length === 0) return [read]
+  const open = isOpenToNetwork(http) ? [read] : []
+  if (callers.length === 0 || http.tls !== undefined) return open
   const sent: Risk = {
     code: 'secret-in-clear',
     sentence: `The secrets of ${enumerate(callers)} come in over plain HTTP: whoever listens on the way can read them.`,
-    remedy: 'Put a TLS proxy in front of it and listen on 127.0.0.1, or keep to a network of your own.',
+    remedy: 'Set `http.tls`, put a TLS proxy in front of it and listen on 127.0.0.1, or keep to a network of your own.',
   }
-  return [read, sent]
+  return [...open, sent]
 }
 
 /** How fence agents speak with a device by default (ClusterLabs/fence-agents 4.17, agents/ and lib/fencing.py.py). */

@@ -87,6 +87,7 @@ export function configured({
   alerting,
   proxmox,
   ups,
+  http,
 }: Configuration): readonly { name: string; settings: unknown }[] {
   const { channels, heartbeats, hooks, relay, expectations } = alerting
   return [
@@ -95,6 +96,8 @@ export function configured({
     ...heartbeats,
     ...(hooks === undefined ? [] : [{ name: 'hooks', settings: hooks }]),
     ...(relay === undefined ? [] : [{ name: 'relay', settings: relay }]),
+    ...(http.proxy === undefined ? [] : [{ name: 'http.proxy', settings: http.proxy }]),
+    ...(http.openId === undefined ? [] : [{ name: 'http.openId', settings: http.openId }]),
     ...expectations.map(({ name, ...settings }) => ({ name, settings })),
     ...proxmox.map(({ cluster, auth, ...settings }) => {
       // As it is called in the file.

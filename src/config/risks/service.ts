@@ -28,7 +28,7 @@ export const fileOutOfReach: RiskRule = (configuration, { serviceMayRead }) => {
   const secrets = configured(configuration).flatMap(({ settings }) =>
     secretsOf(settings).flatMap(({ secret }) => ('file' in secret.source ? [secret.source.file] : [])),
   )
-  return [...new Set([file, ...secrets])].flatMap((each): Risk[] => {
+  return [...new Set([file, ...secrets, ...Object.values(configuration.http.tls ?? {})])].flatMap((each): Risk[] => {
     const isHidden = HIDDEN.some((folder) => isWithin(resolve(each), folder))
     if (!isHidden && serviceMayRead(each) !== false) return []
     return [

@@ -5,10 +5,11 @@ import { channel } from './channels.ts'
 import { deadman, heartbeat } from './heartbeats.ts'
 import { hooks, relay } from './hooks.ts'
 import { host, reference } from './hosts.ts'
+import { http } from './http.ts'
 import { powerDevice } from './power-devices.ts'
 import { guests, netconsole, proxmox } from './proxmox.ts'
 import { section } from './section.ts'
-import { deviceCheck, history, http, log, mode, recovery, rounds, stateDirectory } from './sections.ts'
+import { deviceCheck, history, log, mode, recovery, rounds, stateDirectory } from './sections.ts'
 import { ups } from './ups.ts'
 
 const MAX_ENTRIES = 20_000

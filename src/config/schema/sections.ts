@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { USUAL_STATE_DIRECTORY } from '../locate.ts'
-import { duration, networkAddress, port } from '../values.ts'
+import { duration } from '../values.ts'
 import { section } from './section.ts'
 
 const HOUR_MS = 3_600_000
@@ -23,13 +23,6 @@ export const stateDirectory = z
   .describe(
     'Where the state, the socket and the breadcrumbs of outlets that are off are kept. Must survive a restart of the machine. A relative path is taken from the folder of this file. systemd’s STATE_DIRECTORY counts where this is not given.',
   )
-
-export const http = section({
-  listen: networkAddress().default('0.0.0.0').describe('Address to listen on. What is served is read-only.'),
-  port: port().default(8000).describe('TCP port of /metrics, /healthz, /readyz and /api/v1.'),
-})
-  .prefault({})
-  .describe('Metrics and the read-only HTTP API.')
 
 export const log = section({
   level: z

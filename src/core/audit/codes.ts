@@ -119,5 +119,9 @@ export const AUDIT_CODES = {
     severity: 'info',
     why: 'The same tag may point to a different version after the next pull.',
   },
+  'api-open': {
+    severity: 'info',
+    why: 'Names, addresses, outlets and alerts help an intruder to find their way around.',
+  },
 } as const satisfies Record<string, Row>
 export type AuditCode = keyof typeof AUDIT_CODES

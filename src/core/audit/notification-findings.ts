@@ -48,7 +48,7 @@ function drills({ drill, nowMs, channels: names }: OwnPath): Finding[] {
   return [finding('no-drill', sentence, remedy)]
 }
 
-function machine({ fping, stateDirectory, stateOnTmpfs, image }: OwnPath): Finding[] {
+function machine({ fping, stateDirectory, stateOnTmpfs, image, openApi }: OwnPath): Finding[] {
   return [
     ...(fping ? [] : [finding('fping-missing', 'fping is not installed here.', 'apt install fping')]),
     ...(stateOnTmpfs
@@ -67,6 +67,15 @@ function machine({ fping, stateDirectory, stateOnTmpfs, image }: OwnPath): Findi
             'image-unpinned',
             `The container image ${image.reference} is not pinned by its digest.`,
             'Refer to it as image@sha256:...',
+          ),
+        ]),
+    ...(openApi === undefined
+      ? []
+      : [
+          finding(
+            'api-open',
+            `Anybody who reaches ${openApi.where} can read ${openApi.withPage ? 'the page, ' : ''}the API and the metrics without a login.`,
+            'Set `http: { read: login }`, and give Prometheus a token from `tokens add`.',
           ),
         ]),
   ]

@@ -81,6 +81,8 @@ export type OwnPath = {
   readonly fping: boolean
   readonly stateDirectory: string
   readonly stateOnTmpfs: boolean
+  /** Where other machines can read without a login, if they can. */
+  readonly openApi?: { readonly where: string; readonly withPage: boolean }
   /** The container image that we run from, where that is known. */
   readonly image?: { readonly reference: string; readonly pinned: boolean }
 }

@@ -146,10 +146,12 @@ describe('reading about alerts', () => {
 describe('changing something about alerts', () => {
   const by = 'cli:anna'
 
-  it('is taken on the socket alone', async () => {
+  it('is not taken on the port without a login', async () => {
     for (const route of Object.values(ROUTES).filter(({ on, method }) => on === 'socket' && method === 'POST')) {
       const path = route.path.replace(':id', '11')
-      expect((await fetch(`${served.url}${path}`, { method: 'POST', body: '{}' })).status, path).toBe(405)
+      expect((await fetch(`${served.url}${path}`, { method: 'POST', body: '{}' })).status, path).toBe(
+        route === ROUTES.backup ? 405 : 401,
+      )
     }
     expect(alerting.asked).toEqual([])
   })

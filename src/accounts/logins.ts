@@ -1,0 +1,146 @@
+import { parseJson } from '../core/json.ts'
+import { type Failure, failure, type Result } from '../core/result.ts'
+import type { Credentials, Identified, LoginFailure, Logins, NewSession, OpenIdFailure, Role } from '../ports/access.ts'
+import type { AccountStore, StoredSession } from '../ports/account-store.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { OpenId, OpenIdSettings } from './openid.ts'
+import { type ProxySettings, proxyUser, showsSecret } from './proxy.ts'
+import { roleOf } from './roles.ts'
+import { derive, digest, isPassword, TOKEN_PREFIX } from './secrets.ts'
+import { Sessions } from './sessions.ts'
+import { LoginThrottle } from './throttle.ts'
+
+export type LoginParts = {
+  readonly store: AccountStore
+  readonly clock: Clock
+  /** By the configuration in force. */
+  readonly settings: () => { readonly proxy?: ProxySettings; readonly openId?: OpenIdSettings }
+  readonly log: (level: 'info' | 'warn', sentence: string) => void
+}
+
+const WARN_EVERY_MS = 10_000
+const NO_PROVIDER = failure('not-configured', 'No identity provider is configured.')
+
+/** All ways to log in. None depends on another, and nothing is cached: what is revoked fails at its next request. */
+export class LoginService implements Logins {
+  readonly #parts: LoginParts
+  readonly #sessions: Sessions
+  readonly #throttle: LoginThrottle
+  readonly #warnedMs = new Map<string, number>()
+  #openId: Promise<OpenId> | undefined
+
+  constructor(parts: LoginParts) {
+    this.#parts = parts
+    this.#sessions = new Sessions(parts.store, parts.clock)
+    this.#throttle = new LoginThrottle(parts.clock)
+  }
+
+  ways() {
+    const users = this.#parts.store.list('user')
+    const { openId } = this.#parts.settings()
+    // If the accounts cannot be read, an attempt to log in says so.
+    return { password: !users.ok || users.value.length > 0, openId: openId && { label: openId.label } }
+  }
+
+  identify(shown: Credentials): Identified {
+    const token = /^Bearer +(\S+)$/i.exec(shown.header('authorization') ?? '')?.[1]
+    if (token?.startsWith(TOKEN_PREFIX)) return this.#byToken(token)
+    const own = shown.session === undefined ? {} : this.#bySession(shown.session)
+    const { proxy } = this.#parts.settings()
+    return own.identity !== undefined || proxy === undefined ? own : { ...own, ...proxyUser(shown, proxy) }
+  }
+
+  isFromProxy(shown: Credentials): boolean {
+    const { proxy } = this.#parts.settings()
+    return proxy !== undefined && showsSecret(shown, proxy)
+  }
+
+  async logIn(name: string, password: string, source: string): Promise<Result<NewSession, LoginFailure>> {
+    const found = this.#parts.store.user(name.trim())
+    if (!found.ok) return failure('unavailable', this.#unreadable(found))
+    const user = found.value ?? { name, hash: '' }
+    const checked = await this.#throttle.attempt(source, () => isPassword(password, user.hash))
+    if (!checked.ok) {
+      // An unknown name may be a password that was typed into the wrong field.
+      this.#warn('password', `A login as ${found.value?.name ?? 'an unknown user'} from ${source} failed.`)
+      return checked
+    }
+    this.#parts.log('info', `${user.name} logged in from ${source}.`)
+    return { ok: true, ...this.#sessions.open({ name: user.name, via: 'password', basis: digest(user.hash) }) }
+  }
+
+  logOut(session: string): Result {
+    return this.#sessions.end(session)
+  }
+
+  async startOpenId(redirectUri: string) {
+    const { openId } = this.#parts.settings()
+    if (openId === undefined) return NO_PROVIDER
+    const started = await (await this.#provider()).start(openId, redirectUri)
+    return started.ok ? started : this.#logged(started)
+  }
+
+  async finishOpenId(callback: URL, attempt: string): Promise<Result<NewSession, OpenIdFailure>> {
+    const { openId } = this.#parts.settings()
+    if (openId === undefined) return NO_PROVIDER
+    const person = await (await this.#provider()).finish(openId, callback, attempt)
+    if (!person.ok) return this.#logged(person)
+    const { name, groups } = person
+    if (roleOf(groups, openId) === undefined) {
+      const sentence = `${name} has no role in http.openId: the claim ${openId.groupsClaim} is ${JSON.stringify(groups)}.`
+      return this.#logged(failure('no-role', sentence))
+    }
+    this.#parts.log('info', `${name} logged in through ${openId.issuer}.`)
+    const basis = JSON.stringify([openId.issuer, ...groups])
+    return { ok: true, ...this.#sessions.open({ name, via: 'openid', basis }) }
+  }
+
+  #byToken(token: string): Identified {
+    const found = this.#parts.store.token(digest(token))
+    if (!found.ok) return { problem: this.#unreadable(found) }
+    if (found.value === undefined) return { problem: 'This API token is wrong or was removed.' }
+    return { identity: { name: found.value.name, role: found.value.role, via: 'token' } }
+  }
+
+  #bySession(session: string): Identified {
+    const found = this.#sessions.find(session)
+    if (!found.ok) return { problem: this.#unreadable(found) }
+    if (found.value === undefined) return {}
+    const { name, via } = found.value
+    const role = this.#roleNow(found.value)
+    return role === undefined ? {} : { identity: { name, role, via }, csrf: derive(session, 'csrf') }
+  }
+
+  #roleNow({ name, via, basis }: StoredSession): Role | undefined {
+    if (via === 'password') {
+      const user = this.#parts.store.user(name)
+      return user.ok && user.value !== undefined && digest(user.value.hash) === basis ? user.value.role : undefined
+    }
+    const { openId } = this.#parts.settings()
+    const [issuer, ...groups] = [parseJson(basis)].flat().map(String)
+    return openId !== undefined && openId.issuer === issuer ? roleOf(groups, openId) : undefined
+  }
+
+  #provider(): Promise<OpenId> {
+    this.#openId ??= import('./openid.ts').then(({ OpenId }) => new OpenId())
+    return this.#openId
+  }
+
+  #unreadable({ sentence }: Failure): string {
+    this.#warn('store', sentence)
+    return 'The accounts cannot be read; the watchdog’s log has the details.'
+  }
+
+  #logged(failed: OpenIdFailure): OpenIdFailure {
+    this.#warn(failed.code, failed.sentence)
+    return failed
+  }
+
+  /** Strangers can cause these, and must not be able to fill the log. */
+  #warn(topic: string, sentence: string): void {
+    const nowMs = this.#parts.clock.now().monoMs
+    if (nowMs - (this.#warnedMs.get(topic) ?? Number.NEGATIVE_INFINITY) < WARN_EVERY_MS) return
+    this.#warnedMs.set(topic, nowMs)
+    this.#parts.log('warn', sentence)
+  }
+}

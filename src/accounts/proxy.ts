@@ -1,0 +1,41 @@
+import { type Revealable, SecretMissing } from '../config/secret.ts'
+import type { Credentials, Identified } from '../ports/access.ts'
+import { type RoleGroups, roleOf } from './roles.ts'
+import { derive, isSame } from './secrets.ts'
+
+export type ProxySettings = RoleGroups & {
+  readonly secret: Revealable
+  readonly userHeader: string
+  readonly groupsHeader: string
+  readonly groupsSeparator: string
+}
+
+const SECRET_HEADER = 'X-Proxy-Secret'
+
+/** A secret that cannot be read lets nobody in. */
+export function showsSecret(shown: Credentials, { secret }: ProxySettings): boolean {
+  const given = shown.header(SECRET_HEADER)
+  try {
+    return given !== undefined && isSame(given, secret.reveal())
+  } catch (error) {
+    if (error instanceof SecretMissing) return false
+    throw error
+  }
+}
+
+/** Whom a proxy that has done the login names. Anybody can send its headers, so they count only with the secret. */
+export function proxyUser(shown: Credentials, settings: ProxySettings): Identified {
+  // Proxies send UTF-8, and Node reads headers as Latin-1.
+  const text = (header: string) => Buffer.from(shown.header(header) ?? '', 'latin1').toString()
+  const name = text(settings.userHeader)
+  if (name === '') return {}
+  if (!showsSecret(shown, settings)) {
+    return { problem: `The proxy named a user, but its ${SECRET_HEADER} header does not match http.proxy.secret.` }
+  }
+  const groups = text(settings.groupsHeader)
+    .split(settings.groupsSeparator)
+    .map((group) => group.trim())
+  const role = roleOf(groups, settings)
+  if (role === undefined) return { problem: `${name} is in no group of http.proxy.operators or http.proxy.viewers.` }
+  return { identity: { name, role, via: 'proxy' }, csrf: derive(text(SECRET_HEADER), `csrf ${name}`) }
+}

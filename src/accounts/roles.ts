@@ -1,0 +1,10 @@
+import type { Role } from '../ports/access.ts'
+
+/** The groups that give each role; `*` stands for everybody who is logged in. */
+export type RoleGroups = { readonly operators: readonly string[]; readonly viewers: readonly string[] }
+
+export function roleOf(groups: readonly string[], { operators, viewers }: RoleGroups): Role | undefined {
+  const isMember = (group: string) => group === '*' || groups.includes(group)
+  if (operators.some(isMember)) return 'operator'
+  return viewers.some(isMember) ? 'viewer' : undefined
+}

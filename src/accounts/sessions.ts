@@ -1,0 +1,47 @@
+import type { Result } from '../core/result.ts'
+import type { NewSession } from '../ports/access.ts'
+import type { AccountStore, StoredSession } from '../ports/account-store.ts'
+import type { Clock } from '../ports/clock.ts'
+import { digest, randomSecret } from './secrets.ts'
+
+const DAY_MS = 86_400_000
+/** The provider is asked for a person's groups only at the login, so its sessions are short. */
+export const SESSION_MS = { password: 30 * DAY_MS, openid: DAY_MS }
+export const MAX_UNSAVED_SESSIONS = 100
+
+/** Sessions by their cookie, of which only a digest is kept. */
+export class Sessions {
+  readonly #store: AccountStore
+  readonly #clock: Clock
+  /** A full disk must not keep out the person who comes to look at it. These last until a restart. */
+  readonly #unsaved = new Map<string, StoredSession>()
+
+  constructor(store: AccountStore, clock: Clock) {
+    this.#store = store
+    this.#clock = clock
+  }
+
+  open(login: Pick<StoredSession, 'name' | 'via' | 'basis'>): NewSession {
+    const session = randomSecret()
+    const forMs = SESSION_MS[login.via]
+    const nowMs = Math.round(this.#clock.now().wallMs)
+    const row = { ...login, hash: digest(session), expiresMs: nowMs + forMs }
+    if (!this.#store.addSession(row, nowMs).ok) this.#unsaved.set(row.hash, row)
+    const [oldest = ''] = this.#unsaved.keys()
+    if (this.#unsaved.size > MAX_UNSAVED_SESSIONS) this.#unsaved.delete(oldest)
+    return { session, forMs }
+  }
+
+  find(session: string): Result<{ value: StoredSession | undefined }> {
+    const hash = digest(session)
+    const unsaved = this.#unsaved.get(hash)
+    const found = unsaved === undefined ? this.#store.session(hash) : { ok: true as const, value: unsaved }
+    const isOver = found.ok && found.value !== undefined && found.value.expiresMs <= this.#clock.now().wallMs
+    return isOver ? { ok: true, value: undefined } : found
+  }
+
+  end(session: string): Result {
+    const hash = digest(session)
+    return this.#unsaved.delete(hash) ? { ok: true } : this.#store.removeSession(hash)
+  }
+}

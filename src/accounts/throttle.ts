@@ -1,0 +1,76 @@
+import { spell } from '../core/phrase.ts'
+import { failure, type Result } from '../core/result.ts'
+import type { LoginFailure } from '../ports/access.ts'
+import type { Clock } from '../ports/clock.ts'
+
+export const FREE_FAILURES = 5
+export const MAX_WAIT_MS = 60_000
+export const MAX_QUEUED_LOGINS = 16
+export const FORGET_AFTER_MS = 15 * 60_000
+/** Bounds the guesses from all addresses together, and with them the CPU used and the addresses remembered. */
+export const PAUSE_AFTER_FAILURE_MS = 500
+
+/**
+ * Checks passwords one at a time: scrypt shares Node's four worker threads with the name lookups of probes. Failures
+ * count against their address and never against the account, so that a stranger cannot lock its owner out.
+ */
+export class LoginThrottle {
+  readonly #clock: Clock
+  /** The one that tried longest ago comes first. */
+  readonly #sources = new Map<string, { failures: number; lastMs: number }>()
+  #queue: Promise<unknown> = Promise.resolve()
+  #queued = 0
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  async attempt(source: string, check: () => Promise<boolean>): Promise<Result<unknown, LoginFailure>> {
+    const nowMs = this.#clock.now().monoMs
+    this.#forget(nowMs)
+    const record = this.#sources.get(source) ?? { failures: 0, lastMs: nowMs }
+    const waitMs = record.lastMs + waitAfter(record.failures) - nowMs
+    if (waitMs > 0) return later('Too many failed logins from this address.', waitMs)
+    if (this.#queued >= MAX_QUEUED_LOGINS) return later('Too many logins are waiting.', 1000)
+    // Counted in advance, or guesses that are sent together would all be free.
+    record.failures += 1
+    record.lastMs = nowMs
+    this.#sources.delete(source)
+    this.#sources.set(source, record)
+    if (!(await this.#inTurn(check))) return failure('unauthorized', 'The name or the password is wrong.')
+    // Earlier failures stay: a viewer could otherwise log in between guesses at an operator's password.
+    record.failures -= 1
+    return { ok: true }
+  }
+
+  #inTurn(check: () => Promise<boolean>): Promise<boolean> {
+    this.#queued += 1
+    const turn = this.#queue.then(async () => {
+      try {
+        if (await check()) return true
+        await this.#clock.sleep(PAUSE_AFTER_FAILURE_MS)
+        return false
+      } finally {
+        this.#queued -= 1
+      }
+    })
+    this.#queue = turn.catch(() => undefined)
+    return turn
+  }
+
+  #forget(nowMs: number): void {
+    for (const [source, { lastMs }] of this.#sources) {
+      if (nowMs - lastMs < FORGET_AFTER_MS) return
+      this.#sources.delete(source)
+    }
+  }
+}
+
+function waitAfter(failures: number): number {
+  return failures < FREE_FAILURES ? 0 : Math.min(MAX_WAIT_MS, 2000 * 2 ** (failures - FREE_FAILURES))
+}
+
+function later(why: string, waitMs: number): LoginFailure {
+  const retryInMs = Math.ceil(waitMs / 1000) * 1000
+  return { ...failure('too-many-logins', `${why} Try again in ${spell(retryInMs)}.`), retryInMs }
+}

@@ -1,0 +1,55 @@
+import { z } from 'zod'
+import type { Route } from './route.ts'
+
+export const session = z.object({
+  user: z
+    .object({
+      name: z.string(),
+      role: z.enum(['viewer', 'operator']),
+      via: z.enum(['password', 'token', 'proxy', 'openid']),
+    })
+    .optional()
+    .describe('missing without a login'),
+  mayRead: z.boolean().describe('whether the page may be read'),
+  mayAct: z.boolean(),
+  csrf: z.string().optional().describe('to be sent as `X-CSRF-Token` with every POST; API tokens need none'),
+  logins: z.object({
+    password: z.boolean().describe('false until `users add` has made an account'),
+    openId: z.object({ label: z.string() }).optional().describe('the identity provider, where one is configured'),
+  }),
+  problem: z.string().optional().describe('why the last login by OpenID Connect or by the proxy was refused'),
+})
+export type Session = z.infer<typeof session>
+
+export const loginRequest = z.strictObject({ name: z.string().max(256), password: z.string().max(1024) })
+export type LoginRequest = z.infer<typeof loginRequest>
+
+/** Apart from `ROUTES`, so that a watchdog whose page nobody opens never builds these schemas. */
+export const SESSION_ROUTES = {
+  session: {
+    method: 'GET',
+    path: '/api/v1/session',
+    on: 'port',
+    says: 'Who is calling, what they may do, and the ways to log in. Open to everybody.',
+    answer: session,
+  },
+  login: {
+    method: 'POST',
+    path: '/api/v1/session/login',
+    on: 'port',
+    says: 'Logs in with a password and sets the session cookie. The body must be sent as `application/json`.',
+    body: loginRequest,
+    answer: session,
+  },
+  logout: {
+    method: 'POST',
+    path: '/api/v1/session/logout',
+    on: 'port',
+    says: 'Ends the session.',
+    answer: session,
+  },
+} as const satisfies Record<string, Route>
+
+/** A browser is sent here, with `?to=` and the part of the page to come back to, such as `#/alerts/7`. */
+export const OPENID_START_PATH = '/api/v1/session/openid'
+export const OPENID_CALLBACK_PATH = '/api/v1/session/openid/callback'

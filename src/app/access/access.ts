@@ -1,0 +1,31 @@
+import type { LoginParts } from '../../accounts/logins.ts'
+import type { Configuration } from '../../config/configuration.ts'
+import type { Access, Logins } from '../../ports/access.ts'
+import type { AccountStore } from '../../ports/account-store.ts'
+
+type AccessParts = Pick<LoginParts, 'clock' | 'log'> & {
+  readonly stateDirectory: string
+  readonly settings: () => Configuration['http']
+  readonly record: Access['record']
+}
+
+/** Long enough for a `users` command to commit, and too short to matter to a round. */
+const STORE_WAIT_MS = 50
+
+/** Nothing about logins is loaded or opened until a request needs it. */
+export function createAccess(parts: AccessParts): Access & { close(): void } {
+  let logins: Promise<Logins> | undefined
+  let store: AccountStore | undefined
+  const load = async () => {
+    const { LoginService } = await import('../../accounts/logins.ts')
+    const { AccountFile } = await import('../../store/accounts.ts')
+    store = new AccountFile(parts.stateDirectory, STORE_WAIT_MS)
+    return new LoginService({ ...parts, store })
+  }
+  return {
+    settings: parts.settings,
+    record: parts.record,
+    logins: () => (logins ??= load()),
+    close: () => store?.close(),
+  }
+}

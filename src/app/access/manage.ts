@@ -1,0 +1,95 @@
+import { statSync } from 'node:fs'
+import { digest, hashPassword, randomSecret, TOKEN_PREFIX } from '../../accounts/secrets.ts'
+import { failure } from '../../core/result.ts'
+import type { Role } from '../../ports/access.ts'
+import type { Account, AccountKind } from '../../ports/account-store.ts'
+import { AccountFile } from '../../store/accounts.ts'
+import { failureOf, type StoreResult } from '../../store/failure.ts'
+
+export const MIN_PASSWORD_LENGTH = 8
+export const MAX_PASSWORD_LENGTH = 1024
+/** With its prefix it fits into the `by` of an order. */
+const NAME = /^[A-Za-z0-9][\w.@-]{0,47}$/
+const STORE_WAIT_MS = 5_000
+
+type Named = { readonly name: string; readonly role: Role }
+
+export async function addUser(directory: string, { password, ...user }: Named & { password: string }) {
+  return checkPassword(password) ?? add(directory, { ...user, kind: 'user', hash: await hashPassword(password) })
+}
+
+/** The token itself is known only to the caller. */
+export function addToken(directory: string, named: Named): StoreResult<{ token: string }> {
+  const token = TOKEN_PREFIX + randomSecret()
+  const added = add(directory, { ...named, kind: 'token', hash: digest(token) })
+  return added.ok ? { ok: true, token } : added
+}
+
+/** The user's sessions end with the old password. */
+export async function setPassword(directory: string, name: string, password: string): Promise<StoreResult> {
+  const refused = checkPassword(password)
+  if (refused !== undefined) return refused
+  const hash = await hashPassword(password)
+  const changed = withAccounts(directory, (store) => store.setPassword(name, hash))
+  return changed.ok && !changed.value ? missing('user', name) : changed
+}
+
+export function removeAccount(directory: string, kind: AccountKind, name: string): StoreResult {
+  const removed = withAccounts(directory, (store) => store.remove(kind, name))
+  return removed.ok && !removed.value ? missing(kind, name) : removed
+}
+
+export function listAccounts(directory: string, kind: AccountKind) {
+  return withAccounts(directory, (store) => store.list(kind))
+}
+
+function add(directory: string, account: Omit<Account, 'createdMs'>): StoreResult {
+  const { kind, name } = account
+  if (!NAME.test(name)) {
+    return failure(
+      'invalid',
+      'A name has up to 48 letters (a to z), digits and . @ _ - and starts with a letter or digit.',
+    )
+  }
+  const added = withAccounts(directory, (store) => store.add({ ...account, createdMs: Date.now() }))
+  if (!added.ok || added.value) return added
+  return failure('exists', `A ${kind} called ${name} already exists: choose another name, or remove it first.`)
+}
+
+function missing(kind: AccountKind, name: string) {
+  return failure('missing', `There is no ${kind} called ${name}; \`${kind}s list\` shows the names.`)
+}
+
+function checkPassword(password: string) {
+  if (password.length < MIN_PASSWORD_LENGTH || password.length > MAX_PASSWORD_LENGTH) {
+    return failure('invalid', `A password has ${MIN_PASSWORD_LENGTH} to ${MAX_PASSWORD_LENGTH} characters.`)
+  }
+  if (!/[\p{Cc}\uFFFD]/u.test(password)) return undefined
+  return failure('invalid', 'A password is one line of UTF-8 without control characters, such as those of arrow keys.')
+}
+
+/**
+ * Root works as the owner of the directory: the service must be able to open what is created there, and a link that it
+ * put there must not lead root anywhere else.
+ */
+function withAccounts<Value>(directory: string, use: (store: AccountFile) => StoreResult<Value>): StoreResult<Value> {
+  const store = new AccountFile(directory, STORE_WAIT_MS)
+  let rootGroup: number | undefined
+  try {
+    const owner = statSync(directory, { throwIfNoEntry: false })
+    if (process.geteuid?.() === 0 && owner !== undefined && owner.uid !== 0) {
+      rootGroup = process.getegid?.()
+      process.setegid?.(owner.gid)
+      process.seteuid?.(owner.uid)
+    }
+    return use(store)
+  } catch (error) {
+    return failureOf(error, `The state directory ${directory} cannot be used`)
+  } finally {
+    store.close()
+    if (rootGroup !== undefined) {
+      process.seteuid?.(0)
+      process.setegid?.(rootGroup)
+    }
+  }
+}

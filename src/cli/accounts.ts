@@ -1,0 +1,104 @@
+import * as manage from '../app/access/manage.ts'
+import { decodeText } from '../config/saved-text.ts'
+import { failure } from '../core/result.ts'
+import type { Role } from '../ports/access.ts'
+import type { AccountKind } from '../ports/account-store.ts'
+import type { StoreFailureCode, StoreResult } from '../store/failure.ts'
+import { askSecret } from './ask.ts'
+import { type Cli, fail } from './cli.ts'
+import { stateDirectory } from './client.ts'
+import type { Exit } from './exit-codes.ts'
+import { canvasOf } from './text/canvas.ts'
+import { table } from './text/table.ts'
+
+export function addUser(cli: Cli, name: string, role: Role): Promise<Exit> {
+  return inDirectory(cli, async (directory) => {
+    const given = await newPassword(directory, name)
+    if (!given.ok) return given
+    const added = await manage.addUser(directory, { name, role, password: given.password })
+    if (added.ok) cli.terminal.out(`The ${role} ${name} can now log in to the watchdog whose state is in ${directory}.`)
+    return added
+  })
+}
+
+export function setPassword(cli: Cli, name: string): Promise<Exit> {
+  return inDirectory(cli, async (directory) => {
+    const given = await newPassword(directory, name)
+    if (!given.ok) return given
+    const changed = await manage.setPassword(directory, name, given.password)
+    if (changed.ok) cli.terminal.out(`${name} has a new password and is logged out everywhere.`)
+    return changed
+  })
+}
+
+export function addToken(cli: Cli, name: string, role: Role): Promise<Exit> {
+  return inDirectory(cli, (directory) => {
+    const added = manage.addToken(directory, { name, role })
+    if (!added.ok) return added
+    cli.terminal.err(`Send this ${role} token as "Authorization: Bearer TOKEN". It cannot be shown again.`)
+    cli.terminal.raw(`${added.token}\n`)
+    return added
+  })
+}
+
+export function remove(cli: Cli, kind: AccountKind, name: string): Promise<Exit> {
+  return inDirectory(cli, (directory) => {
+    const removed = manage.removeAccount(directory, kind, name)
+    if (removed.ok) cli.terminal.out(`The ${kind} ${name} was removed.`)
+    return removed
+  })
+}
+
+const COLUMNS = [{ title: 'NAME' }, { title: 'ROLE' }, { title: 'CREATED' }]
+
+export function list(cli: Cli, kind: AccountKind, json: boolean): Promise<Exit> {
+  return inDirectory(cli, (directory) => {
+    const found = manage.listAccounts(directory, kind)
+    if (!found.ok) return found
+    const shown = found.value.map(({ name, role, createdMs }) => ({
+      name,
+      role,
+      created: new Date(createdMs).toISOString(),
+    }))
+    const rows = shown.map(({ name, role, created }) => [name, role, created.slice(0, 10)])
+    if (json) cli.terminal.out(JSON.stringify({ [`${kind}s`]: shown }, null, 2))
+    else if (rows.length === 0) cli.terminal.out(`There are no ${kind}s in ${directory}. Add one: ${kind}s add NAME`)
+    else cli.terminal.out(table(COLUMNS, rows, canvasOf(cli.terminal)).join('\n'))
+    return found
+  })
+}
+
+const EXITS: Partial<Record<StoreFailureCode, Exit>> = { invalid: 'usage', exists: 'no', missing: 'no' }
+
+async function inDirectory(cli: Cli, act: (directory: string) => StoreResult | Promise<StoreResult>): Promise<Exit> {
+  const found = await stateDirectory(cli)
+  if (!found.ok) return fail(cli, found)
+  const done = await act(found.directory)
+  if (done.ok) return 'ok'
+  if (done.code !== 'permission') return fail(cli, { ...done, exit: EXITS[done.code] ?? 'state' })
+  return fail(cli, { exit: 'noPermission', sentence: `${done.sentence} Use sudo, or the user of the watchdog.` })
+}
+
+/** Never an argument, which the shell's history and the list of processes would show. */
+async function newPassword(directory: string, name: string): Promise<StoreResult<{ password: string }>> {
+  // Nobody should type a password twice only to learn that sudo was missing.
+  const readable = manage.listAccounts(directory, 'user')
+  if (!readable.ok) return readable
+  if (process.stdin.isTTY !== true) return pipedPassword()
+  const password = await askSecret(`New password for ${name}`)
+  const again = password === undefined ? undefined : await askSecret('Once more')
+  if (password === undefined || again === undefined) return failure('invalid', 'Nothing was changed.')
+  return password === again ? { ok: true, password } : failure('invalid', 'The passwords differ. Nothing was changed.')
+}
+
+async function pipedPassword(): Promise<StoreResult<{ password: string }>> {
+  let bytes = Buffer.alloc(0)
+  for await (const chunk of process.stdin) {
+    bytes = Buffer.concat([bytes, chunk])
+    // Too long in any encoding: the rest need not be read.
+    if (bytes.length > 4 * manage.MAX_PASSWORD_LENGTH) break
+  }
+  const password = decodeText(bytes).replace(/^\uFEFF|[\r\n]+$/g, '')
+  if (password !== '') return { ok: true, password }
+  return failure('invalid', 'There is no terminal to ask on: pipe the password in, or use -it with docker or kubectl.')
+}

@@ -1,0 +1,54 @@
+import { Command, Option } from 'commander'
+import type { Role } from '../../ports/access.ts'
+import type { AccountKind } from '../../ports/account-store.ts'
+import type { Cli } from '../cli.ts'
+
+const actions = () => import('../accounts.ts')
+
+const roleOption = (byDefault: Role) =>
+  new Option('--role <role>', 'a viewer may read; an operator may also act')
+    .choices(['viewer', 'operator'])
+    .default(byDefault)
+
+export function usersCommand(cli: Cli): Command {
+  const users = new Command('users').description('who may log in to the page; the watchdog need not be running')
+  users
+    .command('add')
+    .description('add a user; the password is asked for, or read from standard input')
+    .argument('<name>')
+    .addOption(roleOption('operator'))
+    .action(async (name: string, { role }: { role: Role }) => cli.end(await (await actions()).addUser(cli, name, role)))
+  users
+    .command('password')
+    .description('set a new password, and log the user out everywhere')
+    .argument('<name>')
+    .action(async (name: string) => cli.end(await (await actions()).setPassword(cli, name)))
+  return withRemoveAndList(users, cli, 'user')
+}
+
+export function tokensCommand(cli: Cli): Command {
+  const tokens = new Command('tokens').description('API tokens for scripts; the watchdog need not be running')
+  tokens
+    .command('add')
+    .description('create a token and print it, this once')
+    .argument('<name>', 'what uses it; events show this name')
+    .addOption(roleOption('viewer'))
+    .action(async (name: string, { role }: { role: Role }) =>
+      cli.end(await (await actions()).addToken(cli, name, role)),
+    )
+  return withRemoveAndList(tokens, cli, 'token')
+}
+
+function withRemoveAndList(group: Command, cli: Cli, kind: AccountKind): Command {
+  group
+    .command('remove')
+    .description(`remove a ${kind}, with immediate effect`)
+    .argument('<name>')
+    .action(async (name: string) => cli.end(await (await actions()).remove(cli, kind, name)))
+  group
+    .command('list')
+    .description(`the ${kind}s and their roles`)
+    .option('--json', 'as JSON')
+    .action(async ({ json = false }: { json?: boolean }) => cli.end(await (await actions()).list(cli, kind, json)))
+  return group
+}

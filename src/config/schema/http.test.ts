@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest'
+import { loadConfiguration } from '../load.ts'
+import { formatProblems } from '../problem.ts'
+import { apiOpen } from '../risks/plain.ts'
+import { TEST_REGISTRIES } from '../testing/registries.ts'
+
+const load = (http: string) =>
+  loadConfiguration(
+    { file: '/etc/w/c.yaml', text: `hooks: { token: { env: T } }\nhttp: { ${http} }`, env: {} },
+    TEST_REGISTRIES,
+  )
+const TLS = 'tls: { certificateFile: c.pem, keyFile: /k.pem }'
+const CLIENT = 'clientId: w, clientSecret: { env: S }, viewers: ["*"]'
+
+it('the base address loses its last slash, and certificate files are found beside the configuration', () => {
+  const http = { url: 'https://example.org/w', tls: { certificateFile: '/etc/w/c.pem', keyFile: '/k.pem' } }
+  expect(load(`url: "HTTPS://Example.org/w/", ${TLS}`)).toMatchObject({ configuration: { http } })
+})
+
+it.each([
+  ['url: example.org', 'such as https://'],
+  ['url: "https://example.org/?kiosk"', 'without login, query or fragment'],
+  ['url: "https://anna:hunter2@example.org"', 'without login'],
+  ['proxy: { secret: { env: S } }', 'nobody could log in'],
+  ['proxy: { secret: hunter2, viewers: [a] }', 'never as the value itself'],
+  [`openId: { issuer: "https://example.org", ${CLIENT} }`, 'http.url is needed'],
+  [`url: "http://w", openId: { issuer: "http://localhost.example.org", ${CLIENT} }`, 'with https://'],
+])('http: { %s } is refused', (http, words) => {
+  const loaded = load(http)
+  const problems = loaded.ok ? '' : formatProblems(loaded.problems)
+  expect(problems).toContain(words)
+  expect(problems).not.toContain('hunter2')
+})
+
+it.each([
+  ['read: login', ['secret-in-clear']],
+  [TLS, ['api-open']],
+])('with %s only the other risk of the port remains', (http, codes) => {
+  const loaded = load(http)
+  expect(loaded.ok && apiOpen(loaded.configuration, {}).map(({ code }) => code)).toEqual(codes)
+})

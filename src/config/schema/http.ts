@@ -1,0 +1,76 @@
+import { z } from 'zod'
+import { networkAddress, port, secret } from '../values.ts'
+import { section } from './section.ts'
+
+const text = z.string().min(1)
+const texts = z.array(text)
+const header = z.string().regex(/^[\w-]+$/, 'the name of an HTTP header is expected')
+
+const isPlainUrl = (url: string) => /^https?:\/\/[^\s?#@/][^\s?#@]*$/i.test(url) && URL.canParse(url)
+const HTTPS_OR_LOOPBACK = /^https:|^http:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/i
+
+const roles = {
+  operators: texts
+    .default([])
+    .describe('Groups whose members may read and act; `"*"` for everybody who logs in there.'),
+  viewers: texts.default([]).describe('Groups whose members may only read; `"*"` for everybody who logs in there.'),
+}
+const hasRole = (given: Record<keyof typeof roles, readonly string[]>) =>
+  given.operators.length + given.viewers.length > 0
+const ROLE_EXPECTED = 'a group in `operators` or `viewers` is expected: without one nobody could log in'
+
+const tls = section({
+  certificateFile: text.describe('PEM file with the certificate, followed by its chain.'),
+  keyFile: text.describe('PEM file with its unencrypted key.'),
+})
+
+const proxy = section({
+  secret: secret('token').describe('What the proxy sends as `X-Proxy-Secret`. Without it the headers are ignored.'),
+  userHeader: header.default('Remote-User').describe('The header with the name of the user.'),
+  groupsHeader: header.default('Remote-Groups').describe('The header with the groups of the user.'),
+  groupsSeparator: text.default(',').describe('What separates the groups in that header.'),
+  ...roles,
+}).refine(hasRole, ROLE_EXPECTED)
+
+const openId = section({
+  issuer: z
+    .string()
+    .refine((url) => isPlainUrl(url) && HTTPS_OR_LOOPBACK.test(url), 'an address with https:// is expected')
+    .describe('The issuer, exactly as the provider gives it. Plain HTTP is accepted only on this machine.'),
+  clientId: text.describe('The client that is registered there.'),
+  clientSecret: secret().describe('Its secret, sent as `client_secret_basic`.'),
+  label: text.default('single sign-on').describe('The name of the provider on the login button.'),
+  scopes: texts.default(['profile', 'email', 'groups']).describe('The scopes to ask for, besides `openid`.'),
+  groupsClaim: text.default('groups').describe('The claim with the groups, in the ID token or the user info.'),
+  ...roles,
+}).refine(hasRole, ROLE_EXPECTED)
+
+export const http = section({
+  listen: networkAddress().default('0.0.0.0').describe('Address to listen on.'),
+  port: port().default(8000).describe('TCP port of the page, /metrics, /healthz, /readyz and /api/v1.'),
+  url: z
+    .string()
+    .refine(isPlainUrl, 'an address such as https://watchdog.example.org is expected, without login, query or fragment')
+    .transform((url) => new URL(url).href.replace(/\/+$/, ''))
+    .optional()
+    .describe('The address at which people open the page. Notifications link to it.'),
+  read: z
+    .enum(['local', 'everybody', 'login'])
+    .default('local')
+    .describe(
+      'Who may read without a login. `local`: this machine may read the page; the read-only API, /metrics and /pve are open to everybody. `everybody`: the page is, too. `login`: all of them need a login or a token.',
+    ),
+  tls: tls
+    .optional()
+    .describe(
+      'Serves HTTPS instead of HTTP on the port. The files are read again when they change. A relative path is taken from the folder of this file.',
+    ),
+  proxy: proxy.optional().describe('Accepts the login that a reverse proxy has done.'),
+  openId: openId.optional().describe('Login by OpenID Connect. Needs `url`.'),
+})
+  .refine((given) => given.openId === undefined || given.url !== undefined, {
+    path: ['openId'],
+    error: 'http.url is needed too: the provider sends people back to that address',
+  })
+  .prefault({})
+  .describe('The page, metrics and the HTTP API, and who may use them. See docs/access.md.')

@@ -1,0 +1,297 @@
+import { once } from 'node:events'
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import type { IncomingMessage } from 'node:http'
+import { connect } from 'node:net'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { troubled } from '../../../test/faces/alert-situation.ts'
+import { Caller, FORWARDED, PASSWORD } from '../../../test/faces/caller.ts'
+import { type Serving, serving } from '../../../test/faces/serving.ts'
+import { FREE_FAILURES } from '../../accounts/throttle.ts'
+import { PORT_RULES, type SocketRoute } from '../../api/access.ts'
+import type { Route } from '../../api/route.ts'
+import { ROUTES } from '../../api/routes.ts'
+import { session } from '../../api/session.ts'
+import { addToken, addUser, removeAccount, setPassword } from '../../app/access/manage.ts'
+import { Secret } from '../../config/secret.ts'
+import type { Role } from '../../ports/access.ts'
+import { isThisMachine, sourceOf } from './visitor.ts'
+
+let served: Serving
+beforeEach(async () => {
+  served = await serving()
+})
+afterEach(async () => {
+  await served.close()
+  expect(served.faults).toEqual([])
+})
+
+const PAGE = '/api/v1/page/overview'
+const ORDERS = '/api/v1/orders'
+const LOGIN = '/api/v1/session/login'
+const RESUME = { order: 'resume', target: '*' }
+const OPEN = ['/metrics', '/healthz', '/readyz', '/api/v1/status', '/api/v1/events']
+
+const local = (headers = {}) => new Caller(served.url, headers)
+const stranger = (headers = {}) => local({ ...FORWARDED, ...headers })
+const pathsOf = (isWanted: (route: Route) => boolean) =>
+  Object.values<Route>(ROUTES)
+    .filter(isWanted)
+    .map(({ path }) => path.replace(/:\w+/, '11'))
+
+function script(role: Role) {
+  const added = addToken(served.directory, { name: role, role })
+  return stranger({ authorization: `Bearer ${added.ok && added.token}` })
+}
+
+async function loggedIn(role: Role = 'operator') {
+  await addUser(served.directory, { name: 'anna', password: PASSWORD, role })
+  const caller = stranger()
+  expect((await caller.logIn('anna')).status).toBe(200)
+  return caller
+}
+
+describe('reading', () => {
+  it('by default the page is for this machine, and the read-only API for everybody', async () => {
+    expect(await local().session()).toEqual({ mayRead: true, mayAct: false, logins: { password: false } })
+    expect(await local().status(PAGE)).toBe(200)
+    expect(await stranger().status(PAGE)).toBe(401)
+    for (const path of OPEN) expect(await stranger().status(path), path).toBe(200)
+    expect(existsSync(join(served.directory, 'accounts.sqlite'))).toBe(false)
+  })
+
+  it.each([
+    { 'x-forwarded-for': '127.0.0.1' },
+    { 'x-forwarded-proto': 'https' },
+    { forwarded: 'for=127.0.0.1' },
+    { 'x-real-ip': '127.0.0.1' },
+    { via: '1.1 Caddy' },
+    { host: 'rebound.example.org:8000' },
+    { host: '127.0.0.1.example.org' },
+    { 'sec-fetch-site': 'cross-site' },
+  ])('a request with %j is not from this machine itself', async (headers) => {
+    expect(await local(headers).status(PAGE)).toBe(401)
+  })
+
+  it('another machine is not believed about its address or its Host', () => {
+    const from = (remoteAddress: string, headers = {}, httpVersion = '1.1') =>
+      ({ socket: { remoteAddress }, httpVersion, headers: { host: 'localhost', ...headers } }) as IncomingMessage
+    const peers = ['::1', '::ffff:127.0.0.1', '10.0.0.5', '::10']
+    expect(peers.map((peer) => isThisMachine(from(peer)))).toEqual([true, true, false, false])
+    expect(isThisMachine(from('::1', {}, '1.0'))).toBe(false)
+    const chain = { 'x-forwarded-for': '192.0.2.1, 192.0.2.2' }
+    expect(sourceOf(from('10.0.0.5', chain), false)).toBe('10.0.0.5')
+    expect(sourceOf(from('10.0.0.5', chain), true)).toBe('192.0.2.2')
+  })
+
+  it('`everybody` opens the page, but not what contacts nodes', async () => {
+    served.configure({ read: 'everybody' })
+    Object.assign(served.daemon, { audit: async () => [] })
+    expect(await stranger().status(PAGE)).toBe(200)
+    const callers = [stranger(), local(), script('viewer')]
+    expect(await Promise.all(callers.map((each) => each.status('/api/v1/audit')))).toEqual([401, 200, 200])
+  })
+
+  it('`login` closes the page and the whole API, to this machine too, and a token opens them', async () => {
+    served.configure({ read: 'login' })
+    const paths = [PAGE, '/metrics', '/%6detrics', '/pve', '/api/v1/audit', ...pathsOf(({ on }) => on === 'both')]
+    for (const path of paths) expect(await local().status(path), path).toBe(401)
+    expect((await fetch(`${served.url}/metrics`, { method: 'HEAD' })).status).toBe(401)
+    const viewer = script('viewer')
+    for (const path of [PAGE, ...OPEN]) expect(await viewer.status(path), path).toBe(200)
+  })
+
+  it('closed health checks keep their status and give no details', async () => {
+    served.configure({ read: 'login' })
+    served.daemon.wrong = { live: true, ready: false, reasons: ['The first round is not done yet.'] }
+    const text = '{"live":true,"ready":false}'
+    expect(await stranger().call('/healthz')).toMatchObject({ status: 200, text })
+    expect(await stranger().call('/readyz')).toMatchObject({ status: 503, text })
+  })
+
+  it('a removed token is refused at once, and its open stream ends', async () => {
+    const viewer = script('viewer')
+    const stream = await fetch(`${served.url}/api/v1/page/stream`, { headers: viewer.headers })
+    expect(stream.status).toBe(200)
+    removeAccount(served.directory, 'token', 'viewer')
+    expect((await viewer.call(PAGE)).text).toContain('wrong or was removed')
+    await stream.text()
+  })
+})
+
+describe('acting', () => {
+  it('every change needs an operator, even from this machine and with the page open to everybody', async () => {
+    served.configure({ read: 'everybody' })
+    const viewer = script('viewer')
+    for (const path of pathsOf((route) => route.method === 'POST' && route !== ROUTES.backup)) {
+      expect([await local().status(path, RESUME), await viewer.status(path, RESUME)], path).toEqual([401, 403])
+    }
+    expect(await (await loggedIn('viewer')).status(ORDERS, RESUME)).toBe(403)
+    expect([served.daemon.orders, served.recorded]).toEqual([[], []])
+  })
+
+  it('an order carries the name of the login, whatever its body says', async () => {
+    const alerting = troubled()
+    served.daemon.alerting = alerting
+    const anna = await loggedIn()
+    await anna.call(ORDERS, { ...RESUME, by: 'cli:root' })
+    await script('operator').call(ORDERS, RESUME)
+    expect(served.daemon.orders.map(({ by }) => by)).toEqual(['web:anna', 'token:operator'])
+    expect(await anna.status('/api/v1/alerts/11/ack', {})).toBe(200)
+    expect(await anna.status('/api/v1/alerting/drill', { channel: 'phone' })).toBe(200)
+    expect(alerting.asked).toEqual([
+      ['acknowledge', 11, 'web:anna', ''],
+      ['drill', 'phone'],
+    ])
+    expect(served.recorded).toEqual(['web:anna asked for a drill (channel phone).'])
+  })
+
+  it('every change names its caller, by `by` or by an event of its own', () => {
+    for (const [name, { needs, asks }] of Object.entries(PORT_RULES)) {
+      const { body }: Route = ROUTES[name as SocketRoute]
+      const takesBy = JSON.stringify(body?.toJSONSchema({ io: 'input' }) ?? {}).includes('"by"')
+      if (needs === 'operator') expect(asks === undefined, name).toBe(takesBy)
+    }
+  })
+
+  it('bad bodies and the calls of the socket alone are refused to an operator', async () => {
+    const operator = script('operator')
+    for (const body of ['{', '[]', 'null', { ...RESUME, force: true }])
+      expect(await operator.status(ORDERS, body)).toBe(400)
+    expect(await operator.status('/api/v1/ups/fsd', { ups: 5 })).toBe(400)
+    expect(await operator.status(ORDERS, ' '.repeat(65_537))).toBe(413)
+    expect(await operator.status('/api/v1/backup', { file: join(served.directory, 'copy') })).toBe(405)
+    expect(await operator.status('/api/v1/export')).toBe(404)
+    expect([served.daemon.orders, served.recorded]).toEqual([[], []])
+  })
+
+  it.each(['content-length: 50', 'transfer-encoding: chunked'])(
+    'a body that breaks off (%s) does nothing',
+    async (length) => {
+      const operator = script('operator')
+      await operator.session()
+      const socket = connect(Number(new URL(served.url).port), '127.0.0.1').resume()
+      const head = [
+        'POST /api/v1/reload HTTP/1.1',
+        'host: localhost',
+        `authorization: ${operator.headers.authorization}`,
+        length,
+      ]
+      await once(socket.end(`${head.join('\r\n')}\r\n\r\n`), 'close')
+      await operator.call('/api/v1/reload', '')
+      expect(served.recorded).toHaveLength(1)
+    },
+  )
+
+  it('a cookie without its own CSRF token does nothing, nor does a call from another site', async () => {
+    const [anna, other] = [await loggedIn(), await loggedIn()]
+    for (const path of [ORDERS, '/api/v1/session/logout']) {
+      expect(await anna.status(path, RESUME, { 'x-csrf-token': '' })).toBe(403)
+      expect(await anna.status(path, RESUME, other.headers)).toBe(403)
+      expect(await anna.status(path, RESUME, { 'sec-fetch-site': 'same-site' })).toBe(403)
+    }
+    expect(served.daemon.orders).toEqual([])
+    const asForm = { 'content-type': 'text/plain; application/json' }
+    expect(await local().status(LOGIN, { name: 'anna', password: PASSWORD }, asForm)).toBe(400)
+  })
+})
+
+describe('passwords', () => {
+  it('a login forgives a phone’s keyboard, sets a strict cookie, and stores no secret', async () => {
+    await addUser(served.directory, { name: 'anna', password: 'caf\u00e9 au lait', role: 'operator' })
+    const anna = stranger({ origin: 'https://watchdog.example.org' })
+    const { body, headers } = await anna.logIn('Anna ', 'cafe\u0301 au lait')
+    expect(session.parse(body).user).toEqual({ name: 'anna', role: 'operator', via: 'password' })
+    expect(headers['set-cookie']?.[0]).toMatch(/^__Host-.*Max-Age=2592000; Path=\/; HttpOnly; Secure; SameSite=Strict$/)
+    const token = script('viewer').headers.authorization!.slice(-20)
+    const file = join(served.directory, 'accounts.sqlite')
+    const kept = readFileSync(file, 'utf8') + served.notices.join()
+    for (const secret of ['au lait', token, ...anna.cookies.values()]) expect(kept).not.toContain(secret)
+    expect(statSync(file).mode & 0o777).toBe(0o600)
+  })
+
+  it.each<[string, (caller: Caller) => unknown]>([
+    ['a logout', (anna) => anna.call('/api/v1/session/logout', {})],
+    ['a new password', () => setPassword(served.directory, 'anna', 'another password')],
+    ['a new user of the same name', () => removeAccount(served.directory, 'user', 'anna').ok && loggedIn()],
+  ])('after %s a copy of the cookie is worthless', async (_, end) => {
+    const anna = await loggedIn()
+    const copy = stranger({ cookie: [...anna.cookies][0]!.join('=') })
+    expect(await copy.status(PAGE)).toBe(200)
+    await end(anna)
+    expect(await copy.status(PAGE)).toBe(401)
+  })
+
+  it('wrong passwords and unknown users get the same answer, then have to wait, and lock nobody else out', async () => {
+    await addUser(served.directory, { name: 'anna', password: PASSWORD, role: 'operator' })
+    const guesses = Array.from({ length: FREE_FAILURES + 3 }, (_, n) =>
+      stranger().logIn(n % 2 ? 'anna' : 'hunter2', ''),
+    )
+    const answers = Object.groupBy(await Promise.all(guesses), ({ status }) => `${status}`)
+    expect(Object.keys(answers)).toEqual(['401', '429'])
+    expect(new Set(answers[401]?.map(({ text }) => text)).size).toBe(1)
+    expect(answers[429]?.[0]?.headers['retry-after']).toMatch(/^\d$/)
+    expect(served.notices.join()).toContain('from 192.0.2.7 failed')
+    expect(served.notices.join()).not.toContain('hunter2')
+    expect((await local().logIn('anna')).status).toBe(200)
+  })
+
+  it('damaged accounts let nobody in and are logged, and a restored file works without a restart', async () => {
+    const anna = await loggedIn()
+    const file = join(served.directory, 'accounts.sqlite')
+    const saved = readFileSync(file)
+    writeFileSync(file, 'x'.repeat(saved.length))
+    expect(await anna.status(ORDERS, RESUME)).toBe(401)
+    expect((await anna.logIn('anna')).status).toBe(503)
+    expect(served.notices.at(-1)).toMatch(/accounts.sqlite cannot be read: the file is damaged.*Restore it/)
+    expect(await local().status(PAGE)).toBe(200)
+    writeFileSync(file, saved)
+    expect(await anna.status(ORDERS, RESUME)).toBe(200)
+  })
+})
+
+describe('a proxy', () => {
+  const through = (user: string, groups: string, secret = 'shared') =>
+    stranger({ 'remote-user': Buffer.from(user).toString('latin1'), 'remote-groups': groups, 'x-proxy-secret': secret })
+
+  function configure(secret: string, viewers = ['family']) {
+    const file = join(served.directory, 'secret')
+    writeFileSync(file, secret)
+    const headers = { userHeader: 'Remote-User', groupsHeader: 'Remote-Groups', groupsSeparator: ',' }
+    served.configure({ proxy: { ...headers, secret: new Secret({ file }), operators: ['admins'], viewers } })
+  }
+
+  it('the proxy’s user counts only with the secret', async () => {
+    expect((await through('anna', 'admins').session()).mayRead).toBe(false)
+    configure('shared')
+    expect((await through('anna', 'admins').session()).mayAct).toBe(true)
+    const refused = { mayRead: false, problem: expect.stringContaining('X-Proxy-Secret') }
+    expect(await through('anna', 'admins', 'guess').session()).toMatchObject(refused)
+    expect(await stranger({ 'remote-user': 'anna', 'remote-groups': 'admins' }).session()).toMatchObject(refused)
+    configure('')
+    expect(await through('anna', 'admins', '').session()).toMatchObject(refused)
+  })
+
+  it('the proxy’s groups give the role', async () => {
+    const role = async (groups: string) => (await through('anna', groups).session()).user?.role
+    configure('shared')
+    expect(await Promise.all(['family, admins', 'family', 'not-admins', '*', ''].map(role))).toEqual([
+      'operator',
+      'viewer',
+      undefined,
+      undefined,
+      undefined,
+    ])
+    configure('shared', ['*'])
+    expect(await role('')).toBe('viewer')
+  })
+
+  it('the proxy’s user needs a CSRF token too, and any name fits into an order', async () => {
+    configure('shared')
+    const caller = through('Zoë <b>', 'admins')
+    expect(await caller.status(ORDERS, RESUME)).toBe(403)
+    expect((await caller.session()).user?.name).toBe('Zoë <b>')
+    expect(await caller.status(ORDERS, RESUME)).toBe(200)
+    expect(served.daemon.orders[0]?.by).toMatch(/^proxy:Zo___b_-\w{6}$/)
+  })
+})

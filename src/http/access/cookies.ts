@@ -1,0 +1,50 @@
+import { hash } from 'node:crypto'
+import type { Context } from 'hono'
+import { getCookie, setCookie } from 'hono/cookie'
+import type { Access } from '../../ports/access.ts'
+
+/** `attempt` has to come along when the identity provider sends the browser back. */
+const SAME_SITE = { session: 'Strict', attempt: 'Lax', problem: 'Strict' } as const
+type Purpose = keyof typeof SAME_SITE
+
+/**
+ * Our cookies in one request and its answer. Those for HTTPS have names of their own: a browser would refuse to replace
+ * them over plain HTTP, which is the way in when the proxy is down.
+ */
+export class Cookies {
+  readonly #context: Context
+  readonly #instance: string
+  readonly #isSecure: boolean
+
+  /** `pageUrl`: where the browser is, if that is known better than from the request. */
+  constructor(context: Context, access: Access, pageUrl = context.req.header('origin')) {
+    const { url, port } = access.settings()
+    this.#context = context
+    // Browsers share cookies between all ports of a host, where there may be a second watchdog.
+    this.#instance = hash('sha256', `${port} ${url}`).slice(0, 8)
+    this.#isSecure = (pageUrl ?? context.req.header('x-forwarded-proto') ?? context.req.url).startsWith('https')
+  }
+
+  get(purpose: Purpose): string | undefined {
+    return this.#read(purpose, true) ?? this.#read(purpose, false)
+  }
+
+  set(purpose: Purpose, value: string, forMs: number, secure = this.#isSecure): void {
+    const options = { path: '/', httpOnly: true, secure, sameSite: SAME_SITE[purpose], maxAge: forMs / 1000 }
+    setCookie(this.#context, this.#name(purpose, secure), value, options)
+  }
+
+  /** Reads it, and has the browser drop it. */
+  take(purpose: Purpose): string | undefined {
+    for (const secure of [true, false]) if (this.#read(purpose, secure) !== undefined) this.set(purpose, '', 0, secure)
+    return this.get(purpose)
+  }
+
+  #read(purpose: Purpose, secure: boolean): string | undefined {
+    return getCookie(this.#context, this.#name(purpose, secure))
+  }
+
+  #name(purpose: Purpose, secure: boolean): string {
+    return `${secure ? '__Host-' : ''}watchdog-${purpose}-${this.#instance}`
+  }
+}

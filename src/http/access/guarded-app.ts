@@ -1,0 +1,64 @@
+import type { Context, Hono } from 'hono'
+import type { Access } from '../../ports/access.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { errorAnswer } from '../answers.ts'
+import { baseApp, limitBody, onDemand, readablePaths } from '../base-app.ts'
+import { addSession } from './session.ts'
+import { addSocketCalls } from './socket-calls.ts'
+import { identifyVisitor, isFromOtherSite, loginNeeded } from './visitor.ts'
+
+export type GuardedParts = {
+  readonly daemon: Daemon
+  readonly access: Access
+  /** The app of the Unix socket. */
+  readonly control: Hono
+  /** Aborts when the server closes. */
+  readonly closing: AbortSignal
+  readonly onFault?: (error: unknown) => void
+}
+
+/** All of the port that depends on who is asking. `reading`, the read-only API, is reached through here once it is closed. */
+export async function guardedApp(parts: GuardedParts, reading: Hono): Promise<Hono> {
+  const { daemon, access, control, onFault } = parts
+  const gate = { access, logins: await access.logins() }
+  const app = baseApp(onFault)
+  app.post('*', limitBody, async (context, next) =>
+    isFromOtherSite(context) ? errorAnswer(context, 'forbidden', 'Calls from other sites are not accepted.') : next(),
+  )
+  addSession(app, gate)
+  addSocketCalls(app, control, gate)
+  app.on('GET', readablePaths(reading), (context) => {
+    const visitor = identifyVisitor(context, gate)
+    if (visitor.mayRead) return reading.fetch(context.req.raw, context.env)
+    const { path } = context.req
+    if (path !== '/healthz' && path !== '/readyz') return loginNeeded(context, visitor)
+    // A kubelet or a load balancer has no login, and would take a 401 for a dead watchdog.
+    const { live, ready } = daemon.health()
+    return context.json({ live, ready }, live && (ready || path === '/healthz') ? 200 : 503)
+  })
+  const pageApi = onDemand(async () => {
+    const page = baseApp(onFault)
+    const { addPageApi } = await import('../page/routes.ts')
+    addPageApi(page, parts)
+    return page
+  })
+  app.on(['GET', 'POST'], '/api/v1/page/*', (context: Context) => {
+    const visitor = identifyVisitor(context, gate)
+    return visitor.mayRead ? pageApi(context.req.raw, { ...context.env, visitor }) : loginNeeded(context, visitor)
+  })
+  // The page's files are the same for everybody, and the login screen is among them.
+  const assets = onDemand(async () => {
+    const files = baseApp(onFault)
+    const { addPageAssets } = await import('../page/assets.ts')
+    addPageAssets(files)
+    return files
+  })
+  app.get('/api/*', (context) => context.notFound())
+  app.get('*', (context) => assets(context.req.raw, context.env))
+  app.all('*', (context) => {
+    context.header('allow', 'GET, HEAD')
+    const sentence = `${context.req.method} is not accepted here; docs/http-api.md lists the calls of the port and of the Unix socket.`
+    return errorAnswer(context, 'method-not-allowed', sentence)
+  })
+  return app
+}

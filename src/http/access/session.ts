@@ -1,0 +1,104 @@
+import type { Context, Hono } from 'hono'
+import {
+  loginRequest,
+  OPENID_CALLBACK_PATH,
+  OPENID_START_PATH,
+  SESSION_ROUTES,
+  type Session,
+} from '../../api/session.ts'
+import type { OpenIdFailure } from '../../ports/access.ts'
+import { bodyOf, errorAnswer } from '../answers.ts'
+import { Cookies } from './cookies.ts'
+import { credentialsOf, type Gate, identifyVisitor, refuseForgery, sourceOf } from './visitor.ts'
+
+type Problem = OpenIdFailure['code'] | 'expired'
+
+/** Only the code goes through the browser, so that nobody can put words of their own on the login screen. */
+const PROBLEMS: Readonly<Record<Problem, string>> = {
+  'not-configured': 'No identity provider is configured. Log in with a password.',
+  unreachable: 'The identity provider is not available. Log in with a password; that works without it.',
+  refused: 'The identity provider did not confirm the login. Try again; the watchdog’s log has the details.',
+  'no-role': 'You are in no group that may use this watchdog (http.openId.operators, http.openId.viewers).',
+  expired: 'The login took too long, or was started in another browser. Try again.',
+}
+const ATTEMPT_MS = 10 * 60_000
+
+/** Logging in and out. */
+export function addSession(app: Hono, gate: Gate): void {
+  const { access, logins } = gate
+  app.get(SESSION_ROUTES.session.path, (context) => {
+    const cookies = new Cookies(context, access)
+    const code = cookies.take('problem') ?? ''
+    const session = sessionOf(context, gate, cookies.get('session'))
+    return context.json(Object.hasOwn(PROBLEMS, code) ? { ...session, problem: PROBLEMS[code as Problem] } : session)
+  })
+  app.post(SESSION_ROUTES.login.path, async (context: Context) => {
+    // Another site cannot send this type, and so cannot log a browser in to an account of its choice.
+    if (!/^application\/json\s*(?:;|$)/i.test(context.req.header('content-type') ?? '')) {
+      return errorAnswer(context, 'bad-request', 'Send the login with Content-Type: application/json.')
+    }
+    const source = sourceOf(context.env.incoming, logins.isFromProxy(credentialsOf(context, gate)))
+    const body = await bodyOf(context, loginRequest)
+    if (!body.ok) return errorAnswer(context, 'bad-request', body.sentence)
+    const login = await logins.logIn(body.value.name, body.value.password, source)
+    if (!login.ok) {
+      if (login.retryInMs !== undefined) context.header('retry-after', `${login.retryInMs / 1000}`)
+      return errorAnswer(context, login.code, login.sentence)
+    }
+    new Cookies(context, access).set('session', login.session, login.forMs)
+    return context.json(sessionOf(context, gate, login.session))
+  })
+  app.post(SESSION_ROUTES.logout.path, (context) => {
+    const visitor = identifyVisitor(context, gate)
+    const refusal = refuseForgery(context, visitor)
+    if (refusal !== undefined) return refusal
+    const session = new Cookies(context, access).take('session')
+    const ended = session === undefined || visitor.identity === undefined ? undefined : logins.logOut(session)
+    if (ended?.ok !== false) return context.json(sessionOf(context, gate, undefined))
+    return errorAnswer(context, 'unavailable', `This browser is logged out, but its session remains. ${ended.sentence}`)
+  })
+  addOpenId(app, gate)
+}
+
+function sessionOf(context: Context, gate: Gate, session: string | undefined): Session {
+  const shown = { ...credentialsOf(context, gate), session }
+  const { identity, mayRead, mayAct, csrf, problem } = identifyVisitor(context, gate, shown)
+  return { user: identity, mayRead, mayAct, csrf, logins: gate.logins.ways(), problem }
+}
+
+function addOpenId(app: Hono, { access, logins }: Gate): void {
+  const backToLogin = (context: Context, problem: Problem) => {
+    new Cookies(context, access).set('problem', problem, ATTEMPT_MS)
+    // Relative, since http.url may be as dead as the provider.
+    return context.redirect(`${'../'.repeat(context.req.path.split('/').length - 2)}#/login`)
+  }
+  app.get(OPENID_START_PATH, async (context) => {
+    const { url = '' } = access.settings()
+    const to = placeOnPage(context.req.query('to'))
+    const started = await logins.startOpenId(url + OPENID_CALLBACK_PATH)
+    if (!started.ok) return backToLogin(context, started.code)
+    // The cookie must be set where the browser comes back. Only one hop: a proxy may rewrite the Host header.
+    if (context.req.header('host') !== new URL(url).host && context.req.query('moved') === undefined) {
+      return context.redirect(`${url}${OPENID_START_PATH}?${new URLSearchParams({ to, moved: '1' })}`)
+    }
+    new Cookies(context, access, url).set('attempt', `${started.attempt} ${to}`, ATTEMPT_MS)
+    return context.redirect(started.url)
+  })
+  app.get(OPENID_CALLBACK_PATH, async (context) => {
+    const { url } = access.settings()
+    if (url === undefined) return backToLogin(context, 'not-configured')
+    const cookies = new Cookies(context, access, url)
+    const [attempt, to] = cookies.take('attempt')?.split(' ') ?? []
+    if (!attempt) return backToLogin(context, 'expired')
+    const callback = new URL(url + OPENID_CALLBACK_PATH + new URL(context.req.url).search)
+    const login = await logins.finishOpenId(callback, attempt)
+    if (!login.ok) return backToLogin(context, login.code)
+    cookies.set('session', login.session, login.forMs)
+    return context.redirect(`${url}/${placeOnPage(to)}`)
+  })
+}
+
+/** Only ever a fragment, so that a link to the login cannot lead elsewhere. */
+function placeOnPage(to = ''): string {
+  return /^#\/[!-~]{0,500}$/.test(to) ? to : '#/'
+}

@@ -1,0 +1,46 @@
+import type { Context, Hono } from 'hono'
+import { PORT_RULES, type SocketRoute } from '../../api/access.ts'
+import type { Route } from '../../api/route.ts'
+import { ROUTES } from '../../api/routes.ts'
+import { isRecord, parseJson } from '../../core/json.ts'
+import { errorAnswer, parse } from '../answers.ts'
+import { type Gate, identifyVisitor, loginNeeded, refuseForgery } from './visitor.ts'
+
+/** The calls of the socket, for those who may. They are handed to the socket's own app, so the two cannot differ. */
+export function addSocketCalls(app: Hono, control: Hono, gate: Gate): void {
+  const inspect = (context: Context) => {
+    const visitor = identifyVisitor(context, gate)
+    return visitor.mayInspect ? control.fetch(context.req.raw, context.env) : loginNeeded(context, visitor)
+  }
+  const act = async (context: Context, route: Route, asks: string | undefined) => {
+    // The body first: a login that ends while it trickles in must not count. One that breaks off does nothing.
+    const text = await context.req.text().catch(() => undefined)
+    const visitor = identifyVisitor(context, gate)
+    const { identity, by } = visitor
+    if (identity === undefined) return loginNeeded(context, visitor)
+    if (!visitor.mayAct)
+      return errorAnswer(context, 'forbidden', `${identity.name} is a viewer; only operators may act.`)
+    const refusal = refuseForgery(context, visitor)
+    if (refusal !== undefined) return refusal
+    const given = text === undefined ? undefined : parseJson(text || '{}')
+    if (!isRecord(given)) return errorAnswer(context, 'bad-request', 'The body is not a JSON object.')
+    if (asks !== undefined) {
+      const checked = route.body && parse(route.body, given)
+      if (checked?.ok === false) return errorAnswer(context, 'bad-request', checked.sentence)
+      gate.access.record(`${by} asked for ${asks}${detailsOf(checked?.value)}.`)
+    }
+    const body = JSON.stringify(asks === undefined ? { ...given, by } : given)
+    return control.fetch(new Request(context.req.url, { method: 'POST', body }), context.env)
+  }
+  for (const [name, { needs, asks }] of Object.entries(PORT_RULES)) {
+    const route = ROUTES[name as SocketRoute]
+    if (needs === 'viewer') app.get(route.path, inspect)
+    if (needs === 'operator') app.post(route.path, (context) => act(context, route, asks))
+  }
+}
+
+/** ` (ups rack, command beeper.mute)` */
+function detailsOf(body: unknown): string {
+  const details = Object.entries(body ?? {}).map(([key, value]) => `${key} ${value}`)
+  return details.length === 0 ? '' : ` (${details.join(', ')})`
+}

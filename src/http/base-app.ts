@@ -1,0 +1,46 @@
+import { type Context, Hono } from 'hono'
+import { bodyLimit } from 'hono/body-limit'
+import { bodyTooLarge, errorAnswer } from './answers.ts'
+
+/** An app without routes, with the headers and errors that all of ours share. `onFault` gets what became a 500. */
+export function baseApp(onFault?: (error: unknown) => void): Hono {
+  const app = new Hono()
+  app.use(async (context, next) => {
+    await next()
+    const { headers } = context.res
+    if (!headers.has('cache-control')) context.header('cache-control', 'no-store')
+    if (!headers.has('x-content-type-options')) context.header('x-content-type-options', 'nosniff')
+  })
+  app.onError((error, context: Context) => {
+    // A caller who hangs up in the middle of a body is not an error of ours.
+    if (error !== context.env?.incoming?.errored) onFault?.(error)
+    return errorAnswer(context, 'internal', 'Internal error; the watchdog’s log has the details.')
+  })
+  app.notFound((context) =>
+    errorAnswer(context, 'not-found', `There is nothing at ${context.req.method} ${context.req.path} here.`),
+  )
+  return app
+}
+
+const MAX_BODY_BYTES = 64 * 1024
+
+export const limitBody = bodyLimit({
+  maxSize: MAX_BODY_BYTES,
+  onError: (context) => {
+    const bytes = Number(context.req.header('content-length'))
+    return errorAnswer(context, 'too-large', `${bodyTooLarge(bytes || undefined, MAX_BODY_BYTES)}.`)
+  },
+})
+
+export function readablePaths(app: Hono): string[] {
+  return app.routes.filter(({ method }) => method === 'GET').map(({ path }) => path)
+}
+
+/** An app that costs neither memory nor start time until its first request. */
+export function onDemand(load: () => Promise<Hono>): (request: Request, env: unknown) => Promise<Response> {
+  let app: Promise<Hono> | undefined
+  return async (request, env) => {
+    app ??= load()
+    return (await app).fetch(request, env)
+  }
+}

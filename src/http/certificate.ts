@@ -1,0 +1,72 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
+import type { RequestListener, Server, ServerOptions } from 'node:http'
+import { createServer, type Server as HttpsServer } from 'node:https'
+import { createSecureContext } from 'node:tls'
+import { type CodedFailure, failure, type Result } from '../core/result.ts'
+
+export type TlsFiles = { readonly certificateFile: string; readonly keyFile: string }
+export type CreateServer = (options: ServerOptions, listener: RequestListener) => Server
+
+type Pair = { readonly cert: string; readonly key: string }
+type Unusable = CodedFailure<'certificate-unusable'>
+type Notify = ((sentence: string) => void) | undefined
+
+/** Polled, because certbot and Kubernetes swap links, which a watch on the file does not see. */
+export const CERTIFICATE_CHECK_MS = 10_000
+const HANDSHAKE_TIMEOUT_MS = 10_000
+
+/** How to make an HTTPS server that follows its certificate files, or why they cannot be used. */
+export async function httpsFrom(
+  files: TlsFiles,
+  onNotice: Notify,
+): Promise<Result<{ create: CreateServer }, Unusable>> {
+  const read = await readPair(files)
+  if (!read.ok) return read
+  const create: CreateServer = (options, listener) => {
+    const server = createServer({ ...options, ...read.pair, handshakeTimeout: HANDSHAKE_TIMEOUT_MS }, listener)
+    return server.once('listening', () => follow(server, files, read.pair, onNotice))
+  }
+  return { ok: true, create }
+}
+
+function follow(server: HttpsServer, files: TlsFiles, first: Pair, onNotice: Notify): void {
+  let inUse = first
+  let reported: string | undefined
+  let isReading = false
+  const timer = setInterval(async () => {
+    // Reads of a hung mount would pile up, and take the worker threads that probes need.
+    if (isReading) return
+    isReading = true
+    const read = await readPair(files, inUse)
+    isReading = false
+    if (read.ok && read.pair !== inUse) {
+      inUse = read.pair
+      server.setSecureContext(inUse)
+    }
+    if (!read.ok && read.sentence !== reported) onNotice?.(`${read.sentence} The previous certificate stays in use.`)
+    reported = read.ok ? undefined : read.sentence
+  }, CERTIFICATE_CHECK_MS)
+  server.once('close', () => clearInterval(timer))
+}
+
+/** Answers `known` itself if the files have not changed. */
+async function readPair(
+  { certificateFile, keyFile }: TlsFiles,
+  known?: Pair,
+): Promise<Result<{ pair: Pair }, Unusable>> {
+  const unusable = (why: string) => failure('certificate-unusable', `http.tls cannot be used: ${why}.`)
+  try {
+    const pair = { cert: await readFile(certificateFile, 'utf8'), key: await readFile(keyFile, 'utf8') }
+    if (pair.cert === known?.cert && pair.key === known.key) return { ok: true, pair: known }
+    if (!new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) {
+      return unusable(`the key in ${keyFile} does not belong to the certificate in ${certificateFile}`)
+    }
+    createSecureContext(pair)
+    return { ok: true, pair }
+  } catch (error) {
+    const { code, path } = error as NodeJS.ErrnoException
+    if (path !== undefined) return unusable(`${path} cannot be read (${code})`)
+    return unusable(`${certificateFile} and ${keyFile} must hold a certificate and an unencrypted key as PEM (${code})`)
+  }
+}

@@ -1,0 +1,152 @@
+import { closeSync, openSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { DatabaseSync, type SQLInputValue } from 'node:sqlite'
+import type { Account, AccountKind, AccountStore, StoredSession } from '../ports/account-store.ts'
+import { failureOf, type StoreResult } from './failure.ts'
+import { acceptSchema, type Migration, migrate, schemaVersion } from './migrate.ts'
+import { ensureDirectory } from './state-directory.ts'
+
+export const MAX_SESSIONS_PER_USER = 20
+
+// `if not exists`: two commands may both find the file empty.
+const MIGRATIONS: readonly Migration[] = [
+  {
+    version: 1,
+    name: 'accounts',
+    sql: `
+      create table if not exists account (
+        kind text not null check (kind in ('user', 'token')),
+        name text not null collate nocase,
+        role text not null check (role in ('viewer', 'operator')),
+        hash text not null unique,
+        created_ms integer not null,
+        primary key (kind, name)
+      ) strict;
+      create table if not exists session (
+        hash text primary key,
+        name text not null,
+        via text not null check (via in ('password', 'openid')),
+        basis text not null,
+        expires_ms integer not null
+      ) strict;`,
+  },
+]
+
+const ACCOUNTS = 'select kind, name, role, hash, created_ms as createdMs from account'
+
+/**
+ * `accounts.sqlite` in the state directory. It is apart from the state, which one process locks for itself: accounts can
+ * be changed whether or not the watchdog runs, and people can still log in when the state is damaged.
+ */
+export class AccountFile implements AccountStore {
+  readonly #directory: string
+  readonly #file: string
+  readonly #waitMs: number
+  #open: { readonly database: DatabaseSync; readonly inode: number } | undefined
+
+  /** `waitMs`: how long the thread may block while another process writes. */
+  constructor(directory: string, waitMs: number) {
+    this.#directory = directory
+    this.#file = join(directory, 'accounts.sqlite')
+    this.#waitMs = waitMs
+  }
+
+  list(kind: AccountKind) {
+    return this.#rows<Account>(`${ACCOUNTS} where kind = ? order by name`, kind)
+  }
+
+  user(name: string) {
+    return this.#row<Account>(`${ACCOUNTS} where kind = 'user' and name = ?`, name)
+  }
+
+  token(hash: string) {
+    return this.#row<Account>(`${ACCOUNTS} where kind = 'token' and hash = ?`, hash)
+  }
+
+  add({ kind, name, role, hash, createdMs }: Account) {
+    const sql = 'insert into account values (?, ?, ?, ?, ?) on conflict do nothing'
+    return this.#write(sql, kind, name, role, hash, createdMs)
+  }
+
+  setPassword(name: string, hash: string) {
+    return this.#write("update account set hash = ? where kind = 'user' and name = ?", hash, name)
+  }
+
+  remove(kind: AccountKind, name: string) {
+    return this.#write('delete from account where kind = ? and name = ?', kind, name)
+  }
+
+  session(hash: string) {
+    const sql = 'select hash, name, via, basis, expires_ms as expiresMs from session where hash = ?'
+    return this.#row<StoredSession>(sql, hash)
+  }
+
+  addSession({ hash, name, via, basis, expiresMs }: StoredSession, nowMs: number) {
+    const prune = `delete from session where expires_ms <= ? or rowid in
+      (select rowid from session where name = ? and via = ? order by rowid desc limit -1 offset ?)`
+    const pruned = this.#write(prune, nowMs, name, via, MAX_SESSIONS_PER_USER - 1)
+    if (!pruned.ok) return pruned
+    return this.#write('insert into session values (?, ?, ?, ?, ?)', hash, name, via, basis, expiresMs)
+  }
+
+  removeSession(hash: string) {
+    return this.#write('delete from session where hash = ?', hash)
+  }
+
+  close(): void {
+    this.#open?.database.close()
+    this.#open = undefined
+  }
+
+  #row<Row>(sql: string, key: string): StoreResult<{ value: Row | undefined }> {
+    const found = this.#rows<Row>(sql, key)
+    return found.ok ? { ok: true, value: found.value[0] } : found
+  }
+
+  #rows<Row>(sql: string, key: string): StoreResult<{ value: Row[] }> {
+    try {
+      if (statSync(this.#file, { throwIfNoEntry: false }) === undefined) return { ok: true, value: [] }
+      const opened = this.#connect()
+      return opened.ok ? { ok: true, value: opened.database.prepare(sql).all(key) as Row[] } : opened
+    } catch (error) {
+      return this.#failed(error, 'read')
+    }
+  }
+
+  /** Answers whether a row was changed. */
+  #write(sql: string, ...values: SQLInputValue[]): StoreResult<{ value: boolean }> {
+    try {
+      ensureDirectory(this.#directory)
+      // SQLite would create it readable by others.
+      closeSync(openSync(this.#file, 'a', 0o600))
+      const opened = this.#connect()
+      return opened.ok ? { ok: true, value: opened.database.prepare(sql).run(...values).changes > 0 } : opened
+    } catch (error) {
+      return this.#failed(error, 'written')
+    }
+  }
+
+  /** A file that was replaced, such as by a restore, is opened again. */
+  #connect(): StoreResult<{ database: DatabaseSync }> {
+    const inode = statSync(this.#file).ino
+    if (this.#open?.inode === inode) return { ok: true, database: this.#open.database }
+    this.close()
+    // The system says why a file cannot be opened; SQLite does not.
+    closeSync(openSync(this.#file, 'r'))
+    const database = new DatabaseSync(this.#file, { timeout: this.#waitMs })
+    this.#open = { database, inode }
+    const found = schemaVersion(database)
+    const accepted = found.version === 0 ? undefined : acceptSchema(this.#file, found, MIGRATIONS.length)
+    const ready = accepted?.ok === false ? accepted : migrate(database, MIGRATIONS)
+    if (ready.ok) return { ok: true, database }
+    this.close()
+    return ready
+  }
+
+  #failed(error: unknown, how: 'read' | 'written') {
+    this.close()
+    const why = failureOf(error, `The accounts in ${this.#file} cannot be ${how}`)
+    if (why.code !== 'corrupt') return why
+    return { ...why, sentence: `${why.sentence} Restore it, or move it away and add the accounts again.` }
+  }
+}
