@@ -14,12 +14,13 @@ export function failedRounds({ failures, failureThreshold, lastLife }: HostRepor
   return [`${life}; no reply for ${count(failures, 'round')} (down after ${failureThreshold})`]
 }
 
-export function powerSentences({ host }: HostReport): string[] {
+/** Its outlets, cycles and lockout. `between` separates the facts about one outlet. */
+export function powerSentences({ host }: HostReport, between = '  '): string[] {
   if (host.watchedOnly) return ['No power device: it is only watched.']
   const lines = host.outlets.map((outlet) => {
     const level = (outlet.level ?? 0) === 0 ? '' : `(fallback ${outlet.level})`
     const parts = [outletName(outlet), outlet.state, watts(outlet.watts), level, outletRemarks(outlet)]
-    return parts.filter((part) => part !== '').join('  ')
+    return parts.filter((part) => part !== '').join(between)
   })
   lines.push(...cycles(host))
   if (host.lockout !== undefined)
