@@ -3,6 +3,17 @@ import { stayConnected } from './data/live.ts'
 import { isKiosk } from './data/route.ts'
 import { Page } from './frame/page.tsx'
 
+// Phones that stay on iOS 16 have everything that the page needs but this.
+Map.groupBy ??= (items, keyOf) => {
+  const groups = new Map()
+  for (const [index, item] of [...items].entries()) {
+    const key = keyOf(item, index)
+    if (!groups.has(key)) groups.set(key, [])
+    groups.get(key).push(item)
+  }
+  return groups
+}
+
 document.documentElement.classList.toggle('kiosk', isKiosk)
 stayConnected()
 render(<Page />, document.getElementById('page') as HTMLElement)

@@ -18,7 +18,7 @@ export function pausing(target: string): Action {
 export function namesOf(action: Action): readonly [verb: string, title: string] {
   switch (action.order) {
     case 'switch':
-      return [GOALS[action.goal], `${GOALS[action.goal]} ${action.target.replace(/^outlet:/, 'outlet ')}`]
+      return [GOALS[action.goal], `${GOALS[action.goal]} ${action.target}`]
     case 'pause':
       return ['Pause', `Pause recovery of ${hostsOf(action.target)}`]
     case 'resume':

@@ -13,13 +13,13 @@ const DURATIONS: Options<number> = [
   [168 * HOUR_MS, '1 week'],
 ]
 const HOLDS: Options<number> = [
-  [0, 'the configured time'],
+  [0, 'the default'],
   [10_000, '10 seconds'],
   [60_000, '1 minute'],
   [600_000, '10 minutes'],
 ]
 
-/** `refusal`: the code that the action is refused with. An override is offered only once its guard has objected. */
+/** `refusal`: the code that the action is refused with. Protection can be overridden only once it has objected. */
 type Props = { action: Action; set: (action: Action) => void; refusal?: string }
 
 /** What can be chosen about an action: the flags of its command. */
@@ -108,7 +108,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
               />
             )}
           </div>
-          {(action.acceptsQuorumLoss || refusal === 'quorum-cost') && (
+          {action.forMs === undefined && (
             <Checkbox
               label="Accept that the cluster may lose quorum"
               value={action.acceptsQuorumLoss === true}

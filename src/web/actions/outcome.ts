@@ -25,12 +25,17 @@ export function outcomeOf(reply: Reply<Answer>): readonly Remark[] {
   }
   const answer = reply.value
   if ('legs' in answer) return legRemarks(answer.legs)
-  if ('parts' in answer)
-    return answer.parts.map(({ about, result, sentence }) => ({
-      tone: REHEARSED[result],
-      sentence: `${about}: ${result}. ${sentence}`,
-    }))
+  if ('parts' in answer) return partRemarks(answer.parts)
   return [{ tone: answer.ok ? 'ok' : 'critical', sentence: answer.sentence }]
+}
+
+/** Failures first: one of them must not hide below a screenful of successes. */
+function partRemarks(parts: readonly RehearsedPart[]): readonly Remark[] {
+  return (['failed', 'hint', 'ok'] as const).flatMap((result) =>
+    parts
+      .filter((part) => part.result === result)
+      .map(({ about, sentence }) => ({ tone: REHEARSED[result], sentence: `${about}: ${result}. ${sentence}` })),
+  )
 }
 
 export function legRemarks(legs: readonly DrillLeg[]): readonly Remark[] {

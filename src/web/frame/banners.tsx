@@ -15,10 +15,11 @@ export function UndeliveredBanner({ remarks }: { remarks: readonly Remark[] }) {
     >
       <Icon name="bell" />
       <p>
-        <span role="alert">
-          <Words text={remarks.map(({ sentence }) => sentence).join(' ')} />
-        </span>{' '}
-        <a href="#/alerts">Channels</a>
+        {/* The sentences hold ages, and would be announced again each second. */}
+        <span class="unseen" role="alert">
+          Notification trouble:{' '}
+        </span>
+        <Words text={remarks.map(({ sentence }) => sentence).join(' ')} /> <a href="#/alerts">Channels</a>
       </p>
     </section>
   )
@@ -48,9 +49,10 @@ export function PowerFailureBanner({ tone, sentence, since, next }: NonNullable<
     <section class={`countdown ${tone}`} aria-label="Power failure">
       {next?.due !== undefined && <b role="timer">{clock(Math.max(0, next.due - now()))}</b>}
       <div>
-        <b>{next?.sentence ?? sentence}</b>
+        <b>{sentence}</b> {next && <p>{next.sentence}</p>}
         <p class="dim">
-          {next && sentence} Mains failed {ageOf(since)} ago. <a href="#/ups">See the plan</a>
+          {' '}
+          Mains failed {ageOf(since)} ago. <a href="#/ups">See the plan</a>
         </p>
       </div>
     </section>

@@ -1,3 +1,4 @@
+import { useMemo } from 'preact/hooks'
 import type { Overview } from '../../api/page.ts'
 import { withCountdown } from '../data/live.ts'
 import { linkTo } from '../data/route.ts'
@@ -19,16 +20,24 @@ export function Headline({
     <div class={`headline ${shown} ${brief ? 'brief' : ''}`}>
       <Icon name={shown} />
       <div>
-        {/* The countdown is left out of what is announced: a screen reader would never stop talking. */}
-        <div aria-live="polite" aria-atomic="true">
-          {brief ? words : <h1>{words}</h1>}
-        </div>
-        {doing && !brief && !stale && (
+        {brief ? words : <h1>{words}</h1>}
+        {doing && !stale && (
           <p>
-            <Words text={withCountdown(doing)} /> {host && <a href={linkTo('hosts', host)}>Details</a>}
+            <Words text={withCountdown(doing)} />{' '}
+            {host && location.hash !== linkTo('hosts', host) && <a href={linkTo('hosts', host)}>Details</a>}
           </p>
         )}
       </div>
     </div>
+  )
+}
+
+/** Reads a new headline out, but not one in which only an age or a charge has moved on: that would never stop. */
+export function Announcement({ tone, sentence }: Overview['headline']) {
+  const gist = sentence.replace(/\b(?:[\d.]+ ?(?:%|min|[dhms](?![a-z])) ?)+/g, '')
+  return (
+    <p class="unseen" aria-live="polite">
+      {useMemo(() => `Last change: ${sentence}`, [tone, gist])}
+    </p>
   )
 }

@@ -17,7 +17,7 @@ import { HostScreen } from '../screens/host/host.tsx'
 import { LoginScreen } from '../screens/login.tsx'
 import { PowerPlanScreen } from '../screens/power-plan.tsx'
 import { ConnectionBanner, PowerFailureBanner, UndeliveredBanner } from './banners.tsx'
-import { Headline } from './headline.tsx'
+import { Announcement, Headline } from './headline.tsx'
 import { TopBar } from './top-bar.tsx'
 
 /** Everything is drawn from here: on each update, and each second for the ages and countdowns. */
@@ -77,6 +77,7 @@ export function Page() {
             overview.watchdog.lastRound !== undefined && `last round ${ageOf(overview.watchdog.lastRound)} ago`,
             who?.user && `logged in as ${who.user.name} (${who.user.role})`,
           )}
+          <Announcement {...overview.headline} />
         </footer>
       )}
       {who?.mayRead && <ActionDialog who={who} />}

@@ -6,16 +6,23 @@ import { Remarks } from '../parts/words.tsx'
 
 const STORAGES_IN_SIGHT = 3
 
-export function ClusterCard({ cluster }: { cluster: ClusterRow }) {
+/** `said`: what stands at the top of the page already. */
+export function ClusterCard({ cluster, said }: { cluster: ClusterRow; said: readonly Remark[] }) {
   const { id, quorum, nodes, storages, trusted } = cluster
+  // The margin is the news only while there is quorum.
+  const [votes, margin] = trusted ? quorum.sentence.split(/; (?=[^;]*$)/) : [quorum.sentence]
   const inSight = storages.filter(
     ({ tone }, index) => index < STORAGES_IN_SIGHT || tone === 'warning' || tone === 'critical',
   )
   const others = storages.filter((storage) => !inSight.includes(storage))
   return (
     <Card title={`Cluster ${id}`} aside={!trusted && <Badge tone="unknown">last known state</Badge>}>
-      <Note tone={quorum.tone}>{quorum.sentence}</Note>
-      <Remarks remarks={cluster.troubles} />
+      <Note tone={quorum.tone}>
+        <b class="margin">{margin ?? votes}</b> {margin && <span class="dim">{votes}</span>}
+      </Note>
+      <Remarks
+        remarks={cluster.troubles.filter((trouble) => !said.some(({ sentence }) => sentence === trouble.sentence))}
+      />
       <ul class="row" aria-label="Nodes">
         {nodes.map(({ name, online }) => (
           <li key={name}>
@@ -31,7 +38,14 @@ export function ClusterCard({ cluster }: { cluster: ClusterRow }) {
           ['QDevice', toned(cluster.qdevice)],
           ['HA', toned(cluster.ha)],
           ['Ceph', toned(cluster.ceph)],
-          ['Guests', cluster.guests && <a href={linkTo('guests', id)}>{cluster.guests}</a>],
+          [
+            'Guests',
+            cluster.guests && (
+              <a class="more" href={linkTo('guests', id)}>
+                {cluster.guests}
+              </a>
+            ),
+          ],
         ]}
       />
       <Storages storages={inSight} />

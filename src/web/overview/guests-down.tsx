@@ -13,7 +13,7 @@ export function GuestsDown({ guests }: { guests: readonly GuestRow[] }) {
       <ul class="tight">
         {guests.slice(0, MAX_GUESTS).map(({ id, name, vmid, node, cluster }) => (
           <li key={id}>
-            <Signed tone="warning">
+            <Signed tone="critical">
               <b>{name}</b>{' '}
               <span class="dim">
                 {vmid} on {node}, cluster {cluster}

@@ -1,4 +1,5 @@
 import type { Overview } from '../../api/page.ts'
+import { isKiosk, linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
 import { Remarks } from '../parts/words.tsx'
 import { EventList } from '../screens/events.tsx'
@@ -12,59 +13,80 @@ import { UpsCard } from './ups.tsx'
 
 /** In a storm, more than these would push the hosts out of sight. */
 const MAX_ALERTS = 5
+const MAX_EVENTS = 5
+/** A longer list goes last, or a phone would have to scroll past it to reach Pause. */
+const MAX_HOSTS_ON_TOP = 40
 
 /** Everything that needs no click, failures first. */
 export function OverviewScreen({ overview }: { overview: Overview }) {
-  const { troubles, alerts, firing, guestsDown, hosts, devices, clusters, ups, events } = overview
+  const { troubles, alerts, firing, guestsDown, hosts, devices, clusters, ups, events, mode, requests } = overview
+  const failures = (
+    <>
+      {troubles.length > 0 && (
+        <Card title="Also wrong">
+          <Remarks remarks={troubles} />
+        </Card>
+      )}
+      {alerts.length > 0 && (
+        <Firing alerts={alerts.slice(0, MAX_ALERTS)} total={firing} aside={more('alerts', 'All alerts')} />
+      )}
+      {guestsDown.length > 0 && <GuestsDown guests={guestsDown} />}
+    </>
+  )
+  const hostList = <Hosts hosts={hosts} />
+  const strips = <PowerStrips devices={devices} />
+  const recovery = <Recovery mode={mode} requests={requests} />
+  const clusterCards = clusters.map((cluster) => (
+    <ClusterCard key={cluster.id} cluster={cluster} said={[overview.headline, ...troubles]} />
+  ))
+  const upsCard = ups && <UpsCard {...ups} aside={more('ups', 'Power plan')} />
+
+  // Nobody scrolls a wall display, so each kind of thing starts at the top.
+  if (isKiosk) {
+    return (
+      <div class="wall">
+        <div class="stack">
+          {failures}
+          {(mode.state !== 'armed' || requests.length > 0) && recovery}
+        </div>
+        {hostList}
+        <div class="stack">
+          {upsCard}
+          {strips}
+        </div>
+        <div class="stack">{clusterCards}</div>
+      </div>
+    )
+  }
+  const manyHosts = hosts.length > MAX_HOSTS_ON_TOP
   return (
-    <div class="columns">
+    <div class="columns overview">
       <div class="stack">
-        {troubles.length > 0 && (
-          <Card title="Also wrong">
-            <Remarks remarks={troubles} />
-          </Card>
-        )}
-        {alerts.length > 0 && (
-          <Firing
-            alerts={alerts.slice(0, MAX_ALERTS)}
-            total={firing}
-            aside={
-              <a class="more" href="#/alerts">
-                All alerts
-              </a>
-            }
-          />
-        )}
-        {guestsDown.length > 0 && <GuestsDown guests={guestsDown} />}
-        <Hosts hosts={hosts} />
-        <PowerStrips devices={devices} />
+        {failures}
+        {!manyHosts && hostList}
+        {strips}
       </div>
       <div class="stack">
-        <Recovery mode={overview.mode} requests={overview.requests} />
-        {clusters.map((cluster) => (
-          <ClusterCard key={cluster.id} cluster={cluster} />
-        ))}
-        {ups && (
-          <UpsCard
-            {...ups}
-            aside={
-              <a class="more" href="#/ups">
-                Power plan
-              </a>
-            }
-          />
-        )}
-        <Card
-          title="Last events"
-          aside={
-            <a class="more" href="#/events">
-              All events
-            </a>
-          }
-        >
-          <EventList events={events} />
+        {recovery}
+        {clusterCards}
+        {upsCard}
+      </div>
+      <div class="stack">
+        <Card title="Last events" aside={more('events', 'All events')}>
+          <EventList events={events.slice(0, MAX_EVENTS)} />
         </Card>
+        {manyHosts && hostList}
       </div>
     </div>
+  )
+}
+
+function more(screen: string, label: string) {
+  return (
+    !isKiosk && (
+      <a class="more" href={linkTo(screen)}>
+        {label}
+      </a>
+    )
   )
 }

@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Moment } from '../../api/page.ts'
 import { call, SLOW_TIMEOUT_MS } from '../data/call.ts'
 import { ageOf, now } from '../data/live.ts'
+import { session } from '../data/session.ts'
 import { Note } from './tone.tsx'
 
 const RETRY_MS = 5_000
@@ -11,6 +12,7 @@ export type Fetch<Value> = {
   readonly value?: Value
   readonly at?: Moment
   readonly problem?: string
+  readonly needsLogin?: boolean
   readonly busy?: boolean
   readonly again: () => void
 }
@@ -29,7 +31,7 @@ export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {
   const [state, setState] = useState<Omit<Fetch<Value>, 'again'> & { path: string }>({ path })
   const again = useRef(() => {})
   const visible = !document.hidden
-  useEffect(() => again.current(), [on])
+  useEffect(() => again.current(), [on, session.value?.user?.name])
   useEffect(() => {
     if (!visible) return
     const gone = new AbortController()
@@ -46,6 +48,7 @@ export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {
       if (gone.signal.aborted) return
       merge({
         busy: false,
+        needsLogin: !reply.ok && reply.code === 'unauthorized',
         ...(reply.ok ? { value: reply.value, at: now(), problem: undefined } : { problem: reply.sentence }),
       })
       const usualMs = !reply.ok && reply.code === 'no-reply' ? Math.min(RETRY_MS, everyMs ?? RETRY_MS) : everyMs
@@ -65,12 +68,18 @@ export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {
 
 /** What was fetched, or why it is not there. What could not be refreshed stays, and says how old it is. */
 export function Fetched<Value>({
-  from: { value, at, problem },
+  from: { value, at, problem, needsLogin },
   children,
 }: {
   from: Fetch<Value>
   children: (value: Value) => ComponentChildren
 }) {
+  if (needsLogin)
+    return (
+      <p class="dim">
+        <a href="#/login">Log in</a> to see this.
+      </p>
+    )
   return (
     <>
       {problem && (

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { Icon } from './icon.tsx'
 
-/** How good or bad something is. It names both a colour in style.css and a sign. */
+/** How good or bad something is. It names both a colour in styles/colours.css and a sign. */
 export type Tone = 'ok' | 'info' | 'warning' | 'critical' | 'unknown'
 
 export const SEVERITY_TONE = {

@@ -1,5 +1,5 @@
 import type { AlertReport, Delivery } from '../../api/alerts.ts'
-import type { Overview } from '../../api/page.ts'
+import { matchersOf, type Overview } from '../../api/page.ts'
 import { alertSentences, deliveryRemarks, otherAnnotations, stateSentence } from '../../api/words/alerts.ts'
 import { localTime } from '../../api/words/format.ts'
 import { ActionButton } from '../actions/button.tsx'
@@ -86,7 +86,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
             id={id}
             acknowledgedBy={alert.acknowledged?.by}
             muted={muted?.by}
-            matchers={overview.alerts.find((row) => row.id === id)?.matchers ?? []}
+            matchers={matchersOf(labels)}
           />
         )}
         {status === 'firing' && muted?.by === 'silence' && (

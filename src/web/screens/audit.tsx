@@ -49,7 +49,7 @@ function Finding({ group }: { group: readonly AuditFinding[] }) {
       <ul class="tight">
         {group.map((finding, index) => (
           <li key={index}>
-            <Words text={finding.sentence} /> <span class="dim">{placeOf(finding)}</span>
+            <Words text={finding.sentence} /> <span class="dim">{placeOf(finding) && `(${placeOf(finding)})`}</span>
           </li>
         ))}
       </ul>

@@ -122,7 +122,12 @@ function Outage({ outage }: { outage: UpsOutage }) {
   return (
     <Card title="So far">
       <Sentences of={[outageSentence(outage), ...outage.stages.map((stage) => `Stage ${stageSentence(stage)}`)]} />
-      <Facts rows={outage.hosts.map(({ host, step, error }) => [host, dotted(step, error)])} />
+      {/* To the plan, a host is `running` until its turn comes, even if it is down. */}
+      <Facts
+        rows={outage.hosts
+          .filter(({ step, error }) => step !== 'running' || error)
+          .map(({ host, step, error }) => [host, dotted(step, error)])}
+      />
       <details>
         <summary>Step by step</summary>
         <DatedTimeline entries={outage.story.map(({ at, sentence }) => ({ at, tone: 'unknown', text: sentence }))} />

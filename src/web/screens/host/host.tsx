@@ -131,7 +131,7 @@ function Power({ report }: { report: HostReport }) {
           />
         </Note>
       ))}
-      <Sentences of={powerSentences(report)} />
+      <Sentences of={powerSentences(report, ' · ')} />
       {!watchedOnly && (
         <div class="row">
           {(['on', 'off', 'cycle'] as const).map((goal) => (

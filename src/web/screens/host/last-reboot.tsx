@@ -2,11 +2,11 @@ import type { Reboot, Reboots } from '../../../api/reboots.ts'
 import { localTime } from '../../../api/words/format.ts'
 import { couldBe, downFor, howSure, SOURCES } from '../../../api/words/why.ts'
 import { ADVICE } from '../../../core/reboots/advice.ts'
-import { isExpected } from '../../../core/reboots/weight.ts'
+import { isExpected, severityOf } from '../../../core/reboots/weight.ts'
 import { path } from '../../data/call.ts'
 import { Card, Facts } from '../../parts/card.tsx'
 import { Fetched, useFetch } from '../../parts/fetched.tsx'
-import { Badge } from '../../parts/tone.tsx'
+import { Badge, SEVERITY_TONE } from '../../parts/tone.tsx'
 import { Sentences } from '../../parts/words.tsx'
 
 export function LastReboot({ cluster, node, verdict }: { cluster: string; node: string; verdict: string }) {
@@ -31,7 +31,7 @@ function Cause({ reboot }: { reboot: Reboot }) {
   return (
     <>
       <p class="row">
-        <Badge tone={isExpected(reboot) ? 'ok' : 'warning'}>
+        <Badge tone={isExpected(reboot) ? 'ok' : SEVERITY_TONE[severityOf(reboot)]}>
           {cause}
           {howSure(reboot)}
         </Badge>{' '}
@@ -48,7 +48,7 @@ function Cause({ reboot }: { reboot: Reboot }) {
           <Facts
             rows={[
               ['Could be', couldBe(reboot).join(' ')],
-              ['Missing', missing.join(' ')],
+              ['Missing', missing.join('; ')],
               ['To do', ADVICE[cause]],
             ]}
           />

@@ -1,0 +1,126 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { HEARTBEAT_MS } from '../../api/page.ts'
+
+// What takes too long in a real browser, or cannot be made to happen there, on virtual time. The rest: test/page/.
+
+beforeEach(() => {
+  vi.useFakeTimers()
+  vi.resetModules()
+})
+afterEach(() => {
+  vi.useRealTimers()
+  vi.unstubAllGlobals()
+})
+
+async function openPage() {
+  const watchdog = { version: '1.0.0', mayRead: true, hangs: false, polls: 0 }
+  const update = (lagMs = 0) => ({
+    version: 'v',
+    now: performance.now() - lagMs,
+    sections: { watchdog: { version: watchdog.version } },
+  })
+  const streams = new Set<Stream>()
+  class Stream {
+    onmessage?: (message: { data: string }) => void
+    onerror?: () => void
+    constructor() {
+      streams.add(this)
+    }
+    close() {
+      streams.delete(this)
+    }
+  }
+  const document = Object.assign(new EventTarget(), { hidden: false })
+  const reload = vi.fn()
+  vi.stubGlobal('document', document)
+  vi.stubGlobal('location', { reload })
+  vi.stubGlobal('addEventListener', () => {})
+  vi.stubGlobal('EventSource', Stream)
+  vi.stubGlobal('fetch', async (path: string, { signal }: { signal: AbortSignal }) => {
+    if (watchdog.hangs) await new Promise((_, reject) => signal.addEventListener('abort', reject))
+    const { mayRead } = watchdog
+    if (path.endsWith('/session')) return { ok: true, json: async () => ({ mayRead }) }
+    watchdog.polls += 1
+    return {
+      ok: mayRead,
+      json: async () => (mayRead ? update() : { error: { code: 'unauthorized', sentence: 'Log in.' } }),
+    }
+  })
+  const page = await import('./live.ts')
+  const send = (lagMs = 0) => {
+    for (const stream of streams) stream.onmessage?.({ data: JSON.stringify(update(lagMs)) })
+  }
+  const hide = (hidden: boolean) => Object.assign(document, { hidden }).dispatchEvent(new Event('visibilitychange'))
+  page.stayConnected()
+  await vi.advanceTimersByTimeAsync(0)
+  send()
+  return { page, watchdog, streams, send, hide, reload }
+}
+
+test('a stream that keeps time is never polled beside, and leaves no timers behind', async () => {
+  const { page, watchdog, send } = await openPage()
+  for (let beat = 0; beat < 100; beat += 1) {
+    await vi.advanceTimersByTimeAsync(HEARTBEAT_MS)
+    expect(page.isStale()).toBe(false)
+    send()
+  }
+  expect([watchdog.polls, vi.getTimerCount()]).toEqual([1, 1])
+})
+
+test('a stream that falls behind little by little gives way to polling, and is tried again later', async () => {
+  const { page, streams, send } = await openPage()
+  for (const lagMs of [500, 1000, 1500, 2000]) {
+    await vi.advanceTimersByTimeAsync(HEARTBEAT_MS + 500)
+    expect(streams.size).toBe(1)
+    send(lagMs)
+  }
+  await vi.advanceTimersByTimeAsync(29_000)
+  expect([streams.size, page.isStale()]).toEqual([0, false])
+  await vi.advanceTimersByTimeAsync(1_500)
+  expect(streams.size).toBe(1)
+})
+
+test('a connection that hangs without an error is stale after five seconds, and mends itself', async () => {
+  const { page, watchdog } = await openPage()
+  watchdog.hangs = true
+  await vi.advanceTimersByTimeAsync(5_001)
+  expect(page.isStale()).toBe(true)
+  watchdog.hangs = false
+  await vi.advanceTimersByTimeAsync(15_000)
+  expect(page.isStale()).toBe(false)
+})
+
+test('a phone that slept, its timers stopped, knows on waking that what it shows is old', async () => {
+  const { page } = await openPage()
+  vi.setSystemTime(Date.now() + 8 * 3_600_000)
+  expect([page.isStale(), page.ageMs()]).toEqual([true, 8 * 3_600_000])
+})
+
+test('a hidden tab holds no connection, and catches up when it is shown', async () => {
+  const { page, watchdog, streams, hide } = await openPage()
+  hide(true)
+  await vi.advanceTimersByTimeAsync(60_000)
+  expect([streams.size, watchdog.polls]).toEqual([0, 1])
+  hide(false)
+  await vi.advanceTimersByTimeAsync(0)
+  expect([streams.size, page.isStale()]).toEqual([1, false])
+})
+
+test('a page that may no longer read forgets what it knew, and comes back when it may again', async () => {
+  const { page, watchdog, streams } = await openPage()
+  watchdog.mayRead = false
+  for (const stream of streams) stream.onerror?.()
+  await vi.advanceTimersByTimeAsync(0)
+  expect(page.live.value).toEqual({})
+  watchdog.mayRead = true
+  await vi.advanceTimersByTimeAsync(30_000)
+  expect(page.live.value.overview).toBeDefined()
+})
+
+test('the page reloads when the watchdog was upgraded under it', async () => {
+  const { watchdog, send, reload } = await openPage()
+  expect(reload).not.toHaveBeenCalled()
+  watchdog.version = '1.1.0'
+  send()
+  expect(reload).toHaveBeenCalledOnce()
+})
