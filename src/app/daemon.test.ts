@@ -32,7 +32,7 @@ const NO_ALERTING: AlertingConfiguration = {
 }
 
 /** Of the configuration only what is not in the policy is looked at. */
-const NOTHING_ELSE = { alerting: NO_ALERTING, proxmox: [], hosts: [] } as unknown as Configuration
+const NOTHING_ELSE = { alerting: NO_ALERTING, proxmox: [], hosts: [], http: {} } as unknown as Configuration
 
 const POLICY: Policy = {
   ...DEFAULT_POLICY,

@@ -65,7 +65,7 @@ function head(): string[] {
     'mode: dry-run',
     '',
     '# Metrics, the state and alerts can be read here without a login: with 127.0.0.1 on this machine alone. Give an address',
-    '# of this machine, or 0.0.0.0 for all of them, where Prometheus or other watchdogs ask from elsewhere.',
+    '# of this machine, or 0.0.0.0 for all of them, where browsers, Prometheus or other watchdogs ask from elsewhere.',
     'http: { listen: 127.0.0.1, port: 8000 }',
     '',
     '# How quickly, how long, how often. These are the defaults.',

@@ -60,6 +60,18 @@ proxmox:
   })
 })
 
+it.each([
+  ['', ['Anybody who reaches port 8000 can read the API and the metrics without a login.']],
+  ['read: everybody', [expect.stringContaining('the page, the API')]],
+  ['read: login', []],
+  ['listen: 127.0.0.1', []],
+])('with http: { %s } the audit says what is open to the network', async (http, sentences) => {
+  const loaded = loadConfiguration({ file: 'w.yaml', text: `http: { ${http} }`, env: {} })
+  if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
+  const findings = await auditOffline(loaded.configuration)
+  expect(findings.filter(({ code }) => code === 'api-open').map(({ sentence }) => sentence)).toEqual(sentences)
+})
+
 describe('the hosts that settings name', () => {
   it.each([
     ['10.0.0.1', ['10.0.0.1']],
