@@ -38,7 +38,10 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
 
   const send = async ({ path, body }: Preview['call']) => {
     setOutcome('sent')
-    setOutcome(outcomeOf(await post<Answer>(path, body, SLOW_TIMEOUT_MS)))
+    // A browser may send a pending request again when its connection breaks. That must not happen minutes later, when
+    // the first power cycle is over and a second would be accepted.
+    const timeoutMs = action.order === 'switch' ? undefined : SLOW_TIMEOUT_MS
+    setOutcome(outcomeOf(await post<Answer>(path, body, timeoutMs)))
   }
   return (
     <dialog ref={dialog} aria-labelledby="action" onClose={({ currentTarget }) => currentTarget.isConnected && close()}>
