@@ -5,9 +5,9 @@ export type CpuSeconds = { readonly own: number; readonly children: number }
 /** Linux counts in hundredths of a second here (USER_HZ), whatever its own clock is. */
 const TICKS_PER_SECOND = 100
 
-/** CPU seconds that this process and its ended and reaped children have used: proc_pid_stat(5), fields 14 to 17. */
-export function cpuSeconds(): CpuSeconds {
-  const stat = readFileSync('/proc/self/stat', 'utf8')
+/** CPU seconds that a process and its ended and reaped children have used: proc_pid_stat(5), fields 14 to 17. */
+export function cpuSeconds(pid = process.pid): CpuSeconds {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
   const fields = stat
     .slice(stat.lastIndexOf(')') + 2)
     .split(' ')

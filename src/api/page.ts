@@ -168,6 +168,18 @@ export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary'> & {
   readonly matchers: readonly string[]
 }
 
+/** As many and as long as the request for a silence takes. */
+const MAX_MATCHERS = 32
+const MATCHER = /^[\w.-]{1,200}="\P{Cc}{0,400}"$/u
+
+/** Every label that a matcher can name, so that no other alert is silenced with it. */
+export function matchersOf(labels: Alert['labels']): string[] {
+  return Object.entries(labels)
+    .map(([name, value]) => `${name}="${value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`)
+    .filter((matcher) => MATCHER.test(matcher))
+    .slice(0, MAX_MATCHERS)
+}
+
 export type SilenceRow = {
   readonly id: number
   readonly matchers: readonly string[]

@@ -111,10 +111,11 @@ describe('node-watchdog', () => {
     expect(ha.asked).toEqual([])
   })
 
-  it('is on the socket alone, and knows when there is no cluster', async () => {
-    const answer = await fetch(`${site.url}/api/v1/nodes/pve1/watchdog`)
-    expect(answer.status).toBe(404)
-    expect((await fetch(`${site.url}/api/v1/audit`)).status).toBe(404)
+  it('is not shown to other machines without a login, and knows when there is no cluster', async () => {
+    const headers = { 'x-forwarded-for': '192.0.2.7' }
+    const answer = await fetch(`${site.url}/api/v1/nodes/pve1/watchdog`, { headers })
+    expect(answer.status).toBe(401)
+    expect((await fetch(`${site.url}/api/v1/audit`, { headers })).status).toBe(401)
     site.daemon.watchdogs = undefined
     expect(await call(site.socketPath, 'POST', '/api/v1/nodes/pve1/watchdog/arm', '{"by":"x"}')).toMatchObject({
       status: 404,

@@ -71,8 +71,8 @@ export function plainText(message: Message): string {
 /** `2026-03-01 02:10` in the zone of the message; with `UTC` where it has none, or one that is not known here. */
 export function clock(ms: number, timeZone: string | undefined): string {
   if (!isMoment(ms)) return 'at an unknown time'
-  const { format, named } = formatFor(timeZone ?? '')
-  return named ? format.format(ms) : `${format.format(ms)} UTC`
+  const format = timeZone === undefined ? undefined : formatFor(timeZone)
+  return format?.format(ms) ?? `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 }
 
 /** Whether a year of four digits can be written for it: times come from other machines, and may be wrong. */
@@ -80,26 +80,21 @@ export function isMoment(ms: number): boolean {
   return ms >= 0 && ms < 253_402_300_800_000
 }
 
-type Format = { readonly format: Intl.DateTimeFormat; readonly named: boolean }
 /** Making a format takes far longer than using it. Few zones are ever asked for: they come from the configuration. */
-const FORMATS = new Map<string, Format>()
+const FORMATS = new Map<string, Intl.DateTimeFormat | undefined>()
 
-function formatFor(timeZone: string): Format {
-  const known = FORMATS.get(timeZone)
-  if (known !== undefined) return known
-  const made = makeFormat(timeZone)
-  FORMATS.set(timeZone, made)
-  return made
+function formatFor(timeZone: string): Intl.DateTimeFormat | undefined {
+  if (!FORMATS.has(timeZone)) FORMATS.set(timeZone, makeFormat(timeZone))
+  return FORMATS.get(timeZone)
 }
 
-function makeFormat(timeZone: string): Format {
-  const style = { dateStyle: 'short', timeStyle: 'short' } as const
+function makeFormat(timeZone: string): Intl.DateTimeFormat | undefined {
   try {
-    if (timeZone !== '') return { format: new Intl.DateTimeFormat('sv-SE', { ...style, timeZone }), named: true }
+    return new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'short', timeZone })
   } catch {
     // A zone that this machine does not know must not keep a message from being sent.
+    return undefined
   }
-  return { format: new Intl.DateTimeFormat('sv-SE', { ...style, timeZone: 'UTC' }), named: false }
 }
 
 /** Text from outside as one line without control characters, direction marks, line separators or half characters. */

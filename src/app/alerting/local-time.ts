@@ -1,18 +1,20 @@
 /** The zone of this machine; undefined where that is UTC, which messages then say. */
 export function ownTimeZone(): string | undefined {
-  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions()
-  return /^(?:Etc\/)?(?:UTC|GMT|Universal|Zulu)$/i.test(timeZone) ? undefined : timeZone
+  // The first use of Intl costs 8 MB of ICU data, which a machine on UTC is spared.
+  const year = new Date().getUTCFullYear()
+  if ([0, 6].every((month) => new Date(year, month).getTimezoneOffset() === 0)) return undefined
+  return new Intl.DateTimeFormat().resolvedOptions().timeZone
 }
 
 const formats = new Map<string, Intl.DateTimeFormat>()
 
 /** Minutes since midnight in a zone, from 0 to 1439; UTC where it is missing. */
 export function minuteOfDay(wallMs: number, timeZone: string | undefined): number {
-  const zone = timeZone ?? 'UTC'
-  let format = formats.get(zone)
+  if (timeZone === undefined) return Math.floor(wallMs / 60_000) % (24 * 60)
+  let format = formats.get(timeZone)
   if (format === undefined) {
-    format = new Intl.DateTimeFormat('en-GB', { timeZone: zone, hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })
-    formats.set(zone, format)
+    format = new Intl.DateTimeFormat('en-GB', { timeZone, hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })
+    formats.set(timeZone, format)
   }
   const [hours = 0, minutes = 0] = format.format(wallMs).split(':').map(Number)
   return hours * 60 + minutes

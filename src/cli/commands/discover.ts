@@ -44,7 +44,8 @@ async function strip(cli: Cli, address: string, options: Options): Promise<Exit>
   const { table } = await import('../text/table.ts')
   const { tame } = await import('../text/paint.ts')
   const { canvasOf } = await import('../text/canvas.ts')
-  const { stateStyle, watts } = await import('../../api/words/power.ts')
+  const { stateStyle } = await import('../render/power.ts')
+  const { watts } = await import('../../api/words/power.ts')
   const { identity } = found
   terminal.out(
     tame(`${address}: ${identity.model}, ${identity.transport ?? 'unknown protocol'}, device id ${identity.deviceId}`),

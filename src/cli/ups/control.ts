@@ -1,10 +1,10 @@
 import { forcedShutdownWarning } from '../../api/words/actions.ts'
+import { NO_UPS } from '../../api/words/ups.ts'
 import type { Result } from '../../core/result.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure } from '../client.ts'
 import { confirm } from '../confirm.ts'
 import type { Exit } from '../exit-codes.ts'
-import { NO_UPS } from '../render/ups.ts'
 
 export type TestOptions = { readonly deep?: boolean; readonly stop?: boolean; readonly yes?: boolean }
 

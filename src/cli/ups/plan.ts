@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { NO_UPS } from '../../api/words/ups.ts'
 import type { Situation } from '../../core/plan/situation.ts'
 import type { Result } from '../../core/result.ts'
 import type { PlanRisk } from '../../core/ups/forecast/risks.ts'
@@ -7,7 +8,6 @@ import { durationOf } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
-import { NO_UPS } from '../render/ups.ts'
 import { canvasOf } from '../text/canvas.ts'
 
 export type PlanOptions = SupposeOptions & { readonly json?: boolean }

@@ -1,5 +1,5 @@
 import type { Refusal } from '../codes.ts'
-import { spell } from '../phrase.ts'
+import { clause, spell } from '../phrase.ts'
 import { hostOf, ON_REQUEST_MS, OUTLET, operationOn, subjectOf } from '../power/arbiter.ts'
 import { deviceOf, hostsOn, offOnPurpose, outletOf } from '../power/outlets.ts'
 import { endRequest, makeRequest } from '../power/requests.ts'
@@ -170,4 +170,8 @@ function requestFor(
     ...(order.protected ? { overridesProtected: true } : {}),
     ...fields,
   })
+  // The events of the operation say what is switched, but not for whom.
+  const what =
+    order.goal === 'cycle' ? `a power cycle of ${order.target}` : `${order.target} to be turned ${order.goal}`
+  draft.report('claim-made', `${order.by} asked for ${what}: ${clause(order.reason)}.`, { host: target })
 }

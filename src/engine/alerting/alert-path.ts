@@ -221,7 +221,8 @@ export class AlertPath implements Alerting {
   }
 
   silences(): readonly Silence[] {
-    const done = this.#ledger.run(({ rows, nowMs }) => rows.silences(nowMs))
+    // Not through the ledger, which would take each look of an open page for proof that a full disk can be written again.
+    const done = this.#parts.store.transact((rows) => rows.silences(this.#ledger.nowMs()))
     return done.ok ? done.value : []
   }
 

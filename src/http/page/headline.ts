@@ -47,7 +47,8 @@ export function siteHeadlines(
       .filter(({ tone }) => tone === 'warning')
       .map(({ id, tone, sentence }) => ({ tone, sentence: `Power device ${id} is ${clause(sentence)}.` })),
   ]
-  if (all.length > 0) return all
+  // Before the first round everything is unknown, which is no trouble.
+  if (all.some(({ tone }) => health.ready || tone === 'critical')) return all
   if (power !== null) return toned(power.tone, [power.sentence])
   return toned(health.ready && hosts.length > 0 ? 'ok' : 'unknown', [healthySentence(hosts, health.ready)])
 }

@@ -131,6 +131,9 @@ function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
   const guards: Refusal[] = fed
     .flatMap((host) => refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state)))
     .filter(({ code, sentence }) => !ONLY_AUTOMATIC.has(code) && !refusal.includes(sentence))
+  // That too few rounds have failed is no news about a host that responds.
+  const isAlive = guards.some(({ code }) => code === 'host-alive')
+  const objections = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')
   const notes = [
     ...(modeOf(state) === 'dry-run' ? ['Dry-run does not apply to this order: the power really is cut.'] : []),
     ...(order.protected && outlets.some((outlet) => outlet.protected)
@@ -139,8 +142,8 @@ function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
   ]
   return {
     will,
-    against: [...new Set([...notes, ...guards.map(({ sentence }) => sentence)])],
+    against: [...new Set([...notes, ...objections.map(({ sentence }) => sentence)])],
     typeToConfirm: fed[0]?.name ?? order.target,
-    facts: [subject, notes, hosts.map(({ verdict }) => verdict), guards.map(({ code }) => code)],
+    facts: [subject, notes, hosts.map(({ verdict }) => verdict), objections.map(({ code }) => code)],
   }
 }

@@ -8,6 +8,7 @@ import {
   type GuestRow,
   type HostRow,
   type Moment,
+  matchersOf,
   type OutletRow,
   type Remark,
   type Sentence,
@@ -200,18 +201,6 @@ export function alertRows(firing: readonly Incident[]): AlertRow[] {
       host: incident.labels.host,
       acknowledgedBy: incident.acknowledged?.by,
       muted: incident.muted?.by,
-      matchers: matchersOf(incident),
+      matchers: matchersOf(incident.labels),
     }))
-}
-
-/** As many and as long as the request for a silence takes. */
-const MAX_MATCHERS = 32
-const MATCHER = /^[\w.-]{1,200}="\P{Cc}{0,400}"$/u
-
-/** Every label that a matcher can name, so that no other alert is silenced with it. */
-function matchersOf({ labels }: Incident): string[] {
-  return Object.entries(labels)
-    .map(([name, value]) => `${name}="${value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`)
-    .filter((matcher) => MATCHER.test(matcher))
-    .slice(0, MAX_MATCHERS)
 }

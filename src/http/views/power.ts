@@ -7,7 +7,9 @@ import type { State } from '../../core/state/types.ts'
 import { type At, later } from '../../core/time.ts'
 import { futureOf, leftMs, maybe, pastOf } from './moments.ts'
 
-const byNumber = new Intl.Collator('en', { numeric: true })
+/** Plain numbers, which most outlets have, are compared without loading collation data. */
+const byNumber = (one: string, other: string) =>
+  Number(one) - Number(other) || one.localeCompare(other, 'en', { numeric: true })
 
 type Feeding = { readonly host: HostPolicy; readonly level: number }
 
@@ -47,7 +49,7 @@ function outletNames(device: DevicePolicy, state: State): string[] {
     for (const ref of host.levels.flat()) if (ref.device === device.name) names.add(ref.outlet)
   }
   for (const name of Object.keys(state.devicesNow[device.name]?.readings ?? {})) names.add(name)
-  return [...names].sort(byNumber.compare)
+  return [...names].sort(byNumber)
 }
 
 function outletOf(device: DevicePolicy, name: string, feeds: Feeding | undefined, state: State, now: At): Outlet {

@@ -33,6 +33,13 @@ const many = sampleMessage({
 })
 
 describe('a message', () => {
+  it('opens the card of its alert when it is tapped', async () => {
+    const { manners, send } = await lab()
+    const pageUrl = 'https://dog.example.org/#/alerts/7'
+    await send(rich(sampleMessage({ alerts: [sampleAlert({ pageUrl, link: 'https://pve3.example.org/' })] })))
+    expect(manners.messages).toMatchObject([{ extras: { 'client::notification': { click: { url: pageUrl } } } }])
+  })
+
   it('arrives as plain text with priority and a link', async () => {
     const { manners, send } = await lab()
     const alerts = [sampleAlert({ link: 'https://pve3.example.org:8006/' })]

@@ -81,6 +81,13 @@ describe('a notification that is out of date', () => {
 })
 
 describe('a message', () => {
+  it('opens the card of its alert when it is tapped', async () => {
+    const { manners, send } = await lab()
+    const pageUrl = 'https://dog.example.org/#/alerts/7'
+    await send(plainOrNot(sampleMessage({ alerts: [sampleAlert({ pageUrl, link: 'https://pve3.example.org/' })] })))
+    expect(manners.messages).toMatchObject([{ click: pageUrl }])
+  })
+
   it('arrives with priority, tags, and links that can be tapped', async () => {
     const { manners, send } = await lab()
     const alerts = [sampleAlert({ link: 'https://pve3.example.org:8006/' })]

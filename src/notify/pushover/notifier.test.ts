@@ -86,6 +86,13 @@ describe('what is repeated until somebody acknowledges it', () => {
 })
 
 describe('a message', () => {
+  it('opens the card of its alert when it is tapped', async () => {
+    const { manners, send } = await lab()
+    const pageUrl = 'https://dog.example.org/#/alerts/7'
+    await send(rich(sampleMessage({ alerts: [sampleAlert({ pageUrl, link: 'https://pve3.example.org/' })] })))
+    expect(manners.messages).toMatchObject([{ url: pageUrl }])
+  })
+
   it('arrives with everything that Pushover shows', async () => {
     const { manners, send } = await lab({}, { device: 'phone,tablet', sound: 'siren' })
     expect(await send(rich())).toMatchObject({ ok: true })

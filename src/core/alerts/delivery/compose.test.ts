@@ -24,6 +24,20 @@ const message = (...alerts: NotifiedIncident[]) =>
   compose(delivery, alerts, { thread: 't', late: undefined }, { sender: 'watchdog' })
 
 describe('a message', () => {
+  test('links each alert to its card, and one that could not be stored to the overview', () => {
+    const speaker = { sender: 'watchdog', pageUrl: 'https://example.org/dog' }
+    const { alerts } = compose(
+      delivery,
+      [shown(incident(7)), shown(incident(0))],
+      { thread: 't', late: undefined },
+      speaker,
+    )
+    expect(alerts.map(({ pageUrl }) => pageUrl)).toEqual([
+      'https://example.org/dog/#/alerts/7',
+      'https://example.org/dog/',
+    ])
+  })
+
   test('of one alert bears its summary', () => {
     const { alerts, ...rest } = message(shown(incident(1)))
     expect(rest).toEqual({

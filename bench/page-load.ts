@@ -1,0 +1,85 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { get, type IncomingMessage } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { PAGE_PATHS } from '../src/api/page.ts'
+import type { Health } from '../src/api/status.ts'
+import { until } from '../test/e2e/site/until.ts'
+import { peer } from '../test/peers/find-peer.ts'
+import { cpuSeconds } from './cpu.ts'
+import { loopbackAddresses } from './probing-targets.ts'
+import type { BenchModule, BenchRow } from './row.ts'
+
+const HOSTS = 1_000
+const PAGES = 50
+const INTERVAL_S = 25
+const MEASURED_S = 2 * INTERVAL_S
+const LIMIT_PERCENT = 10
+const PORT = 18_987
+const BASE = `http://127.0.0.1:${PORT}`
+const NAME = `CPU of the daemon, ${HOSTS.toLocaleString('en')} hosts and ${PAGES} open pages, no late round (peer: no page)`
+
+/** Measured soon after the start, when every round lengthens every history bar, and so sends every host to every page. */
+export const pageLoad: BenchModule = async () => {
+  const fping = peer('fping')
+  if ('missing' in fping) return [{ name: NAME, skipped: fping.missing }]
+  const directory = mkdtempSync(join(tmpdir(), 'bench-pages-'))
+  const file = join(directory, 'config.yaml')
+  const configuration = {
+    stateDirectory: join(directory, 'state'),
+    http: { listen: '127.0.0.1', port: PORT },
+    rounds: { interval: `${INTERVAL_S}s` },
+    references: [{ name: 'loopback', address: '127.0.0.1' }],
+    hosts: loopbackAddresses(HOSTS).map((address, index) => ({ name: `h${index}`, address, probes: ['icmp'] })),
+  }
+  writeFileSync(file, JSON.stringify(configuration, null, 1))
+  const program = fileURLToPath(new URL('../bin/proxmox-watchdog', import.meta.url))
+  const daemon = spawn(program, ['run', '--config', file], { cwd: directory, stdio: 'ignore' })
+  const ended = once(daemon, 'exit')
+  try {
+    if (
+      !(await until(() =>
+        health().then(
+          ({ ready }) => ready,
+          () => false,
+        ),
+      ))
+    )
+      throw new Error('the daemon is not ready')
+    return [await measure(daemon.pid)]
+  } finally {
+    daemon.kill()
+    await ended
+    rmSync(directory, { recursive: true, force: true })
+  }
+}
+
+async function measure(pid: number | undefined): Promise<BenchRow> {
+  const alone = await percentOfCore(pid)
+  const pages = await Promise.all(Array.from({ length: PAGES }, openPage))
+  const ours = await percentOfCore(pid)
+  if (pages.some(({ statusCode, destroyed }) => statusCode !== 200 || destroyed))
+    throw new Error('a stream was refused or cut')
+  const ok = ours <= LIMIT_PERCENT && (await health()).lateRounds === 0
+  return { name: NAME, ours, peer: alone, ratio: ours / alone, unit: '% core', limit: `${LIMIT_PERCENT} %`, ok }
+}
+
+async function percentOfCore(pid: number | undefined): Promise<number> {
+  const before = cpuSeconds(pid).own
+  await sleep(MEASURED_S * 1000)
+  return (100 * (cpuSeconds(pid).own - before)) / MEASURED_S
+}
+
+function openPage(): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    get(`${BASE}${PAGE_PATHS.stream}`, (answer) => resolve(answer.resume())).on('error', reject)
+  })
+}
+
+async function health(): Promise<Health> {
+  return (await fetch(`${BASE}/api/v1/health`)).json() as Promise<Health>
+}

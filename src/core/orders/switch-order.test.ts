@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { NOON } from '../../../test/faces/clock.ts'
+import { calm } from '../../../test/faces/situation.ts'
+import { decide } from '../state/decide.ts'
+
+test.each([
+  ['cycle', 'web:admin asked for a power cycle of pve2: new fan.'],
+  ['off', 'web:admin asked for pve2 to be turned off: new fan.'],
+  ['on', 'web:admin asked for pve2 to be turned on: new fan.'],
+] as const)('the order %s leaves an event that names who gave it', (goal, sentence) => {
+  const order = {
+    order: 'switch',
+    by: 'web:admin',
+    target: 'pve2',
+    goal,
+    reason: 'new fan',
+    protected: false,
+    untilMs: 'release',
+  } as const
+  expect(decide(calm(), { kind: 'operator', order }, NOON).events[0]).toMatchObject({
+    code: 'claim-made',
+    host: 'pve2',
+    sentence,
+  })
+})

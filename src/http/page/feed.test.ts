@@ -1,0 +1,109 @@
+import { Writable } from 'node:stream'
+import fc from 'fast-check'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
+import { cycling } from '../../../test/faces/situation.ts'
+import { applyUpdate, HEARTBEAT_MS, type Overview, type Update } from '../../api/page.ts'
+import { Changes } from './changes.ts'
+import { Feed, MAX_STALL_MS } from './feed.ts'
+import { overviews } from './overview.ts'
+
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => void vi.useRealTimers())
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms)
+
+function site() {
+  const daemon = new FakeDaemon()
+  const overview = vi.fn(overviews(daemon))
+  const onFault = vi.fn()
+  const feed = new Feed({ overview, wallMs: Date.now, onFault })
+  const open = (stalls = false) => {
+    const updates: Update[] = []
+    const out = new Writable({
+      highWaterMark: 1,
+      write(chunk, _, done) {
+        updates.push(JSON.parse(String(chunk).slice('data: '.length)))
+        if (!stalls) done()
+      },
+    })
+    feed.follow(out, undefined, () => true)
+    return { out, updates }
+  }
+  return { daemon, overview, onFault, feed, open }
+}
+
+test('a change reaches fifty pages within a second, made once, as the rows that differ', async () => {
+  const { daemon, overview, open } = site()
+  const pages = Array.from({ length: 50 }, () => open())
+  await pass(1)
+  daemon.current = cycling()
+  await pass(900)
+  for (const { updates } of pages) expect(updates.map(({ tables }) => tables?.hosts?.rows.length)).toEqual([5, 1])
+  expect(overview).toHaveBeenCalledTimes(2)
+})
+
+test('a quiet stream carries the time alone, and nothing is done once the last page has closed', async () => {
+  const { overview, open } = site()
+  const { out, updates } = open()
+  await pass(HEARTBEAT_MS)
+  expect(updates[1]).toEqual({ version: updates[0]?.version, now: expect.any(Number) })
+  out.destroy()
+  overview.mockClear()
+  await pass(60_000)
+  expect(overview).not.toHaveBeenCalled()
+  expect(vi.getTimerCount()).toBe(0)
+})
+
+test('nothing piles up for a reader that stalls, and it is dropped in the end', async () => {
+  const { daemon, open } = site()
+  const [stalled, healthy] = [open(true), open()]
+  await pass(1)
+  const waiting = stalled.out.writableLength
+  daemon.current = cycling()
+  await pass(MAX_STALL_MS - 1_000)
+  expect([stalled.out.writableLength, stalled.out.destroyed]).toEqual([waiting, false])
+  await pass(2_000)
+  expect([stalled.out.destroyed, healthy.out.destroyed]).toEqual([true, false])
+})
+
+test('an internal error ends the streams rather than leave them green, and the next one works', async () => {
+  const { overview, onFault, open } = site()
+  const { out } = open()
+  overview.mockRejectedValueOnce(new Error('broken'))
+  await pass(1_000)
+  expect([out.writableEnded, onFault.mock.calls.length]).toEqual([true, 1])
+  const { updates } = open()
+  await pass(1)
+  expect(updates[0]?.sections?.headline?.tone).toBe('ok')
+})
+
+test('a page ends up with the newest overview whichever updates and restarts it has missed', async () => {
+  const base = await overviews(new FakeDaemon())()
+  const step = fc.record({
+    hosts: fc.shuffledSubarray([...base.hosts]),
+    firing: fc.nat(1),
+    asks: fc.boolean(),
+    restart: fc.nat(5),
+  })
+  fc.assert(
+    fc.property(fc.array(step), (steps) => {
+      let changes = new Changes()
+      let page: Overview | undefined
+      let version: string | undefined
+      for (const { hosts, firing, asks, restart } of steps) {
+        if (restart === 0) changes = new Changes()
+        const overview = {
+          ...base,
+          firing,
+          hosts: hosts.map((host, index) => ({ ...host, watts: index === firing ? 1 : undefined })),
+        }
+        changes.take(overview)
+        if (!asks) continue
+        const update: Update = JSON.parse(JSON.stringify(changes.since(version)))
+        page = applyUpdate(page, update)
+        version = update.version
+        expect(page).toEqual(overview)
+      }
+    }),
+  )
+})

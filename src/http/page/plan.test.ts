@@ -1,0 +1,27 @@
+import { expect, test, vi } from 'vitest'
+import { MINUTE, night } from '../../../test/sim/power/story.ts'
+import { forecasts, MAX_FORECAST_MS } from './plan.ts'
+
+function open(closing = new AbortController().signal) {
+  const site = night()
+  return { site, forecast: forecasts({ state: () => site.state, now: () => site.now() }, closing) }
+}
+
+test('those who ask together share one forecast, and a power failure gets a new one', async () => {
+  const { site, forecast } = open()
+  const [one, other] = await Promise.all([forecast(), forecast()])
+  expect(one).toBe(other)
+  expect(one.ok && one.plan.timeline.map(({ sentence }) => sentence).join()).toContain('Stage secondaries begins')
+  site.world.mains(false)
+  site.run(2 * MINUTE)
+  expect(await forecast()).toMatchObject({ plan: { title: 'How the power failure continues' } })
+})
+
+test('a forecast is given up when it takes too long, or when the watchdog stops', async ({ onTestFinished }) => {
+  expect(await open(AbortSignal.abort()).forecast()).toMatchObject({ ok: false })
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const planned = open().forecast()
+  vi.advanceTimersByTime(MAX_FORECAST_MS)
+  expect(await planned).toEqual({ ok: false, sentence: expect.stringContaining('took longer than 60 s') })
+})

@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest'
+import { MINUTE, night, three } from '../../../test/sim/power/story.ts'
+import type { StagePolicy } from '../../core/ups/policy.ts'
+import { powerFailureOf, upsSection } from './power-failure.ts'
+
+test.each<[Partial<StagePolicy>, string]>([
+  [{ afterMs: 300_000 }, 'after 5 min'],
+  [{ chargeBelowPercent: 70 }, 'below 70 % charge'],
+  [{ runtimeBelowMs: 2_400_000 }, 'with less than 40 min left'],
+  [{}, 'as late as the battery allows'],
+])('the countdown to a stage with %o ends when the stage really begins', (when, words) => {
+  const stages = [{ name: 'all', shedTags: [], hosts: ['pve1', 'pve2', 'pve3'], ...when }]
+  const site = night({ world: { ...three, batteryS: 3_000 }, ups: { stages } })
+  const banner = () => powerFailureOf(site.state, site.now())
+  expect(upsSection(site.state, site.now())?.plan).toEqual([`Stage all, ${words}: pve1, pve2 and pve3 shut down.`])
+  expect(banner()).toBeNull()
+  site.world.mains(false)
+  site.run(2 * MINUTE)
+  const due = banner()?.next?.due ?? Number.NaN
+  site.until(() => site.outage()?.stages[0]?.begunAt !== undefined, 3_000)
+  expect(Math.abs(site.now().wallMs - due)).toBeLessThan(30_000)
+  expect(banner()?.sentence).toContain('Stage all is in progress')
+  site.run(5 * MINUTE)
+  site.world.mains(true)
+  site.until(() => site.outage()?.phase === 'returning', 3_000)
+  expect(banner()).toMatchObject({ tone: 'warning', sentence: 'Mains is back.' })
+})
+
+test('in dry-run the banner promises no shutdown', () => {
+  const site = night({ mode: 'dry-run' })
+  site.world.mains(false)
+  site.run(2 * MINUTE)
+  expect(powerFailureOf(site.state, site.now())).toMatchObject({
+    sentence: 'Power failure: on battery. Dry-run: nothing is done.',
+    next: { sentence: expect.stringContaining('would be') },
+  })
+})

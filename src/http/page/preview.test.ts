@@ -1,0 +1,131 @@
+import { expect, test } from 'vitest'
+import { incident, troubled } from '../../../test/faces/alert-situation.ts'
+import { HOUR, NOON } from '../../../test/faces/clock.ts'
+import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
+import { calm, cycling, hostNow, POLICY } from '../../../test/faces/situation.ts'
+import { onBattery } from '../../../test/faces/ups-situation.ts'
+import type { Action } from '../../api/page.ts'
+import type { Route } from '../../api/route.ts'
+import { ROUTES, type RouteName } from '../../api/routes.ts'
+import { takeOrder } from '../../core/orders/take-order.ts'
+import { Draft } from '../../core/state/draft.ts'
+import type { Order, State } from '../../core/state/types.ts'
+import { later } from '../../core/time.ts'
+import { KeptStore } from '../../engine/alerting/heartbeats/testing/kept-store.ts'
+import { DisarmService, keptDisarms } from '../../engine/node-watchdog/disarm-service.ts'
+import { HaCluster } from '../../engine/node-watchdog/testing/ha-cluster.ts'
+import { ManualClock } from '../../engine/testing/manual-clock.ts'
+import { previewOf } from './preview.ts'
+
+async function preview(action: Action, current = calm(), over: Partial<FakeDaemon> = {}) {
+  const before = structuredClone(current)
+  const daemon = Object.assign(new FakeDaemon(current), over)
+  const found = await previewOf(daemon, action)
+  if (!found.ok) throw new Error(found.sentence)
+  expect([daemon.orders, daemon.alerting?.asked, current]).toEqual([[], [], before])
+  return found.value
+}
+
+function ordered(state: State, order: Order): State {
+  const draft = new Draft(state, NOON)
+  takeOrder(draft, order)
+  return draft.state
+}
+
+const cycle = (target: string) => ({ order: 'switch', goal: 'cycle', target, reason: 'test' }) as const
+const dead = () => calm({ hostsNow: { ...calm().hostsNow, pve2: hostNow('pve2', 'down', 8) } })
+
+test.each(['pve2', 'strip/1'])(
+  'a cycle of %s names what loses power, quotes the guards and wants the name typed',
+  async (target) => {
+    const { will, against, typeToConfirm, refused } = await preview(cycle(target))
+    expect(will).toContain('Outlet strip/1 (pve2) is on, 61.0 W.')
+    expect(will).toContain('pve2 is responding: everything that runs on it will lose power.')
+    expect(against).toEqual(['pve2 answered 12 s ago.'])
+    expect([typeToConfirm, refused]).toEqual(['pve2', undefined])
+  },
+)
+
+test('in dry-run the preview warns that an order really cuts power', async () => {
+  const { against } = await preview(cycle('pve2'), { ...dead(), policy: { ...POLICY, mode: 'dry-run' } })
+  expect(against).toEqual(['Dry-run does not apply to this order: the power really is cut.'])
+})
+
+test.each<[string, Action, State?]>([
+  ['cycle-in-flight', cycle('pve2'), cycling()],
+  ['protected-outlet', cycle('strip/4')],
+  ['unmapped', cycle('nas')],
+  ['unknown-host', { order: 'clear-lockout', host: 'gone' }],
+  ['unknown-alert', { order: 'acknowledge', id: 9 }],
+  ['invalid-matcher', { order: 'silence', matchers: ['host'], forMs: HOUR }],
+  ['no-channel', { order: 'drill' }],
+])('the refusal %s is known beforehand', async (code, action, state?: State) => {
+  expect((await preview(action, state)).refused?.code).toBe(code)
+})
+
+test('a resume wants the name typed only where it lets a power cycle begin', async () => {
+  const pause = { order: 'pause', target: '*', by: 'web:admin', reason: 'cables' } as const
+  const resume = { order: 'resume', target: '*' } as const
+  expect(await preview(resume, ordered(dead(), pause))).toMatchObject({
+    typeToConfirm: 'pve2',
+    against: [expect.stringContaining('a power cycle begins')],
+  })
+  expect(await preview(resume, ordered(calm(), pause))).toMatchObject({ typeToConfirm: undefined, against: [] })
+})
+
+test('turning on what somebody else holds off says who and why', async () => {
+  const off = ordered(calm(), { ...cycle('pve2'), goal: 'off', untilMs: 'release', protected: false, by: 'cli:root' })
+  expect(await preview({ ...cycle('strip/1'), goal: 'on' }, off)).toMatchObject({
+    against: ['pve2: off by cli:root until further notice: test'],
+  })
+})
+
+test('the basis outlasts time, but not a reload that moves the host or a host that comes back', async () => {
+  const basis = async (state: State, clock = NOON) => (await preview(cycle('pve2'), state, { clock })).basis
+  const hosts = POLICY.hosts.map((host) =>
+    host.name === 'pve2' ? { ...host, levels: [[{ device: 'strip', outlet: '3' }]] } : host,
+  )
+  expect(await basis(calm(), later(NOON, 5_000))).toBe(await basis(calm()))
+  expect(await basis(calm({ policy: { ...POLICY, hosts } }))).not.toBe(await basis(calm()))
+  expect(await basis(dead())).not.toBe(await basis(calm()))
+})
+
+function everything() {
+  const clock = new ManualClock()
+  const ha = new HaCluster(clock)
+  const store = keptDisarms(new KeptStore())
+  const watchdogs = new DisarmService({ clock, store, watches: () => [ha], shells: () => [], report() {}, late() {} })
+  const silenced = [{ id: 3, matchers: ['a=b'], startsMs: 0, endsMs: NOON.wallMs + HOUR, by: 'cli:root', comment: '' }]
+  return { watchdogs, alerting: Object.assign(troubled(), { incidents: [incident(3)], silenced }) }
+}
+const ups = onBattery(calm()).policy.ups?.units[0]?.name ?? ''
+
+test.each<[RouteName, Action, string]>([
+  ['orders', { order: 'maintenance', host: 'pve1', forMs: HOUR, reason: 'fan' }, 'in maintenance for 1 h'],
+  ['acknowledge', { order: 'acknowledge', id: 3 }, 'stop for: pve2 is down'],
+  ['silence', { order: 'silence', matchers: ['host=pve2'], forMs: HOUR }, '1 firing alert: pve2 is down'],
+  ['endSilence', { order: 'end-silence', id: 3 }, 'a=b by cli:root'],
+  ['drill', { order: 'drill' }, 'test alert'],
+  ['disarmNodeWatchdog', { order: 'disarm', node: 'pve1', forMs: HOUR }, 'disarmed for 1 h'],
+  ['armNodeWatchdog', { order: 'arm', node: 'pve1' }, 'armed again'],
+  ['rehearseUps', { order: 'rehearse' }, 'Nothing is shut down'],
+  ['upsForce', { order: 'force-shutdown', ups }, 'even on mains'],
+])('the preview for %s does nothing, and names a call that the route takes', async (name, action, words) => {
+  const parts = everything()
+  const { will, refused, call } = await preview(action, onBattery(calm()), parts)
+  const { path, body }: Route = ROUTES[name]
+  expect(will.join(' ')).toContain(words)
+  expect([refused, parts.watchdogs.rows()]).toEqual([undefined, []])
+  expect(call.path).toBe(path.replace(':id', '3').replace(':node', 'pve1'))
+  const signed = name === 'drill' || name === 'upsForce' ? call.body : { ...call.body, by: 'web:admin' }
+  expect(body?.safeParse(signed).error).toBeUndefined()
+})
+
+test('disarming is refused beforehand in the words in which it would be refused', async () => {
+  const parts = everything()
+  const { refused } = await preview({ order: 'disarm', node: 'pve1' }, calm(), parts)
+  expect(await parts.watchdogs.disarm({ node: 'pve1', by: 'a', mode: 'freeze', acceptsQuorumLoss: false })).toEqual({
+    ok: false,
+    ...refused,
+  })
+})

@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest'
+import { postables } from './alertmanager/postable.ts'
+import { partsFrom as discord } from './discord/layout.ts'
+import { compose } from './email/compose.ts'
+import { payloadText } from './payload.ts'
+import { partsFrom as slack } from './slack/layout.ts'
+import { partsFrom as telegram } from './telegram/layout.ts'
+import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
+
+const CARD = 'https://dog.example.org/#/alerts/7'
+const message = sampleMessage({ alerts: [sampleAlert({ pageUrl: CARD })] })
+const layout = { message, plain: false, mention: [] }
+const mail = async () => String(await compose(message, { from: 'a@example.org', to: ['b@example.org'] }, true))
+
+test.each<[string, () => unknown, string]>([
+  ['Discord', () => [...discord(0, layout)], `[Open](${CARD})`],
+  ['Slack', () => [...slack(0, layout)], `<${CARD}|Open>`],
+  ['Telegram', () => [...telegram(0, message, false)], `${CARD}\\">Open</a>`],
+  ['mail', async () => (await mail()).replaceAll('=\r\n', ''), `Open: ${CARD}`],
+  ['a webhook or command', () => JSON.parse(payloadText(message)), `"pageUrl":"${CARD}"`],
+  [
+    'Alertmanager',
+    () => postables(message, { nowMs: message.createdMs, firingForMs: 1, plain: false }),
+    `"generatorURL":"${CARD}"`,
+  ],
+])('a notification by %s links to the card of its alert', async (_, render, link) => {
+  expect(JSON.stringify(await render())).toContain(link)
+})
