@@ -15,6 +15,7 @@ const DURATIONS: Options<number> = [
 const HOLDS: Options<number> = [
   [0, 'the default'],
   [10_000, '10 seconds'],
+  [30_000, '30 seconds'],
   [60_000, '1 minute'],
   [600_000, '10 minutes'],
 ]

@@ -86,7 +86,7 @@ test('a connection that hangs without an error is stale after five seconds, and 
   await vi.advanceTimersByTimeAsync(5_001)
   expect(page.isStale()).toBe(true)
   watchdog.hangs = false
-  await vi.advanceTimersByTimeAsync(15_000)
+  await vi.advanceTimersByTimeAsync(4_000)
   expect(page.isStale()).toBe(false)
 })
 
@@ -110,7 +110,7 @@ test('a page that may no longer read forgets what it knew, and comes back when i
   const { page, watchdog, streams } = await openPage()
   watchdog.mayRead = false
   for (const stream of streams) stream.onerror?.()
-  await vi.advanceTimersByTimeAsync(0)
+  await vi.advanceTimersByTimeAsync(1_000)
   expect(page.live.value).toEqual({})
   watchdog.mayRead = true
   await vi.advanceTimersByTimeAsync(30_000)

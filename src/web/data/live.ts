@@ -81,7 +81,9 @@ async function follow(signal: AbortSignal): Promise<void> {
   let streamAtMs = 0
   while (!signal.aborted) {
     const pause = sleep(POLL_MS)
-    const reply = await call<Update>(sinceLast(PAGE_PATHS.overview), { signal })
+    // A request on a dead connection is given up early. The next gets longer, in case the link is merely slow.
+    const timeoutMs = last !== undefined && live.value.problem === undefined ? STALE_AFTER_MS : undefined
+    const reply = await call<Update>(sinceLast(PAGE_PATHS.overview), { signal, timeoutMs })
     if (isDenied(reply)) await refreshSession()
     if (signal.aborted) return
     if (reply.ok) {
@@ -90,8 +92,6 @@ async function follow(signal: AbortSignal): Promise<void> {
       if (performance.now() >= streamAtMs) {
         const ending = await stream(reply.value.now, signal)
         if (ending === 'unusable') streamAtMs = performance.now() + RETRY_STREAM_MS
-        // The server ends a stream when its login ends.
-        if (ending === 'closed') void refreshSession()
       }
     } else {
       live.set({ ...live.value, problem: reply.sentence })
