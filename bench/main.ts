@@ -12,6 +12,7 @@ import { daemonMemory } from './daemon-memory.ts'
 import { firstByte } from './first-byte.ts'
 import { growing } from './growth/growing.ts'
 import { overdueOn } from './overdue-on.ts'
+import { pageLoad } from './page-load.ts'
 import { probing } from './probing.ts'
 import { proxmox, proxmoxMemory } from './proxmox.ts'
 import type { BenchModule, BenchRow, BenchSkip } from './row.ts'
@@ -38,6 +39,9 @@ const MODULES: Record<string, BenchModule> = {
   'proxmox-memory': proxmoxMemory,
   'cluster-faces': clusterFaces,
   ups,
+  'page-load': pageLoad,
+  // What drives the browser is large, and would weigh on the parts that measure this process.
+  page: async () => (await import('./page.ts')).page(),
 }
 
 /** Run only where named. */

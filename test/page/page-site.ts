@@ -117,7 +117,7 @@ export class PageSite {
     const answer = await fetch(`${this.url}hooks/generic`, {
       method: 'POST',
       headers: { authorization: `Bearer ${HOOK_TOKEN}`, 'content-type': 'application/json' },
-      body: JSON.stringify(alert),
+      body: JSON.stringify({ status: 'firing', ...alert }),
     })
     if (!answer.ok) throw new Error(`the alert was refused: ${await answer.text()}`)
   }
@@ -136,6 +136,10 @@ export class PageSite {
   async reports(code: EventCode, host?: string): Promise<void> {
     const isSo = () => this.events.some((event) => event.code === code && (host === undefined || event.host === host))
     if (!(await until(isSo))) throw new Error(`no ${code} among ${this.events.map((event) => event.code).join(', ')}`)
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
   }
 
   async close(): Promise<void> {

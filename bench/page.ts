@@ -1,0 +1,211 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Browser, CDPSession, Page } from 'playwright-core'
+import { bundlePage } from '../scripts/page/bundle.ts'
+import { applyUpdate, type Overview, PAGE_PATHS, type Update } from '../src/api/page.ts'
+import { homeLabWithUps } from '../src/lab/world/index.ts'
+import { launchBrowser, openTab, SCREENS } from '../test/page/browser.ts'
+import { PageSite } from '../test/page/page-site.ts'
+import { missingPeers } from '../test/peers/find-peer.ts'
+import { median } from './median.ts'
+import { loopbackAddresses } from './probing-targets.ts'
+import type { BenchModule, BenchRow } from './row.ts'
+
+/** Its entry script after gzip. Not measured in this run. */
+const UPTIME_KUMA_KB = 620
+/** A slow 4G connection: milliseconds added to each request, and bytes a second. */
+const NETWORK = { offline: false, latency: 150, downloadThroughput: 200_000, uploadThroughput: 93_750 }
+const CPU_SLOWDOWN = 4
+const HOSTS = 1_000
+const GUESTS = 500
+const UPDATES = 10_000
+const FRAME_MS = 1000 / 60
+
+/** The page in Chromium: its size, how soon it can be read, how it scrolls, and whether it grows. */
+export const page: BenchModule = async () => {
+  const rows = await sizes()
+  const missing = missingPeers('chromium', 'fping')
+  if (missing !== undefined) return [...rows, { name: 'the page in a browser', skipped: missing }]
+  await using browser = await launchBrowser()
+  {
+    await using site = await PageSite.open({ pace: 1 })
+    rows.push(await firstReading(browser, site, 1_000), await delay(browser, site), ...(await growth(browser, site)))
+  }
+  await using site = await largeSite()
+  return [
+    ...rows,
+    await firstReading(browser, site),
+    await scrolling(browser, site.url, '1,000 hosts', 'host-1'),
+    await scrolling(browser, `${site.url}#/guests`, '500 guests', 'guest-1'),
+  ]
+}
+
+function row(name: string, ours: number, peer: number, unit: string, max?: number): BenchRow {
+  const limit = max === undefined ? 'none' : `${max} ${unit}`
+  return { name, ours, peer, ratio: ours / peer, unit, limit, ok: max === undefined || ours <= max }
+}
+
+async function sizes(): Promise<BenchRow[]> {
+  const { files, chunks, firstScripts } = await bundlePage()
+  const kb = (paths: readonly string[]) => paths.reduce((sum, path) => sum + files.get(`${path}.gz`)!.length, 0) / 1000
+  const all = chunks.map(({ fileName }) => fileName)
+  return [
+    row('script of the page, gzip (peer: Uptime Kuma)', kb(firstScripts), UPTIME_KUMA_KB, 'kB', 60),
+    row('script of the page with its graphs, gzip (peer: Uptime Kuma)', kb(all), UPTIME_KUMA_KB, 'kB', 60),
+  ]
+}
+
+function largeSite(): Promise<PageSite> {
+  const lab = homeLabWithUps()
+  const guests = Array.from({ length: GUESTS }, (_, i) => ({
+    vmid: 100 + i,
+    name: `guest-${i}`,
+    node: `pve${1 + (i % 4)}`,
+    memoryMiB: 32,
+  }))
+  return PageSite.open({
+    pace: 1,
+    spec: { ...lab, clusters: [{ name: 'main', guests }] },
+    configure: ({ hosts }) => {
+      const addresses = loopbackAddresses(HOSTS - hosts.length)
+      hosts.push(...addresses.map((address, i) => ({ name: `host-${i}`, address, cluster: 'rack', probes: ['icmp'] })))
+    },
+  })
+}
+
+async function slowPhone(browser: Browser): Promise<Page> {
+  const { page } = await openTab(browser, SCREENS.phone)
+  const devtools = await page.context().newCDPSession(page)
+  await devtools.send('Network.enable')
+  await devtools.send('Network.emulateNetworkConditions', NETWORK)
+  await devtools.send('Emulation.setCPUThrottlingRate', { rate: CPU_SLOWDOWN })
+  return page
+}
+
+/** From the navigation, with an empty cache, to the end of the frame that has the headline. */
+async function firstReading(browser: Browser, site: PageSite, maxMs?: number): Promise<BenchRow> {
+  // A package has the page ready; a clone bundles it now.
+  await fetch(site.url)
+  const times: number[] = []
+  for (let run = 0; run < 7; run += 1) {
+    await using phone = await slowPhone(browser)
+    await phone.addInitScript(() => {
+      new MutationObserver((_, observer) => {
+        if (document.querySelector('.headline h1') === null) return
+        observer.disconnect()
+        requestAnimationFrame(() => setTimeout(() => console.info(performance.now())))
+      }).observe(document, { childList: true, subtree: true })
+    })
+    const [read] = await Promise.all([
+      phone.waitForEvent('console', (line) => line.type() === 'info'),
+      phone.goto(site.url),
+    ])
+    times.push(Number(read.text()))
+  }
+  const hosts = site.configuration.hosts.length.toLocaleString('en')
+  const downloadMs = (UPTIME_KUMA_KB * 1e6) / NETWORK.downloadThroughput
+  const name = `cold to readable on a slow phone, ${hosts} hosts (peer: ${UPTIME_KUMA_KB} kB at that bandwidth)`
+  return row(name, median(times), downloadMs, 'ms', maxMs)
+}
+
+async function delay(browser: Browser, site: PageSite): Promise<BenchRow> {
+  await using tab = (await openTab(browser)).page
+  await tab.goto(`${site.url}#/alerts`)
+  const times: number[] = []
+  for (let run = 0; run < 10; run += 1) {
+    // At another point of the server's beat each time.
+    await sleep(1_000 + run * 50)
+    const [title, begunMs] = [`Change ${run}`, performance.now()]
+    await site.fire({ title })
+    await tab.waitForFunction((text) => document.body.textContent?.includes(text), title)
+    times.push(performance.now() - begunMs)
+  }
+  return row(
+    'from an alert to an open page, slowest of 10 (peer: the median)',
+    Math.max(...times),
+    median(times),
+    'ms',
+    1_000,
+  )
+}
+
+/** The watchdog would take hours to send so many, so they are made in the browser and handed to the page's stream. */
+async function growth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
+  const overview = applyUpdate(undefined, await (await fetch(new URL(PAGE_PATHS.overview, site.url))).json())
+  await using tab = (await openTab(browser)).page
+  const devtools = await tab.context().newCDPSession(tab)
+  await tab.addInitScript(
+    'EventSource = class extends EventSource { constructor(url) { super(url); window.stream = this } }',
+  )
+  await tab.goto(site.url)
+  await tab.waitForFunction('window.stream?.readyState === EventSource.OPEN')
+  // These let the browser compile what it is going to compile.
+  const warmUp = UPDATES / 10
+  await tab.evaluate(feed, { overview, from: 0, to: warmUp })
+  const before = await memoryOf(devtools)
+  await tab.evaluate(feed, { overview, from: warmUp, to: warmUp + UPDATES })
+  const after = await memoryOf(devtools)
+  return [
+    row(
+      'heap of the page after 10,000 updates (peer: before)',
+      after.mb,
+      before.mb,
+      'MB',
+      Number((before.mb + 1).toFixed(1)),
+    ),
+    row(
+      'DOM nodes of the page after 10,000 updates (peer: before)',
+      after.nodes,
+      before.nodes,
+      'nodes',
+      Math.round(before.nodes * 1.1),
+    ),
+  ]
+}
+
+/** Runs in the page. Each update changes every host, replaces the alert and the events, and is seen to be taken. */
+async function feed({ overview, from, to }: { overview: Overview; from: number; to: number }): Promise<void> {
+  for (let n = from; n < to; n += 1) {
+    const sentence = `Update ${n}.`
+    const hosts = overview.hosts.map((host) => ({ ...host, watts: n % 300, remarks: n % 2 ? [sentence] : [] }))
+    const alert = { ...overview.alerts[0]!, id: n, summary: sentence }
+    const update: Update = {
+      version: 'bench',
+      now: Date.now(),
+      sections: {
+        headline: { tone: n % 2 ? 'ok' : 'critical', sentence },
+        events: overview.events.map((event) => ({ ...event, sentence })),
+      },
+      tables: { hosts: { rows: hosts }, alerts: { rows: [alert], order: [n] } },
+    }
+    Reflect.get(window, 'stream').dispatchEvent(new MessageEvent('message', { data: JSON.stringify(update) }))
+    await Promise.resolve()
+    if (document.querySelector('h1')?.textContent !== sentence) throw new Error(`the page did not take update ${n}`)
+    if (n % 10 === 0) await new Promise(requestAnimationFrame)
+  }
+}
+
+async function memoryOf(devtools: CDPSession): Promise<{ mb: number; nodes: number }> {
+  // Removed nodes are let go of with the next frame.
+  await sleep(200)
+  await devtools.send('HeapProfiler.collectGarbage')
+  const { usedSize } = await devtools.send('Runtime.getHeapUsage')
+  return { mb: usedSize / 1e6, nodes: (await devtools.send('Memory.getDOMCounters')).nodes }
+}
+
+/** From top to bottom at 50 px a frame, which is a brisk flick. */
+async function scrolling(browser: Browser, url: string, what: string, shown: string): Promise<BenchRow> {
+  await using phone = await slowPhone(browser)
+  await phone.goto(url)
+  await phone.getByText(shown, { exact: true }).waitFor()
+  const frames = await phone.evaluate(async () => {
+    const ends = [await new Promise<number>(requestAnimationFrame)]
+    while (scrollY + innerHeight < document.documentElement.scrollHeight - 50) {
+      scrollBy({ top: 50, behavior: 'instant' })
+      ends.push(await new Promise<number>(requestAnimationFrame))
+    }
+    return ends.slice(1).map((end, index) => end - ends[index]!)
+  })
+  const p95 = frames.sort((a, b) => a - b)[Math.floor(frames.length * 0.95)]!
+  const name = `scrolling ${what} on a slow phone, 95th percentile of ${frames.length} frames (peer: 60 Hz)`
+  return row(name, p95, FRAME_MS, 'ms', Math.ceil(2 * FRAME_MS))
+}

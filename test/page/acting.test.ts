@@ -1,0 +1,243 @@
+import type { Locator } from 'playwright-core'
+import { afterAll, expect, test } from 'vitest'
+import { type OpenIdProvider, startOpenIdProvider } from '../peers/openid-provider.ts'
+import { SCREENS } from './browser.ts'
+import { ReverseProxy } from './reverse-proxy.ts'
+import {
+  act,
+  button,
+  card,
+  confirm,
+  dialog,
+  headline,
+  link,
+  logIn,
+  row,
+  shows,
+  textOf,
+  topBar,
+  useSite,
+} from './visits.ts'
+
+let provider: OpenIdProvider
+afterAll(() => provider?.close())
+
+const { site, visit } = useSite({
+  pace: 10,
+  configure: async ({ http }, site) => {
+    const redirectUri = `${site.url}api/v1/session/openid/callback`
+    provider = await startOpenIdProvider({ redirectUri, groups: { oncall: ['admins'], outsider: ['family'] } })
+    const { issuer, clientId } = provider
+    const clientSecret = site.secret('client-secret', provider.clientSecret)
+    http.openId = { issuer, clientId, clientSecret, label: 'Lab SSO', operators: ['admins'] }
+    await Promise.all([site.addUser('admin'), site.addUser('deputy'), site.addUser('guest', 'viewer')])
+  },
+})
+
+const cutsOf = (name: string) =>
+  site()
+    .lab.state()
+    .cuts.filter(({ host }) => host === name).length
+const reported = () =>
+  site()
+    .events.map(({ sentence }) => sentence)
+    .join('\n')
+
+test('without a login an action asks for one, and is done only after the right password and an agreement', async () => {
+  const page = await visit('', SCREENS.phone)
+  await button(page, 'Pause').tap()
+  await logIn(dialog(page), 'admin', 'a wrong password')
+  await shows(dialog(page), 'The name or the password is wrong.')
+  await logIn(dialog(page), 'admin')
+  await shows(dialog(page), /What it will do/i)
+  expect(reported()).not.toContain('admin')
+  await confirm(page, 'Pause')
+  await shows(topBar(page), 'Paused')
+  expect(reported()).toContain('admin')
+  expect(await page.evaluate(() => document.cookie)).toBe('')
+  await act(card(page, 'Recovery'), 'Resume')
+  await shows(topBar(page), 'Armed')
+})
+
+test('through a proxy nothing is shown before a login or after it, and a viewer is offered no action', async () => {
+  await using proxy = await ReverseProxy.before(site().url)
+  const page = await visit(`${proxy.url}#/hosts/pve1`)
+  await shows(headline(page), 'Log in')
+  expect(await page.content()).not.toContain('pve1 ')
+  await logIn(page, 'guest')
+  await shows(card(page, 'Power'), 'strip/0')
+  expect(await page.getByRole('main').getByRole('button').count()).toBe(0)
+  await button(page, 'Log out').click()
+  await shows(headline(page), 'Log in')
+  expect(await textOf(page.locator('body'))).not.toMatch(/pve1|hosts/)
+})
+
+test('maintenance is started and ended with the keyboard alone', async () => {
+  const page = await visit('#/hosts/pve1', { as: 'admin' })
+  const hasFocus = (part: Locator) => part.evaluate((element) => element === document.activeElement)
+  const press = async (part: Locator) => {
+    await part.and(page.locator(':enabled')).waitFor()
+    for (let tabs = 0; !(await hasFocus(part)); tabs += 1) {
+      expect(tabs).toBeLessThan(50)
+      await page.keyboard.press('Tab')
+    }
+    await page.keyboard.press('Enter')
+  }
+  for (const [verb, next] of [
+    ['Start maintenance', 'End maintenance'],
+    ['End maintenance', 'Start maintenance'],
+  ] as const) {
+    await press(button(card(page, 'State'), verb))
+    await press(button(dialog(page), verb))
+    await press(button(dialog(page), 'Close'))
+    await expect.poll(() => hasFocus(button(card(page, 'State'), next))).toBe(true)
+  }
+})
+
+test('an alert is acknowledged and silenced in the name of who is logged in, and a drill reports each channel', async () => {
+  await site().fire({ title: 'Pool tank is degraded' })
+  const page = await visit('#/alerts', { as: 'deputy' })
+  const alert = row(card(page, 'Firing alerts'), 'Pool tank')
+  await act(alert, 'Acknowledge')
+  await act(alert, 'Silence')
+  await shows(alert, 'silenced · acknowledged by web:deputy')
+  await shows(card(page, 'Silences'), 'by web:deputy')
+  await act(card(page, 'Silences'), 'End silence')
+  await button(alert, 'Silence').waitFor()
+  expect(await act(card(page, 'Channels'), 'Run a drill')).toContain('discord: ok')
+})
+
+test('a login at the identity provider leads back to where it began, with the role of the group', async () => {
+  const arrive = async (name: string) => {
+    const page = await visit('#/hosts/pve2', { leavesFor: provider.issuer })
+    await button(page, 'Pause').click()
+    await link(page, /Lab SSO/).click()
+    await page.locator('[name=login]').fill(name)
+    await button(page, 'Continue').click()
+    await topBar(page).waitFor()
+    return page
+  }
+  const page = await arrive('oncall')
+  await act(card(page, 'State'), 'Pause')
+  expect(site().events).toContainEqual(
+    expect.objectContaining({ host: 'pve2', sentence: expect.stringContaining('oncall') }),
+  )
+  await act(card(page, 'State'), 'Resume')
+  await shows((await arrive('outsider')).getByRole('alert'), /group/)
+})
+
+test('with the identity provider dead the page says so, and the local login works', async () => {
+  await provider.close()
+  const page = await visit('#/login')
+  await link(page, /Lab SSO/).click()
+  await shows(page.getByRole('alert'), /Lab SSO|identity provider/)
+  await logIn(page, 'admin')
+  await shows(page.getByRole('contentinfo'), 'admin (operator)')
+})
+
+test('the watchdog of a node is disarmed after its name is typed, and armed again', async () => {
+  const page = await visit('#/hosts/pve2', { as: 'admin' })
+  const watchdog = card(page, 'Node watchdog')
+  expect(await act(watchdog, 'Disarm', 'pve2')).not.toContain('Refused')
+  await link(page, 'Overview').click()
+  await shows(card(page, 'Cluster main'), /HA disarmed/)
+  await act(card(page, 'Recovery'), 'Arm')
+  await shows(card(page, 'Cluster main'), /HA armed/)
+})
+
+test('an outlet whose host was moved by a reload while the dialog was open is not switched', async () => {
+  const page = await visit('#/hosts/pve3', { as: 'admin' })
+  const moveTo = async (outlet: number) => {
+    site().configuration.hosts[2]!.power = [{ device: 'strip', outlet }]
+    expect(await site().daemon.reload()).toMatchObject({ ok: true })
+  }
+  await button(page, 'Power-cycle').click()
+  await page.getByLabel('Type pve3 to confirm').fill('pve3')
+  await moveTo(3)
+  await button(dialog(page), 'Power-cycle').click()
+  await shows(dialog(page), /Something changed.*strip\/3/)
+  expect(await button(dialog(page), 'Power-cycle').isDisabled()).toBe(true)
+  expect(site().daemon.state().intents).toEqual({})
+  await moveTo(2)
+})
+
+test('a protected outlet is refused until that is overridden, and Cancel during the last check sends nothing', async () => {
+  const page = await visit('', { as: 'admin' })
+  const posted: string[] = []
+  page.on('request', (request) => request.method() === 'POST' && posted.push(new URL(request.url()).pathname))
+  await button(page, /NAS on/).click()
+  await button(dialog(page), 'Check again').waitFor()
+  await page.getByLabel('Switch it although it is protected').check()
+  const name = await dialog(page)
+    .getByText(/^Type .* to confirm/)
+    .locator('b')
+    .innerText()
+  await page.getByLabel('to confirm').fill(name)
+  await page.route(
+    '**/preview',
+    (route) =>
+      button(page, 'Cancel')
+        .click()
+        .then(() => route.continue()),
+    { times: 1 },
+  )
+  await Promise.all([page.waitForResponse('**/preview'), button(dialog(page), 'Power-cycle').click()])
+  // An order would have left before this next preview has come back.
+  await button(page, /NAS on/).click()
+  await button(dialog(page), 'Check again').waitFor()
+  expect(new Set(posted)).toEqual(new Set(['/api/v1/page/preview']))
+})
+
+test('cutting power shows what the guards say and wants the name of the host; the outlet goes off and on', async () => {
+  const page = await visit('', { ...SCREENS.phone, as: 'admin' })
+  await button(page, /pve4 on/).tap()
+  await page.getByLabel('Operation').selectOption('Turn off')
+  await shows(dialog(page), /What speaks against it.*The other nodes still see pve4 as a member/i)
+  await page.getByLabel('Type pve4 to confirm').fill('pve3')
+  await page.keyboard.press('Enter')
+  await dialog(page).locator('[aria-busy=false]').waitFor()
+  expect(await button(dialog(page), 'Turn off').isDisabled()).toBe(true)
+  await confirm(page, 'Turn off', 'pve4')
+  await button(page, /pve4 off/).tap()
+  expect(
+    site()
+      .lab.state()
+      .cuts.map(({ host }) => host),
+  ).toEqual(['pve4'])
+  expect(site().events).toContainEqual(
+    expect.objectContaining({ host: 'pve4', sentence: expect.stringContaining('admin') }),
+  )
+  await confirm(page, 'Turn on')
+  await button(page, /pve4 on/).waitFor()
+})
+
+test('two people who cycle one host at once cut its power once, and one of them is told why', async () => {
+  const pages = [await visit('#/hosts/pve3', { as: 'admin' }), await visit('#/hosts/pve3', { as: 'deputy' })]
+  // Both orders wait on their way, so that neither page can have seen the other's.
+  const bothSent = Promise.withResolvers<void>()
+  let sent = 0
+  for (const page of pages) {
+    await page.route('**/api/v1/orders', async (route) => {
+      if (++sent === pages.length) bothSent.resolve()
+      await bothSent.promise
+      await route.continue()
+    })
+    await button(page, 'Power-cycle').click()
+    await page.getByLabel('Off for').selectOption('10 seconds')
+  }
+  const outcomes = await Promise.all(pages.map((page) => confirm(page, 'Power-cycle', 'pve3')))
+  expect(
+    outcomes.filter((outcome) => /already|Refused/.test(outcome)),
+    outcomes.join('\n'),
+  ).toHaveLength(1)
+  await site().reports('cycle-done', 'pve3')
+  await expect.poll(() => site().daemon.state().intents).toEqual({})
+  expect(cutsOf('pve3')).toBe(1)
+})
+
+test('the power plan is rehearsed, and begun after the name of the UPS is typed', async () => {
+  const page = await visit('#/ups', { as: 'admin' })
+  expect(await act(card(page, 'UPS'), 'Rehearse')).toMatch(/pve1.*: ok/)
+  expect(await act(card(page, 'UPS'), 'Shut down ups', 'ups')).not.toContain('Refused')
+  await card(page, 'Power failure').waitFor()
+})

@@ -1,0 +1,88 @@
+// One night in the lab, in order: the power failure comes last, since it takes the nodes down.
+import { expect, test } from 'vitest'
+import { barriersOn } from './accessibility.ts'
+import { SCREENS } from './browser.ts'
+import { act, button, card, HEALTHY, headline, link, row, shows, textOf, topBar, useSite } from './visits.ts'
+
+const { site, visit } = useSite({
+  pace: 20,
+  configure: async ({ recovery }, site) => {
+    recovery.offHold = '3m'
+    await site.addUser('admin')
+  },
+})
+
+test('a healthy site shows its hosts, strip, cluster and UPS without a click or a login', async () => {
+  const page = await visit()
+  await shows(headline(page), HEALTHY)
+  await shows(topBar(page), 'Armed')
+  await shows(row(card(page, 'Hosts'), 'pve2'), /up for \d.*60\.0 W.*0\/5 cycles/)
+  await row(card(page, 'Hosts'), 'pve2')
+    .getByRole('img', { name: /^Replied in [1-9]/ })
+    .waitFor()
+  await shows(card(page, 'Power device strip'), /0 pve1 on · 60\.0 W.*3 unused on · 0\.0 W.*5 pve4/)
+  await shows(card(page, 'Cluster main'), /survives 2 more failures.*QDevice connected.*HA armed.*\d GiB/i)
+  await shows(card(page, 'UPS'), /on mains.*100 %.*Time left.*pve1 shuts down/i)
+})
+
+test('a phone follows the tour without a reload: healthy, a hang, the power cycle, the recovery', async () => {
+  const page = await visit('', { ...SCREENS.phone, as: 'admin' })
+  const pve3 = row(card(page, 'Hosts'), /^pve3/)
+  const colour = () => page.locator('.headline').evaluate((element) => getComputedStyle(element).backgroundColor)
+  await shows(headline(page), HEALTHY)
+  const calm = await colour()
+
+  await site().lab.act({ kind: 'hang', host: 'pve3' })
+  await shows(
+    page.getByRole('main'),
+    /^pve3 is down.*being power-cycled: it is off.*Hosts 4 of 5 up pve3 down.*Next:.*2 pve3 off/,
+  )
+  expect(await colour()).not.toBe(calm)
+
+  await shows(headline(page), HEALTHY)
+  await shows(pve3, /up for.*1\/5 cycles/)
+  await shows(card(page, 'Power device strip'), '2 pve3 on')
+  expect(
+    site()
+      .lab.state()
+      .cuts.map(({ host }) => host),
+  ).toEqual(['pve3'])
+
+  await link(pve3, 'pve3').tap()
+  await shows(card(page, 'Events'), /pve3 .*again/)
+  await act(card(page, 'State'), 'Clear lockout')
+  await page.goBack()
+  await shows(pve3, '0/5 cycles')
+})
+
+test('a guest that should run and does not is named on the overview', async () => {
+  const page = await visit()
+  await site().lab.act({ kind: 'guest-stop', guest: 'app3' })
+  await shows(card(page, 'Guests that should be running'), /app3.*on pve2/)
+  await site().lab.act({ kind: 'guest-start', guest: 'app3' })
+  await card(page, 'Guests that should be running').waitFor({ state: 'detached' })
+})
+
+test('a power failure counts down to each stage, and notifications that do not get through stand above it', async () => {
+  const page = await visit('', SCREENS.narrow)
+  const [banner, undelivered] = [card(page, 'Power failure'), card(page, 'Notification trouble')]
+  const secondsLeft = async () => {
+    const parts = (await page.getByRole('timer').innerText()).split(':')
+    return parts.reduce((sum, part) => sum * 60 + Number(part), 0)
+  }
+  await button(page, 'Pause').waitFor()
+  site().channel.order('discord-down')
+  await site().lab.act({ kind: 'mains-off' })
+  await shows(banner, /^\d+:\d\d .*stage secondaries: pve2, pve3 and pve4 shut down/)
+  const atFirst = await secondsLeft()
+  await expect.poll(secondsLeft).toBeLessThan(atFirst)
+  await shows(headline(page), 'On battery')
+
+  await shows(undelivered, 'discord')
+  expect((await undelivered.boundingBox())?.y).toBe(0)
+  expect(await barriersOn(page)).toEqual([])
+
+  await link(banner, 'See the plan').tap()
+  await shows(card(page, 'So far'), /Stage secondaries:? (?!not started)/)
+  expect(await textOf(banner)).not.toBe('')
+})
