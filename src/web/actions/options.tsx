@@ -12,9 +12,9 @@ const DURATIONS: Options<number> = [
   [24 * HOUR_MS, '1 day'],
   [168 * HOUR_MS, '1 week'],
 ]
+/** Each outlasts the time for which an order is left pending: see `send` in dialog.tsx. */
 const HOLDS: Options<number> = [
   [0, 'the default'],
-  [10_000, '10 seconds'],
   [30_000, '30 seconds'],
   [60_000, '1 minute'],
   [600_000, '10 minutes'],
