@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { FORWARDED } from '../../test/faces/caller.ts'
 import { run } from '../../test/faces/command-line.ts'
 import { call, type Serving, serving } from '../../test/faces/serving.ts'
 import { PacedClock } from '../app/system-clock.ts'
@@ -112,10 +113,9 @@ describe('node-watchdog', () => {
   })
 
   it('is not shown to other machines without a login, and knows when there is no cluster', async () => {
-    const headers = { 'x-forwarded-for': '192.0.2.7' }
-    const answer = await fetch(`${site.url}/api/v1/nodes/pve1/watchdog`, { headers })
+    const answer = await fetch(`${site.url}/api/v1/nodes/pve1/watchdog`, { headers: FORWARDED })
     expect(answer.status).toBe(401)
-    expect((await fetch(`${site.url}/api/v1/audit`, { headers })).status).toBe(401)
+    expect((await fetch(`${site.url}/api/v1/audit`, { headers: FORWARDED })).status).toBe(401)
     site.daemon.watchdogs = undefined
     expect(await call(site.socketPath, 'POST', '/api/v1/nodes/pve1/watchdog/arm', '{"by":"x"}')).toMatchObject({
       status: 404,

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { FORWARDED } from '../../test/faces/caller.ts'
 import { ago, HOUR, MINUTE } from '../../test/faces/clock.ts'
 import { CommandLine, run } from '../../test/faces/command-line.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
@@ -114,14 +115,14 @@ describe('why NODE', () => {
 })
 
 describe('the API', () => {
-  it('shows reboots on the socket, and not to the network', async () => {
+  it('shows reboots on the socket, and to other machines only with a login', async () => {
     const { status, body } = await call(served.socketPath, 'GET', '/api/v1/nodes/home%2Fpve2/reboots?boot=-2')
     expect(status).toBe(200)
     expect(reboots.parse(body)).toMatchObject({ reboots: [{ boot: -2, cause: 'abrupt-undetermined' }] })
     expect(daemon.asked).toEqual([['home/pve2', -2]])
     expect((await call(served.socketPath, 'GET', '/api/v1/nodes/pve2/reboots?boot=1')).status).toBe(400)
     expect((await call(served.socketPath, 'GET', '/api/v1/nodes/pve9/reboots')).status).toBe(404)
-    expect((await fetch(`${served.url}/api/v1/nodes/pve2/reboots`)).status).toBe(404)
+    expect((await fetch(`${served.url}/api/v1/nodes/pve2/reboots`, { headers: FORWARDED })).status).toBe(401)
   })
 })
 

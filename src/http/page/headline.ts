@@ -1,7 +1,7 @@
 import type { AlertingBrief } from '../../api/alerts.ts'
 import type { AlertRow, DeviceRow, Remark, Sections, Sentence, Tone } from '../../api/page.ts'
 import type { Host, Status } from '../../api/status.ts'
-import { outletName } from '../../api/words/power.ts'
+import { operationTitle, outletName } from '../../api/words/power.ts'
 import { deliveryTroubles, healthySentence, isolation, watchTroubles } from '../../api/words/status.ts'
 import { clause, count } from '../../core/phrase.ts'
 import type { At } from '../../core/time.ts'
@@ -31,6 +31,7 @@ export function siteHeadlines(
   const missing = hosts.filter(({ verdict, failures }) => verdict === 'up' && failures > 0)
   const locked = hosts.filter(({ verdict, lockout }) => verdict === 'up' && lockout !== undefined)
   const stuck = status.operations.filter(({ barrier }) => barrier === 'stuck')
+  const switching = lost === undefined ? status.operations : []
   const all: Headline[] = [
     // These put everything below them in doubt.
     ...toned('critical', health.live ? [] : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]),
@@ -40,6 +41,10 @@ export function siteHeadlines(
       stuck.map(({ legs }) => `Turning on ${named(legs.map(outletName))} failed, and is being retried.`),
     ),
     ...site,
+    ...toned(
+      'warning',
+      switching.map((operation) => `${clause(operationTitle(operation))}.`),
+    ),
     ...aboutHosts(missing, 'not responding', status, now),
     ...aboutHosts(locked, 'locked out', status, now),
     ...toned('warning', watchTroubles(status)),
@@ -80,13 +85,16 @@ const LASTING_GUARDS = [
   'protected-outlet',
 ]
 
-function doingAbout(host: Host, { operations }: Status, now: At): Sentence | undefined {
+function doingAbout(host: Host, { operations, requests }: Status, now: At): Sentence | undefined {
   const next = nextOf(host, now)
   const operation = operations.find(({ target }) => target === host.name)
   if (operation?.kind === 'cycle') {
     const isOff = operation.barrier === 'holding'
     const sentence = `${host.name} is being power-cycled${isOff ? ': it is off, and will be turned on again' : ''}.`
     return { sentence, due: next?.due }
+  }
+  if (requests.some(({ purpose, target }) => purpose === 'ups' && target === host.name)) {
+    return { sentence: 'The plan for power failures is in charge, and starts what it shut down once mains is stable.' }
   }
   const hold = host.holds.find(({ code }) => LASTING_GUARDS.includes(code)) ?? host.holds[0]
   if (operation !== undefined || host.verdict === 'up' || hold === undefined) return next
@@ -99,15 +107,7 @@ export function headlineOf(
   alerts: readonly AlertRow[],
   firing: number,
 ): Pick<Sections, 'headline' | 'troubles'> {
-  const loud = alerts
-    .filter(({ severity, muted }) => severity !== 'info' && muted === undefined)
-    .map(
-      ({ severity, summary, acknowledgedBy }): Headline => ({
-        tone: severity === 'warning' ? 'warning' : 'critical',
-        sentence: `${clause(summary)}.`,
-        doing: acknowledgedBy === undefined ? undefined : { sentence: `Acknowledged by ${acknowledgedBy}.` },
-      }),
-    )
+  const loud = alerts.filter(({ severity, muted }) => severity !== 'info' && muted === undefined).map(alertHeadline)
   const unlisted: Headline[] =
     firing > alerts.length ? [{ tone: 'warning', sentence: `${count(firing, 'alert is', 'alerts are')} firing.` }] : []
   const headline = [...site, ...loud, ...unlisted].reduce((worst, each) => (byTone(each, worst) < 0 ? each : worst))
@@ -116,6 +116,16 @@ export function headlineOf(
   const hidden = others[MAX_TROUBLES]
   if (hidden !== undefined) troubles.push({ tone: hidden.tone, sentence: `And ${others.length - MAX_TROUBLES} more.` })
   return { headline, troubles }
+}
+
+/** The site itself says whether these hold. As alerts they resolve later, and would call a host down that is back. */
+const LAGGING_ALERTS = ['ProxmoxHostDown', 'ProxmoxHostWedged', 'ProxmoxPowerCycle']
+
+function alertHeadline({ name, severity, summary, acknowledgedBy }: AlertRow): Headline {
+  const doing = acknowledgedBy === undefined ? undefined : { sentence: `Acknowledged by ${acknowledgedBy}.` }
+  if (LAGGING_ALERTS.includes(name))
+    return { tone: 'warning', sentence: `The alert “${clause(summary)}” has not resolved yet.`, doing }
+  return { tone: severity === 'warning' ? 'warning' : 'critical', sentence: `${clause(summary)}.`, doing }
 }
 
 /** Critical where channels are configured and none of them works. */

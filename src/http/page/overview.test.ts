@@ -6,6 +6,7 @@ import { FakeAlerting } from '../../../test/faces/fake-alerting.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { calm, cycling, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
+import { night } from '../../../test/sim/power/story.ts'
 import { silenceRequest } from '../../api/alerts.ts'
 import { matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import type { Incident } from '../../core/alerts/types.ts'
@@ -23,6 +24,12 @@ const firing = (...incidents: Incident[]) => ({
 const pve2 = (now: HostNow) => ({ current: calm({ hostsNow: { ...calm().hostsNow, pve2: now } }) })
 
 test.each<[string, Partial<FakeDaemon>, string, string]>([
+  [
+    'a host that is back before its alert resolves',
+    firing(incident(1, { labels: { alertname: 'ProxmoxHostDown' } })),
+    'warning',
+    'The alert “pve2 is down” has not resolved yet.',
+  ],
   ['a healthy site', {}, 'ok', 'All 5 hosts are up.'],
   ['a missed round', pve2(hostNow('pve2', 'up', 1)), 'warning', 'pve2 is not responding.'],
   [
@@ -76,6 +83,15 @@ test('of the guards that hold a dead host, the headline names one that waiting d
   ] as const
   expect((await look(pve2({ ...hostNow('pve2', 'down', 5), refusals }))).headline.doing?.sentence).toBe(
     'No power cycle for now. Paused.',
+  )
+})
+
+test('hosts that a power failure has shut down are said to be in the care of its plan', async () => {
+  const site = night()
+  site.world.mains(false)
+  site.run(30 * 60)
+  expect((await look({ current: site.state, clock: site.now() })).headline.doing?.sentence).toMatch(
+    /^The plan for power failures/,
   )
 })
 

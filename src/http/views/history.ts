@@ -33,12 +33,15 @@ export async function historyAnswer(
   const fromS = query.from === undefined ? toS - HOUR_S : Date.parse(query.from) / 1000
   if (fromS >= toS) return { ok: false, code: 'bad-request', sentence: 'The time range is in the future.' }
   const { timeframe, reaches } = timeframeFor(fromS, nowS)
-  const members = await Promise.all(
-    target.members.map(async ({ name, id }): Promise<Member> => {
+  const members: Member[] = []
+  // In batches, or a large cluster would be refused by its own queries.
+  for (let from = 0; from < target.members.length; from += MAX_ASKED_AT_ONCE) {
+    const batch = target.members.slice(from, from + MAX_ASKED_AT_ONCE).map(async ({ name, id }): Promise<Member> => {
       const outcome = await queue.ask(watch, { target: id, timeframe, cf: query.cf }, now.monoMs)
       return outcome.ok ? { name, points: outcome.value } : { name, points: [], why: outcome.sentence }
-    }),
-  )
+    })
+    members.push(...(await Promise.all(batch)))
+  }
   const failed = members.filter(({ why }) => why !== undefined)
   if (members.length === failed.length) {
     const sentence = failed[0]?.why ?? 'No node of the cluster is known yet.'

@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest'
+import { largeViews } from '../../../test/faces/cluster-situation.ts'
+import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
+import { serving } from '../../../test/faces/serving.ts'
+
+test('the history of a cluster covers more nodes than are asked at once', async ({ onTestFinished }) => {
+  const served = await serving()
+  onTestFinished(() => served.close())
+  const cluster = new FakeCluster(largeViews(20, 1))
+  served.daemon.watched = [cluster]
+  await fetch(`${served.url}/api/v1/history?metric=cpu`)
+  expect(cluster.asked).toHaveLength(20)
+})
