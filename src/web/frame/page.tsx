@@ -28,11 +28,14 @@ export function Page() {
   const main = useRef<HTMLElement>(null)
   const first = useRef(where)
   const [, tick] = useState({})
+  const [painted, setPainted] = useState(false)
   const stale = isStale()
   // A hidden tab is not kept current, so its title claims nothing.
   const title = dotted(!document.hidden && (stale ? 'No connection' : overview?.headline.sentence), 'Proxmox Watchdog')
   const needsLogin = who !== undefined && (!who.mayRead || where.screen === 'login')
 
+  // The headline is painted a frame before the rest, which takes a slow phone a while.
+  useEffect(() => setPainted(overview !== undefined), [overview !== undefined])
   useEffect(() => {
     const timer = setInterval(() => document.hidden || tick({}), 1000)
     return () => clearInterval(timer)
@@ -65,11 +68,11 @@ export function Page() {
           <>
             <Headline {...overview.headline} stale={stale} brief={where.screen !== ''} />
             {overview.powerFailure && <PowerFailureBanner {...overview.powerFailure} />}
-            <Screen key={`${where.screen}/${where.id}`} {...where} overview={overview} />
+            {painted && <Screen key={`${where.screen}/${where.id}`} {...where} overview={overview} />}
           </>
         )}
       </main>
-      {overview && (
+      {overview && painted && (
         <footer class="dim">
           {dotted(
             `proxmox-watchdog ${overview.watchdog.version}`,

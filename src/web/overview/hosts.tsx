@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks'
+import { useMemo, useState } from 'preact/hooks'
 import { ANSWER, BAR_ROUNDS, type HostRow } from '../../api/page.ts'
 import { watts } from '../../api/words/power.ts'
 import { count } from '../../core/phrase.ts'
@@ -14,7 +14,10 @@ const MIN_HOSTS_TO_SEARCH = 13
 
 export function Hosts({ hosts }: { hosts: readonly HostRow[] }) {
   const [search, setSearch] = useState('')
-  const found = hosts.filter(({ id, address, cluster, verdict }) => matches(search, id, address, cluster, verdict))
+  const found =
+    search === ''
+      ? hosts
+      : hosts.filter(({ id, address, cluster, verdict }) => matches(search, id, address, cluster, verdict))
   const up = hosts.filter(({ verdict }) => verdict === 'up').length
   return (
     <Card
@@ -88,6 +91,10 @@ const MARKS = [
 
 /** One mark a round, the newest on the right. */
 export function HistoryBar({ answers }: { answers: string }) {
+  return useMemo(() => drawBar(answers), [answers])
+}
+
+function drawBar(answers: string) {
   const rounds = [...answers.padStart(BAR_ROUNDS, ANSWER.unknown)]
   const replies = rounds.filter((round) => round === ANSWER.all || round === ANSWER.some).length
   return (
@@ -98,7 +105,7 @@ export function HistoryBar({ answers }: { answers: string }) {
       role="img"
       aria-label={`Replied in ${replies} of the last ${count(answers.length, 'round')}`}
     >
-      {MARKS.map(([answer, tone, height]) => (
+      {MARKS.filter(([answer]) => rounds.includes(answer)).map(([answer, tone, height]) => (
         <path
           key={tone}
           class={tone}

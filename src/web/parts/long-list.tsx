@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 
-const ROWS_IN_BLOCK = 20
+const ROWS_IN_BLOCK = 8
 /** Up to here every row is drawn, so that the browser's own search finds it. */
 const ALWAYS_DRAWN = 40
 const ESTIMATED_ROW_PX = 64
@@ -33,7 +33,7 @@ function Block<Item>({ items, row }: Props<Item>) {
           setEmptyPx(isIntersecting || target.contains(document.activeElement) ? undefined : boundingClientRect.height)
         }
       },
-      { rootMargin: '150% 0px' },
+      { rootMargin: '100% 0px' },
     )
     if (list.current) observer.observe(list.current)
     return () => observer.disconnect()
@@ -41,5 +41,9 @@ function Block<Item>({ items, row }: Props<Item>) {
   useLayoutEffect(() => {
     if (list.current) list.current.style.height = emptyPx === undefined ? '' : `${emptyPx}px`
   }, [emptyPx])
-  return <ul ref={list}>{emptyPx === undefined && items.map(row)}</ul>
+  return (
+    <ul ref={list} class="block">
+      {emptyPx === undefined && items.map(row)}
+    </ul>
+  )
 }
