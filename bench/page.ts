@@ -18,6 +18,7 @@ const CPU_SLOWDOWN = 4
 const HOSTS = 1_000
 const GUESTS = 500
 const UPDATES = 10_000
+const PARTS = { headline: '.headline h1', 'whole overview': '.host' }
 const FRAME_MS = 1000 / 60
 
 /** The page in Chromium: its size, how soon it can be read, how it scrolls, and whether it grows. */
@@ -28,14 +29,14 @@ export const page: BenchModule = async () => {
   await using browser = await launchBrowser()
   {
     await using site = await PageSite.open({ pace: 1 })
-    rows.push(await firstReading(browser, site, 1_000), await delay(browser, site), ...(await growth(browser, site)))
+    rows.push(await firstReading(browser, site, 'headline', 1_000), await firstReading(browser, site, 'whole overview'), await delay(browser, site), ...(await growth(browser, site)))
   }
   await using site = await largeSite()
   return [
     ...rows,
-    await firstReading(browser, site),
-    await scrolling(browser, site.url, '1,000 hosts', 'host-1'),
-    await scrolling(browser, `${site.url}#/guests`, '500 guests', 'guest-1'),
+    await firstReading(browser, site, 'headline'), await firstReading(browser, site, 'whole overview'),
+    await scrolling(browser, site.url, '1,000 hosts', 'host-1', 'host-994'),
+    await scrolling(browser, `${site.url}#/guests`, '500 guests', 'guest-1', 'guest-499'),
   ]
 }
 
@@ -81,20 +82,20 @@ async function slowPhone(browser: Browser): Promise<Page> {
   return page
 }
 
-/** From the navigation, with an empty cache, to the end of the frame that has the headline. */
-async function firstReading(browser: Browser, site: PageSite, maxMs?: number): Promise<BenchRow> {
+/** From the navigation, with an empty cache, to the end of the first frame that has that part. */
+async function firstReading(browser: Browser, site: PageSite, part: keyof typeof PARTS, maxMs?: number): Promise<BenchRow> {
   // A package has the page ready; a clone bundles it now.
   await fetch(site.url)
   const times: number[] = []
   for (let run = 0; run < 7; run += 1) {
     await using phone = await slowPhone(browser)
-    await phone.addInitScript(() => {
+    await phone.addInitScript((selector) => {
       new MutationObserver((_, observer) => {
-        if (document.querySelector('.headline h1') === null) return
+        if (document.querySelector(selector) === null) return
         observer.disconnect()
         requestAnimationFrame(() => setTimeout(() => console.info(performance.now())))
       }).observe(document, { childList: true, subtree: true })
-    })
+    }, PARTS[part])
     const [read] = await Promise.all([
       phone.waitForEvent('console', (line) => line.type() === 'info'),
       phone.goto(site.url),
@@ -103,7 +104,7 @@ async function firstReading(browser: Browser, site: PageSite, maxMs?: number): P
   }
   const hosts = site.configuration.hosts.length.toLocaleString('en')
   const downloadMs = (UPTIME_KUMA_KB * 1e6) / NETWORK.downloadThroughput
-  const name = `cold to readable on a slow phone, ${hosts} hosts (peer: ${UPTIME_KUMA_KB} kB at that bandwidth)`
+  const name = `cold to the ${part} on a slow phone, ${hosts} hosts (peer: ${UPTIME_KUMA_KB} kB at that bandwidth)`
   return row(name, median(times), downloadMs, 'ms', maxMs)
 }
 
@@ -137,7 +138,7 @@ async function growth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
     'EventSource = class extends EventSource { constructor(url) { super(url); window.stream = this } }',
   )
   await tab.goto(site.url)
-  await tab.waitForFunction('window.stream?.readyState === EventSource.OPEN')
+  await tab.waitForFunction(() => Reflect.get(window, 'stream')?.readyState === EventSource.OPEN)
   // These let the browser compile what it is going to compile.
   const warmUp = UPDATES / 10
   await tab.evaluate(feed, { overview, from: 0, to: warmUp })
@@ -193,10 +194,10 @@ async function memoryOf(devtools: CDPSession): Promise<{ mb: number; nodes: numb
 }
 
 /** From top to bottom at 50 px a frame, which is a brisk flick. */
-async function scrolling(browser: Browser, url: string, what: string, shown: string): Promise<BenchRow> {
+async function scrolling(browser: Browser, url: string, what: string, first: string, last: string): Promise<BenchRow> {
   await using phone = await slowPhone(browser)
   await phone.goto(url)
-  await phone.getByText(shown, { exact: true }).waitFor()
+  await phone.getByText(first, { exact: true }).waitFor()
   const frames = await phone.evaluate(async () => {
     const ends = [await new Promise<number>(requestAnimationFrame)]
     while (scrollY + innerHeight < document.documentElement.scrollHeight - 50) {
@@ -205,6 +206,9 @@ async function scrolling(browser: Browser, url: string, what: string, shown: str
     }
     return ends.slice(1).map((end, index) => end - ends[index]!)
   })
+  // Frames in which nothing was drawn would be quick, too.
+  await phone.getByRole('region').filter({ hasText: first }).first().locator('ul').last().scrollIntoViewIfNeeded()
+  await phone.getByText(last, { exact: true }).waitFor()
   const p95 = frames.sort((a, b) => a - b)[Math.floor(frames.length * 0.95)]!
   const name = `scrolling ${what} on a slow phone, 95th percentile of ${frames.length} frames (peer: 60 Hz)`
   return row(name, p95, FRAME_MS, 'ms', Math.ceil(2 * FRAME_MS))

@@ -223,7 +223,7 @@ test('two people who cycle one host at once cut its power once, and one of them 
       await route.continue()
     })
     await button(page, 'Power-cycle').click()
-    await page.getByLabel('Off for').selectOption('10 seconds')
+    await page.getByLabel('Off for').selectOption('30 seconds')
   }
   const outcomes = await Promise.all(pages.map((page) => confirm(page, 'Power-cycle', 'pve3')))
   expect(

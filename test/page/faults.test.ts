@@ -55,7 +55,7 @@ test('labels, alert texts and reasons full of markup stay text, and a long word 
   await site().fire({ ...alert, status: 'resolved' })
 })
 
-test('changes reach a page by its stream alone', async () => {
+test('changes reach a page by server-sent events', async () => {
   const page = await visit()
   const devtools = await page.context().newCDPSession(page)
   let streamed = ''
@@ -141,4 +141,20 @@ test('an order whose answer is lost is not called a failure', async () => {
   })
   expect(await act(card(page, 'State'), 'Start maintenance')).toContain('may have been carried out')
   await button(page, 'End maintenance').waitFor()
+})
+
+test('a long list draws the rows near the screen, and its last ones when they are scrolled to', async () => {
+  await Promise.all(Array.from({ length: 10 }, (_, rack) => rack).map(async (rack) => {
+    for (let disk = 0; disk < 12; disk += 1) await site().fire({ title: `Disk ${rack}.${disk} failed` })
+  }))
+  const firing = async () => (await (await fetch(`${site().url}api/v1/page/overview`)).json()).sections.firing
+  await expect.poll(firing).toBeGreaterThanOrEqual(120)
+  const page = await visit('#/alerts', SCREENS.phone)
+  const alerts = card(page, 'Firing alerts')
+  const end = alerts.locator('ul').last()
+  await shows(alerts, 'Disk')
+  expect(await textOf(end)).toBe('')
+  await end.scrollIntoViewIfNeeded()
+  await shows(end, 'Acknowledge')
+  expect(await alerts.getByRole('listitem').count()).toBeLessThan(120)
 })

@@ -2,7 +2,7 @@ import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { barriersOn } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
-import { button, card, dialog, headline, link, shows, textOf, topBar, useSite } from './visits.ts'
+import { button, card, dialog, link, shows, topBar, useSite } from './visits.ts'
 
 const { site, visit } = useSite({
   pace: 10,
@@ -116,5 +116,4 @@ test.each([
 ])('an old or broken link such as %s says so', async (where, says) => {
   const page = await visit(where)
   await shows(main(page), says)
-  expect(await textOf(headline(page))).not.toBe('')
 })

@@ -2,12 +2,13 @@
 import { expect, test } from 'vitest'
 import { barriersOn } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
-import { act, button, card, HEALTHY, headline, link, row, shows, textOf, topBar, useSite } from './visits.ts'
+import { act, button, card, HEALTHY, headline, link, row, shows, topBar, useSite } from './visits.ts'
 
 const { site, visit } = useSite({
   pace: 20,
   configure: async ({ recovery }, site) => {
-    recovery.offHold = '3m'
+    Object.assign(recovery, { offHold: '2m', maxCyclesPerOutage: 1 })
+    await site.lab.act({ kind: 'set-boot-time', host: 'pve3', bootMs: 30_000 })
     await site.addUser('admin')
   },
 })
@@ -16,7 +17,7 @@ test('a healthy site shows its hosts, strip, cluster and UPS without a click or 
   const page = await visit()
   await shows(headline(page), HEALTHY)
   await shows(topBar(page), 'Armed')
-  await shows(row(card(page, 'Hosts'), 'pve2'), /up for \d.*60\.0 W.*0\/5 cycles/)
+  await shows(row(card(page, 'Hosts'), 'pve2'), /up for \d.*60\.0 W.*0\/1 cycles/)
   await row(card(page, 'Hosts'), 'pve2')
     .getByRole('img', { name: /^Replied in [1-9]/ })
     .waitFor()
@@ -26,7 +27,7 @@ test('a healthy site shows its hosts, strip, cluster and UPS without a click or 
 })
 
 test('a phone follows the tour without a reload: healthy, a hang, the power cycle, the recovery', async () => {
-  const page = await visit('', { ...SCREENS.phone, as: 'admin' })
+  const page = await visit('', SCREENS.phone)
   const pve3 = row(card(page, 'Hosts'), /^pve3/)
   const colour = () => page.locator('.headline').evaluate((element) => getComputedStyle(element).backgroundColor)
   await shows(headline(page), HEALTHY)
@@ -40,7 +41,7 @@ test('a phone follows the tour without a reload: healthy, a hang, the power cycl
   expect(await colour()).not.toBe(calm)
 
   await shows(headline(page), HEALTHY)
-  await shows(pve3, /up for.*1\/5 cycles/)
+  await shows(pve3, /up for.*1\/1 cycles/)
   await shows(card(page, 'Power device strip'), '2 pve3 on')
   expect(
     site()
@@ -50,9 +51,19 @@ test('a phone follows the tour without a reload: healthy, a hang, the power cycl
 
   await link(pve3, 'pve3').tap()
   await shows(card(page, 'Events'), /pve3 .*again/)
+})
+
+test('a host that hangs again with no cycle left is shown as locked out, until a person clears that', async () => {
+  const page = await visit('', { as: 'admin' })
+  const pve3 = row(card(page, 'Hosts'), /^pve3/)
+  await site().lab.act({ kind: 'hang', host: 'pve3' })
+  await shows(pve3, /down.*locked out/)
+  await site().lab.act({ kind: 'heal', host: 'pve3' })
+  await shows(pve3, /^pve3 up.*locked out/)
+  await link(pve3, 'pve3').click()
   await act(card(page, 'State'), 'Clear lockout')
   await page.goBack()
-  await shows(pve3, '0/5 cycles')
+  await shows(pve3, /^(?!.*locked out).*0\/1 cycles/)
 })
 
 test('a guest that should run and does not is named on the overview', async () => {
@@ -84,5 +95,5 @@ test('a power failure counts down to each stage, and notifications that do not g
 
   await link(banner, 'See the plan').tap()
   await shows(card(page, 'So far'), /Stage secondaries:? (?!not started)/)
-  expect(await textOf(banner)).not.toBe('')
+  await shows(banner, 'stage last: pve1')
 })
