@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { FORWARDED } from '../../test/faces/caller.ts'
 import { run } from '../../test/faces/command-line.ts'
 import { call, type Serving, serving } from '../../test/faces/serving.ts'
 import { PacedClock } from '../app/system-clock.ts'
@@ -111,10 +112,10 @@ describe('node-watchdog', () => {
     expect(ha.asked).toEqual([])
   })
 
-  it('is on the socket alone, and knows when there is no cluster', async () => {
-    const answer = await fetch(`${site.url}/api/v1/nodes/pve1/watchdog`)
-    expect(answer.status).toBe(404)
-    expect((await fetch(`${site.url}/api/v1/audit`)).status).toBe(404)
+  it('is not shown to other machines without a login, and knows when there is no cluster', async () => {
+    const answer = await fetch(`${site.url}/api/v1/nodes/pve1/watchdog`, { headers: FORWARDED })
+    expect(answer.status).toBe(401)
+    expect((await fetch(`${site.url}/api/v1/audit`, { headers: FORWARDED })).status).toBe(401)
     site.daemon.watchdogs = undefined
     expect(await call(site.socketPath, 'POST', '/api/v1/nodes/pve1/watchdog/arm', '{"by":"x"}')).toMatchObject({
       status: 404,

@@ -1,0 +1,43 @@
+import { useMemo } from 'preact/hooks'
+import type { Overview } from '../../api/page.ts'
+import { withCountdown } from '../data/live.ts'
+import { linkTo } from '../data/route.ts'
+import { Icon } from '../parts/icon.tsx'
+import { Words } from '../parts/words.tsx'
+
+/** One sentence, one colour, one sign. `brief`: above a screen that has a heading of its own. */
+export function Headline({
+  tone,
+  sentence,
+  doing,
+  host,
+  stale,
+  brief,
+}: Overview['headline'] & { stale: boolean; brief: boolean }) {
+  const shown = stale ? 'unknown' : tone
+  const words = <Words text={stale ? `Last known: ${sentence}` : sentence} />
+  return (
+    <div class={`headline ${shown} ${brief ? 'brief' : ''}`}>
+      <Icon name={shown} />
+      <div>
+        {brief ? words : <h1>{words}</h1>}
+        {doing && !stale && (
+          <p>
+            <Words text={withCountdown(doing)} />{' '}
+            {host && location.hash !== linkTo('hosts', host) && <a href={linkTo('hosts', host)}>Details</a>}
+          </p>
+        )}
+      </div>
+    </div>
+  )
+}
+
+/** Reads a new headline out, but not one in which only an age or a charge has moved on: that would never stop. */
+export function Announcement({ tone, sentence }: Overview['headline']) {
+  const gist = sentence.replace(/\b(?:[\d.]+ ?(?:%|min|[dhms](?![a-z])) ?)+/g, '')
+  return (
+    <p class="unseen" aria-live="polite">
+      {useMemo(() => `Last change: ${sentence}`, [tone, gist])}
+    </p>
+  )
+}
