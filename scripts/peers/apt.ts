@@ -47,15 +47,15 @@ export class Apt {
     return this.#update
   }
 
-  /** The packages to unpack for `packages`: these and what they need that is not installed here, or for a root all of it. */
+  /** The packages to unpack for `packages`: these and what they need that is not installed here, or by dpkg's file `status`. */
   async missing(
     lists: 'system' | 'own',
     packages: readonly string[],
-    ownRoot = false,
+    status?: string,
   ): Promise<string[] | { reason: string }> {
-    const nothingInstalled = ownRoot ? ['-o', 'Dir::State::status=/dev/null'] : []
+    const installed = status === undefined ? [] : ['-o', `Dir::State::status=${status}`]
     const wanted = ['install', '--simulate', '--no-install-recommends', ...packages]
-    const ran = await this.#run(lists, [...nothingInstalled, ...wanted])
+    const ran = await this.#run(lists, [...installed, ...wanted])
     if (!ran.ok) return { reason: lastError(ran.stderr) }
     return [...ran.stdout.matchAll(/^Inst (\S+) (?:\[[^\]]*\] )?\((\S+)/gm)].map(([, name, version]) => {
       return `${name}=${version}`

@@ -55,6 +55,35 @@ export async function debootstrap(
   return null
 }
 
+const EXTEND = `
+base=$1 work=$2 root=$3
+cp -a "$base" "$root"
+cd "$root"
+mount -t tmpfs -o mode=755 tmpfs dev
+for name in null urandom; do touch dev/$name; mount --bind /dev/$name dev/$name; done
+mount -t tmpfs tmpfs run
+mount -t proc -o ro proc proc
+mv "$work"/*.deb run
+printf %s "$4" >etc/dpkg/dpkg.cfg.d/making
+printf '#!/bin/sh\\nexit 101\\n' >usr/sbin/policy-rc.d
+chmod +x usr/sbin/policy-rc.d
+chroot . sh -c 'apt-get install -qq --no-install-recommends -o Dpkg::Use-Pty=0 /run/*.deb'
+rm -f etc/dpkg/dpkg.cfg.d/making usr/sbin/policy-rc.d etc/ssh/ssh_host_* var/lib/dbus/machine-id
+`
+
+/** Makes `root` a copy of the installed Debian `base`, with the packages in the folder `work` installed as well. */
+export async function extendRoot(
+  base: string,
+  work: string,
+  root: string,
+  signal: AbortSignal,
+): Promise<{ readonly reason: string } | null> {
+  const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C.UTF-8', DEBIAN_FRONTEND: 'noninteractive' }
+  const script = ['sh', '-ec', EXTEND, 'sh', base, work, root, DPKG_SETTINGS]
+  const ran = await run('unshare', [...APART, ...script], { signal, timeout: 0, env })
+  return ran.ok ? null : { reason: `apt-get install: ${ran.stderr.trim().split('\n').slice(-3).join(' ')}` }
+}
+
 async function packages(work: string, names: readonly string[], suite: string, signal: AbortSignal): Promise<string> {
   const folder = join(work, 'packages')
   const write = (path: string, text: string) => {

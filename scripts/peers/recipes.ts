@@ -10,6 +10,8 @@ export type Recipe = {
   readonly bare?: readonly string[]
   /** Installed by debootstrap with every package that it needs: a root that a test can live in, `.cache/peers/NAME/root`. */
   readonly ownRoot?: true
+  /** Its root starts as a copy of this earlier recipe's, which is much quicker than a second debootstrap. */
+  readonly basedOn?: string
   /** Even where another is installed: the oldest that people have is wanted, or several that fit together. */
   readonly alwaysUnpacked?: true
   /** Its scripts are Python: run with the distribution's own interpreter, for which the packages are built. */
@@ -66,6 +68,14 @@ export const RECIPES: readonly Recipe[] = [
     bare: ['debootstrap'],
     ownRoot: true,
     check: { args: ['--version'], says: /^systemd \d/ },
+  },
+  // The same with what a Proxmox host or a guest has: tests log in to it, update it and reboot it.
+  {
+    name: 'apt-get',
+    packages: [['openssh-server', 'dbus', 'python3', 'python3-apt', 'curl', 'iproute2', 'ifupdown2']],
+    ownRoot: true,
+    basedOn: 'systemctl',
+    check: { args: ['--version'], says: /^apt \d/ },
   },
   {
     name: 'kubectl',

@@ -13,7 +13,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { Apt, run } from './apt.ts'
-import { debootstrap } from './debootstrap.ts'
+import { debootstrap, extendRoot } from './debootstrap.ts'
 import type { Recipe } from './recipes.ts'
 
 export type Found = { readonly path: string } | { readonly reason: string }
@@ -75,11 +75,14 @@ export async function unpack(
 /** Downloads the packages, by the system's lists if it has any, else (or where these are stale) by our own. */
 async function fetchDebs(recipe: Recipe, apt: Apt, into: string): Promise<{ reason: string } | null> {
   let reason = 'apt has no package lists'
+  const base = baseRoot(recipe, into)
+  const status = base ? join(base, 'var/lib/dpkg/status') : recipe.ownRoot && '/dev/null'
+  if (status && !existsSync(status)) return { reason: `it needs the root of ${recipe.basedOn}, which is missing` }
   for (const lists of ['system', 'own'] as const) {
     if (lists === 'system' && !Apt.systemHasLists()) continue
     if (lists === 'own' && !(await apt.updateOwnLists())) return { reason: 'apt could not fetch its package lists' }
     for (const group of recipe.packages.length > 0 ? recipe.packages : [[]]) {
-      const wanted = group.length > 0 ? await apt.missing(lists, group, recipe.ownRoot) : []
+      const wanted = group.length > 0 ? await apt.missing(lists, group, status) : []
       if ('reason' in wanted) {
         reason = wanted.reason
         continue
@@ -94,9 +97,16 @@ async function fetchDebs(recipe: Recipe, apt: Apt, into: string): Promise<{ reas
   return { reason }
 }
 
+function baseRoot(recipe: Recipe, work: string): string | undefined {
+  return recipe.basedOn && join(work, '..', recipe.basedOn, 'root')
+}
+
 async function assemble(recipe: Recipe, work: string, signal: AbortSignal): Promise<{ reason: string } | null> {
   const root = join(work, 'root')
-  const failed = await (recipe.ownRoot ? debootstrap : extract)(work, root, signal)
+  const base = baseRoot(recipe, work)
+  const failed = base
+    ? await extendRoot(base, work, root, signal)
+    : await (recipe.ownRoot ? debootstrap : extract)(work, root, signal)
   if (failed) return failed
   rmSync(join(root, 'usr/share/doc'), { recursive: true, force: true })
   rmSync(join(root, 'usr/share/man'), { recursive: true, force: true })
