@@ -8,6 +8,10 @@ export type Recipe = {
   readonly packages: readonly (readonly string[])[]
   /** Unpacked without dependencies: what these declare is much more than the one program needs. */
   readonly bare?: readonly string[]
+  /** Of `packages` and their dependencies, only those whose names start with this: a kernel's name changes with each update. */
+  readonly only?: string
+  /** Glob patterns of what is deleted after unpacking, because it is large and no test needs it. */
+  readonly without?: readonly string[]
   /** Installed by debootstrap with every package that it needs: a root that a test can live in, `.cache/peers/NAME/root`. */
   readonly ownRoot?: true
   /** Its root starts as a copy of this earlier recipe's, which is much quicker than a second debootstrap. */
@@ -91,6 +95,24 @@ export const RECIPES: readonly Recipe[] = [
     packages: [['podman', 'buildah', 'skopeo', 'docker-registry', 'conmon', 'runc']],
     alwaysUnpacked: true,
     check: { args: ['--version'], says: /podman version/ },
+  },
+  {
+    name: 'qemu-system-x86_64',
+    also: ['qemu-ga'],
+    packages: [['qemu-system-x86', 'qemu-guest-agent']],
+    bare: ['qemu-guest-agent', 'qemu-system-common', 'qemu-system-data', 'seabios'],
+    alwaysUnpacked: true,
+    check: { args: ['--version'], says: /QEMU emulator version/ },
+  },
+  // What QEMU boots: Debian's kernel with its modules, and a static busybox as all of userland.
+  {
+    name: 'busybox',
+    packages: [['linux-image-amd64']],
+    only: 'linux-image-',
+    bare: ['busybox-static'],
+    without: ['{usr/,}lib/modules/*/kernel/{sound,drivers/{gpu,media,iio,infiniband,staging,net/wireless}}'],
+    alwaysUnpacked: true,
+    check: { args: ['--help'], says: /BusyBox v/ },
   },
   { name: 'sshd', packages: [['openssh-server']], check: { args: ['-?'], says: /OpenSSH_/ } },
   // upsd of Debian keeps its certificate in a database of NSS.

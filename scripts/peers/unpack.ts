@@ -3,6 +3,7 @@ import {
   accessSync,
   constants,
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -110,6 +111,7 @@ async function assemble(recipe: Recipe, work: string, signal: AbortSignal): Prom
   if (failed) return failed
   rmSync(join(root, 'usr/share/doc'), { recursive: true, force: true })
   rmSync(join(root, 'usr/share/man'), { recursive: true, force: true })
+  for (const path of globSync([...(recipe.without ?? [])], { cwd: root })) rmSync(join(root, path), { recursive: true })
   if (recipe.fonts) writeFileSync(join(root, 'fonts.conf'), FONTS_CONF)
   mkdirSync(join(work, 'run'))
   for (const name of [recipe.name, ...(recipe.also ?? [])]) {
