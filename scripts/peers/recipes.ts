@@ -87,6 +87,14 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['version', '--client'], says: /Client Version/ },
   },
+  {
+    name: 'ansible-playbook',
+    also: ['ansible', 'ansible-config', 'ansible-doc', 'ansible-galaxy', 'ansible-inventory', 'ansible-lint'],
+    packages: [['ansible-core', 'ansible-lint']],
+    alwaysUnpacked: true,
+    python: true,
+    check: { args: ['--version'], says: /ansible-playbook \[core/ },
+  },
   { name: 'shellcheck', packages: [['shellcheck']], check: { args: ['--version'], says: /ShellCheck/ } },
   // What a container image is built, kept and run by.
   {
