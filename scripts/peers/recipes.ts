@@ -61,6 +61,14 @@ export const RECIPES: readonly Recipe[] = [
     bare: ['prometheus-alertmanager'],
     check: { args: ['--version'], says: /alertmanager, version/ },
   },
+  {
+    name: 'etcd',
+    also: ['etcdctl'],
+    packages: [],
+    bare: ['etcd-server', 'etcd-client'],
+    alwaysUnpacked: true,
+    check: { args: ['--version'], says: /^etcd Version: 3/ },
+  },
   // A Debian with systemd, on which tests install the program as its owner would.
   {
     name: 'systemctl',
