@@ -122,7 +122,7 @@ function main(): number {
   })
   const unknown = positionals.find((word) => !Object.hasOwn(ARCHITECTURES, word))
   if (unknown !== undefined) {
-    console.error(`${unknown} is no architecture that we have a Node for.\n${USAGE}`)
+    console.error(`There is no Node for the architecture ${unknown}.\n${USAGE}`)
     return 64
   }
   if (spawnSync('dpkg-deb', ['--version']).status !== 0) {
@@ -132,9 +132,7 @@ function main(): number {
   const date = dateOf()
   const version = values.version ?? versionOf(date)
   if (!/^\d[\w.+~-]*$/.test(version)) {
-    console.error(
-      `${version} is no version of a Debian package: it begins with a digit and has letters, digits and .+~- only.`,
-    )
+    console.error(`${version} is not a Debian version: one begins with a digit and has letters, digits and .+~- only.`)
     return 64
   }
   const output = values.output ?? join(root, 'packages')

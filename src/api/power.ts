@@ -91,7 +91,7 @@ const switchOrder = z
   .strictObject({
     by,
     order: z.literal('switch'),
-    target: name.describe('a host, or outlet:DEVICE/OUTLET'),
+    target: name.describe('a host, or DEVICE/OUTLET'),
     goal: z.enum(['on', 'off', 'cycle']),
     reason,
     protected: z.boolean().default(false).describe('switch it even though the outlet is protected'),

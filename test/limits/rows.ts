@@ -98,7 +98,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['src/http/connections.test.ts > learns what is wrong with it'],
   },
   'body of an API call that changes something': {
-    constants: ['src/http/apps.ts MAX_BODY_BYTES'],
+    constants: ['src/http/base-app.ts MAX_BODY_BYTES'],
     tests: ['src/http/control-socket.test.ts > refuses a body that is too large'],
   },
   'open event streams': {
@@ -186,6 +186,68 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: [
       'test/limits/messages.test.ts > a replay takes 10,000 dead letters and says so, and the next takes the rest',
     ],
+  },
+  'wrong passwords without a wait': {
+    constants: ['src/accounts/throttle.ts FREE_FAILURES'],
+    tests: [
+      'src/accounts/throttle.test.ts > after five failures the wait doubles up to a minute, even for the right password, and is forgotten in time',
+    ],
+  },
+  'logins waiting for their check': {
+    constants: ['src/accounts/throttle.ts MAX_QUEUED_LOGINS'],
+    tests: [
+      'src/accounts/throttle.test.ts > of a thousand logins from as many addresses one is checked at a time, and few wait',
+    ],
+  },
+  'length of a password and a user name': {
+    constants: ['src/app/access/manage.ts MIN_PASSWORD_LENGTH', 'src/app/access/manage.ts MAX_PASSWORD_LENGTH'],
+    tests: [
+      'src/app/access/manage.test.ts > names and passwords are accepted up to their limits, and nothing is overwritten',
+    ],
+  },
+  'age of a session': {
+    constants: ['src/accounts/sessions.ts SESSION_MS.password'],
+    tests: ['src/accounts/sessions.test.ts > a session by %s expires'],
+  },
+  'sessions of a user': {
+    constants: ['src/store/accounts.ts MAX_SESSIONS_PER_USER'],
+    tests: ['src/accounts/sessions.test.ts > one session too many ends the oldest of that user only'],
+  },
+  'new sessions while the disk cannot be written': {
+    constants: ['src/accounts/sessions.ts MAX_UNSAVED_SESSIONS'],
+    tests: [
+      'src/accounts/sessions.test.ts > while the file cannot be written, a bounded number of sessions is kept in memory',
+    ],
+  },
+  'concurrent calls to the identity provider': {
+    constants: ['src/accounts/openid.ts MAX_OPENID_CALLS'],
+    tests: [
+      'test/peers/openid.test.ts > a provider that hangs holds few calls, people are sent to the password login, and that works',
+    ],
+  },
+  'pages with a live stream': {
+    constants: ['src/http/page/feed.ts MAX_PAGE_STREAMS'],
+    tests: [
+      'src/http/page/routes.test.ts > a page beyond the limit of streams can still poll, and gets the place of one that closes',
+    ],
+  },
+  'time a page may leave its stream unread': {
+    constants: ['src/http/page/feed.ts MAX_STALL_MS'],
+    tests: ['src/http/page/feed.test.ts > nothing piles up for a reader that stalls, and it is dropped in the end'],
+  },
+  'alerts on the overview': {
+    constants: ['src/http/page/overview.ts MAX_PAGE_ALERTS'],
+    tests: [
+      'src/http/page/overview.test.ts > alerts beyond the limit are counted, and keep the headline from being green',
+    ],
+  },
+  'rounds in the graphs of a host': {
+    constants: ['src/engine/host-histories.ts MAX_HISTORY_ROUNDS', 'src/engine/host-histories.ts MAX_HISTORY_SAMPLES'],
+    tests: ['src/engine/host-histories.test.ts > %i hosts keep their last %i rounds'],
+  },
+  'time to forecast the power plan for the page': {
+    constants: ['src/http/page/plan.ts MAX_FORECAST_MS'],
+    tests: ['src/http/page/plan.test.ts > a forecast is given up when it takes too long, or when the watchdog stops'],
   },
   'alerts in one message': {
     constants: ['src/core/alerts/delivery/events.ts MAX_ALERTS'],

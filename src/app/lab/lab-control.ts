@@ -63,7 +63,7 @@ async function take(
       chunks.push(chunk)
     }
     const order = ACTION.safeParse(JSON.parse(Buffer.concat(chunks).toString('utf8')))
-    if (!order.success) return answer(400, false, 'That is no order that the lab knows.')
+    if (!order.success) return answer(400, false, 'The lab does not know that order.')
     const result = await carryOut(order.data as LabOrder)
     answer(200, result.ok, result.sentence)
   } catch (error) {

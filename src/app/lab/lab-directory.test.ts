@@ -70,7 +70,7 @@ describe('the folder of the lab', () => {
 
   it.runIf(isRoot)('is neither removed nor written to where another user made it', () => {
     chownSync(paths.directory, SOMEBODY, SOMEBODY)
-    expect(prepareLabDirectory(paths, 'secret')).toContain('is not ours')
+    expect(prepareLabDirectory(paths, 'secret')).toContain('cannot be trusted')
     expect([existsSync(socket), existsSync(paths.password)]).toEqual([true, false])
   })
 
@@ -86,7 +86,7 @@ describe('commands that find no watchdog', () => {
     for (const args of [['status'], ['lab', 'hang', 'pve2']]) {
       const { code, err, out } = await run(args, { XDG_RUNTIME_DIR: base })
       expect([args, code !== 0, out]).toEqual([args, true, ''])
-      if (args[0] === 'status') expect(err).toContain(`${paths.directory} is not ours`)
+      if (args[0] === 'status') expect(err).toContain(`${paths.directory} cannot be trusted`)
     }
     expect(asked).toBe(0)
   })

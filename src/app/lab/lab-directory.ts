@@ -122,14 +122,14 @@ function look(path: string): Stats | undefined {
 function strangeness(found: Stats, isSocket: boolean): string | undefined {
   if (found.isSymbolicLink()) return 'it is a symbolic link'
   if (found.uid !== self()) return `it belongs to another user (${found.uid})`
-  if (isSocket) return found.isSocket() ? undefined : 'it is no socket'
-  if (!found.isDirectory()) return 'it is no folder'
+  if (isSocket) return found.isSocket() ? undefined : 'it is not a socket'
+  if (!found.isDirectory()) return 'it is not a folder'
   return (found.mode & OTHERS_WRITE) === 0 ? undefined : 'others can write to it'
 }
 
 function foreignSentence(directory: string, path: string, trouble: string): string {
   const where = path === directory ? directory : `${path}, in the folder of the lab,`
-  return `${where} is not ours: ${trouble}. What answers there is not believed.`
+  return `${where} cannot be trusted: ${trouble}. It is ignored.`
 }
 
 /** Why a lab cannot have this folder: somebody else made it. */
@@ -147,7 +147,8 @@ export function prepareLabDirectory(paths: LabPaths, password: string): string |
   const found = look(paths.directory)
   if (found !== undefined) {
     const trouble = found.isSymbolicLink() || found.uid !== self() ? strangeness(found, false) : undefined
-    if (trouble !== undefined) return `${paths.directory} is not ours: ${trouble}. Remove it, or set XDG_RUNTIME_DIR.`
+    if (trouble !== undefined)
+      return `${paths.directory} cannot be trusted: ${trouble}. Remove it, or set XDG_RUNTIME_DIR.`
     removeLabDirectory(paths)
   }
   const above = dirname(paths.directory)

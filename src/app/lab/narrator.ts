@@ -32,7 +32,7 @@ const GOOD = new Set([
 
 /** A host that boots after a power cycle does not respond, and is not cycled for that. Everybody expects it. */
 function isWaiting({ code, guards }: Event): boolean {
-  return code === 'refused' && guards?.every((guard) => guard === 'boot-grace' || guard === 'cycle-in-flight') === true
+  return code === 'refused' && guards?.some((guard) => guard === 'boot-grace' || guard === 'cycle-in-flight') === true
 }
 
 /** Prints what happens, one line each, in the lab's own time. */
