@@ -1,7 +1,7 @@
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { until } from '../e2e/site/until.ts'
 import { missingPeers, peer } from './find-peer.ts'
@@ -15,12 +15,19 @@ const COMMAND_MS = 120_000
 
 export type Ran = { readonly code: number; readonly output: string }
 
+export type Installation = {
+  /** The recipe whose root it boots. */
+  readonly recipe: 'systemctl' | 'apt-get'
+  /** Where its changes are kept from one boot to the next, in `upper/`. */
+  readonly disk?: string
+}
+
 /** Why there can be no Debian of its own here, or undefined. */
-export function cannotBoot(): string | undefined {
+export function cannotBoot(recipe: Installation['recipe'] = 'systemctl'): string | undefined {
   if (process.getuid?.() !== 0) return 'a systemd of its own needs root'
-  const missing = missingPeers('systemctl', 'ip', 'unshare', 'nsenter', 'setpriv')
+  const missing = missingPeers(recipe, 'ip', 'unshare', 'nsenter', 'setpriv')
   if (missing !== undefined) return missing
-  if (!existsSync(join(rootFolder(), 'sbin/init'))) return "'bin/node scripts/peers.ts' has not brought a Debian"
+  if (!existsSync(join(rootFolder(recipe), 'sbin/init'))) return "'bin/node scripts/peers.ts' has not brought a Debian"
   if (cgroups() === undefined) return 'no cgroup2 is mounted'
   try {
     execFileSync('unshare', ['--mount', '--pid', '--fork', '--uts', '--ipc', '--net', '--cgroup', 'true'])
@@ -30,8 +37,8 @@ export function cannotBoot(): string | undefined {
   }
 }
 
-function rootFolder(): string {
-  const found = peer('systemctl')
+function rootFolder(recipe: string): string {
+  const found = peer(recipe)
   return 'path' in found ? join(dirname(found.path), '../root') : ''
 }
 
@@ -50,29 +57,39 @@ export class Debian {
   readonly #cgroup: string
   readonly #unshare: ChildProcess
   #said = ''
+  #stopped: Promise<void> | undefined
+  /** Settles when its first process has ended. */
+  readonly ended: Promise<unknown>
 
-  private constructor(folders: Readonly<Record<string, string>>) {
+  private constructor(folders: Readonly<Record<string, string>>, { recipe, disk }: Installation) {
     this.#stage = mkdtempSync(join(tmpdir(), 'watchdog-debian-'))
-    this.#cgroup = join(cgroups() ?? '', `watchdog-debian-${process.pid}`)
+    this.#cgroup = join(cgroups() ?? '', basename(this.#stage))
     mkdirSync(this.#cgroup)
     const inGroup = `echo $$ > "${this.#cgroup}/cgroup.procs"; exec "$@"`
     const namespaces = ['--kill-child', '--mount', '--pid', '--fork', '--uts', '--ipc', '--net', '--cgroup']
-    const boot = ['unshare', ...namespaces, 'sh', BOOT, rootFolder(), this.#stage]
+    const boot = ['unshare', ...namespaces, 'sh', BOOT, rootFolder(recipe), this.#stage, disk ?? this.#stage]
     for (const [place, folder] of Object.entries(folders)) boot.push(folder, place)
     this.#unshare = spawn('setpriv', ['--pdeathsig', 'KILL', 'sh', '-c', inGroup, 'sh', ...boot], {
       stdio: ['ignore', 'pipe', 'pipe'],
     })
+    this.ended = new Promise((resolve) => this.#unshare.once('exit', resolve))
     for (const stream of [this.#unshare.stdout, this.#unshare.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => (this.#said += text))
     }
   }
 
-  static async boot(addresses: readonly string[], folders: Readonly<Record<string, string>> = {}): Promise<Debian> {
-    const debian = new Debian({ '/opt/proxmox-watchdog': CHECKOUT, ...folders })
+  static async boot(
+    addresses: readonly string[],
+    folders: Readonly<Record<string, string>> = {},
+    installation: Installation = { recipe: 'systemctl' },
+  ): Promise<Debian> {
+    const debian = new Debian({ '/opt/proxmox-watchdog': CHECKOUT, ...folders }, installation)
     try {
       const isUp = async () => {
         if (debian.#unshare.exitCode !== null) throw new Error(`Debian did not boot: ${debian.#said}`)
-        return /^(?:running|degraded)/.test((await debian.root('systemctl is-system-running')).output)
+        // Until then its first process still sees the files of this machine.
+        if (!existsSync(debian.path('/old')) || !existsSync(debian.path('/run/systemd/private'))) return false
+        return /^(?:running|degraded)/.test((await debian.root('systemctl is-system-running --wait')).output)
       }
       if (!(await until(isUp, BOOTS_WITHIN_MS))) throw new Error(`Debian does not come up: ${debian.#said}`)
       const ip = (...args: string[]) => execFileSync('nsenter', [...debian.#network(), 'ip', ...args])
@@ -105,12 +122,21 @@ export class Debian {
     return child
   }
 
-  async stop(): Promise<void> {
-    const gone = new Promise((resolve) => this.#unshare.once('exit', resolve))
+  /** One of its files as seen from here. Absolute symbolic links on the way lead out of it. */
+  path(file: string): string {
+    return `/proc/${this.#init()}/root${file}`
+  }
+
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop()
+    return this.#stopped
+  }
+
+  async #stop(): Promise<void> {
     if (this.#unshare.exitCode === null && this.#unshare.signalCode === null) {
       // All of its processes, whatever they are about.
       writeFileSync(join(this.#cgroup, 'cgroup.kill'), '1')
-      await gone
+      await this.ended
     }
     await until(() => removeGroup(this.#cgroup), BOOTS_WITHIN_MS)
     rmdirSync(this.#stage)
@@ -123,7 +149,8 @@ export class Debian {
   /** Its first process, as it is numbered here. */
   #init(): string {
     const pid = this.#unshare.pid
-    return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim() || '0'
+    const children = `/proc/${pid}/task/${pid}/children`
+    return (existsSync(children) && readFileSync(children, 'utf8').trim()) || '0'
   }
 
   #run(as: readonly string[], commands: string): Promise<Ran> {
