@@ -18,6 +18,8 @@ export type FollowerParts = {
   readonly followed: (cursor: string, bootId: string | undefined) => void
   /** Lines of the last minute, none or some, at each look: they say what is about to happen. */
   readonly live: (lines: readonly string[]) => void
+  /** Every line after the cursor, however old. The first read has no cursor, and its lines are history. */
+  readonly newLines?: (lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
 }
 
@@ -97,6 +99,7 @@ export class JournalFollower {
     const { tails, clock, live, followed } = this.#parts
     const boots = splitBoots(part.lines.map(plainLine))
     const newest = boots.at(-1) ?? []
+    if (this.#cursor !== undefined) this.#parts.newLines?.(boots.flat())
     const boot = part.bootId ?? (boots.length === 1 ? bootOf(this.#cursor) : undefined)
     // Of a boot that is over the disk has all that there is to read: what we kept of it is what the disk may not have.
     if (boot !== undefined && newest.length > 0) tails.add(this.#node, boot, newest)

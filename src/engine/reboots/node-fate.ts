@@ -59,6 +59,7 @@ export class NodeFate {
       answers: () => this.answers,
       followed: (reached, bootId) => this.#followed(reached, bootId),
       live: (lines) => this.#hear(lines),
+      newLines: (lines) => parts.newLines?.(key, lines),
       log: parts.log,
     })
   }

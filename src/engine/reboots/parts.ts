@@ -25,6 +25,8 @@ export type RebootWatchParts = {
   readonly history: (window: RebootWindow) => readonly Event[]
   /** What a UPS and a management controller recorded of a host in these minutes, where one is configured. */
   readonly also?: (host: string, window: RebootWindow) => Pick<Corroboration, 'upsLost' | 'controller'>
+  /** What a node has logged since the last read. After a restart of the watchdog some lines may come again. */
+  readonly newLines?: (node: NodeKey, lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
   /** How often a journal is looked at. */
   readonly followMs?: number
