@@ -130,6 +130,17 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--help'], says: /BusyBox v/ },
   },
+  // What decides whether a host boots. Tests lay these over the root of `apt-get`, which has their other libraries.
+  {
+    name: 'grub-editenv',
+    packages: [['libdevmapper1.02.1']],
+    bare: [
+      ...['grub-common', 'grub2-common', 'grub-pc-bin', 'libefiboot1', 'libefivar1', 'systemd-boot', 'systemd-boot-efi'],
+      ...['ovmf', 'dosfstools', 'lvm2', 'libaio1', 'libdevmapper-event1.02.1', 'dkms'],
+    ],
+    alwaysUnpacked: true,
+    check: { args: ['--version'], says: /\(GRUB\)/ },
+  },
   { name: 'sshd', packages: [['openssh-server']], check: { args: ['-?'], says: /OpenSSH_/ } },
   // upsd of Debian keeps its certificate in a database of NSS.
   { name: 'certutil', packages: [['libnss3-tools']], check: { args: ['-H'], says: /certutil/ } },
