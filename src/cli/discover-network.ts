@@ -1,32 +1,46 @@
 import { networkInterfaces } from 'node:os'
-import { broadcastDiscover, type FoundKasa } from '../power-devices/kasa/broadcast.ts'
+import { REGISTRIES } from '../app/registry.ts'
+import type { Result } from '../core/result.ts'
+import type { FoundDevice, SearchedNetwork } from '../ports/device-setup.ts'
+import type { CliFailure } from './client.ts'
+import { kindOf } from './discover-device.ts'
 
-export type NetworkFound = { readonly devices: readonly FoundKasa[]; readonly troubles: readonly string[] }
+type Listed = FoundDevice & { readonly driver: string }
 
-/** Asks every IPv4 network of this machine at once. One that cannot be asked does not keep the others from it. */
-export async function discoverNetwork(waitMs: number): Promise<NetworkFound> {
-  const outcomes = await Promise.all(
-    broadcastAddresses().map(({ bindAddress, broadcastAddress }) =>
-      broadcastDiscover({ bindAddress, broadcastAddress, waitMs }),
-    ),
+export type NetworkFound = Result<{ devices: readonly Listed[]; troubles: readonly string[] }, CliFailure>
+
+const MDNS = { address: '224.0.0.251', port: 5353 }
+
+/** Lets every driver, or `only` one, search all networks at once. A search that fails does not stop the others. */
+export async function discoverNetwork(networks: readonly SearchedNetwork[], only?: string): Promise<NetworkFound> {
+  const kind = only === undefined ? undefined : await kindOf(only)
+  if (kind?.ok === false) return kind
+  if (kind !== undefined && kind.setup.search === undefined) {
+    return { ok: false, exit: 'usage', sentence: `The ${only} driver cannot search the network: give an address.` }
+  }
+  const devices = new Map<string, Listed>()
+  const troubles = new Set<string>()
+  const drivers = kind === undefined ? Object.values(REGISTRIES.drivers) : [kind.driver]
+  const searches = drivers.flatMap(({ driver, setup }) =>
+    networks.map(async (network) => {
+      const found = await (await setup?.())?.search?.(network)
+      if (found?.ok === false) troubles.add(found.error.sentence)
+      else for (const device of found?.value ?? []) devices.set(`${device.address} ${driver}`, { ...device, driver })
+    }),
   )
-  const devices = new Map<string, FoundKasa>()
-  for (const outcome of outcomes) {
-    for (const device of outcome.ok ? outcome.value : []) devices.set(device.address, device)
-  }
-  return {
-    devices: [...devices.values()].sort((one, other) =>
-      one.address.localeCompare(other.address, 'en', { numeric: true }),
-    ),
-    troubles: outcomes.flatMap((outcome) => (outcome.ok ? [] : [outcome.error.sentence])),
-  }
+  await Promise.all(searches)
+  const sorted = [...devices].sort(([one], [other]) => one.localeCompare(other, 'en', { numeric: true }))
+  return { ok: true, devices: sorted.map(([, device]) => device), troubles: [...troubles] }
 }
 
-function broadcastAddresses(): { bindAddress: string; broadcastAddress: string }[] {
+/** Every IPv4 network of this machine. */
+export function localNetworks(waitMs: number): SearchedNetwork[] {
   return Object.values(networkInterfaces()).flatMap((addresses) =>
     (addresses ?? [])
       .filter(({ family, internal }) => family === 'IPv4' && !internal)
-      .map(({ address, netmask }) => ({ bindAddress: address, broadcastAddress: broadcastOf(address, netmask) })),
+      .map(({ address, netmask }) => {
+        return { bindAddress: address, broadcastAddress: broadcastOf(address, netmask), mdns: MDNS, waitMs }
+      }),
   )
 }
 

@@ -12,17 +12,27 @@ function load(initial: InitialConfiguration) {
   return { text, configuration: loaded.configuration }
 }
 
+const kasa = (address: string, username?: string) => ({
+  name: 'strip',
+  driver: 'kasa',
+  section: [
+    { key: 'address', value: address },
+    { key: 'username', value: username, example: 'ME' },
+    { key: 'password', value: username && { env: 'KASA_PASSWORD' } },
+  ],
+})
+
 const OUTLETS = [
-  { outlet: '0', alias: 'PVE 1', state: 'on', watts: 61.53 },
-  { outlet: '1', alias: 'pve2', state: 'on', watts: 0 },
+  { outlet: '0', alias: 'PVE 1', host: 'pve 1', state: 'on', watts: 61.53 },
+  { outlet: '1', alias: 'pve2', host: 'PVE2', state: 'on', watts: 0 },
   { outlet: '3', alias: '', state: 'off' },
-  { outlet: '4', alias: 'NAS', state: 'on', watts: 42 },
+  { outlet: '4', alias: 'NAS', host: 'NAS', state: 'on', watts: 42 },
 ] as const
 
 describe('renderInitialConfiguration', () => {
   it('maps what is known and leaves the rest as comments', () => {
     const { text, configuration } = load({
-      device: { address: '192.168.1.205', username: 'me@example.com', model: 'HS300(US)', outlets: OUTLETS },
+      device: { ...kasa('192.168.1.205', 'me@example.com'), model: 'HS300(US)', outlets: OUTLETS },
       addresses: { 'pve 1': '192.168.1.105', PVE2: '192.168.1.106', NAS: 'not an address' },
       gateway: '192.168.1.1',
     })
@@ -38,11 +48,11 @@ describe('renderInitialConfiguration', () => {
   })
 
   it('can be loaded with nothing known', () => {
-    expect(load({ device: { address: 'strip.lan', outlets: [] } }).configuration.hosts).toEqual([])
+    expect(load({ device: { ...kasa('strip.lan'), outlets: [] } }).configuration.hosts).toEqual([])
   })
 
   it('becomes a working file by taking the comment signs away', () => {
-    const text = renderInitialConfiguration({ device: { address: '10.0.0.5', outlets: OUTLETS } })
+    const text = renderInitialConfiguration({ device: { ...kasa('10.0.0.5'), outlets: OUTLETS } })
     const filled = text
       .replaceAll(/^( *)# (- name:| {2}address:| {2}probes:| {2}power:)/gm, '$1$2')
       .replaceAll('ADDRESS', '10.0.0.1')
@@ -62,7 +72,7 @@ describe('renderInitialConfiguration', () => {
     fc.assert(
       fc.property(fc.array(outlet, { maxLength: 6 }), gateway, fc.string({ unit: 'binary' }), (outlets, via, model) => {
         const { configuration } = load({
-          device: { address: '10.0.0.5', username: model || 'u', model, outlets },
+          device: { ...kasa('10.0.0.5', model || 'u'), model, outlets },
           gateway: via,
         })
         expect(configuration.mode).toBe('dry-run')

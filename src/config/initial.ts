@@ -1,46 +1,46 @@
+import { isRecord } from '../core/json.ts'
+import { visible } from '../core/visible.ts'
+import type { SectionKey } from '../ports/device-setup.ts'
 import { entryName, isNetworkAddress } from './values.ts'
-
-const USUAL_PORT = 80
-const USUAL_LEGACY_PORT = 9999
 
 export type InitialOutlet = {
   readonly outlet: string
   readonly alias?: string
+  /** The host that it is known to feed. */
+  readonly host?: string
   readonly state?: 'on' | 'off' | 'unknown'
   readonly watts?: number
 }
 
 export type InitialConfiguration = {
   readonly device: {
-    readonly name?: string
-    readonly address: string
-    /** The account; its password is taken from the variable KASA_PASSWORD. */
-    readonly username?: string
+    readonly name: string
+    readonly driver: string
+    readonly section: readonly SectionKey[]
     readonly model?: string
-    /** TCP ports of KLAP and of the legacy protocol; written down where they are not the usual ones. */
-    readonly port?: number
-    readonly legacyPort?: number
+    /** One sentence on how its outlets are numbered. */
+    readonly numbering?: string
     readonly outlets: readonly InitialOutlet[]
   }
-  /** Addresses that are known by the alias of an outlet, such as `pve1` to `192.168.1.105`; case does not count. */
+  /** Addresses that are known by the `host` of an outlet, such as `pve1` to `192.168.1.105`. */
   readonly addresses?: Readonly<Record<string, string>>
   /** The default gateway, which serves as reference. */
   readonly gateway?: string
 }
 
 /**
- * A commented configuration for a strip as it was discovered, in `mode: dry-run`. It can be loaded as it is: what is
+ * A commented configuration for a device as it was discovered, in `mode: dry-run`. It can be loaded as it is: what is
  * not known stands as a comment. Whatever the device says of itself is only ever quoted or commented.
  */
 export function renderInitialConfiguration(initial: InitialConfiguration): string {
-  const device = initial.device.name ?? 'strip'
+  const device = initial.device.name
   const guesses = initial.device.outlets.map((outlet) => guessHost(outlet, initial.addresses ?? {}))
   const known = guesses.filter(({ address }) => address !== undefined)
   const unknown = guesses.filter(({ address }) => address === undefined)
   return [
     ...head(),
     ...references(initial.gateway),
-    ...powerDevice(initial, device),
+    ...powerDevice(initial.device),
     ...channels(),
     'hosts:',
     ...(known.length === 0 ? ['  # No host is known yet: uncomment the lines below, and fill in the addresses.'] : []),
@@ -88,34 +88,48 @@ function references(gateway: string | undefined): string[] {
   ]
 }
 
-function powerDevice({ device }: InitialConfiguration, name: string): string[] {
-  const credentials =
-    device.username === undefined
-      ? [
-          '    # username: ME@EXAMPLE.COM            # of the TP-Link account, if the strip is bound to one',
-          '    # password: { env: KASA_PASSWORD }',
-        ]
-      : [
-          `    username: ${JSON.stringify(device.username)}`,
-          '    password: { env: KASA_PASSWORD }   # or { file: PATH }; never the password itself',
-        ]
-  return [
-    'powerDevices:',
-    `  - name: ${name}${device.model === undefined ? '' : `   # ${commentText(device.model)}`}`,
-    '    driver: kasa',
-    `    address: ${JSON.stringify(device.address)}`,
-    ...(device.port === undefined || device.port === USUAL_PORT ? [] : [`    port: ${device.port}`]),
-    ...(device.legacyPort === undefined || device.legacyPort === USUAL_LEGACY_PORT
-      ? []
-      : [`    legacyPort: ${device.legacyPort}`]),
-    ...credentials,
-    '    # As they were found. They count from 0: the one labelled 1 on the strip is outlet 0 here.',
-    ...device.outlets.map((outlet) => `    #   ${describe(outlet)}`),
+function powerDevice({ name, driver, section, model, numbering, outlets }: InitialConfiguration['device']): string[] {
+  const last = outlets.at(-1)?.outlet ?? ''
+  const outletLines = [
+    `    # As they were found.${numbering === undefined ? '' : ` ${numbering}`}`,
+    ...outlets.map((outlet) => `    #   ${describe(outlet)}`),
     '    # An outlet that must never be switched automatically, or that may draw more than 150 W, is listed:',
     '    # outlets:',
-    '    #   - { outlet: 4, label: NAS, protected: true, maxWatts: 150 }',
+    `    #   - { outlet: ${outletValue(last)}, label: NAS, protected: true, maxWatts: 150 }`,
+  ]
+  return [
+    'powerDevices:',
+    `  - name: ${name}${model === undefined ? '' : `   # ${commentText(model)}`}`,
+    `    driver: ${driver}`,
+    ...section.flatMap(keyLine),
+    ...(last === '' ? [] : outletLines),
     '',
   ]
+}
+
+function keyLine({ key, value, example, comment }: SectionKey): string[] {
+  const isSecret = isRecord(value) && 'env' in value
+  const remark = comment ?? (isSecret ? `or { file: PATH }; never the ${key} itself` : undefined)
+  const tail = remark === undefined ? '' : `   # ${remark}`
+  if (value !== undefined)
+    return [`    ${key}: ${isSecret ? `{ env: ${word(String(value.env))} }` : flow(value)}${tail}`]
+  return example === undefined ? [] : [`    # ${key}: ${example}${tail}`]
+}
+
+/** A value as YAML on one line. */
+function flow(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(flow).join(', ')}]`
+  if (!isRecord(value)) return visible(JSON.stringify(value))
+  const pairs = Object.entries(value).filter(([, item]) => item !== undefined)
+  return `{ ${pairs.map(([key, item]) => `${word(key)}: ${flow(item)}`).join(', ')} }`
+}
+
+function word(text: string): string {
+  return /^[A-Za-z][\w.]*$/.test(text) ? text : flow(text)
+}
+
+function outletValue(outlet: string): string {
+  return /^\d{1,5}$/.test(outlet) ? outlet : flow(outlet)
 }
 
 /** Only the owner knows whom to notify; what it looks like is shown. */
@@ -134,17 +148,21 @@ function channels(): string[] {
 type Guess = { readonly outlet: InitialOutlet; readonly name: string; readonly address?: string }
 
 function guessHost(outlet: InitialOutlet, addresses: Readonly<Record<string, string>>): Guess {
-  const alias = outlet.alias?.trim() ?? ''
+  const alias = (outlet.host ?? outlet.alias)?.trim() ?? ''
   const name = alias
     .toLowerCase()
     .replaceAll(/[^a-z0-9._-]+/g, '-')
     .replaceAll(/^[^a-z0-9]+|[^a-z0-9]+$/g, '')
     .slice(0, 63)
-  const usable = entryName().safeParse(name).success ? name : `outlet-${outlet.outlet.replaceAll(/[^A-Za-z0-9]/g, '-')}`
-  const [, address] = Object.entries(addresses).find(([key]) => key.trim().toLowerCase() === alias.toLowerCase()) ?? []
+  const usable = entryName().safeParse(name).success ? name : nameByOutlet(outlet.outlet)
+  const address = outlet.host === undefined ? undefined : addresses[outlet.host]
   return address !== undefined && isNetworkAddress(address)
     ? { outlet, name: usable, address }
     : { outlet, name: usable }
+}
+
+function nameByOutlet(outlet: string): string {
+  return outlet === '' ? 'NAME' : `outlet-${outlet.replaceAll(/[^A-Za-z0-9]/g, '-')}`
 }
 
 /** Two outlets with one alias are the two supplies of one machine, or an oversight: only a person can tell. */
@@ -158,18 +176,18 @@ function uniqueNames(guesses: readonly Guess[]): Guess[] {
 }
 
 function hostLines({ outlet, name, address }: Guess, device: string, indent: string): string[] {
-  const number = /^\d{1,5}$/.test(outlet.outlet) ? outlet.outlet : JSON.stringify(outlet.outlet)
+  const which = outlet.outlet === '' ? '' : `, outlet: ${outletValue(outlet.outlet)}`
   return [
     `${indent}- name: ${JSON.stringify(name)}   # ${describe(outlet)}`,
     `${indent}  address: ${address === undefined ? 'ADDRESS' : JSON.stringify(address)}`,
     `${indent}  probes: [icmp, https]   # https: the Proxmox web service on port 8006`,
-    `${indent}  power: [{ device: ${device}, outlet: ${number} }]`,
+    `${indent}  power: [{ device: ${device}${which} }]`,
   ]
 }
 
 function describe({ outlet, alias, state, watts }: InitialOutlet): string {
   const parts = [
-    `outlet ${commentText(outlet)}`,
+    outlet === '' ? undefined : `outlet ${commentText(outlet)}`,
     alias === undefined || alias.trim() === '' ? 'no alias' : `"${commentText(alias)}"`,
     state ?? 'unknown',
     watts === undefined ? undefined : `${watts.toFixed(1)} W`,

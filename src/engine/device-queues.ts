@@ -104,7 +104,7 @@ export class DeviceQueues {
     // Devices live in real time, whatever the pace of the clock.
     const withinMs = Math.min(OFF_LEAVES_WITHIN_MS, this.#leftMs(command) / this.#clock.pace)
     try {
-      return this.#reading(await device.turnOff(command.ref.outlet, off.end.signal, withinMs))
+      return this.#reading(await device.turnOff(command.ref.outlet, off.end.signal, withinMs, command.armSeconds))
     } finally {
       this.#offs.delete(off)
     }

@@ -1,6 +1,7 @@
 import { type ClientRequest, request as plainRequest, type RequestOptions } from 'node:http'
 import { request as tlsRequest } from 'node:https'
-import type { TLSSocket } from 'node:tls'
+import { connect, isIP, type Socket } from 'node:net'
+import { connect as connectTls, type TLSSocket } from 'node:tls'
 import type { Failure } from '../core/result.ts'
 import { loadPin, type Pin, type Pinning } from '../tls/pinning.ts'
 
@@ -16,6 +17,11 @@ export type HttpCall = {
   readonly tls?: Pinning
   /** Of the answer; more is a failure. 256 KiB by default. */
   readonly maxAnswerBytes?: number
+  /**
+   * For a request that must not arrive late. It is asked once the connection stands, and nothing is sent if it says no.
+   * If the call fails, the connection is reset, so that the kernel does not go on retransmitting the request.
+   */
+  readonly mayLeave?: () => boolean
 }
 
 /**
@@ -62,10 +68,12 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer | HttpFailure> {
 function run(call: HttpCall, url: URL, pin: Pin | undefined, resolve: (end: HttpAnswer | HttpFailure) => void): void {
   let sent = false
   let outgoing: ClientRequest
+  let tcp: Socket | undefined
   const finish = (end: HttpAnswer | HttpFailure) => {
     clearTimeout(clock)
     call.signal?.removeEventListener('abort', abort)
     resolve(end)
+    if (!end.ok && sent && tcp?.readyState === 'open') tcp.resetAndDestroy()
     outgoing?.destroy()
   }
   const abort = () => finish(failed('aborted', 'the call was cancelled', sent))
@@ -75,7 +83,9 @@ function run(call: HttpCall, url: URL, pin: Pin | undefined, resolve: (end: Http
   )
   call.signal?.addEventListener('abort', abort, { once: true })
   try {
-    outgoing = begin(call, url, pin)
+    outgoing = begin(call, url, pin, (socket) => {
+      tcp = socket
+    })
   } catch (error) {
     // A header or a path that HTTP cannot carry.
     finish(failed('unreachable', `the request cannot be made (${codeOf(error)})`, false))
@@ -105,17 +115,19 @@ function run(call: HttpCall, url: URL, pin: Pin | undefined, resolve: (end: Http
     })
   })
   const send = () => {
+    if (call.mayLeave?.() === false) return finish(failed('timeout', 'the request could not be sent in time', false))
     sent = true
     outgoing.end(call.body)
   }
-  if (pin === undefined) return send()
-  whenTrusted(outgoing, pin, send, (sentence) => finish(failed('tls', sentence, false)))
+  if (pin !== undefined) return whenTrusted(outgoing, pin, send, (sentence) => finish(failed('tls', sentence, false)))
+  if (call.mayLeave === undefined) return send()
+  outgoing.on('socket', (socket) => socket.once(url.protocol === 'https:' ? 'secureConnect' : 'connect', send))
 }
 
-function begin(call: HttpCall, url: URL, pin: Pin | undefined): ClientRequest {
+function begin(call: HttpCall, url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): ClientRequest {
   const options: RequestOptions & { rejectUnauthorized?: boolean; secureContext?: unknown } = {
     method: call.method ?? (call.body === undefined ? 'GET' : 'POST'),
-    agent: false,
+    ...(call.mayLeave === undefined ? { agent: false } : ownConnection(url, pin, onTcp)),
     headers: {
       ...(call.body === undefined ? {} : { 'content-length': Buffer.byteLength(call.body) }),
       ...call.headers,
@@ -123,6 +135,20 @@ function begin(call: HttpCall, url: URL, pin: Pin | undefined): ClientRequest {
     ...(pin === undefined ? {} : { rejectUnauthorized: false, secureContext: pin.context }),
   }
   return url.protocol === 'https:' ? tlsRequest(url, options) : plainRequest(url, options)
+}
+
+/** Only a TCP socket can be reset, and an agent does not hand out the one beneath TLS. */
+function ownConnection(url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): RequestOptions {
+  const host = url.hostname.replace(/^\[|\]$/g, '')
+  const defaultPort = url.protocol === 'https:' ? 443 : 80
+  const createConnection = () => {
+    const socket = connect({ host, port: Number(url.port) || defaultPort })
+    onTcp(socket)
+    if (url.protocol === 'http:') return socket
+    const servername = isIP(host) === 0 ? host : undefined
+    return connectTls({ socket, host, servername, rejectUnauthorized: pin === undefined, secureContext: pin?.context })
+  }
+  return { defaultPort, createConnection }
 }
 
 /** Nothing is sent to a server whose certificate is not the pinned one. */

@@ -1,3 +1,4 @@
+import type { DeviceSetup } from './device-setup.ts'
 import type { SettingsSchema } from './settings.ts'
 
 export { OFF_LEAVES_WITHIN_MS } from '../core/power/types.ts'
@@ -67,8 +68,14 @@ export interface PowerDevice {
   /**
    * Nothing leaves for the device later than `withinMs` (`OFF_LEAVES_WITHIN_MS` where it is not given) after the call;
    * then it fails, with `mayHaveLanded` saying whether anything had left. When `signal` aborts, what can be taken back is.
+   * `onAfterSeconds` repeats what `arm` was given, for devices whose timer can only be set along with the OFF.
    */
-  turnOff(outlet: string, signal: AbortSignal, withinMs?: number): Promise<Outcome<OutletReading>>
+  turnOff(
+    outlet: string,
+    signal: AbortSignal,
+    withinMs?: number,
+    onAfterSeconds?: number,
+  ): Promise<Outcome<OutletReading>>
   turnOn(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>>
   /** Arms a timer inside the device that turns the outlet on after `seconds`. Missing or `not-supported` where it cannot. */
   arm?(outlet: string, seconds: number, signal: AbortSignal): Promise<Outcome<void>>
@@ -92,4 +99,6 @@ export interface PowerDriver<Settings = unknown> {
   slowestCommandMs(settings: Settings): number
   /** Imports the implementation. Nothing is sent yet, and no secret is revealed. */
   create(name: string, settings: Settings): Promise<PowerDevice>
+  /** Imports what `init` and `discover` need. Missing where a device is configured by hand. */
+  setup?(): Promise<DeviceSetup<Settings>>
 }

@@ -71,8 +71,8 @@ describe('what the manual says to add to the file that `init` writes', () => {
     const section = readFileSync(join(root, 'docs', page), 'utf8').split(`\n## ${title}\n`)[1] ?? ''
     const [, shown = 'missing'] = /```yaml\n(.*?)```/s.exec(section) ?? []
     const added = shown.replace('AB:CD:...', Array(32).fill('AB').join(':'))
-    const outlets = [{ outlet: '0', alias: 'pve1' }]
-    const device = { address: '192.168.1.205', username: 'me@example.com', outlets }
+    const outlets = [{ outlet: '0', host: 'pve1' }]
+    const device = { name: 'strip', driver: 'kasa', section: [{ key: 'address', value: '192.168.1.205' }], outlets }
     const written = renderInitialConfiguration({ device, addresses: { pve1: '192.168.1.105' } })
     const loaded = loadConfiguration({ file: 'config.yaml', text: `${written}\n${added}`, env: {} })
     expect(loaded.ok ? '' : formatProblems(loaded.problems)).toBe('')

@@ -1,40 +1,48 @@
 import { Command } from 'commander'
 import { durationOf, numberArgument } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { StripOptions } from '../discover-strip.ts'
+import type { DeviceOptions } from '../discover-device.ts'
 import type { Exit } from '../exit-codes.ts'
 
-type Options = StripOptions & { readonly wait: string; readonly json?: boolean }
+type Options = DeviceOptions & { readonly wait: string; readonly json?: boolean }
 
-/** For `discover` and `init`: how to speak to a strip that is not configured yet. */
-export function stripOptions(command: Command): Command {
-  const port = numberArgument(1, 65_535)
-  return command
-    .option('--username <email>', 'the TP-Link account that the strip is bound to (or KASA_USERNAME)')
-    .option('--port <port>', 'TCP port of KLAP', port, 80)
-    .option('--legacy-port <port>', 'TCP port of the legacy protocol', port, 9999)
+export function collect(text: string, before: string[] = []): string[] {
+  return [...before, text]
 }
 
-const PASSWORD = '\nThe password is taken from KASA_PASSWORD, or asked for without showing it. It is never an argument.'
+/** For `discover` and `init`: how to speak to a device that is not configured yet. */
+export function deviceOptions(command: Command): Command {
+  const port = numberArgument(1, 65_535)
+  return command
+    .option('--driver <name>', 'the kind of device, such as shelly or tasmota; for an address, kasa by default')
+    .option('--username <name>', 'the login; for Kasa the TP-Link account (or KASA_USERNAME)')
+    .option('--port <port>', 'TCP port, where it is not the usual one', port)
+    .option('--legacy-port <port>', 'TCP port of the legacy Kasa protocol', port)
+    .option('--set <key=value>', 'any other setting of the driver, such as timeout=10s; may be repeated', collect)
+    .addHelpText(
+      'after',
+      '\nA password or token is never an argument. It is prompted for, or taken from a variable such as KASA_PASSWORD.',
+    )
+}
 
 export function discoverCommand(cli: Cli): Command {
   const discover = new Command('discover')
-    .description('list the outlets of a Kasa strip; without an address, what answers on the local network')
+    .description('list the outlets of a power device; without an address, what answers on the local network')
     .argument('[address]')
     .option('--wait <duration>', 'how long to listen for answers of the network', '3s')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
-      `\nExamples:\n  proxmox-watchdog discover\n  proxmox-watchdog discover 192.168.1.205\n${PASSWORD}`,
+      '\nExamples:\n  proxmox-watchdog discover\n  proxmox-watchdog discover 192.168.1.205\n  proxmox-watchdog discover 192.168.1.206 --driver shelly',
     )
-  return stripOptions(discover).action(async (address: string | undefined, options: Options) =>
-    cli.end(await (address === undefined ? network(cli, options) : strip(cli, address, options))),
+  return deviceOptions(discover).action(async (address: string | undefined, options: Options) =>
+    cli.end(await (address === undefined ? network(cli, options) : device(cli, address, options))),
   )
 }
 
-async function strip(cli: Cli, address: string, options: Options): Promise<Exit> {
-  const { discoverStrip } = await import('../discover-strip.ts')
-  const found = await discoverStrip(cli, address, options)
+async function device(cli: Cli, address: string, options: Options): Promise<Exit> {
+  const { discoverDevice } = await import('../discover-device.ts')
+  const found = await discoverDevice(cli, address, options)
   if (!found.ok) return fail(cli, found)
   const { terminal } = cli
   if (options.json === true) {
@@ -46,35 +54,36 @@ async function strip(cli: Cli, address: string, options: Options): Promise<Exit>
   const { canvasOf } = await import('../text/canvas.ts')
   const { stateStyle } = await import('../render/power.ts')
   const { watts } = await import('../../api/words/power.ts')
-  const { identity } = found
+  const { identity, setup } = found
   terminal.out(
     tame(`${address}: ${identity.model}, ${identity.transport ?? 'unknown protocol'}, device id ${identity.deviceId}`),
   )
   const columns = [
-    { title: 'OUTLET', right: true },
-    { title: 'LABEL' },
+    { title: 'OUTLET', right: identity.outlets.every(({ outlet }) => /^\d+$/.test(outlet)) },
+    ...(setup.label === undefined ? [] : [{ title: 'LABEL' }]),
     { title: 'ALIAS' },
     { title: 'STATE' },
     { title: 'POWER', right: true },
   ]
   const rows = identity.outlets.map(({ outlet, alias, state, watts: drawn }) => [
     outlet,
-    // Printed on the strips themselves, which count from 1.
-    /^\d+$/.test(outlet) ? `Plug ${Number(outlet) + 1}` : '',
+    ...(setup.label === undefined ? [] : [setup.label(outlet)]),
     alias ?? '',
     { text: state, style: stateStyle(state) },
     watts(drawn),
   ])
   terminal.out(table(columns, rows, canvasOf(terminal)).join('\n'))
-  terminal.err(`\`proxmox-watchdog init ${address}\` writes a configuration for it.`)
+  const driver = options.driver === undefined ? '' : ` --driver ${options.driver}`
+  terminal.err(`\`proxmox-watchdog init ${address}${driver}\` writes a configuration for it.`)
   return 'ok'
 }
 
 async function network(cli: Cli, options: Options): Promise<Exit> {
   const waiting = await durationOf('--wait', options.wait)
   if (!waiting.ok) return fail(cli, waiting)
-  const { discoverNetwork } = await import('../discover-network.ts')
-  const found = await discoverNetwork(waiting.ms)
+  const { discoverNetwork, localNetworks } = await import('../discover-network.ts')
+  const found = await discoverNetwork(localNetworks(waiting.ms), options.driver)
+  if (!found.ok) return fail(cli, found)
   const { terminal } = cli
   if (options.json === true) {
     terminal.out(JSON.stringify(found.devices, null, 2))
@@ -82,14 +91,33 @@ async function network(cli: Cli, options: Options): Promise<Exit> {
   }
   for (const trouble of found.troubles) terminal.err(trouble)
   if (found.devices.length === 0) {
-    terminal.out('No Kasa device answers on the local network. For one on another network, give its address.')
+    terminal.out(
+      'No power device answers on the local network. Not all announce themselves: try its address and --driver.',
+    )
     return 'no'
   }
   const { table } = await import('../text/table.ts')
   const { canvasOf } = await import('../text/canvas.ts')
-  const columns = [{ title: 'ADDRESS' }, { title: 'MODEL' }, { title: 'ALIAS' }, { title: 'DEVICE ID', spare: 1 }]
-  const rows = found.devices.map(({ address, model, alias, deviceId }) => [address, model, alias ?? '', deviceId ?? ''])
+  const columns = [
+    { title: 'ADDRESS' },
+    { title: 'DRIVER' },
+    { title: 'MODEL' },
+    { title: 'PROTOCOL', spare: 1 },
+    { title: 'ALIAS' },
+    { title: 'DEVICE ID', spare: 1 },
+  ]
+  const rows = found.devices.map(({ address, driver, model, protocol, alias, deviceId }) => [
+    address,
+    driver,
+    model,
+    protocol ?? '',
+    alias ?? '',
+    deviceId ?? '',
+  ])
   terminal.out(table(columns, rows, canvasOf(terminal)).join('\n'))
-  terminal.err('`proxmox-watchdog discover ADDRESS` lists the outlets of one of them.')
+  for (const { address, model, unusable } of found.devices) {
+    if (unusable !== undefined) terminal.out(`${address} (${model}) cannot be used: ${unusable}`)
+  }
+  terminal.err('`proxmox-watchdog discover ADDRESS --driver DRIVER` lists the outlets of one of them.')
   return 'ok'
 }

@@ -156,7 +156,7 @@ export type Command = {
   readonly epoch: number
   /** An OFF that could not be sent by then is not sent at all. */
   readonly sendBefore: At
-  /** For `arm`: seconds after which the device turns the outlet on by itself. */
+  /** For `arm`, and the `off` that follows it: seconds after which the device turns the outlet on by itself. */
   readonly armSeconds?: number
 }
 

@@ -60,4 +60,5 @@ export const kasaDriver = {
     const { KasaDevice } = await import('./device.ts')
     return new KasaDevice(name, settings)
   },
+  setup: async () => (await import('./setup.ts')).setup,
 } satisfies PowerDriver<KasaSettings>

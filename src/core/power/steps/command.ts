@@ -10,6 +10,10 @@ const FALLBACK_SLOWEST_MS = 60_000
 /** How much longer than the hold the timer inside the device runs: it must never be the first to turn on. */
 export const TIMER_SLACK_MS = 60_000
 
+export function timerSeconds({ holdMs }: PowerOperation): number {
+  return Math.ceil((holdMs + TIMER_SLACK_MS) / 1000)
+}
+
 /** Puts one leg into its place. */
 export function putLeg(draft: Draft, operation: string, index: number, part: Partial<Leg>): void {
   const before = draft.state.intents[operation]

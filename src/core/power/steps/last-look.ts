@@ -5,7 +5,7 @@ import type { Draft } from '../../state/draft.ts'
 import { type At, elapsedMs, later, reached } from '../../time.ts'
 import { hostOf } from '../arbiter.ts'
 import { OFF_LEAVES_WITHIN_MS, type PowerOperation } from '../types.ts'
-import { issue, putOperation } from './command.ts'
+import { issue, putOperation, timerSeconds } from './command.ts'
 
 /** Between two looks at a host whose OFF is under way. */
 const WATCH_EVERY_MS = 2_000
@@ -51,7 +51,9 @@ function lookAgain(draft: Draft, operation: PowerOperation): void {
  */
 export function issueOff(draft: Draft, operation: PowerOperation, index: number): void {
   const from = operation.finalProbe?.answeredAt ?? draft.now
-  issue(draft, operation, index, 'off', { sendBefore: later(from, freshMs(draft)) })
+  const hasTimer = operation.kind === 'cycle' && operation.legs[index]?.deviceTimerAt !== undefined
+  const timer = hasTimer ? { armSeconds: timerSeconds(operation) } : {}
+  issue(draft, operation, index, 'off', { sendBefore: later(from, freshMs(draft)), ...timer })
 }
 
 /** Whether a sign of life ends the operation: it was made because there was none. */

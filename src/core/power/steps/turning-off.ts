@@ -4,7 +4,7 @@ import { later, reached } from '../../time.ts'
 import { outletsAre } from '../arbiter.ts'
 import { type Leg, OPERATION_NAMES, outletKey, type PowerOperation } from '../types.ts'
 import { guardsFor } from './checking.ts'
-import { issue, putLeg, putOperation, slowestMs, TIMER_SLACK_MS } from './command.ts'
+import { issue, putLeg, putOperation, slowestMs, timerSeconds } from './command.ts'
 import { issueOff, lookIsFresh, watchForLife } from './last-look.ts'
 
 const OFF_TRIES = 3
@@ -50,7 +50,7 @@ function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
   // After a restart, or where another request took over, the device says again who it is.
   if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')
   if (leg.step === 'arming') {
-    return issue(draft, operation, index, 'arm', { armSeconds: Math.ceil((operation.holdMs + TIMER_SLACK_MS) / 1000) })
+    return issue(draft, operation, index, 'arm', { armSeconds: timerSeconds(operation) })
   }
   // An OFF is out whose effect is not known: look before anything else is sent.
   if (leg.offMayLandUntil !== undefined) return issue(draft, operation, index, 'read')

@@ -1,0 +1,125 @@
+import { parseDocument } from 'yaml'
+import { REGISTRIES } from '../app/registry.ts'
+import type { Result } from '../core/result.ts'
+import type { DeviceSetup, SectionKey, SetupTarget } from '../ports/device-setup.ts'
+import type { DeviceError, DeviceIdentity, Outcome, PowerDriver } from '../ports/power-device.ts'
+import type { Cli } from './cli.ts'
+import type { CliFailure } from './client.ts'
+
+export type DeviceOptions = {
+  readonly driver?: string
+  readonly username?: string
+  readonly port?: number
+  readonly legacyPort?: number
+  readonly set?: readonly string[]
+}
+
+type Kind = { readonly driver: PowerDriver; readonly setup: DeviceSetup }
+
+export type DeviceFound = Result<
+  Kind & { identity: DeviceIdentity; section: readonly SectionKey[]; settings: unknown },
+  CliFailure
+>
+
+const DEFAULT_DRIVER = 'kasa'
+
+const usage = (sentence: string): CliFailure => ({ ok: false, exit: 'usage', sentence })
+
+/** The driver of `--driver`, with its setup loaded. */
+export async function kindOf(name: string): Promise<Result<Kind, CliFailure>> {
+  const drivers = Object.values(REGISTRIES.drivers)
+  const driver = drivers.find((each) => each.driver === name)
+  if (driver?.setup !== undefined) return { ok: true, driver, setup: await driver.setup() }
+  if (driver !== undefined) return usage(`A ${name} device is configured by hand: see docs/power-devices.md.`)
+  const known = drivers.filter(({ setup }) => setup !== undefined).map((each) => each.driver)
+  return usage(`--driver ${name}: one of ${known.join(', ')} is expected.`)
+}
+
+/** Asks one device what it is. Its secret comes from the driver's variable, or is prompted for. */
+export async function discoverDevice(cli: Cli, address: string, options: DeviceOptions): Promise<DeviceFound> {
+  if (/^(?:\w+:\/\/[^/]*|[^/@]*:[^/]*)@/.test(address)) return usage('The address must not contain a login.')
+  const kind = await kindOf(options.driver ?? DEFAULT_DRIVER)
+  if (!kind.ok) return kind
+  const given = overridesOf(options)
+  if (!given.ok) return given
+  const { login } = kind.setup
+  const username = options.username ?? (cli.env[login.usernameVariable ?? ''] || undefined)
+  const target = { address, port: options.port, username, overrides: given.overrides }
+  const hasOwnSecret = login.secret in given.overrides
+  const isOnDemand = login.needed === 'on-demand'
+  const needsSecret = login.needed === 'always' || username !== undefined || (isOnDemand && process.env[login.variable])
+  const askWithSecret = async () =>
+    (await promptForSecret(cli, login, username ?? address)) ??
+    ask(kind, { ...target, secret: { env: login.variable } })
+  const found = await (needsSecret && !hasOwnSecret ? askWithSecret() : ask(kind, target))
+  if (found.ok) return found
+  if (found.exit === 'unavailable' && options.driver === undefined) {
+    return withHint(found, 'If it is not a Kasa or Tapo device, name its kind with --driver.')
+  }
+  if (found.exit !== 'noPermission' || needsSecret || hasOwnSecret) return found
+  return isOnDemand && cli.terminal.canAsk ? askWithSecret() : withHint(found, login.hint)
+}
+
+function withHint(failure: CliFailure, hint: string): CliFailure {
+  return { ...failure, sentence: `${failure.sentence}\n${hint}` }
+}
+
+function overridesOf({ set = [], legacyPort }: DeviceOptions): Result<Pick<SetupTarget, 'overrides'>, CliFailure> {
+  const overrides: Record<string, unknown> = legacyPort === undefined ? {} : { legacyPort }
+  for (const pair of set) {
+    const [, key, text = ''] = /^([a-z][A-Za-z]*)=(.+)$/s.exec(pair) ?? []
+    const value = yamlValue(text)
+    // The argument is not repeated: it may be a secret in the wrong place.
+    if (key === undefined || value === undefined) return usage('--set: KEY=VALUE is expected, with the value in YAML.')
+    overrides[key] = value
+  }
+  return { ok: true, overrides }
+}
+
+function yamlValue(text: string): unknown {
+  const document = parseDocument(text, { logLevel: 'error' })
+  try {
+    return document.errors.length > 0 ? undefined : document.toJS({ maxAliasCount: 0 })
+  } catch {
+    return undefined
+  }
+}
+
+async function ask({ driver, setup }: Kind, target: SetupTarget): Promise<DeviceFound> {
+  const own = await setup.section(target)
+  if (!own.ok) return failureOf(own.error)
+  const section = [
+    ...own.value.filter(({ key }) => !Object.hasOwn(target.overrides, key)),
+    ...Object.entries(target.overrides).map(([key, value]) => ({ key, value })),
+  ]
+  const written = section.flatMap(({ key, value }) => (value === undefined ? [] : [[key, value]]))
+  const parsed = driver.schema.safeParse(Object.fromEntries(written))
+  if (!parsed.success) {
+    const problems = parsed.error.issues.map(({ path, message }) => [...path, message].join(': '))
+    return usage(`These settings do not fit the ${driver.driver} driver: ${problems.join('; ')}.`)
+  }
+  const settings = parsed.data
+  const seen = await (setup.inspect?.(settings) ?? read({ driver, setup }, settings))
+  return seen.ok ? { ok: true, driver, setup, identity: seen.value, section, settings } : failureOf(seen.error)
+}
+
+async function read({ driver, setup }: Kind, settings: unknown): Promise<Outcome<DeviceIdentity>> {
+  const device = await driver.create(setup.name, settings)
+  return device.identify(new AbortController().signal).finally(() => device.close())
+}
+
+function failureOf({ code, sentence }: DeviceError): CliFailure {
+  return { ok: false, exit: code === 'credentials-refused' ? 'noPermission' : 'unavailable', sentence }
+}
+
+/** Kept in the environment of this process alone, which is where a secret by reference finds it. */
+async function promptForSecret(cli: Cli, login: DeviceSetup['login'], owner: string): Promise<CliFailure | undefined> {
+  const { variable, secret } = login
+  if (process.env[variable]) return undefined
+  if (!cli.terminal.canAsk) return usage(`Cannot prompt for the ${secret} without a terminal: set ${variable}.`)
+  const { askSecret } = await import('./ask.ts')
+  const typed = await askSecret(`${secret === 'token' ? 'Token' : 'Password'} of ${owner}`)
+  if (typed === undefined || typed === '') return usage(`No ${secret} was entered, so the device was not contacted.`)
+  process.env[variable] = typed
+  return undefined
+}

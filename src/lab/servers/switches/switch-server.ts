@@ -1,0 +1,145 @@
+import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { type Outlet, relay, type Strip, stripReachable, type World } from '../../world/index.ts'
+import { Listener, type ListenerMode } from '../listener.ts'
+
+export type Login = { readonly username: string; readonly password: string }
+
+/** The lab around a device. `catchUp` lets happen what is due; `changed` lets the sockets follow the world. */
+export type SwitchSite = { readonly world: World; readonly strip: Strip; catchUp(): void; changed(): void }
+
+/** What happens to the next `count` switching commands. Delays are in the lab's milliseconds. */
+export type SwitchMishap = { readonly count: number } & (
+  | { readonly kind: 'ack-without-applying' }
+  | { readonly kind: 'lose-answer' }
+  | { readonly kind: 'late-command'; readonly delayMs: number }
+  | { readonly kind: 'repeat-command'; readonly delayMs: number }
+)
+
+/** A strip of the lab's world behind one TCP port. Subclasses speak the protocol of one kind of device. */
+export abstract class SwitchServer {
+  /** Undefined: anybody may switch. */
+  login: Login | undefined
+  /** For a device behind a hub: the hub itself is down. Call `follow` after a change. */
+  isHubDown = false
+  protected readonly site: SwitchSite
+  /** A hub goes on answering when its device is gone. */
+  protected readonly isHub: boolean = false
+  #listener!: Listener
+  #mishap: SwitchMishap | undefined
+  #losesAnswer = false
+
+  constructor(site: SwitchSite, login?: Login) {
+    this.site = site
+    this.login = login
+  }
+
+  /** Its section in a configuration, without `name`. `secret` refers to the password. */
+  abstract settings(secret: object): Record<string, unknown>
+
+  protected abstract serve(socket: Socket): void
+
+  /** What a configuration calls the world's outlet `index`. */
+  outletName(index: number): string {
+    return String(index)
+  }
+
+  /** `port` 0 takes a free one. */
+  async listen(address: string, port: number): Promise<this> {
+    this.#listener = await Listener.open(address, port, (socket) => this.serve(socket))
+    return this
+  }
+
+  get address(): string {
+    return this.#listener.address
+  }
+
+  get port(): number {
+    return this.#listener.port
+  }
+
+  plan(mishap: SwitchMishap): void {
+    this.#mishap = mishap
+  }
+
+  follow(): Promise<void> {
+    return this.#listener.set(this.#mode())
+  }
+
+  stop(): Promise<void> {
+    return this.#listener.stop()
+  }
+
+  #mode(): ListenerMode {
+    if (this.isHubDown) return 'closed'
+    return (this.isHub ? !this.site.world.watcherIsolated : this.isDeviceReachable) ? 'answering' : 'silent'
+  }
+
+  protected get isDeviceReachable(): boolean {
+    return stripReachable(this.site.world, this.site.strip)
+  }
+
+  /** Moves a relay, as far as the planned mishap lets it. False where it does not move now. */
+  protected switchRelay(outlet: Outlet, on: boolean): boolean {
+    const { world } = this.site
+    const mishap = this.#mishap
+    this.#mishap = mishap !== undefined && mishap.count > 1 ? { ...mishap, count: mishap.count - 1 } : undefined
+    this.#losesAnswer = mishap?.kind === 'lose-answer'
+    relay(world, outlet, on, {
+      applies: mishap?.kind !== 'ack-without-applying',
+      landsAtMs: mishap?.kind === 'late-command' ? world.nowMs + mishap.delayMs : undefined,
+      landsAgainAtMs: mishap?.kind === 'repeat-command' ? world.nowMs + mishap.delayMs : undefined,
+    })
+    return outlet.on === on
+  }
+
+  /** Runs one request against the world. Undefined where its answer is lost: end the connection then. */
+  protected exchange<Answer>(work: () => Answer): Answer | undefined {
+    this.site.catchUp()
+    if (!this.#listener.answers()) return undefined
+    this.#losesAnswer = false
+    const answer = work()
+    this.site.changed()
+    return this.#losesAnswer ? undefined : answer
+  }
+}
+
+export type SwitchRequest = {
+  readonly method: string
+  readonly url: URL
+  readonly headers: IncomingHttpHeaders
+  readonly body: string
+}
+
+/** A body that is not a string is sent as JSON. */
+export type SwitchAnswer = {
+  readonly status?: number
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body: unknown
+}
+
+export abstract class HttpSwitchServer extends SwitchServer {
+  readonly #http = createServer((request, response) => void this.#respond(request, response))
+
+  protected abstract answer(request: SwitchRequest): SwitchAnswer
+
+  protected serve(socket: Socket): void {
+    this.#http.emit('connection', socket)
+  }
+
+  async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const body = await text(request).catch(() => undefined)
+    const url = URL.parse(request.url ?? '', 'http://device')
+    if (body === undefined || url === null) return void response.destroy()
+    const { method = 'GET', headers } = request
+    const answer = this.exchange(() => this.answer({ method, url, headers, body }))
+    if (answer === undefined) return void response.destroy()
+    const isText = typeof answer.body === 'string'
+    response.writeHead(answer.status ?? 200, {
+      'content-type': isText ? 'text/plain' : 'application/json',
+      ...answer.headers,
+    })
+    response.end(isText ? answer.body : JSON.stringify(answer.body))
+  }
+}

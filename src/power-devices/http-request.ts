@@ -1,0 +1,46 @@
+import { isIPv6 } from 'node:net'
+import type { z } from 'zod'
+import { parseJson } from '../core/json.ts'
+import { type HttpAnswer, type HttpCall, httpCall } from '../http-client/call.ts'
+import type { Outcome } from '../ports/power-device.ts'
+import { type Call, failed } from './verified-device.ts'
+
+export function originOf(address: string, port: number, scheme: 'http' | 'https' = 'http'): string {
+  return `${scheme}://${isIPv6(address) ? `[${address}]` : address}:${port}`
+}
+
+export function basicAuthorization(username: string, password: string): string {
+  return `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`
+}
+
+/** One request to a device; any status is an answer. Only a call that switches can have landed. */
+export async function httpRequest(request: HttpCall, call: Call): Promise<Outcome<HttpAnswer>> {
+  const answer = await httpCall({ ...request, ...call })
+  if (answer.ok) return { ok: true, value: answer }
+  const code = answer.code === 'tls' ? 'unreachable' : answer.code
+  return failed(code, answer.sentence, answer.mayHaveArrived && call.mayLeave !== undefined)
+}
+
+/**
+ * The JSON of a 2xx answer in the given shape. `loginRefused` is the clause for a 401 or 403. The body of a failure is
+ * never quoted: it may repeat the request, and with it a secret.
+ */
+export function jsonOf<T>(
+  answer: Outcome<HttpAnswer>,
+  shape: z.ZodType<T>,
+  call: Call,
+  loginRefused: string,
+): Outcome<T> {
+  if (!answer.ok) return answer
+  const { status, text } = answer.value
+  const switches = call.mayLeave !== undefined
+  if (status === 401 || status === 403) return failed('credentials-refused', loginRefused)
+  if (status >= 502 && status <= 504) return failed('unreachable', `it is unavailable (HTTP ${status})`, switches)
+  if (status >= 300) {
+    const hint = status === 404 ? '; check the address and the driver' : status < 400 ? ', a redirect' : ''
+    return failed('refused', `it answers HTTP ${status}${hint}`, switches)
+  }
+  const parsed = shape.safeParse(parseJson(text))
+  if (parsed.success) return { ok: true, value: parsed.data }
+  return failed('malformed-answer', 'its answer is not what this kind of device sends', switches)
+}

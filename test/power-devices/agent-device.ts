@@ -1,0 +1,49 @@
+import type { Socket } from 'node:net'
+import { join } from 'node:path'
+import { SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
+
+export const AGENT = join(import.meta.dirname, 'agent.sh')
+
+/** What agent.sh talks to: one line of password, action and outlet, one line back. No outlet means outlet 0, as on a BMC. */
+export class AgentDevice extends SwitchServer {
+  settings(password: object): Record<string, unknown> {
+    return { driver: 'fence', agent: AGENT, options: { ip: this.address, ipport: this.port, password } }
+  }
+
+  protected serve(socket: Socket): void {
+    socket.once('data', (line) => {
+      const answer = this.exchange(() => this.#answer(String(line).trim().split(' ')))
+      socket.end(answer === undefined ? '' : `${answer}\n`)
+    })
+  }
+
+  #answer([password, action, plug = '0']: string[]): string {
+    if (this.login !== undefined && password !== this.login.password) return 'denied'
+    const outlet = this.site.strip.outlets[Number(plug)]
+    if (outlet === undefined) return 'unknown'
+    if (action === 'identify') return this.site.strip.deviceId
+    if (action === 'status') return outlet.on ? 'on' : 'off'
+    if (action === 'on' || action === 'off') this.switchRelay(outlet, action === 'on')
+    return 'done'
+  }
+
+  override outletName(_index: number): string {
+    return ''
+  }
+}
+
+export class ProgramDevice extends AgentDevice {
+  override settings(password: object): Record<string, unknown> {
+    const actions = ['status', 'off', 'on', 'identify']
+    return {
+      driver: 'command',
+      command: Object.fromEntries(actions.map((action) => [action, [AGENT, action, '{outlet}']])),
+      outletNames: ['0'],
+      env: { ip: this.address, ipport: String(this.port), password },
+    }
+  }
+
+  override outletName(index: number): string {
+    return String(index)
+  }
+}

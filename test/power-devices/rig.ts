@@ -1,0 +1,199 @@
+import type { TestContext } from 'vitest'
+import { loadConfiguration } from '../../src/app/configuration/load.ts'
+import { REGISTRIES, registered } from '../../src/app/registry.ts'
+import type { Configuration } from '../../src/config/configuration.ts'
+import { toPolicy } from '../../src/config/policy.ts'
+import { formatProblems } from '../../src/config/problem.ts'
+import type { EventCode } from '../../src/core/codes.ts'
+import { decide } from '../../src/core/state/decide.ts'
+import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
+import type { Effect, Event, Input, Order, State } from '../../src/core/state/types.ts'
+import type { At } from '../../src/core/time.ts'
+import { DeviceQueues } from '../../src/engine/device-queues.ts'
+import type { SwitchSite } from '../../src/lab/servers/switches/switch-server.ts'
+import { claimNetwork } from '../../src/lab/testing/network.ts'
+import {
+  type Action,
+  act,
+  advanceTo,
+  createWorld,
+  type HostSpec,
+  type Strip,
+  type World,
+} from '../../src/lab/world/index.ts'
+import type { PowerDevice } from '../../src/ports/power-device.ts'
+import { probe } from '../sim/prober.ts'
+import type { Emulator, Subject } from './subjects.ts'
+
+export const HOLD_MS = 120_000
+const MAX_WAIT_MS = 3_600_000
+/** Of this process alone, so that nobody takes a port while an emulator has it closed. */
+export const ADDRESS = `${await claimNetwork()}.205`
+
+/** pve1 on outlet 0 of a strip, and a bystander on outlet 1. Its time stands still until it is advanced. */
+export function createSite(pve1: Partial<HostSpec> = {}): SwitchSite {
+  const world = createWorld({
+    strips: [{ name: 'strip', deviceId: 'A1'.repeat(20), outletCount: 2, aliases: ['pve1', 'nas'] }],
+    hosts: [
+      { name: 'pve1', supplies: [{ strip: 'strip', outlet: 0 }], ...pve1 },
+      { name: 'nas', supplies: [{ strip: 'strip', outlet: 1 }] },
+    ],
+  })
+  return { world, strip: world.strips[0] as Strip, catchUp: () => {}, changed: () => {} }
+}
+
+export type RigOptions = {
+  /** Real time. The default is never reached, however busy the machine is. */
+  readonly timeout?: string
+  readonly site?: SwitchSite
+  /** Further keys of pve1, and further devices. */
+  readonly host?: object
+  readonly devices?: readonly object[]
+}
+
+/**
+ * The real core, queue and driver against an emulator on real sockets. Time is virtual, and stands still while a command
+ * is under way.
+ */
+export class Rig {
+  readonly world: World
+  readonly emulator: Emulator
+  readonly device: PowerDevice
+  readonly events: Event[] = []
+  /** Of commands and checks. */
+  readonly failures: { readonly code: string; readonly sentence: string }[] = []
+  state: State
+  readonly #queues: DeviceQueues
+  readonly #effects: Effect[] = []
+  #wakeMs = Number.POSITIVE_INFINITY
+  #nextRoundMs = 0
+  #round = 0
+
+  private constructor(world: World, emulator: Emulator, configuration: Configuration, devices: PowerDevice[]) {
+    this.world = world
+    this.emulator = emulator
+    this.device = devices[0] as PowerDevice
+    this.state = initialState(EMPTY_SNAPSHOT, toPolicy(configuration), this.now())
+    this.#queues = new DeviceQueues(devices, { now: () => this.now(), pace: 1, sleep: () => new Promise(() => {}) })
+  }
+
+  /** Resolves when the device is pinned and pve1 is known to be up. */
+  static async open(context: TestContext, subject: Subject, options: RigOptions = {}): Promise<Rig> {
+    const site = options.site ?? createSite()
+    const emulator = await subject.open(site, ADDRESS)
+    context.onTestFinished(() => emulator.stop())
+    const configuration = configure(subject, emulator, options)
+    const devices = configuration.powerDevices.map(({ name, driver, settings }) =>
+      registered(REGISTRIES.drivers, driver).create(name, settings),
+    )
+    const rig = new Rig(site.world, emulator, configuration, await Promise.all(devices))
+    context.onTestFinished(() => rig.#queues.close())
+    rig.feed({ kind: 'started', breadcrumbs: [] })
+    await rig.check()
+    await rig.until(() => rig.state.hostsNow.pve1?.verdict === 'up')
+    return rig
+  }
+
+  now(): At {
+    return { wallMs: 1.7e12 + this.world.nowMs, bootId: 'boot', monoMs: this.world.nowMs }
+  }
+
+  /** Every movement of a relay, such as `0 off by command`. */
+  get switchings(): string[] {
+    return this.world.switchings.map(({ outlet, on, by }) => `${outlet} ${on ? 'on' : 'off'} by ${by}`)
+  }
+
+  get codes(): EventCode[] {
+    return this.events.map(({ code }) => code)
+  }
+
+  feed(input: Input): void {
+    const { state, events, effects, wakeAt } = decide(this.state, input, this.now())
+    this.state = state
+    this.events.push(...events)
+    this.#effects.push(...effects)
+    this.#wakeMs = wakeAt?.monoMs ?? Number.POSITIVE_INFINITY
+  }
+
+  order(goal: 'on' | 'off' | 'cycle', more: Partial<Extract<Order, { order: 'switch' }>> = {}): void {
+    const order = { order: 'switch', target: 'pve1', goal, by: 'test', reason: 'test', protected: false } as const
+    this.feed({ kind: 'operator', order: { ...order, ...more } })
+  }
+
+  async act(action: Action): Promise<void> {
+    const result = act(this.world, action)
+    if (!result.ok) throw new Error(result.sentence)
+    await this.emulator.follow()
+  }
+
+  /** The check that the daemon makes every minute. */
+  async check(): Promise<void> {
+    await this.emulator.follow()
+    for (const device of this.#queues.names()) {
+      const look = await this.#queues.look(device)
+      if (!look.ok) this.failures.push(look)
+      this.feed(look.ok ? { kind: 'device-read', device, ...look } : { kind: 'device-failed', device, ...look })
+    }
+  }
+
+  async until(wanted: EventCode | (() => boolean)): Promise<void> {
+    const isSo = typeof wanted === 'string' ? () => this.codes.includes(wanted) : wanted
+    const endMs = this.world.nowMs + MAX_WAIT_MS
+    while (!isSo()) {
+      if (this.world.nowMs > endMs) {
+        const story = [...this.events, ...this.failures.slice(-3)].map(({ sentence }) => sentence)
+        throw new Error(`waited in vain for ${wanted}:\n${story.join('\n')}`)
+      }
+      await this.#step()
+    }
+  }
+
+  pass(ms: number): Promise<void> {
+    const endMs = this.world.nowMs + ms
+    return this.until(() => this.world.nowMs >= endMs)
+  }
+
+  async #step(): Promise<void> {
+    const effect = this.#effects.shift()
+    if (effect === undefined) return this.#advance()
+    if (effect.kind === 'probe') this.feed({ kind: 'probed', evidence: this.#probe(effect.hosts) })
+    if (effect.kind !== 'command') return
+    await this.emulator.follow()
+    const result = await this.#queues.run(effect.command, () => true)
+    if (result.outcome !== 'ok' && result.code !== 'not-supported') this.failures.push(result)
+    this.feed({ kind: 'command-result', command: effect.command.id, result })
+  }
+
+  #advance(): void {
+    advanceTo(this.world, Math.max(this.world.nowMs + 1, Math.min(this.#wakeMs, this.#nextRoundMs)))
+    if (this.world.nowMs < this.#nextRoundMs) return this.feed({ kind: 'wake' })
+    this.#nextRoundMs = this.world.nowMs + this.state.policy.intervalMs
+    this.#round += 1
+    this.feed({ kind: 'round', round: this.#round, evidence: this.#probe() })
+  }
+
+  #probe(hosts?: readonly string[]) {
+    return probe(this.world, this.state.policy, hosts, this.#round, [], this.now())
+  }
+}
+
+/** The core reads every two seconds for as long as an OFF may land: with the long timeout that would be hundreds of reads. */
+const SLOWEST_COMMAND_MS = 6_000
+
+function configure({ driver }: Subject, { settings, outlet }: Emulator, options: RigOptions): Configuration {
+  const { shape } = registered(REGISTRIES.drivers, driver).schema
+  const timing = { timeout: options.timeout ?? '60s', ...('verifyWithin' in shape ? { verifyWithin: '0s' } : {}) }
+  const power = [{ device: 'strip', outlet: outlet || undefined }]
+  const text = JSON.stringify({
+    mode: 'act',
+    recovery: { offHold: `${HOLD_MS}ms`, bootGrace: '10m' },
+    references: [{ name: 'gateway', address: '127.0.0.1' }],
+    powerDevices: [{ name: 'strip', ...timing, ...settings }, ...(options.devices ?? [])],
+    hosts: [{ name: 'pve1', address: '127.0.0.2', probes: ['icmp'], power, ...options.host }],
+  })
+  const loaded = loadConfiguration({ file: 'contract.yaml', text, env: {} })
+  if (!loaded.ok) throw new Error(formatProblems(loaded.problems))
+  const { configuration } = loaded
+  const powerDevices = configuration.powerDevices.map((each) => ({ ...each, slowestCommandMs: SLOWEST_COMMAND_MS }))
+  return { ...configuration, powerDevices }
+}

@@ -1,0 +1,75 @@
+import { randomBytes } from 'node:crypto'
+import { type StripOptions, StripServer } from '../../src/lab/servers/kasa/strip-server.ts'
+import type { Login, SwitchMishap, SwitchServer, SwitchSite } from '../../src/lab/servers/switches/switch-server.ts'
+import { AgentDevice, ProgramDevice } from './agent-device.ts'
+
+export const LOGIN: Login = { username: 'admin', password: 'c0rrect&horse=+%' }
+export const SECRET = { env: 'CONTRACT_PASSWORD' }
+process.env[SECRET.env] = LOGIN.password
+
+/** A running emulator. The host hangs on the world's outlet 0. */
+export type Emulator = {
+  /** Its section in a configuration, without `name`. */
+  readonly settings: Record<string, unknown>
+  /** What the configuration calls the host's outlet; empty for a BMC. */
+  readonly outlet: string
+  plan(mishap: SwitchMishap): void
+  demandLogin(login: Login): void
+  setHubDown?(isDown: boolean): void
+  follow(): Promise<void>
+  stop(): Promise<void>
+}
+
+/** A driver against one kind of device. */
+export type Subject = {
+  readonly title: string
+  readonly driver: string
+  /** `timer`: it can turn on by itself. `identity`: it says who it is. `hub`: it is reached through one. */
+  readonly has: readonly ('timer' | 'identity' | 'hub')[]
+  open(site: SwitchSite, address: string): Promise<Emulator>
+}
+
+export function served(create: (site: SwitchSite, login: Login) => SwitchServer): Subject['open'] {
+  return async (site, address) => {
+    const server = await create(site, LOGIN).listen(address, 0)
+    return {
+      settings: server.settings(SECRET),
+      outlet: server.outletName(0),
+      plan: (mishap) => server.plan(mishap),
+      demandLogin: (login) => {
+        server.login = login
+      },
+      setHubDown: (isDown) => {
+        server.isHubDown = isDown
+      },
+      follow: () => server.follow(),
+      stop: () => server.stop(),
+    }
+  }
+}
+
+function kasa(options: Omit<StripOptions, 'address' | 'ports' | 'credentials'>): Subject['open'] {
+  return async (site, address) => {
+    const server = await StripServer.open(
+      site.strip,
+      { ...site, realMs: () => performance.now(), randomBytes },
+      { ...options, address, ports: { klap: 0, legacy: 0, klapDiscovery: 0 }, credentials: LOGIN },
+    )
+    const { klap: port, legacy: legacyPort } = server.ports
+    return {
+      settings: { driver: 'kasa', address, port, legacyPort, username: LOGIN.username, password: SECRET },
+      outlet: '0',
+      plan: (mishap) => server.plan(mishap),
+      demandLogin: (login) => server.setCredentials(login),
+      follow: () => server.follow(),
+      stop: () => server.stop(),
+    }
+  }
+}
+
+/** Every registered driver needs a row. */
+export const SUBJECTS: readonly Subject[] = [
+  { title: 'Kasa HS300', driver: 'kasa', has: ['timer', 'identity'], open: kasa({ transport: 'klap-v2' }) },
+  { title: 'fence agent', driver: 'fence', has: [], open: served((...at) => new AgentDevice(...at)) },
+  { title: 'own program', driver: 'command', has: ['identity'], open: served((...at) => new ProgramDevice(...at)) },
+]
