@@ -9,7 +9,11 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 const target = resolve(process.argv[2] ?? join(root, 'dist'))
 
 /** Files beside the code that it reads when it runs. Chunks lie flat in `dist/`, so that `import.meta` finds them there. */
-const DATA = { 'src/store/migrations': 'migrations', 'deploy/node': 'node' }
+const DATA = {
+  'src/store/migrations': 'migrations',
+  'deploy/node': 'node',
+  'src/ssh/updates/host-scripts': 'host-scripts',
+}
 
 /** Programs of their own that the code starts by `new URL('./NAME.ts', import.meta.url)`, such as workers. */
 function ownPrograms(): Readonly<Record<string, string>> {

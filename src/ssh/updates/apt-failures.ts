@@ -1,0 +1,41 @@
+import { firstFew, type Report } from './report.ts'
+
+/** Why apt failed on `node` and what to do about it, from its messages (apt 2.6, dpkg 1.21, LC_ALL=C). */
+export function explainApt(node: string, lines: readonly string[]): string {
+  const log = lines.join('\n').replaceAll(/(?<=:\/\/)[^/\s]*@/g, '')
+  const find = (pattern: RegExp) => pattern.exec(log)?.[1]
+  if (/No space left on device|enough free space/.test(log)) {
+    return `A disk of ${node} is full. Find it with 'df -h' and free some space.`
+  }
+  const broken = [...log.matchAll(/^dpkg: error processing (?:package |archive \S*\/(?:\d+-)?)([^\s_]+)/gm)]
+  if (broken.length > 0) {
+    const names = firstFew([...new Set(broken.map(([, name = '']) => name))])
+    return `dpkg could not install ${names} on ${node}. Run 'apt-get --fix-broken install' there and fix what it reports.`
+  }
+  const refusing = find(/^E: Failed to fetch \w+:\/\/([^/:\s]+)\S* 40[13]\b/m)
+  if (refusing === 'enterprise.proxmox.com') {
+    return `${node} uses a Proxmox enterprise repository without a valid subscription. Add a subscription, or switch to the no-subscription repository under Updates > Repositories.`
+  }
+  if (refusing) return `The repository at ${refusing} denies ${node} access. Check its credentials or disable it.`
+  const name = find(/(?:Could not resolve|failure resolving|happened resolving) '([^':]+)/)
+  if (name) return `${node} cannot resolve ${name}. Check its DNS settings and the name in its apt sources.`
+  const mirror = find(/^E: Failed to fetch \w+:\/\/([^/\s]+).*(?:Connection failed|timed out|(?:not|to) connect)/m)
+  if (mirror) return `The mirror ${mirror} is not responding to ${node}. Try again later or choose another mirror.`
+  if (/^E: deadline passed/m.test(log)) {
+    return `A download on ${node} did not finish in time: a mirror hangs or is too slow. Run 'apt-get update' there to see which.`
+  }
+  if (/^E: Could not get lock/m.test(log)) return `Another apt or dpkg is running on ${node}. Wait for it to finish.`
+  const error = find(/^E: (.{1,300})/m)?.replace(/\.$/, '') ?? 'no reason given'
+  return `apt-get failed on ${node}: ${error}. Run 'apt-get update && apt-get -s dist-upgrade' there for details.`
+}
+
+/** Why the simulated upgrade must not run unattended, if so. */
+export function explainHazard(node: string, report: Report): string | undefined {
+  const hazards = report.rows('hazard')
+  if (hazards.length === 0) return undefined
+  if (hazards.some(([kind]) => kind === 'release')) {
+    return `The apt sources of ${node} lead to a new major release. Upgrade it by hand with Proxmox's upgrade guide, or correct the sources.`
+  }
+  const names = firstFew(hazards.map(([, name = '']) => name))
+  return `The upgrade would remove ${names} from ${node}. Check that its Debian and Proxmox repositories are enabled and of the same release.`
+}

@@ -1,0 +1,105 @@
+# shellcheck shell=sh
+# What an upgrade would do. Output formats: apt 2.6, dpkg 1.21.
+
+# Asks about dpkg's locks without taking them, which could make a starting dpkg fail.
+dpkg_locked() {
+  perl -MFcntl -e 'for (@ARGV) {
+    open(my $file, "<", $_) or next;
+    my $lock = pack("s x62", F_WRLCK);
+    exit 0 if fcntl($file, F_GETLK, $lock) && unpack("s", $lock) != F_UNLCK;
+  } exit 1' /var/lib/dpkg/lock-frontend /var/lib/dpkg/lock
+}
+
+# Old kernels stay, whatever apt.conf says about removing unused packages.
+APT='apt-get -q -y -o APT::Get::AutomaticRemove=false -o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0
+  -o Acquire::Retries=1 -o Acquire::http::Timeout=30 -o Acquire::https::Timeout=30'
+
+# Runs apt-get, which must not start dpkg, until the time in $deadline.
+apt_until_deadline() {
+  left=$((deadline - $(date +%s)))
+  # shellcheck disable=SC2086
+  timeout -k 5 "$((left > 0 ? left : 1))" $APT "$@"
+  code=$?
+  [ "$code" != 124 ] || echo 'E: deadline passed'
+  return "$code"
+}
+
+# Without --error-on, a source that cannot be reached is only a warning. Proxmox's daily update may hold the lock.
+refresh_lists() {
+  until output=$(apt_until_deadline update --error-on=any 2>&1); do
+    case $output in *'Could not get lock'*) sleep 2 && [ "$(date +%s)" -lt "$deadline" ] && continue ;; esac
+    printf '%s\n' "$output"
+    return 1
+  done
+}
+
+# Reads a simulation. A package also counts where a point release has since overtaken its security fix.
+with_security_fixes() {
+  installed=$(sed -n 's/^Inst \([^ ]*\) \[\([^]]*\)\].*/\1 \2/p')
+  { echo "$installed"; echo "$installed" | cut -d ' ' -f 1 | xargs -r apt-cache madison; } |
+    awk 'NF == 2 { has[$1] = $2 } $6 ~ /-security\// && $NF == "Packages" { print $1, $3, has[$1] }' |
+    while read -r name fixed version; do
+      if dpkg --compare-versions "$fixed" gt "$version"; then echo "$name"; fi
+    done | sort -u
+}
+
+# Sets $request, the arguments of apt-get, and its $simulation. $1: `all` or `security`.
+# shellcheck disable=SC2086
+simulate() {
+  request=dist-upgrade
+  simulation=$($APT -s $request 2>&1) || return
+  [ "$1" = security ] || return 0
+  request="install --only-upgrade $(simulated | with_security_fixes)"
+  simulation=$($APT -s $request 2>&1)
+}
+
+simulated() { printf '%s\n' "$simulation"; }
+
+# What must never happen unattended. Both usually come of a wrong or missing source.
+hazards() {
+  simulated | awk -v kernel="$(uname -r)" '
+    /^(Remv|Purg) / && ($2 ~ /^(proxmox-ve|pve-manager|openssh-server|ifupdown2)$/ ||
+      $2 ~ /^((proxmox|pve)-kernel|linux-image)-/ && index($2, kernel)) { print "hazard remove", $2 }
+    /^Inst (pve-manager|base-files) \[/ && int(substr($3, 2)) != int(substr($4, 2)) { print "hazard release", $2 }'
+}
+
+# Packages that take effect only with a reboot. A new kernel is found by asking the boot loader instead.
+needing_reboot() {
+  simulated | awk -v kernel="$(uname -r)" '/^Inst / && ($2 ~ /-(dkms|microcode)$|^dbus$/ ||
+    $2 ~ /^((proxmox|pve)-kernel|linux-image)-/ && index($2, kernel)) { print $2 }'
+}
+
+report_space() {
+  for folder in /usr /var/cache/apt /boot; do
+    df -Pk "$folder" | awk -v folder="$folder" 'NR == 2 { print "space", folder, $4, $6 }'
+  done
+}
+
+# Interfaces in the network configuration whose names the kernel and udev make up anew at each boot.
+unpinned_interfaces() {
+  sed 's/#.*//' /etc/network/interfaces 2>/dev/null | grep -Eow '(en[ops]|eth)[0-9][a-z0-9]*' | sort -u |
+    while read -r name; do
+      grep -qsx "Name=$name" /etc/systemd/network/*.link /usr/local/lib/systemd/network/*.link || echo "$name"
+    done
+}
+
+# $1: `all` or `security`. $2: seconds that `apt-get update` may take.
+check() {
+  deadline=$(($(date +%s) + $2))
+  if ! simulation=$(refresh_lists); then
+    echo 'failed refresh'
+  elif ! simulate "$1"; then
+    echo 'failed simulate'
+  else
+    simulated | grep -E '^(Inst|Remv|Purg) '
+    # shellcheck disable=SC2086
+    $APT --print-uris $request 2>/dev/null | grep -E '^(Need to get|After this operation)' | keyed size
+    hazards
+    needing_reboot | keyed reboot-for
+    unpinned_interfaces | keyed unpinned
+    report_space
+    report_kernels
+    return
+  fi
+  simulated | tail -n 60 | keyed log
+}

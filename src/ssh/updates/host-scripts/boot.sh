@@ -1,0 +1,214 @@
+# shellcheck shell=sh
+# Trying a kernel once. Files and entry names: proxmox-kernel-helper 9.2.0 (proxmox-boot-tool, zz-proxmox-boot).
+# Its `pin --next-boot` is of no use here: a service removes that pin after a good start, so a kernel that hangs would
+# be booted again and again.
+
+PIN=/etc/kernel/proxmox-boot-pin
+NEXT_BOOT_PIN=/etc/kernel/next-boot-pin
+ESP_LIST=/etc/kernel/proxmox-boot-uuids
+EFI_VARIABLES=/sys/firmware/efi/efivars
+# One line: the fallback, the owner's pin, and the kernel that the owner had chosen by any means, separated by colons.
+TRIAL=$STATE/kernel-trial
+
+# Four bytes of attributes, then UTF-16.
+loader_variable() {
+  cat "$EFI_VARIABLES/$1-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f" 2>/dev/null | tail -c +5 | tr -d '\0'
+}
+
+loader() {
+  case $(loader_variable LoaderInfo) in
+    systemd-boot*) echo systemd-boot ;;
+    *) if [ -f /boot/grub/grub.cfg ]; then echo grub; else echo unknown; fi ;;
+  esac
+}
+
+# Whether the pin is ours. It becomes the owner's when they pin again, even the same kernel.
+in_trial() {
+  [ -s "$TRIAL" ] && IFS=: read -r fallback owners_pin chosen <"$TRIAL" &&
+    [ "$(first_line "$PIN")" = "$fallback" ] && [ -z "$(find "$PIN" -newer "$TRIAL.pinned" 2>/dev/null)" ]
+}
+
+# The kernel that the owner prefers to the newest, if any.
+owners_choice() {
+  saved=$(loader_variable LoaderEntryDefault | sed 's/^proxmox-//; s/\.conf$//')
+  if [ -f "/boot/vmlinuz-$saved" ] && [ "$(loader)" = systemd-boot ]; then
+    echo "$saved"
+  elif [ ! -s "$NEXT_BOOT_PIN" ] && in_trial; then
+    echo "$chosen"
+  elif [ -s "$PIN" ] || [ -s "$NEXT_BOOT_PIN" ]; then
+    next_kernel ''
+  else
+    next_kernel '' | grep -vxF "$(newest_kernel /boot)"
+  fi
+}
+
+# Sets $running and $next.
+report_kernels() {
+  running=$(uname -r)
+  next=$(owners_choice)
+  if [ -n "$next" ]; then echo 'pinned yes'; else next=$(newest_kernel /boot); fi
+  echo "running $running"
+  echo "next ${next:=$running}"
+  if in_trial; then echo "fallback $fallback"; fi
+}
+
+why_no_one_shot() {
+  if ! has proxmox-boot-tool; then
+    echo 'proxmox-boot-tool is not installed'
+  elif [ -s "$NEXT_BOOT_PIN" ]; then
+    echo 'a kernel is pinned with --next-boot'
+  elif [ ! -f "/boot/vmlinuz-$(uname -r)" ]; then
+    echo 'the running kernel is no longer installed'
+  else
+    case $(loader) in
+      grub) why_not_grub ;;
+      systemd-boot) why_not_systemd_boot ;;
+      *) echo 'the boot loader is neither GRUB nor systemd-boot' ;;
+    esac
+  fi
+}
+
+# GRUB overwrites the blocks of grubenv in place, which it does only on a plain partition without checksums.
+why_not_grub() {
+  grep -q gnulinux-advanced- /boot/grub/grub.cfg || { echo 'GRUB has no submenu, which kernel pins need'; return; }
+  [ ! -s "$ESP_LIST" ] || return 0
+  if ! layers=$(grub-probe --target=abstraction /boot/grub) || ! format=$(grub-probe --target=fs /boot/grub); then
+    echo 'grub-probe cannot identify the disk of /boot/grub'
+    return
+  fi 2>/dev/null
+  case $layers:$format in
+    *lvm*) echo 'GRUB cannot write to LVM' ;;
+    *:zfs) echo 'GRUB cannot write to ZFS' ;;
+    *[a-z]*:*) echo 'GRUB cannot write to software RAID or an encrypted disk' ;;
+    *:ext2 | *:fat | *:xfs) ;;
+    *) echo "GRUB cannot write to $format" ;;
+  esac
+}
+
+why_not_systemd_boot() {
+  if [ ! -s "$ESP_LIST" ]; then
+    echo 'systemd-boot is not managed by proxmox-boot-tool'
+  elif ! has bootctl; then
+    echo 'bootctl is not installed'
+  elif [ -n "$(loader_variable LoaderEntryDefault)" ]; then
+    echo "a default entry set with 'bootctl set-default' or in the boot menu overrides kernel pins"
+  elif ! grep -q " $EFI_VARIABLES efivarfs rw" /proc/mounts; then
+    echo 'the EFI variables are read-only'
+  fi
+}
+
+# Calls a function with each folder that the firmware might boot from. Like Proxmox, skips disks that are gone.
+on_boot_partitions() {
+  [ -s "$ESP_LIST" ] || { "$1" /boot; return; }
+  must mkdir -p "$RUN/esp"
+  found=no
+  while read -r uuid || [ -n "$uuid" ]; do
+    [ -b "/dev/disk/by-uuid/$uuid" ] || continue
+    found=yes
+    must mount -t vfat -o umask=0077 "/dev/disk/by-uuid/$uuid" "$RUN/esp"
+    ("$1" "$RUN/esp")
+    code=$?
+    must umount "$RUN/esp"
+    [ "$code" = 0 ] || exit "$code"
+  done <"$ESP_LIST"
+  [ "$found" = yes ] || refuse "no boot partition was found, see 'proxmox-boot-tool status'"
+}
+
+# $1: a kernel, or nothing for the newest.
+set_pin() {
+  once=$(first_line "$NEXT_BOOT_PIN")
+  if [ -n "$1" ]; then must proxmox-boot-tool kernel pin "$1"; else must proxmox-boot-tool kernel unpin; fi
+  # `unpin` removes both kinds of pin.
+  [ -z "$once" ] || must proxmox-boot-tool kernel pin "$once" --next-boot
+  [ ! -s "$ESP_LIST" ] || must proxmox-boot-tool refresh
+}
+
+not_taken() { refuse "the boot loader did not take $1, see 'proxmox-boot-tool status'"; }
+
+clear_grub() {
+  must grub-editenv "$1/grub/grubenv" unset next_entry
+  must sync -f "$1/grub"
+}
+
+arm_grub() {
+  clear_grub "$1"
+  [ "$(grub_kernel "$1/grub")" = "$old" ] || not_taken "$old as its default"
+  grep -q 'save_env next_entry' "$1/grub/grub.cfg" || refuse 'grub.cfg does not clear next_entry'
+  device=$(sed -n "s/^submenu .*'gnulinux-advanced-\([^']*\)'.*/\1/p" "$1/grub/grub.cfg" | head -n 1)
+  must grub-editenv "$1/grub/grubenv" set "next_entry=gnulinux-advanced-$device>gnulinux-$new-advanced-$device"
+  must sync -f "$1/grub"
+  [ "$(grub_kernel "$1/grub")" = "$new" ] || not_taken "$new for the next boot"
+}
+
+# `proxmox-boot-tool refresh` succeeds even where it had to skip a partition or a kernel.
+verify_entries() {
+  grep -qsxF "default proxmox-$old.conf" "$1/loader/loader.conf" || not_taken "$old as its default"
+  for kernel in "$old" "$new"; do
+    [ -s "$1/loader/entries/proxmox-$kernel.conf" ] || not_taken "an entry for $kernel"
+  done
+}
+
+arm() {
+  set_pin "$old"
+  must touch -r "$PIN" "$TRIAL.pinned"
+  must sync -f "$STATE" "$PIN"
+  [ "$(loader)" = systemd-boot ] || { on_boot_partitions arm_grub; return; }
+  on_boot_partitions verify_entries
+  must bootctl set-oneshot "proxmox-$new.conf"
+  [ "$(loader_variable LoaderEntryOneShot)" = "proxmox-$new.conf" ] || not_taken "$new for the next boot"
+}
+
+disarm() {
+  [ -e "$TRIAL" ] || return 0
+  if [ "$(loader)" = grub ]; then
+    on_boot_partitions clear_grub
+  elif [ -n "$(loader_variable LoaderEntryOneShot)" ]; then
+    must bootctl set-oneshot ''
+  fi
+  # A pin that is not ours is set again: an earlier attempt may have stopped before it reached the boot loader.
+  in_trial || owners_pin=$(first_line "$PIN")
+  set_pin "$owners_pin"
+  must rm -f "$TRIAL" "$TRIAL.pinned"
+  must sync -f "$STATE" /etc/kernel /boot
+}
+
+# $1: the kernel to boot once. $2: the one to boot after that.
+try_kernel() {
+  new=$1 old=$2
+  take_turn
+  packages_busy && refuse 'apt or dpkg is running'
+  why=$(why_no_one_shot)
+  [ -z "$why" ] || refuse "$why"
+  for file in "vmlinuz-$new" "initrd.img-$new" "vmlinuz-$old" "initrd.img-$old"; do
+    [ -s "/boot/$file" ] || refuse "/boot/$file is missing"
+  done
+  # If this fails, the fallback of an earlier trial stays: the newest kernel may be one that hung.
+  if in_trial; then undo=true; else undo=disarm owners_pin=$(first_line "$PIN") chosen=$(owners_choice); fi
+  must mkdir -p "$STATE"
+  echo "$old:$owners_pin:$chosen" >"$TRIAL.new" || refuse "cannot write to $STATE"
+  must mv "$TRIAL.new" "$TRIAL"
+  must rm -f "$TRIAL.pinned"
+  must sync "$TRIAL" "$STATE"
+  (arm) && return
+  ("$undo") >/dev/null
+  exit 3
+}
+
+end_trial() {
+  take_turn
+  disarm
+}
+
+# $1: the boot that is to end.
+reboot_from() {
+  [ "$(cat /proc/sys/kernel/random/boot_id)" = "$1" ] || return 0
+  # It may be powering off for a UPS, which must not become a reboot.
+  [ "$(systemctl is-system-running)" != stopping ] || return 0
+  take_turn
+  packages_busy && refuse 'apt or dpkg is running'
+  # Should the shutdown hang, the power is cut. A plain `sync` would itself hang on a dead NFS mount.
+  must sync -f / /boot /var
+  # Not `reboot`, which molly-guard replaces. Newer versions of systemd may otherwise bypass the boot loader.
+  export SYSTEMCTL_SKIP_AUTO_KEXEC=1 SYSTEMCTL_SKIP_AUTO_SOFT_REBOOT=1
+  must systemctl --no-block reboot
+}

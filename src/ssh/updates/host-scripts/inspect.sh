@@ -1,0 +1,45 @@
+# shellcheck shell=sh
+# Reads what facts.ts judges. Changes nothing.
+
+report_units() {
+  systemctl show -p Id,UnitFileState,ActiveState pve-cluster corosync pvedaemon pveproxy pvestatd pve-ha-lrm pve-ha-crm \
+    watchdog-mux networking systemd-networkd NetworkManager proxlb apt-daily-upgrade.timer |
+    awk -v RS= '{
+      for (i = 1; i <= NF; i++) { split($i, pair, "="); unit[pair[1]] = pair[2] }
+      sub(/\.service$/, "", unit["Id"])
+      print "unit", unit["Id"], unit["ActiveState"], unit["UnitFileState"]
+    }'
+}
+
+report_packages() {
+  # The states that `dpkg --audit` reports, in a form made for programs.
+  packages=$(dpkg-query -W -f '${Status} ${Package}\n') || refuse "dpkg cannot read its database, see 'dpkg --audit'"
+  echo "$packages" | awk '$1 == "hold" { print "held", $4 }
+    $2 != "ok" || $3 !~ /^(installed|config-files|not-installed)$/ { print "unfinished", $4 }'
+  [ ! -f "/boot/vmlinuz-$next" ] || [ -s "/boot/initrd.img-$next" ] || echo 'no-initrd yes'
+  if [ "$next" != "$running" ] && has dkms; then
+    { timeout 30 dkms status 2>/dev/null || echo failed; } | keyed dkms
+  fi
+}
+
+# $1: the unit of an upgrade, or nothing.
+inspect() {
+  echo "boot-id $(cat /proc/sys/kernel/random/boot_id)"
+  # First, so that a finished upgrade is never reported with facts from before its end.
+  [ -z "$1" ] || report_upgrade "$1"
+  echo "loader $(loader)"
+  report_kernels
+  why_no_one_shot | keyed no-one-shot
+  # Half-installed packages are normal while dpkg works.
+  if packages_busy; then echo 'busy yes'; else report_packages; fi
+  report_units
+  report_space
+  for file in /run/reboot-required /etc/corosync/corosync.conf /etc/network/interfaces.new; do
+    [ ! -e "$file" ] || echo "exists $file"
+  done
+  grep -qsE '^\s*(iface|source)' /etc/network/interfaces || echo 'no-interfaces yes'
+  sort -u "$RUN/reboot-for" 2>/dev/null | keyed reboot-for
+  if has unattended-upgrade; then
+    apt-config shell enable APT::Periodic::Enable interval APT::Periodic::Unattended-Upgrade | keyed unattended
+  fi
+}

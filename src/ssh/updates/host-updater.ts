@@ -1,0 +1,118 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Result } from '../../core/result.ts'
+import type { HostAction } from '../../core/updates/host.ts'
+import type { HostUpdater } from '../../ports/host-updater.ts'
+import type { ShellFailure } from '../../ports/node-shell.ts'
+import { nodeFile } from '../node-files.ts'
+import { runScript, shellWord, unexpectedOutput } from '../run-script.ts'
+import type { SshSettings } from '../settings.ts'
+import { explainApt } from './apt-failures.ts'
+import { readFacts } from './facts.ts'
+import { readPending } from './pending.ts'
+import { Report } from './report.ts'
+
+export type UpdaterParts = {
+  /** Of OpenSSH: a path, or a name in the PATH. */
+  readonly program?: string
+  readonly timeoutMs?: number
+  readonly refreshMs?: number
+}
+
+export const MAX_REFRESH_MS = 240_000
+const INSPECT_MS = 55_000
+const CHECK_MS = 295_000
+const ACT_MS = 175_000
+const MAX_OUTPUT_BYTES = 1024 * 1024
+/** Units, kernels and nodes become parts of paths and arguments: none may be an option or hold a slash. */
+const NAME = /^[A-Za-z0-9][\w.+~-]{0,199}$/
+
+/** All functions of host-scripts/. Read now: an update of the watchdog's own host may replace the files. */
+export const HOST_FUNCTIONS = ['prelude', 'apt', 'upgrade', 'boot', 'inspect']
+  .map((name) => readFileSync(join(import.meta.dirname, 'host-scripts', `${name}.sh`), 'utf8'))
+  .concat(nodeFile('lib/next-kernel.sh'))
+  .join('\n')
+
+/** Updates nodes over SSH, with one connection for each call. Nothing has to be installed on them. */
+export function createHostUpdater(cluster: string, settings: SshSettings, parts: UpdaterParts = {}): HostUpdater {
+  async function call(
+    node: string,
+    words: readonly string[],
+    limitMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<Result<{ report: Report }, ShellFailure>> {
+    const options = { program: parts.program, timeoutMs: parts.timeoutMs ?? limitMs, maxOutputBytes: MAX_OUTPUT_BYTES }
+    const ran = await runScript(settings, node, script(words), { ...options, signal })
+    if (!ran.ok) return ran
+    const answer = /^--- begin\n(.*)^--- end$/ms.exec(ran.stdout)?.[1]
+    return answer === undefined ? unexpectedOutput(node) : { ok: true, report: new Report(answer) }
+  }
+
+  return {
+    cluster,
+    async inspect(node, unit, signal) {
+      const answer = badName(unit ? [unit] : []) ?? (await call(node, ['inspect', unit ?? ''], INSPECT_MS, signal))
+      if (!answer.ok) return { ...answer, mayHaveHappened: false }
+      const facts = readFacts(node, answer.report)
+      return facts === undefined ? unexpectedOutput(node) : { ok: true, facts }
+    },
+    async check(node, securityOnly, signal) {
+      const words = ['check', scope(securityOnly), seconds(parts.refreshMs ?? MAX_REFRESH_MS)]
+      const answer = await call(node, words, CHECK_MS, signal)
+      if (!answer.ok) return { ...answer, mayHaveHappened: false }
+      if (!answer.report.has('failed')) return { ok: true, pending: readPending(node, answer.report) }
+      return { ok: false, code: 'failed', sentence: explainApt(node, answer.report.all('log')), mayHaveHappened: false }
+    },
+    async act(node, action, signal) {
+      const names = Object.values(action).filter((value) => typeof value === 'string')
+      const answer = badName(names) ?? (await call(node, command(action), ACT_MS, signal))
+      return answer.ok ? { ok: true } : answer
+    },
+  }
+}
+
+function command(action: HostAction): readonly string[] {
+  switch (action.do) {
+    // pve-ha-manager 5.2.0, PVE/CLI/ha_manager.pm: this only queues a command for the manager.
+    case 'maintenance':
+      return [
+        'must',
+        'ha-manager',
+        'crm-command',
+        'node-maintenance',
+        action.enable ? 'enable' : 'disable',
+        action.target,
+      ]
+    case 'upgrade': {
+      const { unit, securityOnly, changedFiles, deadlineMs } = action
+      const upgrade = ['upgrade', unit, scope(securityOnly), changedFiles, seconds(deadlineMs)]
+      return ['start_upgrade', unit, `${HOST_FUNCTIONS}\n${upgrade.map(shellWord).join(' ')}\n`]
+    }
+    case 'try-kernel':
+      return ['try_kernel', action.kernel, action.fallback]
+    case 'end-trial':
+      return ['end_trial']
+    case 'reboot':
+      return ['reboot_from', action.bootId]
+  }
+}
+
+/** In braces, so that the shell runs nothing of a script that was cut off. The marks set it apart from a login's output. */
+function script(words: readonly string[]): string {
+  return `{\necho\necho '--- begin'\n${HOST_FUNCTIONS}\n${words.map(shellWord).join(' ')}\necho '--- end'\n} </dev/null\n`
+}
+
+function badName(names: readonly string[]): ShellFailure | undefined {
+  const bad = names.find((name) => !NAME.test(name))
+  if (bad === undefined) return undefined
+  const sentence = `${JSON.stringify(bad)} is not a valid name for a node, a kernel or a unit.`
+  return { ok: false, code: 'refused', sentence, mayHaveHappened: false }
+}
+
+function scope(securityOnly: boolean): string {
+  return securityOnly ? 'security' : 'all'
+}
+
+function seconds(ms: number): string {
+  return String(Math.ceil(ms / 1000))
+}
