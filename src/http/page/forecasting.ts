@@ -1,9 +1,8 @@
-import { writeFileSync } from 'node:fs'
-import { constants, setPriority } from 'node:os'
 import type { PowerPlan } from '../../api/page.ts'
 import { clusterSentences, NOT_OVER, planTitle, ROUTINE } from '../../api/words/ups-plan.ts'
 import { forecastOutage } from '../../core/ups/forecast/forecast.ts'
 import { planRisks } from '../../core/ups/forecast/risks.ts'
+import { answerApart } from '../../process/ask-apart.ts'
 import type { PlanQuestion } from './plan.ts'
 
 // The process that plan.ts starts: it answers one question, and is gone with all the memory that it took.
@@ -31,10 +30,4 @@ function planOf({ state, at }: PlanQuestion): PowerPlan {
   }
 }
 
-try {
-  setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
-  writeFileSync('/proc/self/oom_score_adj', '900')
-} catch {
-  // Giving way to the watchdog when CPU or memory runs short is not possible everywhere.
-}
-process.on('message', (question: PlanQuestion) => process.send?.(planOf(question)))
+answerApart(planOf)

@@ -1,16 +1,15 @@
-import { fork } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
 import type { PowerPlan } from '../../api/page.ts'
 import type { Result } from '../../core/result.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import { liveOutage } from '../../core/ups/battery/supply.ts'
 import type { Daemon } from '../../ports/daemon.ts'
+import { askApart } from '../../process/ask-apart.ts'
 
 export type PlanQuestion = { readonly state: State; readonly at: At }
 type Planned = Result<{ plan: PowerPlan }>
 
-const PROGRAM = fileURLToPath(new URL('./forecasting.ts', import.meta.url))
+const PROGRAM = new URL('./forecasting.ts', import.meta.url)
 export const MAX_FORECAST_MS = 60_000
 const MAX_HEAP_MIB = 256
 const GOOD_FOR_MS = 10_000
@@ -35,24 +34,12 @@ export function forecasts(daemon: Pick<Daemon, 'state' | 'now'>, closing: AbortS
 }
 
 /** A forecast plays hours of decisions, so it runs in a process of its own, where no round waits for it. */
-function forecastApart(question: PlanQuestion, closing: AbortSignal): Promise<Planned> {
-  const { promise, resolve } = Promise.withResolvers<Planned>()
-  const fail = (why: string) =>
-    resolve({ ok: false, sentence: `The forecast ${why}. Try \`proxmox-watchdog ups plan\`.` })
-  const child = fork(PROGRAM, {
-    execArgv: ['--disable-warning=ExperimentalWarning', `--max-old-space-size=${MAX_HEAP_MIB}`],
-    serialization: 'advanced',
-    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
-    signal: closing,
-    killSignal: 'SIGKILL',
+async function forecastApart(question: PlanQuestion, signal: AbortSignal): Promise<Planned> {
+  const asked = await askApart<PowerPlan>(PROGRAM, question, {
+    timeoutMs: MAX_FORECAST_MS,
+    heapMib: MAX_HEAP_MIB,
+    signal,
   })
-  const late = setTimeout(() => fail(`took longer than ${MAX_FORECAST_MS / 1000} s`), MAX_FORECAST_MS)
-  child.on('message', (plan: PowerPlan) => resolve({ ok: true, plan }))
-  child.on('error', ({ message }) => fail(`could not be run (${message})`))
-  child.on('close', () => fail(`failed, or took more than ${MAX_HEAP_MIB} MiB of memory`))
-  child.on('spawn', () => child.send(question))
-  return promise.finally(() => {
-    clearTimeout(late)
-    child.kill('SIGKILL')
-  })
+  if (asked.ok) return { ok: true, plan: asked.answer }
+  return { ok: false, sentence: `The forecast ${asked.sentence}. Try \`proxmox-watchdog ups plan\`.` }
 }

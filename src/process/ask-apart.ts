@@ -1,0 +1,43 @@
+import { fork } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { constants, setPriority } from 'node:os'
+import type { Result } from '../core/result.ts'
+
+export type Bounds = { readonly timeoutMs: number; readonly heapMib: number; readonly signal: AbortSignal }
+
+/**
+ * Puts one question to a program of ours that calls `answerApart`. No round waits for it, and its memory is given back.
+ * The sentence of a failure has no subject: "took longer than 60 s".
+ */
+export function askApart<Answer>(program: URL, question: object, bounds: Bounds): Promise<Result<{ answer: Answer }>> {
+  const { promise, resolve } = Promise.withResolvers<Result<{ answer: Answer }>>()
+  const fail = (sentence: string) => resolve({ ok: false, sentence })
+  const child = fork(program, {
+    execArgv: ['--disable-warning=ExperimentalWarning', `--max-old-space-size=${bounds.heapMib}`],
+    serialization: 'advanced',
+    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+    signal: bounds.signal,
+    killSignal: 'SIGKILL',
+  })
+  const late = setTimeout(() => fail(`took longer than ${bounds.timeoutMs / 1000} s`), bounds.timeoutMs)
+  child.on('message', (answer) => resolve({ ok: true, answer: answer as Answer }))
+  child.on('error', ({ message }) => fail(`could not be run (${message})`))
+  child.on('close', () => fail(`failed, or took more than ${bounds.heapMib} MiB of memory`))
+  child.on('spawn', () => child.send(question))
+  return promise.finally(() => {
+    clearTimeout(late)
+    child.kill('SIGKILL')
+  })
+}
+
+/** The other end of `askApart`. */
+export function answerApart<Question>(answer: (question: Question) => unknown): void {
+  try {
+    setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
+    writeFileSync('/proc/self/oom_score_adj', '900')
+  } catch {
+    // Giving way to the watchdog when CPU or memory runs short is not possible everywhere.
+  }
+  process.on('disconnect', () => process.exit())
+  process.on('message', async (question: Question) => process.send?.(await answer(question)))
+}
