@@ -115,7 +115,7 @@ function hostTroubles(hosts: readonly Host[], down: readonly string[], { state }
   const wedged = hosts.filter(({ verdict }) => verdict === 'wedged').map(({ name }) => name)
   const unknown = hosts.filter(({ verdict }) => verdict === 'unknown').map(({ name }) => name)
   const is = (names: readonly string[]) => (names.length === 1 ? 'is' : 'are')
-  const hasLooked = state.roundNow.now !== undefined
+  const hasLooked = (state.roundNow.now?.round ?? 0) > 0
   return [
     ...(down.length === 0 ? [] : [{ severity: 'critical' as const, sentence: `${named(down)} ${is(down)} down.` }]),
     ...(wedged.length === 0
