@@ -1,6 +1,7 @@
 import type { Configuration } from '../config/configuration.ts'
 import type { Finding } from '../core/audit/types.ts'
 import type { EventCode } from '../core/codes.ts'
+import type { ImageCheck } from '../core/images/types.ts'
 import { situationOf } from '../core/plan/situation.ts'
 import { explainHost } from '../core/recovery/explain.ts'
 import type { Result } from '../core/result.ts'
@@ -215,6 +216,10 @@ export class RunningDaemon implements Daemon {
   /** Who may read and act on the port, by the configuration in force. */
   httpSettings(): Configuration['http'] {
     return this.#http
+  }
+
+  images(): ImageCheck | undefined {
+    return this.#services.images?.last
   }
 
   clusters(): readonly ClusterWatch[] {

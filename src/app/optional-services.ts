@@ -2,6 +2,7 @@ import type { Configuration } from '../config/configuration.ts'
 import { CLUSTER_ALERTS } from '../core/alerts/own/cluster-table.ts'
 import type { Finding } from '../core/audit/types.ts'
 import { failure } from '../core/result.ts'
+import type { ImageService } from './images/image-service.ts'
 import type { ClusterService, ClusterServiceParts } from './proxmox/cluster-service.ts'
 import type { UpsService } from './ups/ups-service.ts'
 
@@ -26,12 +27,13 @@ const NO_UPS: Ups = {
 }
 
 /**
- * The Proxmox and UPS services. Each is imported once a configuration needs it, and stays from then on, so that it can
+ * The services for Proxmox, UPSes and images. Each is imported once a configuration needs it, and stays from then on, so that it can
  * finish what it started. Until then a stand-in answers that there is nothing.
  */
 export class OptionalServices {
   readonly #parts: Parts
   #configuration: Configuration
+  images: ImageService | undefined
   #proxmox: ClusterService | undefined
   #ups = NO_UPS
 
@@ -50,6 +52,10 @@ export class OptionalServices {
 
   /** Imports what the configuration needs and starts nothing. Answers the function that puts it into effect. */
   async prepare(configuration: Configuration): Promise<() => Promise<void>> {
+    if (configuration.images !== undefined) {
+      const { ImageService } = await import('./images/image-service.ts')
+      this.images ??= new ImageService(this.#parts)
+    }
     const [proxmox, ups] = await Promise.all([
       this.#proxmox ?? (this.#needsProxmox(configuration) ? this.#createProxmox(configuration) : undefined),
       this.#ups === NO_UPS && configuration.ups !== undefined ? this.#createUps() : this.#ups,
@@ -62,6 +68,7 @@ export class OptionalServices {
       if (running === undefined) await proxmox?.start()
       else await running.reconfigure(configuration)
       await ups.use(configuration.ups)
+      await this.images?.use(configuration.images)
     }
   }
 
@@ -72,6 +79,7 @@ export class OptionalServices {
   }
 
   async stop(): Promise<void> {
+    await this.images?.use(undefined)
     await this.ups.close()
     await this.proxmox.stop()
   }

@@ -15,6 +15,7 @@ import { explainCommand } from './commands/explain.ts'
 import { guestsCommand } from './commands/guests.ts'
 import { healthCommand } from './commands/health.ts'
 import { historyCommand } from './commands/history.ts'
+import { imagesCommand } from './commands/images.ts'
 import { initCommand } from './commands/init.ts'
 import { labCommand } from './commands/lab.ts'
 import { lockoutCommand } from './commands/lockout.ts'
@@ -61,6 +62,7 @@ const COMMANDS: readonly ((cli: Cli) => Command)[] = [
   usersCommand,
   tokensCommand,
   alertmanagerCommand,
+  imagesCommand,
   proxmoxCommand,
   planCommand,
   stateCommand,

@@ -67,6 +67,7 @@ export function configurationOf(parsed: ParsedFile, registries: Registries, prob
     /** Absolute. */
     stateDirectory: absolute(parsed.stateDirectory),
     http: tls === undefined ? http : { ...http, tls },
+    images: parsed.images && { ...parsed.images, paths: parsed.images.paths.map(absolute) as readonly string[] },
     recovery: {
       ...recovery,
       bootGraceMs: recovery.bootGraceMs ?? recovery.offHoldMs,

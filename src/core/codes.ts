@@ -60,6 +60,12 @@ export const EVENT_CODES = {
   'operator-asked': ['info', 'An operator asked over HTTP for a reload, a drill, a test or something about a UPS.'],
   'watchdog-late': ['warning', 'A round started late or was lost.'],
   'watchdog-late-exit': ['critical', 'Three rounds were lost; the process exits so that it can be restarted.'],
+  'image-missing': ['warning', 'A file refers to a container image that its registry does not have.'],
+  'image-update': ['info', 'A container image has a newer version or digest.'],
+  'image-check-incomplete': [
+    'warning',
+    'A source of image references could not be read, or a registry did not answer.',
+  ],
   'configuration-loaded': ['info', 'A configuration took effect.'],
   'configuration-refused': ['warning', 'A new configuration was refused; the old one stays in force.'],
   'store-unavailable': ['critical', 'The state cannot be written.'],

@@ -1,5 +1,6 @@
 import type { Finding } from '../core/audit/types.ts'
 import type { Says, Verdict } from '../core/evidence/types.ts'
+import type { ImageCheck } from '../core/images/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { Event, Order, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
@@ -29,6 +30,8 @@ export interface Daemon {
   proof?(): Proof
   /** One entry for each probe of each host, each probe of each reference, and the loopback canary. */
   probeStats(): readonly ProbeStat[]
+  /** The last check of container images; undefined before the first, and where none are configured. */
+  images?(): ImageCheck | undefined
   /** The Proxmox clusters that are asked; missing where none is configured. */
   clusters?(): readonly ClusterWatch[]
   /**

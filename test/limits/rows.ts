@@ -249,6 +249,28 @@ export const ROWS: Readonly<Record<string, Row>> = {
     constants: ['src/http/page/plan.ts MAX_FORECAST_MS'],
     tests: ['src/http/page/plan.test.ts > a forecast is given up when it takes too long, or when the watchdog stops'],
   },
+  'a file that is searched for images': {
+    constants: ['src/images/files/find.ts MAX_FILE_BYTES'],
+    tests: ['src/images/files/find.test.ts > a file that is broken or too large is named, and the others are read'],
+  },
+  'different images in one check': {
+    constants: ['src/images/check.ts MAX_IMAGES'],
+    tests: ['src/images/check.test.ts > images beyond the limit are reported as unchecked'],
+  },
+  'pages of tags of a repository': {
+    constants: ['src/images/registry.ts MAX_TAG_PAGES'],
+    tests: ['src/images/check.test.ts > an endless list of tags leaves the updates of an image unknown'],
+  },
+  'wait for a registry that limits requests': {
+    constants: ['src/images/registry.ts MAX_RETRY_WAIT_MS'],
+    tests: [
+      'src/images/check.test.ts > a short rate limit is sat out, and after a long one nothing is asked, in the next check either',
+    ],
+  },
+  'time for a check of images': {
+    constants: ['src/app/images/run-check.ts MAX_CHECK_MS'],
+    tests: ['src/app/images/image-service.test.ts > a check that takes too long is given up and reported'],
+  },
   'alerts in one message': {
     constants: ['src/core/alerts/delivery/events.ts MAX_ALERTS'],
     tests: [

@@ -27,7 +27,7 @@ export class Containers {
   readonly #elsewhere = ['/var/lib/containers', '/run/runc'].filter((path) => !existsSync(path))
   readonly #env: NodeJS.ProcessEnv
 
-  constructor(folder: string) {
+  constructor(folder: string, env: NodeJS.ProcessEnv = {}) {
     this.folder = folder
     this.group = `/${basename(folder)}`
     const write = (name: string, text: string) => {
@@ -37,6 +37,7 @@ export class Containers {
     }
     this.#env = {
       ...process.env,
+      ...env,
       HOME: folder,
       XDG_RUNTIME_DIR: folder,
       TMPDIR: folder,

@@ -19,7 +19,15 @@ const INNER = new Set([
 /** Their subfolders are adapters of their own. */
 const FAMILIES = new Set(['power-devices', 'notify'])
 /** What adapters may share, besides core and ports. */
-const LEAVES = ['config/secret.ts', 'config/values.ts', 'tls/', 'process/', 'http-client/', 'api/']
+const LEAVES = [
+  'config/saved-text.ts',
+  'config/secret.ts',
+  'config/values.ts',
+  'tls/',
+  'process/',
+  'http-client/',
+  'api/',
+]
 
 /** The specifiers that a source file imports or re-exports from, types included. */
 export function importsOf(source: string): string[] {

@@ -19,10 +19,11 @@ export function renderReference(registries: Registries): string {
     ...hosts(schema),
     ...probes(schema, registries),
     ...proxmox(schema),
-    ...ups(schema),
+    ...withLists(schema, 'ups', ['units', 'hosts', 'stages']),
     ...channels(schema),
     ...alerting(schema),
     ...heartbeats(schema),
+    ...withLists(schema, 'images', ['repositories', 'registries']),
     ...environment(),
   ]
   return `${parts.join('\n\n')}\n`
@@ -105,13 +106,13 @@ function proxmox(schema: JsonSchema): string[] {
   ]
 }
 
-function ups(schema: JsonSchema): string[] {
-  const section = schema.properties?.ups ?? {}
-  const lists = ['units', 'hosts', 'stages'].flatMap((list) => [
-    `### Entries of ups.${list}`,
+function withLists(schema: JsonSchema, name: string, keys: readonly string[]): string[] {
+  const section = schema.properties?.[name] ?? {}
+  const lists = keys.flatMap((list) => [
+    `### Entries of ${name}.${list}`,
     keyTable(section.properties?.[list]?.items ?? {}),
   ])
-  return ['## ups', section.description ?? '', keyTable(section), ...lists]
+  return [`## ${name}`, section.description ?? '', keyTable(section), ...lists]
 }
 
 function channels(schema: JsonSchema): string[] {

@@ -84,6 +84,7 @@ export function enumerate(names: readonly string[]): string {
 /** Everything that is configured with settings of its own, by the name that people know it by. */
 export function configured({
   powerDevices,
+  images,
   alerting,
   proxmox,
   ups,
@@ -94,6 +95,8 @@ export function configured({
     ...powerDevices,
     ...channels,
     ...heartbeats,
+    ...(images?.registries ?? []).map((settings) => ({ name: `the registry ${settings.registry}`, settings })),
+    ...(images?.repositories ?? []).map((settings) => ({ name: `the repository ${settings.url}`, settings })),
     ...(hooks === undefined ? [] : [{ name: 'hooks', settings: hooks }]),
     ...(relay === undefined ? [] : [{ name: 'relay', settings: relay }]),
     ...(http.proxy === undefined ? [] : [{ name: 'http.proxy', settings: http.proxy }]),

@@ -6,6 +6,7 @@ import { deadman, heartbeat } from './heartbeats.ts'
 import { hooks, relay } from './hooks.ts'
 import { host, reference } from './hosts.ts'
 import { http } from './http.ts'
+import { images } from './images.ts'
 import { powerDevice } from './power-devices.ts'
 import { guests, netconsole, proxmox } from './proxmox.ts'
 import { section } from './section.ts'
@@ -57,6 +58,7 @@ export function configurationSchema(registries: Registries) {
         'Outside services that get a regular heartbeat and notice when it stops. It is sent only while the watchdog is proved healthy.',
       ),
     deadman: deadman(registries.probes),
+    images,
     hosts: z.array(host(registries.probes)).max(MAX_ENTRIES).prefault([]).describe('The machines to watch.'),
   }).describe('Configuration of proxmox-watchdog')
 }

@@ -4,6 +4,7 @@ import { clustersNow } from '../views/cluster-models.ts'
 import { collectAlerts } from './collect-alerts.ts'
 import { collectCluster, collectNodeSigns } from './collect-cluster.ts'
 import { collectHosts, collectPower, collectProbes } from './collect-hosts.ts'
+import { collectImages } from './collect-images.ts'
 import { collectUps, nutText } from './collect-ups.ts'
 import { collectWatchdog, EventCounters } from './collect-watchdog.ts'
 import { spared } from './spared.ts'
@@ -42,6 +43,7 @@ function textOf(daemon: Daemon, counters: EventCounters): string {
   collectNodeSigns(state, put)
   collectUps(state, now, put)
   collectWatchdog(daemon, put)
+  collectImages(daemon.images?.(), put)
   counters.collect(state, put)
   for (const seen of clustersNow(daemon)) collectCluster(seen, state, put)
   return `${families}${nutText(state, now, daemon.upsControl?.())}`

@@ -520,6 +520,26 @@ export const METRICS = {
     help: 'When an expected sender last gave a sign of life.',
     labels: ['heartbeat'],
   },
+  proxmox_watchdog_image_state: {
+    type: 'gauge',
+    help: 'What the last check found of a container image: exists, missing or unknown.',
+    labels: ['image', 'state'],
+  },
+  proxmox_watchdog_image_update_available: {
+    type: 'gauge',
+    help: 'Whether there is a newer version, or the tag of a pinned digest has moved; missing where that is unknown.',
+    labels: ['image'],
+  },
+  proxmox_watchdog_image_check_unread: {
+    type: 'gauge',
+    help: 'Files, folders and repositories that the last check of images could not read.',
+    labels: none,
+  },
+  proxmox_watchdog_image_check_timestamp_seconds: {
+    type: 'gauge',
+    help: 'When images were last checked.',
+    labels: none,
+  },
   proxmox_watchdog_hook_requests_total: {
     type: 'counter',
     help: 'Calls of hooks, by result: accepted, invalid, unauthorized, too-large, unavailable.',

@@ -1,0 +1,49 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { folderWith, StrictRegistry } from '../../../test/images/strict-registry.ts'
+import { openStore } from '../../store/open.ts'
+import { SystemClock } from '../system-clock.ts'
+import { ImageService } from './image-service.ts'
+import { MAX_CHECK_MS, runCheck } from './run-check.ts'
+
+const DAY_MS = 86_400_000
+const SETTINGS = { paths: [], repositories: [], registries: [], ignore: [], everyMs: DAY_MS }
+
+test('a restart neither checks early nor repeats itself, and a forgotten tag is reported the next day', async () => {
+  const registry = await StrictRegistry.with('app:1', 'app:2', 'db:1', 'db:old')
+  const settings = { ...SETTINGS, paths: [folderWith({ Dockerfile: registry.dockerfile('app:1', 'db:old') })] }
+  const real = new SystemClock()
+  let [wallMs, sleeps] = [100 * DAY_MS, 0]
+  const clock = {
+    pace: 1,
+    now: () => ({ ...real.now(), wallMs }),
+    sleep: () => real.sleep(5).then(() => void sleeps++),
+  }
+  const opened = openStore({ directory: folderWith({}), now: clock.now })
+  if (!opened.ok) throw new Error(opened.sentence)
+  onTestFinished(() => opened.store.close())
+  const feed = vi.fn()
+  const start = async () => {
+    const service = new ImageService({ clock, store: opened.store.alerts, feed })
+    onTestFinished(() => service.use(undefined))
+    await service.use(settings)
+    await expect.poll(() => service.last?.checkedMs).toBe(wallMs)
+    return service
+  }
+  await (await start()).use(undefined)
+  const [asked, slept] = [registry.requests.length, sleeps]
+  const restarted = await start()
+  await expect.poll(() => sleeps).toBeGreaterThan(slept + 2)
+  expect(registry.requests).toHaveLength(asked)
+  registry.tags.delete('db:old')
+  wallMs += DAY_MS
+  await expect.poll(() => restarted.last?.checkedMs).toBe(wallMs)
+  expect(feed.mock.calls.map(([{ code }]) => code)).toEqual(['image-update', 'image-missing'])
+})
+
+test('a check that takes too long is given up and reported', async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const report = runCheck(SETTINGS, { updates: true }, new AbortController().signal)
+  vi.advanceTimersByTime(MAX_CHECK_MS)
+  expect((await report).unread).toEqual([{ place: 'all files', why: expect.stringContaining('longer than 1800 s') }])
+})

@@ -1,0 +1,75 @@
+import type { Configuration } from '../../config/configuration.ts'
+import { type ImageMemory, NOTHING_KNOWN, newsOf } from '../../core/images/news.ts'
+import type { ImageCheck } from '../../core/images/types.ts'
+import type { Input } from '../../core/state/types.ts'
+import type { AlertStore } from '../../ports/alert-store.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { runCheck } from './run-check.ts'
+
+type Parts = {
+  readonly clock: Clock
+  readonly store: Pick<AlertStore, 'transact'>
+  readonly feed: (input: Input) => void
+}
+type Settings = NonNullable<Configuration['images']>
+/** `settings`: what it was checked with, as JSON. */
+type Stored = ImageCheck & { readonly settings: string; readonly memory: ImageMemory }
+
+/** The wall clock may be set, so the time is looked up instead of slept until. */
+const LOOK_EVERY_MS = 10 * 60_000
+
+/** Checks the configured images in their interval, across restarts, and reports each finding once. */
+export class ImageService {
+  readonly #parts: Parts
+  #stored: Stored | undefined
+  #running: { readonly settings: string; readonly stop: AbortController; readonly done: Promise<void> } | undefined
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+    const read = parts.store.transact((rows) => rows.kept('images'))
+    this.#stored = read.ok ? (read.value[0]?.[1] as Stored | undefined) : undefined
+  }
+
+  get last(): ImageCheck | undefined {
+    return this.#running && this.#stored
+  }
+
+  /** Changed settings are checked at once; without any it stops. */
+  async use(settings: Settings | undefined): Promise<void> {
+    if (JSON.stringify(settings) === this.#running?.settings) return
+    this.#running?.stop.abort()
+    await this.#running?.done
+    const stop = new AbortController()
+    this.#running = settings && { settings: JSON.stringify(settings), stop, done: this.#run(settings, stop.signal) }
+  }
+
+  async #run(settings: Settings, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#parts
+    while (!signal.aborted) {
+      const ageMs = Math.abs(clock.now().wallMs - (this.#stored?.checkedMs ?? 0))
+      if (this.#stored?.settings !== JSON.stringify(settings) || ageMs >= settings.everyMs)
+        await this.#check(settings, signal)
+      await clock.sleep(LOOK_EVERY_MS, signal)
+    }
+  }
+
+  async #check(settings: Settings, signal: AbortSignal): Promise<void> {
+    const { clock, store, feed } = this.#parts
+    const report = await runCheck(
+      settings,
+      { updates: true, pausedUntilMs: this.#stored?.report.pausedUntilMs },
+      signal,
+    )
+    if (signal.aborted) return
+    const { news, memory } = newsOf(report, this.#stored?.memory ?? NOTHING_KNOWN)
+    for (const each of news) {
+      feed({ kind: 'noted', ...each })
+      // Notices of one name differ by their time alone.
+      await clock.sleep(5)
+    }
+    // Stored last: after a crash in between, people hear it twice rather than never.
+    const stored = { checkedMs: clock.now().wallMs, settings: JSON.stringify(settings), report, memory }
+    this.#stored = stored
+    store.transact((rows) => rows.keep('images', 'last', stored))
+  }
+}

@@ -1,0 +1,67 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import type { Configuration } from '../../config/configuration.ts'
+import { type Revealable, SecretMissing } from '../../config/secret.ts'
+import type { ImageReport, Remark } from '../../core/images/types.ts'
+import type { CheckRequest } from '../../images/check.ts'
+import { clone } from '../../images/clone.ts'
+import { askApart } from '../../process/ask-apart.ts'
+
+export type ImageSettings = Omit<NonNullable<Configuration['images']>, 'everyMs'>
+
+const PROGRAM = new URL('./checking.ts', import.meta.url)
+export const MAX_CHECK_MS = 30 * 60_000
+const MAX_HEAP_MIB = 512
+
+/** Clones the repositories, and checks them and the paths. Whatever fails is part of the report. */
+export async function runCheck(
+  settings: ImageSettings,
+  options: Pick<CheckRequest, 'updates' | 'pausedUntilMs'> & Partial<Pick<CheckRequest, 'registries'>>,
+  signal: AbortSignal,
+): Promise<ImageReport> {
+  const unread: Remark[] = []
+  const sources = settings.paths.map((path) => ({ path, name: path }))
+  const clones: string[] = []
+  for (const { url, branch, ...account } of settings.repositories) {
+    const path = await mkdtemp(join(tmpdir(), 'watchdog-images-')).catch(() => undefined)
+    if (path === undefined) {
+      unread.push({ place: url, why: `It cannot be cloned: ${tmpdir()} cannot be written. Set TMPDIR.` })
+      continue
+    }
+    clones.push(path)
+    const cloned = await clone({ url, branch, ...loginOf(account, url, unread) }, path, signal)
+    if (cloned.ok) sources.push({ path, name: basename(url, '.git') })
+    else unread.push({ place: url, why: cloned.sentence })
+  }
+  const registries = settings.registries.map(({ username, password, ...access }) => {
+    return { ...access, ...loginOf({ username, password }, access.registry, unread) }
+  })
+  const request: CheckRequest = {
+    ...options,
+    sources,
+    registries: [...(options.registries ?? []), ...registries],
+    ignore: settings.ignore,
+  }
+  const asked = await askApart<ImageReport>(PROGRAM, request, {
+    timeoutMs: MAX_CHECK_MS,
+    heapMib: MAX_HEAP_MIB,
+    signal,
+  })
+  await Promise.allSettled(clones.map((path) => rm(path, { recursive: true, force: true })))
+  if (asked.ok) return { ...asked.answer, unread: [...unread, ...asked.answer.unread] }
+  unread.push({ place: 'all files', why: `The check ${asked.sentence}. Name fewer folders.` })
+  return { images: [], skipped: [], unread, pausedUntilMs: options.pausedUntilMs ?? {} }
+}
+
+type Account = { readonly username?: string; readonly password?: Revealable }
+
+function loginOf({ username, password }: Account, place: string, unread: Remark[]): { login?: string } {
+  try {
+    return password === undefined ? {} : { login: `${username}:${password.reveal()}` }
+  } catch (error) {
+    if (!(error instanceof SecretMissing)) throw error
+    unread.push({ place, why: `Its password is missing: ${error.message}.` })
+    return {}
+  }
+}

@@ -1,0 +1,78 @@
+import { existsSync } from 'node:fs'
+import { Command, InvalidArgumentError } from 'commander'
+import { type Cli, fail } from '../cli.ts'
+import type { Exit } from '../exit-codes.ts'
+
+type Options = {
+  readonly updates?: boolean
+  readonly ignore?: readonly string[]
+  readonly plainHttp?: readonly string[]
+  readonly all?: boolean
+  readonly json?: boolean
+}
+
+const collect = (value: string, before: readonly string[] = []) => [...before, value]
+
+function collectHost(host: string, before?: readonly string[]): string[] {
+  if (/[/@]/.test(host) || !URL.canParse(`http://${host}`)) throw new InvalidArgumentError('Write HOST or HOST:PORT.')
+  return collect(host, before)
+}
+
+export function imagesCommand(cli: Cli): Command {
+  const images = new Command('images').description('check the container images that your files refer to')
+  images
+    .command('check')
+    .description('ask the registries for each image; exits with 1 if one is missing, else with 69 if it cannot tell')
+    .argument('[path...]', 'files and folders; by default this folder, or with --config those of `images:`')
+    .option('--updates', 'also look for newer versions and digests')
+    .option('--ignore <pattern>', 'leave out these images or files; * stands for any text (repeatable)', collect)
+    .option('--plain-http <registry>', 'ask this registry without TLS (repeatable)', collectHost)
+    .option('--all', 'also list the images that exist, and the references that were skipped')
+    .option('--json', 'as JSON')
+    .addHelpText(
+      'after',
+      "\nExamples:\n  proxmox-watchdog images check kubernetes/ compose.yaml\n  proxmox-watchdog images check --updates --ignore 'registry.lan/*'",
+    )
+    .action(async (paths: string[], options: Options) => cli.end(await check(cli, paths, options)))
+  return images
+}
+
+async function check(cli: Cli, paths: readonly string[], options: Options): Promise<Exit> {
+  const absent = paths.find((path) => !existsSync(path))
+  if (absent !== undefined) return fail(cli, { exit: 'usage', sentence: `${absent} does not exist.` })
+  const configured = await configuredSettings(cli)
+  if (!configured.ok) return fail(cli, { exit: 'configuration', sentence: configured.sentence })
+  const { runCheck } = await import('../../app/images/run-check.ts')
+  const { dockerLogins } = await import('../../images/docker-logins.ts')
+  const { interruption } = await import('../interruption.ts')
+  const { settings = { paths: ['.'], repositories: [], registries: [], ignore: [] } } = configured
+  const sources = paths.length === 0 ? settings : { ...settings, paths, repositories: [] }
+  const plain = (options.plainHttp ?? []).map((registry) => ({ registry, url: `http://${registry}` }))
+  const signal = interruption()
+  const report = await runCheck(
+    { ...sources, ignore: [...settings.ignore, ...(options.ignore ?? [])] },
+    { updates: options.updates === true, registries: [...dockerLogins(cli.env), ...plain] },
+    signal,
+  )
+  if (signal.aborted) return 'interrupted'
+  const { images, skipped, unread } = report
+  if (options.json === true) cli.terminal.out(JSON.stringify({ images, skipped, unread }, null, 2))
+  else {
+    const { renderImages } = await import('../render/images.ts')
+    const { canvasOf } = await import('../text/canvas.ts')
+    cli.terminal.raw(`${renderImages(report, options.all === true, canvasOf(cli.terminal))}\n`)
+  }
+  if (images.some(({ state }) => state === 'missing')) return 'no'
+  return unread.length > 0 || images.some(({ state }) => state === 'unknown') ? 'unavailable' : 'ok'
+}
+
+/** Only by `--config`: in CI there is none, and one that happens to lie around is not meant. */
+async function configuredSettings(cli: Cli) {
+  const file = cli.globals().config
+  if (file === undefined) return { ok: true, settings: undefined } as const
+  const { loadConfiguration } = await import('../../app/configuration/load.ts')
+  const { formatProblems } = await import('../../config/problem.ts')
+  const loaded = loadConfiguration({ file, env: cli.env })
+  if (!loaded.ok) return { ok: false, sentence: formatProblems(loaded.problems) } as const
+  return { ok: true, settings: loaded.configuration.images } as const
+}

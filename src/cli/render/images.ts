@@ -1,0 +1,45 @@
+import { type CheckedImage, hasUpdate, type ImageReport } from '../../core/images/types.ts'
+import { count } from '../../core/phrase.ts'
+import type { Canvas } from '../text/canvas.ts'
+import { type Style, tame } from '../text/paint.ts'
+
+const INDENT = ' '.repeat('cannot tell  '.length)
+
+/** What needs attention first, then the counts. Lines are not wrapped, so that references and places can be copied. */
+export function renderImages({ images, skipped, unread }: ImageReport, isAll: boolean, { paint }: Canvas): string {
+  const entry = (label: string, style: Style, what: string, details: readonly (string | undefined)[]) => [
+    `${paint(style, label.padEnd(INDENT.length))}${tame(what)}`,
+    ...details.flatMap((detail) => (detail === undefined ? [] : [`${INDENT}${tame(detail)}`])),
+  ]
+  const listed = (label: string, style: Style, some: readonly CheckedImage[]) =>
+    some.flatMap((each) => entry(label, style, each.image, [each.why, ...updatesOf(each), ...each.places]))
+  const { exists = [], missing = [], unknown = [] } = Object.groupBy(images, ({ state }) => state)
+  const outdated = exists.filter(hasUpdate)
+  const lines = [
+    ...listed('missing', 'red', missing),
+    ...listed('cannot tell', 'yellow', unknown),
+    ...unread.flatMap(({ place, why }) => entry('cannot tell', 'yellow', place, [why])),
+    ...listed('update', 'yellow', outdated),
+    ...listed(
+      'exists',
+      'green',
+      exists.filter((each) => !hasUpdate(each) && (isAll || each.why !== undefined)),
+    ),
+    ...(isAll ? skipped : []).flatMap(({ place, why }) => entry('skipped', 'dim', why, [place])),
+  ]
+  const summary = [
+    images.length === 0
+      ? 'No image references to check.'
+      : `${count(images.length, 'image')}: ${exists.length} found, ${missing.length} missing, ${unknown.length} unknown.`,
+    outdated.length > 0 && `${count(outdated.length, 'has', 'have')} an update.`,
+    unread.length > 0 && `${count(unread.length, 'source')} could not be read.`,
+    skipped.length > 0 && `${skipped.length} skipped${isAll ? '' : ' (see --all)'}.`,
+  ]
+  return [...lines, '', summary.filter(Boolean).join(' ')].join('\n').trimStart()
+}
+
+function updatesOf(image: CheckedImage): (string | undefined)[] {
+  const { newerTag, isPinOutdated, digest, link } = image
+  if (!hasUpdate(image)) return []
+  return [newerTag && `${newerTag} is available.`, isPinOutdated ? `Its tag now points to ${digest}.` : undefined, link]
+}

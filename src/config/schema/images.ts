@@ -1,0 +1,54 @@
+import { z } from 'zod'
+import { pinning } from '../../tls/pinning.ts'
+import { duration, secret } from '../values.ts'
+import { section } from './section.ts'
+
+const account = {
+  username: z.string().min(1).optional().describe('For a login.'),
+  password: secret('token').optional().describe('The password or access token of that user; reading is enough.'),
+}
+const isWhole = ({ username, password }: { username?: unknown; password?: unknown }) => !username === !password
+const HALF_A_LOGIN = 'a login needs both username and password'
+
+const repository = section({
+  url: z
+    .string()
+    .regex(
+      /^(?:https?|file):\/\/[^@\s]+$/,
+      'an https:// address without a login is expected; use username and password',
+    )
+    .describe('Its address: `https://`, `http://` or `file://`.'),
+  branch: z.string().min(1).optional().describe('If not the default branch.'),
+  ...account,
+}).refine(isWhole, HALF_A_LOGIN)
+
+const registry = section({
+  registry: z
+    .string()
+    .regex(/^[^/@\s]+$/, 'a host with an optional port is expected, as references have it')
+    .describe('As references name it, such as `docker.io` or `registry.lan:5000`.'),
+  url: z
+    .string()
+    .refine(
+      (url) => /^https?:\/\/[^/@\s]+\/?$/.test(url) && URL.canParse(url),
+      'http://HOST or https://HOST is expected',
+    )
+    .optional()
+    .describe('Where to ask instead: the same host by `http://`, or a mirror.'),
+  tls: pinning().optional(),
+  ...account,
+}).refine(isWhole, HALF_A_LOGIN)
+
+export const images = section({
+  paths: z.array(z.string().min(1)).prefault([]).describe('Folders and files to search for image references.'),
+  repositories: z.array(repository).prefault([]).describe('Git repositories, cloned anew for each check. Needs `git`.'),
+  everyMs: duration(3_600_000).prefault('1d').describe('Time between checks; at least an hour.'),
+  ignore: z.array(z.string().min(1)).prefault([]).describe('Images and files to leave out; `*` stands for any text.'),
+  registries: z.array(registry).prefault([]).describe('Registries that need a login, a certificate or plain HTTP.'),
+})
+  .refine(
+    ({ paths, repositories }) => paths?.length + repositories?.length !== 0,
+    'name paths or repositories to check',
+  )
+  .optional()
+  .describe('Reports container images that are missing or have an update (docs/images.md).')

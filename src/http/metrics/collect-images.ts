@@ -1,0 +1,14 @@
+import { hasUpdate, IMAGE_STATES, type ImageCheck } from '../../core/images/types.ts'
+import { asNumber, type Put } from './table.ts'
+
+export function collectImages(check: ImageCheck | undefined, put: Put): void {
+  if (check === undefined) return
+  put('proxmox_watchdog_image_check_timestamp_seconds', {}, check.checkedMs / 1_000)
+  put('proxmox_watchdog_image_check_unread', {}, check.report.unread.length)
+  for (const checked of check.report.images) {
+    const { image, why } = checked
+    for (const state of IMAGE_STATES)
+      put('proxmox_watchdog_image_state', { image, state }, asNumber(checked.state === state))
+    if (why === undefined) put('proxmox_watchdog_image_update_available', { image }, asNumber(hasUpdate(checked)))
+  }
+}

@@ -1,0 +1,96 @@
+import type { CheckedImage, ImageReport, Remark } from '../core/images/types.ts'
+import { findImages, type Source } from './files/find.ts'
+import { fullName, isVersion, newerTag, parseReference, type Reference, registryName, split } from './reference.ts'
+import { Registry, type RegistryAccess } from './registry.ts'
+
+export type CheckRequest = {
+  readonly sources: readonly Source[]
+  /** Of several for one registry, the later fields win. */
+  readonly registries: readonly RegistryAccess[]
+  /** Images and files to leave out; `*` stands for any text. */
+  readonly ignore: readonly string[]
+  /** Also look for newer versions and digests. */
+  readonly updates: boolean
+  readonly pausedUntilMs?: ImageReport['pausedUntilMs']
+}
+
+export const MAX_IMAGES = 2_000
+const MAX_SHOWN_LENGTH = 400
+const REGISTRIES_AT_ONCE = 4
+
+type Used = { readonly image: string; readonly places: string[]; readonly parsed: ReturnType<typeof parseReference> }
+type Verdict = Omit<CheckedImage, 'image' | 'places'>
+
+/** Finds the references in the files, and asks each registry once for each of them. */
+export async function checkImages(request: CheckRequest): Promise<ImageReport> {
+  const { used, skipped, unread } = gather(request)
+  const images: CheckedImage[] = []
+  const valid = used.flatMap(({ parsed, ...use }) => {
+    if (!parsed.ok) images.push({ ...use, state: 'missing', why: parsed.sentence })
+    return parsed.ok ? [{ use, reference: parsed.reference }] : []
+  })
+  const pausedUntilMs: Record<string, number> = {}
+  const waiting = Map.groupBy(valid, ({ reference }) => reference.registry).entries()
+  const work = async () => {
+    for (const [name, uses] of waiting) {
+      const settings = request.registries.filter(({ registry }) => registryName(registry) === name)
+      const access: RegistryAccess = Object.assign({}, ...settings, { registry: name })
+      const registry = await Registry.open(access, request.pausedUntilMs?.[name])
+      for (const { use, reference } of uses) {
+        const verdict = await ask(registry, reference, request.updates)
+        images.push({ ...use, ...verdict, link: registry.link(reference.repository) })
+      }
+      if (registry.pausedUntilMs > Date.now()) pausedUntilMs[name] = registry.pausedUntilMs
+    }
+  }
+  await Promise.all(Array.from({ length: REGISTRIES_AT_ONCE }, work))
+  return { images: images.sort((a, b) => (a.image < b.image ? -1 : 1)), skipped, unread, pausedUntilMs }
+}
+
+function gather({ sources, ignore }: CheckRequest): { used: Used[]; skipped: Remark[]; unread: Remark[] } {
+  const patterns = ignore.map((text) => new RegExp(`^${text.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '.*')}$`))
+  const isIgnored = (text: string) => patterns.some((pattern) => pattern.test(text))
+  const { found, unread } = findImages(sources, isIgnored)
+  const used = new Map<string, Used>()
+  const skipped: Remark[] = []
+  for (const { text, file, line, skip } of found) {
+    const place = `${file}:${line}`
+    const parsed = parseReference(text)
+    const shown = text.slice(0, MAX_SHOWN_LENGTH)
+    const image = parsed.ok ? fullName(parsed.reference) : shown
+    if ([shown, image].some((each) => isIgnored(each) || isIgnored(split(each).name))) continue
+    const use = used.get(image)
+    if (skip !== undefined) skipped.push({ place, why: `${shown} ${skip}.` })
+    else if (use !== undefined) use.places.push(place)
+    else if (used.size < MAX_IMAGES) used.set(image, { image, places: [place], parsed })
+    else {
+      unread.push({ place, why: `Only the first ${MAX_IMAGES} images are checked. Name fewer folders.` })
+      break
+    }
+  }
+  return { used: [...used.values()], skipped, unread }
+}
+
+async function ask(
+  registry: Registry,
+  { repository, tag, digest: pin }: Reference,
+  updates: boolean,
+): Promise<Verdict> {
+  const pulled = await registry.manifest(repository, pin ?? tag ?? '')
+  if (!pulled.ok) return { state: 'unknown', why: pulled.sentence }
+  if (!pulled.exists) return { state: 'missing', why: `The registry does not have this ${pin ? 'digest' : 'tag'}.` }
+  if (!updates || tag === undefined) return { state: 'exists' }
+  const head = pin === undefined ? pulled : await registry.manifest(repository, tag)
+  const current =
+    head.ok && head.exists && head.digest === undefined ? await registry.pullDigest(repository, tag) : head
+  const listed = isVersion(tag) ? await registry.tags(repository) : undefined
+  const digest = current.ok ? current.digest : undefined
+  const failure = [current, listed].find((each) => each?.ok === false)
+  return {
+    state: 'exists',
+    digest,
+    isPinOutdated: pin === undefined || digest === undefined ? undefined : pin !== digest,
+    newerTag: listed?.ok ? newerTag(tag, listed.tags) : undefined,
+    why: failure && `Updates are unknown: ${failure.sentence}`,
+  }
+}

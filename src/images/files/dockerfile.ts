@@ -1,0 +1,62 @@
+import { expand, type Use, useOf } from './use.ts'
+
+type Instruction = { readonly name: string; readonly words: readonly string[]; readonly line: number }
+
+/** The images of `FROM`, `COPY --from` and `RUN --mount`, without the file's own stages. */
+export function imagesInDockerfile(text: string): Use[] {
+  const instructions = instructionsOf(text)
+  const defaults = new Map<string, string>()
+  const stages = new Set(['scratch'])
+  const bases: Use[] = []
+  const copied: Use[] = []
+  let hasBegun = false
+  for (const { name, words, line } of instructions) {
+    // Only an ARG before the first FROM can be used in one.
+    if (name === 'ARG' && !hasBegun) {
+      for (const [key = '', ...value] of words.map((word) => word.split('='))) {
+        if (value.length > 0) defaults.set(key, expand(value.join('='), defaults))
+      }
+    }
+    const flags = words.slice(
+      0,
+      words.findIndex((word) => !word.startsWith('--')),
+    )
+    if (name === 'FROM') {
+      const [written = '', , stage] = words.slice(flags.length)
+      const image = expand(written, defaults)
+      if (!stages.has(image.toLowerCase())) bases.push(useOf(image, line))
+      if (stage !== undefined) stages.add(stage.toLowerCase())
+      hasBegun = true
+    }
+    for (const flag of flags) {
+      const from = /^--(?:mount=(?:.*,)?)?from=([^,]+)/.exec(flag)?.[1]
+      // A bare word is a stage, its number, or a build context.
+      if (from !== undefined && /[:/@]/.test(from)) copied.push(useOf(from, line))
+    }
+  }
+  return [...bases, ...copied]
+}
+
+/** Continued lines are joined. Comments and here-documents, where Python says `from` too, are left out. */
+function instructionsOf(text: string): Instruction[] {
+  const continues = /^#\s*escape\s*=\s*`/im.test(text) ? '`' : '\\'
+  const instructions: Instruction[] = []
+  let begun: { text: string; line: number } | undefined
+  let documentEnds: string[] = []
+  for (const [index, raw] of text.split('\n').entries()) {
+    const line = raw.trimEnd()
+    if (documentEnds.length > 0) {
+      if (line.trim() === documentEnds[0]) documentEnds.shift()
+      continue
+    }
+    if (/^\s*(?:#|$)/.test(line)) continue
+    begun ??= { text: '', line: index + 1 }
+    begun.text += line.endsWith(continues) ? line.slice(0, -1) : line
+    if (line.endsWith(continues)) continue
+    const [name = '', ...words] = begun.text.replace(/["']/g, '').trim().split(/\s+/)
+    instructions.push({ name: name.toUpperCase(), words, line: begun.line })
+    documentEnds = words.flatMap((word) => /^\d*<<-?([A-Za-z_][\w.-]*)$/.exec(word)?.[1] ?? [])
+    begun = undefined
+  }
+  return instructions
+}
