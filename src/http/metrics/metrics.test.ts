@@ -58,6 +58,8 @@ function signs() {
 
 /** A situation in which every metric has something to say. */
 function everything() {
+  const images = [{ image: 'nas.lan/app:1', places: [], state: 'exists' }]
+  Object.assign(daemon, { images: () => ({ checkedMs: 0, report: { images, unread: [] } }) })
   const state = onBattery(cycling())
   const round = state.roundNow.now
   served.daemon.current = {
@@ -259,7 +261,7 @@ describe('metrics', () => {
   it('all have something to say in a full situation', async () => {
     everything()
     const text = await scrape()
-    for (const name of Object.keys(METRICS)) expect(text, name).toMatch(new RegExp(`^${name}[{ ]`, 'm'))
+    expect(Object.keys(METRICS).filter((name) => !new RegExp(`^${name}[{ ]`, 'm').test(text))).toEqual([])
   })
 
   it('take little time with a thousand hosts', async () => {
