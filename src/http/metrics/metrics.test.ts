@@ -59,7 +59,7 @@ function signs() {
 /** A situation in which every metric has something to say. */
 function everything() {
   const images = [{ image: 'nas.lan/app:1', places: [], state: 'exists' }]
-  Object.assign(daemon, { images: () => ({ checkedMs: 0, report: { images, unread: [] } }) })
+  Object.assign(served.daemon, { images: () => ({ checkedMs: 0, report: { images, unread: [] } }) })
   const state = onBattery(cycling())
   const round = state.roundNow.now
   served.daemon.current = {
