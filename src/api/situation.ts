@@ -68,6 +68,7 @@ const situation = z.looseObject({
     upsUnits: rows,
     powerOutages: rows,
     learnedTimes: rows,
+    updateRuns: rows,
     meta: rows,
     hostsNow: rows,
     devicesNow: rows,

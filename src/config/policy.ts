@@ -25,6 +25,7 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
     deviceCheckMs: configuration.deviceCheckMs,
     disabledAlerts: configuration.alerting.alerts.disable,
     ups: configuration.ups?.policy,
+    updates: configuration.updates,
     hosts: configuration.hosts.map((host) => ({
       mappingHash: mappingHash(host.levels, devices),
       ...host,

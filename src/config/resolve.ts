@@ -12,6 +12,7 @@ import type { ParsedFile } from './schema/configuration.ts'
 import { host as hostSchema } from './schema/hosts.ts'
 import type { ParsedDevice } from './schema/power-devices.ts'
 import type { ProbeEntry } from './schema/probes.ts'
+import { resolveUpdates, updatesFindings } from './updates.ts'
 import { resolveUps } from './ups.ts'
 import { formatDuration } from './values.ts'
 
@@ -47,6 +48,7 @@ export function resolveConfiguration(
   const findings = [
     ...watched.flatMap(repeatedProbes),
     ...upsFindings(parsed),
+    ...updatesFindings(parsed),
     ...shortInterval(parsed.rounds.intervalMs, slowestProbe(watched, registries), intervalGiven),
   ]
   return { configuration, findings }
@@ -80,6 +82,7 @@ export function configurationOf(parsed: ParsedFile, registries: Registries, prob
     alerting: resolveAlerting(parsed),
     proxmox: parsed.proxmox.map((cluster) => resolveCluster(cluster, guests)),
     ups: resolveUps(parsed),
+    updates: resolveUpdates(parsed),
     hosts: [
       ...parsed.hosts.map((host, index) => hostOf(host, recovery, probesOf(host.probes, ['hosts', index]))),
       ...outsideHosts(deadman, registries).map((host, index) => {

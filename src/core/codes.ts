@@ -205,6 +205,13 @@ export const EVENT_CODES = {
   'power-guest-not-back': ['warning', 'A guest that ran before the power failure could not be started again.'],
   'power-return-stuck': ['critical', 'The cluster has not fully recovered after a power failure.'],
   'power-outage-over': ['warning', 'A power failure is over; the sentence is its report.'],
+  'update-started': ['info', 'A rolling update was started.'],
+  'update-progress': ['info', 'A rolling update has taken a step, or has finished a host.'],
+  'update-paused': ['info', 'An operator has paused a rolling update.'],
+  'update-resumed': ['info', 'An operator has resumed a rolling update.'],
+  'update-aborting': ['info', 'An operator has aborted a rolling update; its current host is put back into service.'],
+  'update-stopped': ['critical', 'A rolling update cannot go on, and waits for a person.'],
+  'update-ended': ['info', 'A rolling update has ended; the sentence is its report.'],
   'guest-started': ['info', 'A guest that did not start when its node booted was started.'],
   'guest-not-started': [
     'warning',

@@ -1,4 +1,5 @@
 import type { DeviceRef } from './power/types.ts'
+import type { UpdatesPolicy } from './updates/types.ts'
 import type { UpsPolicy } from './ups/policy.ts'
 
 /** What the core needs to know of the configuration. Times in milliseconds, power in watts. Never holds a secret. */
@@ -34,6 +35,8 @@ export type Policy = {
   readonly disabledAlerts?: readonly string[]
   /** Missing where no UPS is configured. */
   readonly ups?: UpsPolicy
+  /** Missing where rolling updates are not configured. */
+  readonly updates?: UpdatesPolicy
 }
 
 export type HostPolicy = {

@@ -8,6 +8,7 @@ import type { Alerting, Proof } from './alerting.ts'
 import type { ClusterWatch } from './cluster.ts'
 import type { NodeWatchdogs } from './node-watchdog.ts'
 import type { RebootsAnswer } from './reboots.ts'
+import type { UpdatesControl } from './updates.ts'
 import type { UpsControl } from './ups.ts'
 
 /** Everything that a face (HTTP, the command line, the web page) may ask of the running watchdog. */
@@ -45,6 +46,8 @@ export interface Daemon {
   nodeWatchdogs?(): NodeWatchdogs | undefined
   /** What may be asked about UPSes; answers undefined where none is configured. */
   upsControl?(): UpsControl | undefined
+  /** Rolling updates; answers undefined where they are not configured. */
+  updates?(): UpdatesControl | undefined
   /** Reads the configuration again, as SIGHUP does. A refused one leaves the old in force. */
   reload(): Promise<ReloadAnswer>
   /** Writes a consistent copy of the store to `file`, an absolute path that must not exist yet. */

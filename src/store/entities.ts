@@ -22,6 +22,7 @@ export function readSnapshot(database: DatabaseSync): SnapshotRead {
     upsUnits: [],
     powerOutages: [],
     learnedTimes: [],
+    updateRuns: [],
     meta: [],
   }
   for (const row of database.prepare('select collection, key, value from entity order by collection, key').iterate()) {

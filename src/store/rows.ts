@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { PURPOSES } from '../core/power/types.ts'
 import type { DURABLE, Durable } from '../core/state/types.ts'
+import { HOST_STEPS } from '../core/updates/types.ts'
 
 /**
  * The shape that a durable row must have to be of use: what the core reads without asking. Loose on purpose: fields
@@ -245,6 +246,30 @@ const powerOutages = z.looseObject({
 
 const learnedTimes = z.looseObject({ key: z.string(), tookMs: z.array(z.number()).readonly() })
 
+const texts = z.array(z.string()).readonly()
+
+const updatedHost = z.looseObject({
+  host: z.string(),
+  cluster: z.string(),
+  step: z.enum(HOST_STEPS),
+  since: at,
+  work: z.looseObject({ at, packages: z.number(), rebootReasons: texts }).optional(),
+  upgrade: z.looseObject({ attempt: z.number(), since: at }).optional(),
+  storages: texts,
+  guests: z.array(z.looseObject({ guest: z.string(), name: z.string(), returns: z.number() })).readonly(),
+  notes: texts,
+})
+
+const updateRuns = z.looseObject({
+  id: z.string(),
+  startedAt: at,
+  turn: z.number(),
+  hosts: z.array(updatedHost).readonly(),
+  lastAction: z.looseObject({ id: z.string(), attempts: z.number(), at }).optional(),
+  paused: noted.optional(),
+  ended: noted.optional(),
+})
+
 const meta = z.looseObject({
   key: z.literal('meta'),
   epoch: z.number(),
@@ -268,6 +293,7 @@ export const ROWS = {
   upsUnits,
   powerOutages,
   learnedTimes,
+  updateRuns,
   meta,
 } as const
 

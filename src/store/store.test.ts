@@ -36,6 +36,7 @@ const EMPTY: Snapshot = {
   upsUnits: {},
   powerOutages: {},
   learnedTimes: {},
+  updateRuns: {},
   meta: {},
 }
 const file = () => join(directory, 'state.sqlite')

@@ -44,7 +44,7 @@ Byte order marks and line ends around it do not count, whatever editor saved it;
 and not in a token or an address. \`config check\` names what cannot be right.`
 
 function sections(schema: JsonSchema): string[] {
-  return ['http', 'log', 'history', 'rounds', 'recovery'].flatMap((name) => {
+  return ['http', 'log', 'history', 'rounds', 'recovery', 'updates'].flatMap((name) => {
     const section = schema.properties?.[name] ?? {}
     return [`## ${name}`, section.description ?? '', keyTable(section)]
   })

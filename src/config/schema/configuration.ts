@@ -11,6 +11,7 @@ import { powerDevice } from './power-devices.ts'
 import { guests, netconsole, proxmox } from './proxmox.ts'
 import { section } from './section.ts'
 import { deviceCheck, history, log, mode, recovery, rounds, stateDirectory } from './sections.ts'
+import { updates } from './updates.ts'
 import { ups } from './ups.ts'
 
 const MAX_ENTRIES = 20_000
@@ -42,6 +43,7 @@ export function configurationSchema(registries: Registries) {
     guests,
     netconsole,
     ups,
+    updates,
     channels: z
       .array(channel(registries.channels))
       .max(MAX_ENTRIES)

@@ -21,6 +21,17 @@ export type ClusterAction =
     }
   /** Done when it is seen running, or its task has succeeded. */
   | { readonly do: 'start-guest'; readonly node: string; readonly guest: string }
+  /**
+   * A VM moves live; a container is restarted, and has `timeoutMs` to shut down. Done when its task has succeeded, which
+   * for a guest of HA only means that HA was asked.
+   */
+  | {
+      readonly do: 'migrate-guest'
+      readonly node: string
+      readonly guest: string
+      readonly target: string
+      readonly timeoutMs: number
+    }
   /** Done when the order was accepted; probes and meters show that it is off. */
   | { readonly do: 'shutdown-node'; readonly node: string; readonly host: string; readonly by: 'api' | 'ssh' }
   /** Wake-on-LAN from another node, and from the watchdog too where `mac` is known. Done when sent. */
@@ -41,7 +52,8 @@ export type CephFlag = 'pause' | 'nodown' | 'nobackfill' | 'norebalance' | 'nore
 
 export type ActionOf<Kind extends ClusterAction['do']> = Extract<ClusterAction, { readonly do: Kind }>
 
-export type AddressedAction = ClusterAction & { readonly cluster: string }
+/** The plan for power failures migrates nothing. */
+export type AddressedAction = Exclude<ClusterAction, ActionOf<'migrate-guest'>> & { readonly cluster: string }
 
 /** An action as a plan sends it, once its id is on disk. After `limitMs` its result counts as unclear. */
 export type PlanAction = AddressedAction & { readonly id: string; readonly limitMs: number }
@@ -55,7 +67,7 @@ export type ActionResult = {
 }
 
 /** In the imperative: `shut down pve2 through the API`. */
-export function describeAction(action: AddressedAction): string {
+export function describeAction(action: ClusterAction & { readonly cluster: string }): string {
   switch (action.do) {
     case 'quiet-ha':
       return action.way === 'disarm'
@@ -70,6 +82,8 @@ export function describeAction(action: AddressedAction): string {
       return `shut down ${action.guest} on ${action.node}, and force it off after ${spell(action.timeoutMs)}`
     case 'start-guest':
       return `start ${action.guest} on ${action.node}`
+    case 'migrate-guest':
+      return `migrate ${action.guest} from ${action.node} to ${action.target}`
     case 'shutdown-node':
       return `shut down ${action.host} through ${action.by === 'api' ? 'the API' : 'SSH'}`
     case 'wake':

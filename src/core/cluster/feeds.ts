@@ -112,6 +112,6 @@ export function nodesOf(
 }
 
 /** A guest that is known to be stopped may have our address, too: a copy of us, or what we were moved from. */
-function isUs({ addresses, running, template }: GuestModel, ownAddresses: readonly string[]): boolean {
+export function isUs({ addresses, running, template }: GuestModel, ownAddresses: readonly string[]): boolean {
   return !template && running !== false && addresses.some((address) => ownAddresses.includes(address))
 }

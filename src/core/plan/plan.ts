@@ -72,6 +72,8 @@ function describeEffect(effect: Effect): string {
       return `remove the breadcrumb of ${effect.intent}: no outlet is waiting to be turned on`
     case 'action':
       return describeAction(effect.action)
+    case 'update-action':
+      return `${effect.action.work.do} for the update of ${effect.action.host}`
     case 'answer':
       return `answer: ${effect.sentence}`
   }

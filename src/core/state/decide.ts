@@ -18,15 +18,19 @@ import { feedsOf, metaOf, roundOf } from './initial.ts'
 import { prepareToStop, takeBreadcrumbs, takeOver } from './restart.ts'
 import type { Decision, Feeds, Input, State } from './types.ts'
 
+/** A part of deciding that is handed in, so that its code is loaded only where it is configured. */
+export type Slice = (draft: Draft, input: Input) => void
+
 /**
  * The whole of deciding: what changes, what is reported, and what to do after the commit. Synchronous and deterministic.
  * The slices run in a fixed order, each seeing what those before it have changed.
  */
-export function decide(state: State, input: Input, now: At): Decision {
+export function decide(state: State, input: Input, now: At, stepUpdates?: Slice): Decision {
   const draft = new Draft(state, now)
   if (input.kind !== 'started') voidAfterGap(draft)
   observe(draft, input)
   if (!roundOf(draft.state).stopping) stepPower(draft, input)
+  stepUpdates?.(draft, input)
   expireRequests(draft)
   if (!roundOf(draft.state).stopping) {
     recover(draft)
@@ -80,7 +84,9 @@ function observe(draft: Draft, input: Input): void {
       return prepareToStop(draft)
     // Only alerts are made of it.
     case 'observed':
-    // Taken by the plan for power failures.
+    // Taken by the plans for updates and power failures.
+    case 'update-order':
+    case 'update-sight':
     case 'action-result':
     case 'wake':
       return

@@ -13,6 +13,7 @@ export const EMPTY_SNAPSHOT: Snapshot = {
   upsUnits: {},
   powerOutages: {},
   learnedTimes: {},
+  updateRuns: {},
   meta: {},
 }
 

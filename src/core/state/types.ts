@@ -7,6 +7,8 @@ import type { Evidence, Verdict } from '../evidence/types.ts'
 import type { Policy } from '../policy.ts'
 import type { Command, CommandResult, PowerOperation, PowerRequest, Reading } from '../power/types.ts'
 import type { At } from '../time.ts'
+import type { UpdateSight } from '../updates/sight.ts'
+import type { UpdateAction, UpdateOrder, UpdateRun } from '../updates/types.ts'
 import type { UpsReading } from '../ups/battery/reading.ts'
 import type { PowerSite } from '../ups/site.ts'
 import type { LearnedTime, PowerOutage, UnitNow, UnitRow } from '../ups/types.ts'
@@ -100,6 +102,7 @@ export type Durable = {
   upsUnits: Record<string, UnitRow>
   powerOutages: Record<string, PowerOutage>
   learnedTimes: Record<string, LearnedTime>
+  updateRuns: Record<string, UpdateRun>
   meta: Record<string, Meta>
 }
 
@@ -248,6 +251,7 @@ export const DURABLE = [
   'upsUnits',
   'powerOutages',
   'learnedTimes',
+  'updateRuns',
   'meta',
 ] as const
 
@@ -317,6 +321,9 @@ export type Input =
   /** What a Proxmox cluster reports that a plan for a power failure needs. */
   | { readonly kind: 'power-site'; readonly site: PowerSite }
   | { readonly kind: 'action-result'; readonly action: string; readonly result: ActionResult }
+  | { readonly kind: 'update-order'; readonly order: UpdateOrder }
+  /** `run` and `turn`: as they were when the look began. */
+  | { readonly kind: 'update-sight'; readonly run: string; readonly turn: number; readonly sight: UpdateSight }
   | { readonly kind: 'store'; readonly ok: boolean; readonly sentence: string }
   /** Something outside the core that is to be reported and kept: a refused configuration, a late round. */
   | {
@@ -380,6 +387,7 @@ export type Effect =
   | { readonly kind: 'probe'; readonly hosts: readonly string[] }
   /** Asked of the world only once it is committed; answers with an `action-result` input. */
   | { readonly kind: 'action'; readonly action: PlanAction }
+  | { readonly kind: 'update-action'; readonly action: UpdateAction }
   | { readonly kind: 'breadcrumb-remove'; readonly intent: string }
   | {
       readonly kind: 'answer'

@@ -11,6 +11,8 @@ import type { ClusterAsk } from './ask-cluster.ts'
 const START_LIMIT_MS = 600_000
 /** Beyond the time that a guest is given to shut down. */
 const STOP_SLACK_MS = 60_000
+/** The longest that can be configured; the caller's signal ends the wait sooner. */
+const MIGRATION_LIMIT_MS = 86_400_000
 
 /** Carries out an action by the calls of the API that it takes, and waits for its task where it has one. */
 export async function act(cluster: ClusterAsk, action: ClusterAction, signal?: AbortSignal): Promise<ActOutcome> {
@@ -30,6 +32,8 @@ export async function act(cluster: ClusterAsk, action: ClusterAction, signal?: A
     case 'start-guest':
     case 'stop-guest':
       return actOnGuest(cluster, action, signal)
+    case 'migrate-guest':
+      return migrate(cluster, action, signal)
     // Best asked of the node itself, which needs no quorum for it.
     case 'shutdown-node':
       return send([post('/nodes/{node}/status', { node: action.node, command: 'shutdown' })], action.node)
@@ -84,6 +88,23 @@ async function actOnGuest(
   const task = await (isStart ? order('start') : orderStop(order, action))
   if (!task.ok) return task
   return waitForTask(cluster, String(task.value), isStart ? START_LIMIT_MS : action.timeoutMs + STOP_SLACK_MS, signal)
+}
+
+/**
+ * `migrate_vm` of qemu-server 9.2.6 and pve-container 6.1.10. Replicated disks need `with-local-disks`, too; whether
+ * others may be copied is the caller's decision.
+ */
+async function migrate(
+  cluster: ClusterAsk,
+  { guest, node, target, timeoutMs }: ActionOf<'migrate-guest'>,
+  signal?: AbortSignal,
+): Promise<ActOutcome> {
+  const [type, vmid] = guest.split('/')
+  const how =
+    type === 'lxc' ? { restart: 1, timeout: Math.ceil(timeoutMs / 1_000) } : { online: 1, 'with-local-disks': 1 }
+  const request = post(`/nodes/{node}/${type}/{vmid}/migrate`, { node, vmid: Number(vmid), target, ...how })
+  const task = await write(cluster, node, request, signal)
+  return task.ok ? waitForTask(cluster, String(task.value), MIGRATION_LIMIT_MS, signal) : task
 }
 
 type GuestOrder = (verb: 'start' | 'shutdown' | 'stop', more?: ApiRequest['params']) => Promise<ApiOutcome<unknown>>

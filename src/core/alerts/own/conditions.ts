@@ -5,6 +5,7 @@ import { operationConditions } from './operation-conditions.ts'
 import { observedConditions, siteConditions } from './site-conditions.ts'
 import { type ConditionName, OWN_ALERTS } from './table.ts'
 import type { OwnAlert } from './types.ts'
+import { updateConditions } from './update-conditions.ts'
 import { upsConditions } from './ups-conditions.ts'
 
 const ALL: Record<ConditionName, Condition> = {
@@ -12,6 +13,7 @@ const ALL: Record<ConditionName, Condition> = {
   ...operationConditions,
   ...deviceConditions,
   ...upsConditions,
+  ...updateConditions,
   ...siteConditions,
   ...observedConditions,
 }

@@ -36,6 +36,7 @@ const OF_UNITS = known([
 const OF_RETURNS = known(['PowerReturnStuck'])
 const OF_PLAN = known(['PowerPlanImpossible'])
 const OF_BUDGETS = known(['UpsBudgetTooSmall'])
+const OF_UPDATES = known(['UpdateStopped', 'UpdateLeftPaused'])
 const OF_OUTAGES = known(['PowerNodeNotOff', 'PowerHostNotBack'])
 
 /**
@@ -74,6 +75,9 @@ export function discover(sight: Sight): void {
       case 'powerOutages':
         discoverOutage(sight)
         break
+      case 'updateRuns':
+        openWhatHolds(sight, OF_UPDATES, '')
+        break
       case 'powerSites':
         discoverPowerPlan(sight)
     }
@@ -93,6 +97,7 @@ export function discoverAll(sight: Sight): void {
   for (const name in upsNow) openWhatHolds(sight, OF_UNITS, name)
   discoverOutage(sight)
   discoverPowerPlan(sight)
+  openWhatHolds(sight, OF_UPDATES, '')
 }
 
 function discoverOutage(sight: Sight): void {

@@ -39,6 +39,7 @@ const NOTICE_OF: Partial<Record<EventCode, NoticeName>> = {
   'power-outage-over': 'PowerFailureOver',
   'ups-forced-shutdown': 'UpsForcedShutdown',
   'ups-fsd-latched': 'UpsForcedShutdownLatched',
+  'update-ended': 'UpdateEnded',
   'watchdog-late': 'WatchdogLate',
   'watchdog-late-exit': 'WatchdogLate',
   'watchdog-suspended': 'WatchdogLate',
@@ -168,6 +169,7 @@ const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: Ev
       ? `${host} is back after the power failure`
       : `${host} is being shut down: power failure`,
   PowerFailureTrouble: (_, sentence) => firstOf(sentence),
+  UpdateEnded: (_, sentence) => firstOf(sentence),
   PowerFailureOver: () => 'The power failure is over',
   UpsForcedShutdown: (_, sentence) => firstOf(sentence),
   UpsForcedShutdownLatched: (_, sentence) => firstOf(sentence),

@@ -8,6 +8,7 @@ export const PROXMOX_FEATURES = [
   'node-watchdog',
   'power',
   'ceph-flags',
+  'rolling-updates',
 ] as const
 export type ProxmoxFeature = (typeof PROXMOX_FEATURES)[number]
 
@@ -73,6 +74,13 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
       { path: '/', anyOf: ['Sys.Console'], below: false },
       { path: '/vms', anyOf: ['VM.Replicate'], below: true, from: 9 },
       { path: '/storage', anyOf: ['Datastore.Allocate'], below: false, until: 9 },
+    ],
+  },
+  'rolling-updates': {
+    means: 'migrating guests, or shutting them down and starting them, while their host is updated',
+    needs: [
+      { path: '/vms', anyOf: ['VM.Migrate'], below: true },
+      { path: '/vms', anyOf: ['VM.PowerMgmt'], below: true },
     ],
   },
   'ceph-flags': {

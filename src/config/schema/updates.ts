@@ -1,0 +1,94 @@
+import { z } from 'zod'
+import { parseWindow, type Window } from '../../core/updates/windows.ts'
+import { duration, timeZone } from '../values.ts'
+import { matcher } from './alerts.ts'
+import { section } from './section.ts'
+
+const MINUTE_MS = 60_000
+const DAY_MS = 86_400_000
+const MAX = 1000
+const WINDOW_EXPECTED =
+  'a window such as "saturday 02:00-05:00", "mon-fri 22:00-01:00" or "daily 03:00-04:00" is expected'
+
+const window = z
+  .string({ error: WINDOW_EXPECTED })
+  .refine((text) => parseWindow(text) !== undefined, WINDOW_EXPECTED)
+  .transform((text) => parseWindow(text) as Window)
+
+const names = () => z.array(z.string().min(1)).max(MAX)
+const deadline = (usual: string) => duration(MINUTE_MS, DAY_MS).prefault(usual)
+
+export const updates = section({
+  hosts: names()
+    .min(1, 'at least one host is expected')
+    .optional()
+    .describe('The hosts to update, in this order. Default: all hosts of the Proxmox clusters that have `ssh`.'),
+  windows: z
+    .array(window)
+    .max(MAX)
+    .prefault([])
+    .describe('When the update of a host may begin, such as `saturday 02:00-05:00`. Default: at any time.'),
+  timeZone: timeZone().optional().describe('Time zone of the windows. Default: that of this machine.'),
+  automatic: z.boolean().default(false).describe('Start a run whenever a window opens.'),
+  blockingAlerts: z
+    .array(matcher())
+    .max(MAX)
+    .prefault(['severity="critical"'])
+    .describe('No host is begun while an alert fires that matches one of these. Silenced alerts do not count.'),
+  canary: section({
+    host: z.string().min(1).describe('The host that is updated first.'),
+    pauseMs: duration(0, 7 * DAY_MS)
+      .prefault('30m')
+      .describe('How long it has to stay up before the next host is begun.'),
+  })
+    .optional()
+    .describe('Try the update on one host first.'),
+  securityOnly: z.boolean().default(false).describe('Install only packages from security repositories.'),
+  changedFiles: z
+    .enum(['keep', 'replace'])
+    .default('keep')
+    .describe('What becomes of a configuration file that both you and its package have changed.'),
+  drain: z
+    .enum(['when-needed', 'always'])
+    .default('when-needed')
+    .describe(
+      '`when-needed` moves guests only for a reboot, or for packages that restart corosync, HA or the network.',
+    ),
+  localDisks: z
+    .enum(['stay', 'copy'])
+    .default('stay')
+    .describe('`copy` migrates guests together with local disks that are not replicated.'),
+  unmovableGuests: z
+    .enum(['refuse', 'shut-down'])
+    .default('refuse')
+    .describe('Whether a guest that cannot be migrated stops the run, or is shut down for the reboot.'),
+  shutDownTags: names()
+    .prefault(['update-shutdown'])
+    .describe('Guests with one of these tags are shut down for a reboot instead of being migrated.'),
+  maxMemoryPercent: z
+    .number()
+    .min(10)
+    .max(400)
+    .default(90)
+    .describe('How much of a node’s memory may be allocated after a migration, in percent. Above 100 overcommits.'),
+  minChargePercent: z
+    .number()
+    .min(0)
+    .max(100)
+    .default(50)
+    .describe('No host is begun while a UPS has less charge, in percent.'),
+  onHungReboot: z
+    .enum(['alert', 'cycle'])
+    .default('alert')
+    .describe(
+      '`cycle` power-cycles a host whose reboot hangs, into the previous kernel where its boot loader allows that.',
+    ),
+  waitDeadlineMs: deadline('45m').describe(
+    'How long a run waits for a backup, a lock, Ceph or an alert before it pauses.',
+  ),
+  migrationDeadlineMs: deadline('1h').describe('How long one migration may take.'),
+  upgradeDeadlineMs: deadline('1h').describe('How long the upgrade of one host may take. dpkg is never killed.'),
+  rebootDeadlineMs: deadline('15m').describe('After this time a reboot counts as hung.'),
+})
+  .optional()
+  .describe('Rolling updates of Proxmox hosts (docs/rolling-updates.md). `updates: {}` enables them with the defaults.')

@@ -1,0 +1,46 @@
+import type { UpdatesPolicy } from '../core/updates/types.ts'
+import { type Finding, unknownName } from './checks/finding.ts'
+import { exactly } from './exactly.ts'
+import type { ParsedFile } from './schema/configuration.ts'
+
+/** Undefined where updates are not configured. */
+export function resolveUpdates(parsed: ParsedFile): UpdatesPolicy | undefined {
+  const { updates } = parsed
+  return updates && exactly<UpdatesPolicy>()({ ...updates, hosts: updates.hosts ?? hostsWithSsh(parsed) })
+}
+
+function hostsWithSsh({ hosts, proxmox }: ParsedFile): readonly string[] {
+  const clusters = proxmox.filter(({ ssh }) => ssh !== undefined).map(({ cluster }) => cluster)
+  return hosts.filter(({ cluster }) => clusters.includes(cluster)).map(({ name }) => name)
+}
+
+/** Hosts that could not be updated, and settings that could never take effect. */
+export function updatesFindings(parsed: ParsedFile): Finding[] {
+  const policy = resolveUpdates(parsed)
+  if (policy === undefined) return []
+  const { hosts, canary, automatic, windows } = policy
+  const known = parsed.hosts.map(({ name }) => name)
+  const reachable = hostsWithSsh(parsed)
+  const findings = (parsed.updates?.hosts ?? []).flatMap((host, index): Finding[] => {
+    const path = ['updates', 'hosts', index]
+    if (!known.includes(host)) return [{ path, ...unknownName('host', host, known, 'hosts') }]
+    if (hosts.indexOf(host) < index) return [{ path, message: `${host} is listed twice` }]
+    return reachable.includes(host) ? [] : [{ path, message: `the cluster of ${host} needs \`ssh\` under \`proxmox\`` }]
+  })
+  if (hosts.length === 0) {
+    findings.push({
+      path: ['updates'],
+      message: 'hosts are updated over SSH; add `ssh` to their cluster under `proxmox`',
+    })
+  } else if (canary !== undefined && !hosts.includes(canary.host)) {
+    const path = ['updates', 'canary', 'host']
+    findings.push({ path, ...unknownName('host to update', canary.host, hosts, 'updates.hosts') })
+  }
+  if (automatic && windows.length === 0) {
+    findings.push({
+      path: ['updates', 'automatic'],
+      message: 'automatic runs start when a window opens; add `windows`',
+    })
+  }
+  return findings
+}

@@ -1,0 +1,30 @@
+import { list } from '../../phrase.ts'
+import { hasStopped, leftovers, liveRun } from '../../updates/live.ts'
+import type { UpdateRun } from '../../updates/types.ts'
+import type { Condition } from './condition.ts'
+
+export const updateConditions = {
+  UpdateStopped: whilePaused('The rolling update has stopped', hasStopped),
+  UpdateLeftPaused: whilePaused(
+    'A paused update keeps a host out of service',
+    (run) => !hasStopped(run) && leftovers(run).length > 0,
+  ),
+}
+
+function whilePaused(summary: string, holds: (run: UpdateRun) => boolean): Condition {
+  return {
+    isTouched: (before, after) => before.updateRuns !== after.updateRuns,
+    judge({ state }) {
+      const run = liveRun(state)
+      return run?.paused !== undefined && holds(run) ? 'holds' : 'over'
+    },
+    summary: () => summary,
+    why({ state }) {
+      const run = liveRun(state)
+      const left = run === undefined ? [] : leftovers(run)
+      const meanwhile = left.length === 0 ? '' : ` Meanwhile ${list(left)}.`
+      return `${run?.paused?.sentence}${meanwhile} Continue with proxmox-watchdog updates resume, or end it with proxmox-watchdog updates abort.`
+    },
+    end: ({ state }) => (liveRun(state) === undefined ? 'The update has ended.' : 'The update has moved on.'),
+  }
+}

@@ -1,0 +1,135 @@
+import { majorOf } from '../audit/access/features.ts'
+import { missingFor, type Permissions } from '../audit/access/missing.ts'
+import { isUs } from '../cluster/feeds.ts'
+import type { QuorumMargin } from '../cluster/margin.ts'
+import type { ClusterModel, GuestModel, ReplicationModel } from '../cluster/model-types.ts'
+import { isRunning } from '../cluster/tasks.ts'
+import type { Section } from '../cluster/types.ts'
+import { uncutTasks } from '../cluster/uncut-tasks.ts'
+import { type At, elapsedMs } from '../time.ts'
+import { type SiteGuest, siteOf } from '../ups/site.ts'
+
+/** What an update needs to know of a cluster with quorum. */
+export type UpdateSite = {
+  readonly margin: QuorumMargin
+  /** How the views of the nodes differ, if they do. */
+  readonly doubt?: string
+  readonly nodes: readonly UpdateNode[]
+  readonly guests: readonly UpdateGuest[]
+  readonly ha: { readonly inUse: boolean; readonly disarmed: boolean; readonly busy?: string }
+  /** A sentence for each node that runs a backup, a migration or the like. */
+  readonly tasks: readonly string[]
+  readonly replication: readonly { readonly job: string; readonly isStale: boolean }[]
+  /** Missing without Ceph. `troubles`: its health checks, except for the one about `noout`. */
+  readonly ceph?: { readonly noout: boolean; readonly troubles: readonly string[] }
+  /** Such as `VM.Migrate on /vms`. */
+  readonly missingPrivileges: readonly string[]
+}
+
+export type UpdateNode = {
+  readonly node: string
+  /** Missing where no configured host is this node. */
+  readonly host?: string
+  readonly online: boolean
+  /** The watchdog has an API endpoint there that answers. */
+  readonly answers: boolean
+  readonly inMaintenance: boolean
+  readonly stopping: boolean
+  /** Proxmox is still starting the guests that start at boot. */
+  readonly startsGuests: boolean
+  readonly memoryBytes: number
+  /** What it uses beyond its guests: its services, Ceph, the ZFS cache. */
+  readonly ownMemoryBytes: number
+  /** Those that are active. */
+  readonly storages: readonly { readonly storage: string; readonly shared: boolean }[]
+}
+
+export type UpdateGuest = SiteGuest & {
+  /** As configured, however little of it is in use. */
+  readonly memoryBytes: number
+  readonly replicatedTo: readonly string[]
+  readonly runsWatchdog: boolean
+}
+
+export type SiteSources = {
+  readonly hostOf: (node: string) => string | undefined
+  readonly ownAddresses: readonly string[]
+  readonly permissions?: Permissions
+  /** Readings from before this do not count. */
+  readonly readSince: At
+}
+
+const ESSENTIAL: readonly Section[] = ['status', 'resources', 'ha', 'tasks']
+const OF_QUORUM: readonly Section[] = ['votes', 'qdevice']
+/** What is read again for each sight. */
+export const SITE_SECTIONS: readonly Section[] = [...ESSENTIAL, ...OF_QUORUM, 'storage', 'replication', 'ceph']
+const REPLICATION_SLACK_S = 600
+
+/** Undefined unless a node with quorum has just reported all that is essential. */
+export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateSite | undefined {
+  const { margin, sections } = model
+  const maxAgeMs = elapsedMs(sources.readSince, model.at)
+  const isNew = (section: Section) => (sections[section]?.ageMs ?? Number.POSITIVE_INFINITY) <= maxAgeMs
+  const needed = model.nodes.length === 1 ? ESSENTIAL : [...ESSENTIAL, ...OF_QUORUM]
+  if (margin === undefined || !needed.every(isNew)) return undefined
+  const { guests, ha, ceph, cephFlags } = siteOf(model, sources.hostOf)
+  const judged = new Map(model.guests.map((guest) => [guest.id, guest]))
+  const jobs = model.replication.filter(({ idle }) => idle === undefined)
+  const cephHangs = model.nodes.some(({ errors }) => errors.ceph?.code === 'timeout')
+  const checks = ceph && isNew('ceph') ? (model.ceph?.value.checks ?? []) : ['its status cannot be read']
+  const troubles = checks.filter((check) => !check.startsWith('OSDMAP_FLAGS: noout flag'))
+  return {
+    margin,
+    doubt: model.agreement.doubt,
+    nodes: nodesOf(model, sources),
+    guests: guests.map((guest) => {
+      const found = judged.get(guest.guest) as GuestModel
+      const replicatedTo = jobs.filter((job) => job.guest === found.vmid).map(({ target }) => target)
+      const runsWatchdog = isUs(found, sources.ownAddresses)
+      return { ...guest, memoryBytes: found.row.memoryMaxBytes, replicatedTo, runsWatchdog }
+    }),
+    ha: { inUse: ha.services.length > 0, disarmed: ha.disarmed === true, busy: ha.busy },
+    tasks: Object.values(uncutTasks(model)),
+    replication: jobs.map((job) => ({ job: job.id, isStale: isStale(job, model.at) })),
+    ceph: ceph || cephHangs ? { noout: cephFlags?.includes('noout') === true, troubles } : undefined,
+    missingPrivileges: missingPrivileges(model, sources.permissions, ceph),
+  }
+}
+
+function nodesOf({ nodes, guests, storages, tasks }: ClusterModel, { hostOf }: SiteSources): UpdateNode[] {
+  return nodes.map(({ name, online, standing, inMaintenance, stopping, row }) => {
+    const running = guests.filter((guest) => guest.node === name && guest.running === true)
+    const guestBytes = running.reduce((sum, guest) => sum + guest.row.memoryBytes, 0)
+    return {
+      node: name,
+      host: hostOf(name),
+      online: online === true,
+      answers: standing === 'fresh',
+      inMaintenance,
+      stopping: stopping !== undefined,
+      startsGuests: tasks.some((task) => task.node === name && task.type === 'startall' && isRunning(task)),
+      memoryBytes: row?.memoryMaxBytes ?? 0,
+      ownMemoryBytes: Math.max(0, (row?.memoryBytes ?? 0) - guestBytes),
+      storages: storages.filter(({ node, active }) => node === name && active === true),
+    }
+  })
+}
+
+function isStale({ failures, lastSyncS, nextSyncS, durationS, fresh }: ReplicationModel, now: At): boolean {
+  const isOverdue = nextSyncS > 0 && now.wallMs / 1_000 > nextSyncS + durationS + REPLICATION_SLACK_S
+  return !fresh || failures > 0 || lastSyncS === 0 || isOverdue
+}
+
+function missingPrivileges({ nodes }: ClusterModel, permissions: Permissions | undefined, hasCeph: boolean): string[] {
+  if (permissions === undefined) return []
+  const major = majorOf(nodes.map(({ version }) => version))
+  // Without `views` guests are hidden, and a full host looks empty.
+  return (['views', 'rolling-updates', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const)
+    .flatMap((feature) => missingFor(feature, permissions, major))
+    .map(({ privilege, path }) => `${privilege} on ${path}`)
+}
+
+/** Guests whose state is unknown count as running. */
+export function runningOn(site: UpdateSite, node: string): readonly UpdateGuest[] {
+  return site.guests.filter((guest) => guest.node === node && guest.running !== false)
+}
