@@ -83,8 +83,8 @@ export function groupByHost(evidence: readonly Evidence[]): Map<string, Evidence
   const byHost = new Map<string, Evidence[]>()
   for (const each of evidence) {
     const known = byHost.get(each.host)
-    if (known === undefined) byHost.set(each.host, [each])
-    else known.push(each)
+    // `push` would reserve room for sixteen more, for each host.
+    byHost.set(each.host, known === undefined ? [each] : known.toSpliced(known.length, 0, each))
   }
   return byHost
 }

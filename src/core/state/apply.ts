@@ -23,11 +23,35 @@ export class Folder {
     if (this.state === this.#given) this.state = { ...this.#given }
     const own = this.state as { [C in CollectionName]: Record<string, unknown> }
     if (own[collection] === this.#given[collection] || isLookedThrough(own[collection])) {
-      own[collection] = { ...own[collection] }
+      own[collection] = isLarge(this.state) ? hashTableOf(own[collection]) : { ...own[collection] }
     }
     const rows = own[collection]
     if (value === undefined) delete rows[key]
     else rows[key] = value
+  }
+}
+
+/**
+ * V8 finds the keys of an ordinary object through one cache of a few thousand entries, which the names of a large site
+ * overflow: each look-up then takes several times as long. An object without a prototype is a hash table instead, which
+ * is slower to copy while it is small.
+ */
+function hashTableOf(rows: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  const table = Object.create(null)
+  for (const key of Object.keys(rows)) table[key] = rows[key]
+  return table
+}
+
+const LARGE_FROM_HOSTS = 100
+const isLarge = ({ policy }: State) => policy.hosts.length >= LARGE_FROM_HOSTS
+
+/** The same state, with its collections in the form that suits its size. */
+export function sized(state: State): State {
+  if (!isLarge(state)) return state
+  const { policy: _, ...collections } = state
+  return {
+    ...state,
+    ...Object.fromEntries(Object.entries(collections).map(([name, rows]) => [name, hashTableOf(rows)])),
   }
 }
 

@@ -1,5 +1,6 @@
 import type { Policy } from '../policy.ts'
 import type { At } from '../time.ts'
+import { sized } from './apply.ts'
 import type { Feeds, HostRecord, Meta, RoundNow, Snapshot, State } from './types.ts'
 
 export const EMPTY_SNAPSHOT: Snapshot = {
@@ -32,7 +33,7 @@ export function initialState(snapshot: Snapshot, policy: Policy, now: At): State
     brokenChannels: [],
     stopping: false,
   }
-  return {
+  return sized({
     ...snapshot,
     hostsNow: {},
     devicesNow: {},
@@ -41,7 +42,7 @@ export function initialState(snapshot: Snapshot, policy: Policy, now: At): State
     upsNow: {},
     powerSites: {},
     policy,
-  }
+  })
 }
 
 export const NO_FEEDS: Feeds = { peers: {}, peersConfigured: [] }
