@@ -29,12 +29,18 @@ export const page: BenchModule = async () => {
   await using browser = await launchBrowser()
   {
     await using site = await PageSite.open({ pace: 1 })
-    rows.push(await firstReading(browser, site, 'headline', 1_000), await firstReading(browser, site, 'whole overview'), await delay(browser, site), ...(await growth(browser, site)))
+    rows.push(
+      await firstReading(browser, site, 'headline', 1_000),
+      await firstReading(browser, site, 'whole overview'),
+      await delay(browser, site),
+      ...(await growth(browser, site)),
+    )
   }
   await using site = await largeSite()
   return [
     ...rows,
-    await firstReading(browser, site, 'headline'), await firstReading(browser, site, 'whole overview'),
+    await firstReading(browser, site, 'headline'),
+    await firstReading(browser, site, 'whole overview'),
     await scrolling(browser, site.url, '1,000 hosts', 'host-1', 'host-994'),
     await scrolling(browser, `${site.url}#/guests`, '500 guests', 'guest-1', 'guest-499'),
   ]
@@ -83,7 +89,12 @@ async function slowPhone(browser: Browser): Promise<Page> {
 }
 
 /** From the navigation, with an empty cache, to the end of the first frame that has that part. */
-async function firstReading(browser: Browser, site: PageSite, part: keyof typeof PARTS, maxMs?: number): Promise<BenchRow> {
+async function firstReading(
+  browser: Browser,
+  site: PageSite,
+  part: keyof typeof PARTS,
+  maxMs?: number,
+): Promise<BenchRow> {
   // A package has the page ready; a clone bundles it now.
   await fetch(site.url)
   const times: number[] = []

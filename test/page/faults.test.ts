@@ -144,9 +144,11 @@ test('an order whose answer is lost is not called a failure', async () => {
 })
 
 test('a long list draws the rows near the screen, and its last ones when they are scrolled to', async () => {
-  await Promise.all(Array.from({ length: 10 }, (_, rack) => rack).map(async (rack) => {
-    for (let disk = 0; disk < 12; disk += 1) await site().fire({ title: `Disk ${rack}.${disk} failed` })
-  }))
+  await Promise.all(
+    Array.from({ length: 10 }, (_, rack) => rack).map(async (rack) => {
+      for (let disk = 0; disk < 12; disk += 1) await site().fire({ title: `Disk ${rack}.${disk} failed` })
+    }),
+  )
   const firing = async () => (await (await fetch(`${site().url}api/v1/page/overview`)).json()).sections.firing
   await expect.poll(firing).toBeGreaterThanOrEqual(120)
   const page = await visit('#/alerts', SCREENS.phone)
