@@ -16,13 +16,18 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { buildNodeDeb, PACKAGE } from '../src/ssh/node-package/deb.ts'
 import { debFiles, type PackageFile } from './package/deb-files.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const ARCHITECTURES = { amd64: 'x64', arm64: 'arm64' } as const
 type Architecture = keyof typeof ARCHITECTURES
 
-const USAGE = `Usage: npm run package:deb -- [amd64] [arm64] [--version VERSION] [--output FOLDER] [--quick]
+const { DEBFULLNAME = 'The proxmox-watchdog authors', DEBEMAIL = 'proxmox-watchdog@example.org' } = process.env
+const maintainer = `${DEBFULLNAME} <${DEBEMAIL}>`
+
+const USAGE = `Usage: npm run package:deb -- [amd64] [arm64] [node] [--version VERSION] [--output FOLDER] [--quick]
+  node       the package for Proxmox nodes, which is always made; alone: no other
   --version  instead of that of package.json and the commit
   --output   where the packages go, packages/ by default
   --quick    a larger file, sooner made: to try it`
@@ -82,8 +87,6 @@ function control(stage: string, files: readonly PackageFile[], fields: Readonly<
 function make(architecture: Architecture, version: string, date: Date, output: string, isQuick: boolean): string {
   const stage = mkdtempSync(join(tmpdir(), 'proxmox-watchdog-deb-'))
   try {
-    const name = process.env.DEBFULLNAME ?? 'The proxmox-watchdog authors'
-    const maintainer = `${name} <${process.env.DEBEMAIL ?? 'proxmox-watchdog@example.org'}>`
     // Of its own, so that nobody's dist/ is in the way.
     execFileSync(process.execPath, [join(root, 'scripts/build.ts'), `${stage}.built`], {
       stdio: ['ignore', 'ignore', 'inherit'],
@@ -120,7 +123,7 @@ function main(): number {
     allowPositionals: true,
     options: { version: { type: 'string' }, output: { type: 'string' }, quick: { type: 'boolean', default: false } },
   })
-  const unknown = positionals.find((word) => !Object.hasOwn(ARCHITECTURES, word))
+  const unknown = positionals.find((word) => word !== 'node' && !Object.hasOwn(ARCHITECTURES, word))
   if (unknown !== undefined) {
     console.error(`There is no Node for the architecture ${unknown}.\n${USAGE}`)
     return 64
@@ -138,10 +141,14 @@ function main(): number {
   const output = values.output ?? join(root, 'packages')
   mkdirSync(output, { recursive: true })
   const own: Architecture = process.arch === 'arm64' ? 'arm64' : 'amd64'
-  for (const architecture of positionals.length > 0 ? (positionals as Architecture[]) : [own]) {
+  const named = positionals.filter((word) => word !== 'node') as Architecture[]
+  for (const architecture of positionals.length > 0 ? named : [own]) {
     const file = make(architecture, version, date, output, values.quick)
     console.log(`${file} (${Math.round(statSync(file).size / 1e6)} MB)`)
   }
+  const forNodes = join(output, `${PACKAGE}_${version}_all.deb`)
+  writeFileSync(forNodes, buildNodeDeb(version, date, maintainer))
+  console.log(`${forNodes} (${Math.round(statSync(forNodes).size / 1e3)} kB)`)
   return 0
 }
 

@@ -35,7 +35,7 @@ jobs:
         env:
           DEBFULLNAME: ${{ github.repository_owner }}
           DEBEMAIL: ${{ github.repository_owner }}@users.noreply.github.com
-        run: npm run package:deb -- amd64 arm64 --output packages
+        run: npm run package:deb -- amd64 arm64 node --output packages
       - name: The installer for Proxmox nodes, with the address of this package
         run: |
           version=${GITHUB_REF_NAME#v}

@@ -21,6 +21,7 @@ import { labCommand } from './commands/lab.ts'
 import { lockoutCommand } from './commands/lockout.ts'
 import { maintenanceCommand } from './commands/maintenance.ts'
 import { nodeWatchdogCommand } from './commands/node-watchdog.ts'
+import { nodesCommand } from './commands/nodes.ts'
 import { outletsCommand } from './commands/outlets.ts'
 import { pauseCommand } from './commands/pause.ts'
 import { planCommand } from './commands/plan.ts'
@@ -46,6 +47,7 @@ const COMMANDS: readonly ((cli: Cli) => Command)[] = [
   guestsCommand,
   historyCommand,
   auditCommand,
+  nodesCommand,
   nodeWatchdogCommand,
   upsCommand,
   eventsCommand,

@@ -18,6 +18,8 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
     ({ device }) => device,
   )
   const probeLists = new Map<string, HostPolicy['channels']>()
+  const rescue = configuration.nodes?.networkRescue
+  const rescued = new Set(rescue?.enabled ? configuration.nodes?.hosts : [])
   return exactly<Policy>()({
     mode: configuration.mode,
     ...rounds,
@@ -31,6 +33,7 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
       ...host,
       channels: withoutSettings(host.channels, probeLists),
       runsHere: host.runsHere || isOwnAddress(host.address, ownAddresses),
+      ...(rescued.has(host.name) && { rescueWaitMs: rescue?.waitMs }),
     })),
     references: configuration.references.map((reference) => {
       return { ...reference, channels: reference.channels.map(({ name }) => name) }

@@ -5,6 +5,7 @@ import { resolveAlerting } from './alerting.ts'
 import type { Finding } from './checks/finding.ts'
 import { upsFindings } from './checks/ups.ts'
 import type { Configuration, ProbeConfiguration } from './configuration.ts'
+import { nodesFindings, resolveNodes } from './nodes.ts'
 import { type Path, valueAt } from './path.ts'
 import { resolveCluster } from './proxmox.ts'
 import type { Registries } from './registry.ts'
@@ -47,6 +48,7 @@ export function resolveConfiguration(
   const intervalGiven = valueAt(data, ['rounds', 'interval']) !== undefined
   const findings = [
     ...watched.flatMap(repeatedProbes),
+    ...nodesFindings(parsed),
     ...upsFindings(parsed),
     ...updatesFindings(parsed),
     ...shortInterval(parsed.rounds.intervalMs, slowestProbe(watched, registries), intervalGiven),
@@ -83,6 +85,7 @@ export function configurationOf(parsed: ParsedFile, registries: Registries, prob
     proxmox: parsed.proxmox.map((cluster) => resolveCluster(cluster, guests)),
     ups: resolveUps(parsed),
     updates: resolveUpdates(parsed),
+    ...resolveNodes(parsed),
     hosts: [
       ...parsed.hosts.map((host, index) => hostOf(host, recovery, probesOf(host.probes, ['hosts', index]))),
       ...outsideHosts(deadman, registries).map((host, index) => {

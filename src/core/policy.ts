@@ -50,6 +50,8 @@ export type HostPolicy = {
   readonly mappingHash: string
   /** The watchdog itself runs on this host or on a guest of it. */
   readonly runsHere: boolean
+  /** Only of a node that rescues its own network: how long it is given for that once it is down. */
+  readonly rescueWaitMs?: number
   /** Overrides of the defaults, for this host alone. */
   readonly offHoldMs: number
   readonly bootGraceMs: number

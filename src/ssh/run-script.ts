@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs'
+import { closeSync, existsSync, fchownSync, mkdirSync, openSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { spell } from '../core/phrase.ts'
 import type { Result } from '../core/result.ts'
@@ -100,6 +100,13 @@ export function unexpectedOutput(node: string): ShellFailure {
 function keepKnownHosts(file: string): string | undefined {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
+    const { uid, gid } = statSync(dirname(file))
+    // A command run with sudo must not leave a file that the service cannot add to.
+    if (process.getuid?.() === 0 && uid !== 0 && !existsSync(file)) {
+      const made = openSync(file, 'wx', 0o600)
+      fchownSync(made, uid, gid)
+      closeSync(made)
+    }
     return undefined
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'

@@ -387,6 +387,10 @@ export const ROWS: Readonly<Record<string, Row>> = {
     constants: ['src/config/schema/power-devices.ts MAX_OUTLETS'],
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
   },
+  'targets of a boot gate': {
+    constants: ['src/config/schema/nodes.ts MAX_GATE_TARGETS'],
+    tests: ['src/app/node-package/settings-file.test.ts > a boot gate takes 32 targets of a kind, and no more'],
+  },
   'expected heartbeats': {
     constants: ['src/config/schema/heartbeats.ts MAX'],
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],

@@ -81,6 +81,12 @@ describe.skipIf(reason)('the Debian package', () => {
     expect(after.output).not.toContain('/opt/')
   })
 
+  test('carries what `nodes install` sends, and the package for nodes is made beside it', async () => {
+    const ran = await debian.root(`diff -r /opt/proxmox-watchdog/deploy/node /usr/lib/proxmox-watchdog/dist/node
+      dpkg-deb --field /packages/proxmox-watchdog-node_1.0_all.deb Architecture`)
+    expect(ran).toEqual({ code: 0, output: 'all\n' })
+  })
+
   test('an upgrade in the middle of a power cycle loses neither that nor the state', async () => {
     const upgraded = await debian.root(`${FAILS}
       proxmox-watchdog outlets cycle pve1 --hold 10m --yes > /run/cycle 2>&1 &

@@ -3,6 +3,7 @@ import { audit } from '../../core/audit/audit.ts'
 import type { Finding } from '../../core/audit/types.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { Clues } from '../../core/cluster/conditions/rule.ts'
+import { nodeReports } from '../../core/cluster/node-reports.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
 import type { RebootWindow } from '../../core/reboots/corroborate.ts'
 import type { RebootVerdict } from '../../core/reboots/types.ts'
@@ -170,8 +171,15 @@ export class ClusterService {
         return [{ watch, journals: features.includes('journals'), hostOf }]
       }),
       reporting: this.#reporting(),
+      newLines: (key, lines) => this.#reportFromPackage(key, lines),
       history: (window) => this.#history(window),
     })
+  }
+
+  #reportFromPackage({ cluster, node }: NodeKey, lines: readonly string[]): void {
+    for (const report of nodeReports(node, lines)) {
+      this.#parts.feed({ kind: 'noted', ...report, host: this.hostOf(cluster, node) ?? node })
+    }
   }
 
   #reporting(): RebootReporting {

@@ -7,6 +7,7 @@ import { hooks, relay } from './hooks.ts'
 import { host, reference } from './hosts.ts'
 import { http } from './http.ts'
 import { images } from './images.ts'
+import { nodes } from './nodes.ts'
 import { powerDevice } from './power-devices.ts'
 import { guests, netconsole, proxmox } from './proxmox.ts'
 import { section } from './section.ts'
@@ -41,6 +42,7 @@ export function configurationSchema(registries: Registries) {
       .describe('Strips, BMCs and whatever else switches power.'),
     proxmox,
     guests,
+    nodes,
     netconsole,
     ups,
     updates,

@@ -32,7 +32,9 @@ const ssh = section({
   port: port().default(22).describe('TCP port of sshd.'),
 })
   .optional()
-  .describe('For what the API cannot show or do: the facts for `audit`, and `node-watchdog disarm --for-good`.')
+  .describe(
+    'For what the API cannot show or do: the facts for `audit`, `nodes`, and `node-watchdog disarm --for-good`.',
+  )
 
 const cluster = section({
   cluster: entryName()

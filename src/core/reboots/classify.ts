@@ -10,7 +10,14 @@ import {
   type RebootEvidence,
   type RebootVerdict,
 } from './types.ts'
-import { corroborated, fencedByPeers, foundByNextBoot, fromNetconsole, hardwareFailed } from './witnesses.ts'
+import {
+  corroborated,
+  fencedByPeers,
+  foundByNextBoot,
+  fromNetconsole,
+  fromPstore,
+  hardwareFailed,
+} from './witnesses.ts'
 
 /**
  * Why a node rebooted, from what is recorded. Pure. It never says more than the record does: several causes leave the
@@ -39,7 +46,7 @@ const isOfPower = ({ cause }: Finding) => cause === 'power-loss' || cause === 'h
 
 function findingsOf(evidence: RebootEvidence, end: BootEnd | undefined): readonly Finding[] {
   const recorded = end === undefined ? [] : JOURNAL_RULES.map((rule) => rule(end, evidence))
-  const heard = fromNetconsole(evidence)
+  const heard = fromPstore(evidence) ?? fromNetconsole(evidence)
   const all = [...recorded, heard, hardwareFailed(evidence), corroborated(evidence)].filter(
     (finding) => finding !== undefined,
   )

@@ -38,6 +38,8 @@ export type ClueKind =
   | 'hardware-logged'
   | 'hardware-harmless'
   | 'pstore'
+  | 'pstore-panic'
+  | 'pstore-softdog'
   | 'kernel-version'
 
 export type Pattern = { readonly kind: ClueKind; readonly by: RegExp; readonly says: RegExp }
@@ -145,5 +147,8 @@ export const PATTERNS: readonly Pattern[] = [
     says: /corrupted or uncleanly shut down, renaming and replacing/,
   },
   { kind: 'pstore', by: /^systemd-pstore$/, says: /^PStore dmesg-\S+ moved to / },
+  // What the package for nodes has read in pstore (deploy/node/lib/witnesses.sh).
+  { kind: 'pstore-panic', by: /^proxmox-watchdog-node$/, says: /^pstore: Kernel panic - not syncing/ },
+  { kind: 'pstore-softdog', by: /^proxmox-watchdog-node$/, says: /^pstore: softdog: Initiating system reboot/ },
   { kind: 'kernel-version', by: /^kernel$/, says: /^Linux version \S+/ },
 ]

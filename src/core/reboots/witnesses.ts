@@ -51,6 +51,14 @@ export function foundByNextBoot({ current }: RebootEvidence): readonly Clue[] {
   })
 }
 
+/** The kernel's last words, as the package on the node found them in pstore at the next boot. */
+export function fromPstore(evidence: RebootEvidence): Finding | undefined {
+  const clue = last(foundByNextBoot(evidence), 'pstore-panic', 'pstore-softdog')
+  if (clue === undefined) return undefined
+  const cause = clue.kind === 'pstore-panic' ? 'panic' : 'watchdog-reset'
+  return { cause, confidence: 'certain', lines: [{ source: 'current', text: clue.line.text }] }
+}
+
 /** Errors of the hardware outlive a reset in the processor (machine checks) and in the firmware (BERT). */
 export function hardwareFailed(evidence: RebootEvidence): Finding | undefined {
   const clues = foundByNextBoot(evidence)

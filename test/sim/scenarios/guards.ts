@@ -286,6 +286,27 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
+    name: 'network-rescue: a node is given a fixed time to restore its address, then cycled',
+    run: (under) => {
+      const sim = site(under, withPolicy({}, { rescueWaitMs: 5 * MINUTE }))
+      sim.act({ kind: 'hang', host: 'pve1' })
+      wait(sim, 3 * MINUTE, 'it is down', () => sim.has('host-down', 'pve1'))
+      demandHeld(sim, 'pve1', 0, 'network-rescue', 4.8 * MINUTE)
+      demandCut(sim, 0, 'then it is cycled', MINUTE)
+    },
+  },
+  {
+    name: 'a node whose network comes back while its rescue is waited for is not cycled',
+    run: (under) => {
+      const sim = site(under, withPolicy({}, { rescueWaitMs: 3 * MINUTE }))
+      sim.act({ kind: 'cut-net', host: 'pve1' })
+      demandHeld(sim, 'pve1', 0, 'network-rescue', 3 * MINUTE)
+      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.runFor(10 * MINUTE)
+      demand(sim, sim.count('cycle-begun') === 0, 'its power stays on')
+    },
+  },
+  {
     name: 'boot-grace: a slow boot is not cycled again',
     run: (under) => {
       const sim = site(under)

@@ -18,6 +18,9 @@ const NOTICE_OF: Partial<Record<EventCode, NoticeName>> = {
   'cycle-cut-short': 'ProxmoxPowerCycleCutShort',
   'cycle-fallback': 'ProxmoxPowerCycleFallback',
   'breadcrumb-honoured': 'ProxmoxBreadcrumbHonoured',
+  'boot-gate-timed-out': 'ProxmoxBootGateTimedOut',
+  'network-rescued': 'ProxmoxNetworkRescued',
+  'network-rescue-failed': 'ProxmoxNetworkRescueFailed',
   'person-switched-on': 'OutletSwitchedByPerson',
   'image-missing': 'ImageMissing',
   'image-update': 'ImageUpdateAvailable',
@@ -156,6 +159,9 @@ const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: Ev
   ProxmoxPowerCycleFallback: (target) => `The next power device of ${nameOf(target)} takes over`,
   ProxmoxBreadcrumbHonoured: (target) =>
     `${nameOf(target)} was left off after the state was lost: it is being turned on`,
+  ProxmoxBootGateTimedOut: (host) => `${host} started its guests before their storage was ready`,
+  ProxmoxNetworkRescued: (host) => `${host} lost a network address and restored it`,
+  ProxmoxNetworkRescueFailed: (host) => `${host} lost a network address and could not restore it`,
   OutletSwitchedByPerson: (outlet, _sentence, code) =>
     `Outlet ${outlet} was switched ${code === 'person-switched-on' ? 'on' : 'off'} by somebody else`,
   ImageMissing: (_, sentence) => firstOf(sentence),

@@ -12,6 +12,7 @@ export const lifeGuards: readonly Guard[] = [
   { code: 'self-isolated', purposes: RECOVERY, check: selfIsolated },
   { code: 'startup-grace', purposes: RECOVERY, check: startupGrace },
   { code: 'boot-grace', purposes: RECOVERY, check: bootGrace },
+  { code: 'network-rescue', purposes: RECOVERY, check: networkRescue },
 ]
 
 function hostAlive({ state, now, host, hostNow }: Situation): string | undefined {
@@ -75,4 +76,12 @@ function bootGrace({ state, now, host, record }: Situation): string | undefined 
   const leftMs = until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - sinceStartMs(state, now)
   if (leftMs <= 0) return undefined
   return `${host.name} was switched on a short while ago; ${spell(leftMs)} of its boot grace are left.`
+}
+
+/** A wedged host has its address. One that goes down during its own power cycle has not merely lost it. */
+function networkRescue({ now, host, hostNow, self }: Situation): string | undefined {
+  if (host.rescueWaitMs === undefined || hostNow?.verdict !== 'down' || self !== undefined) return undefined
+  const leftMs = host.rescueWaitMs - elapsedMs(hostNow.verdictSince, now)
+  if (leftMs <= 0) return undefined
+  return `${host.name} may only have lost its address; its own network rescue has ${spell(leftMs)} left to restore it.`
 }

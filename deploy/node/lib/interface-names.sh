@@ -1,0 +1,106 @@
+# shellcheck shell=sh
+# Keeps the names that the network cards have now, by systemd.link(5). No other file has to change for that.
+
+# After the 50-*.link of pve-network-interface-pinning, which is to win if it is used later; before Debian's 73 and 99.
+PINS=/etc/systemd/network/60-$NAME-
+
+# NAME MAC for each Ethernet card.
+network_cards() {
+  for card in /sys/class/net/*; do
+    if [ ! -e "$card/device" ] || [ -e "$card/device/physfn" ] || [ -e "$card/wireless" ]; then continue; fi
+    # A member of a bond carries the address of the bond; ip then also shows its own, as permaddr.
+    ip -o link show dev "${card##*/}" | awk -v name="${card##*/}" '/link\/ether/ {
+      for (i = 1; i < NF; i++) if ($i == "link/ether" || $i == "permaddr") mac = $(i + 1)
+      print name, mac
+    }'
+  done
+}
+
+# NAME MAC
+reason_not_to_pin() {
+  case $1 in eth[0-9]*) echo 'the kernel may give this name to another card first' && return ;; esac
+  if grep -qsx 1 "/sys/class/net/$1/addr_assign_type"; then
+    echo 'its MAC address is random'
+  elif [ "$(network_cards | grep -c " $2\$")" -gt 1 ]; then
+    echo 'another card has the same MAC address'
+  elif has_other_link_file "$1"; then
+    echo 'another .link file applies to it; set Name= there'
+  fi
+}
+
+# Only one file applies to a card, so ours would either do nothing or hide somebody's settings.
+has_other_link_file() {
+  udevadm info --query=property "/sys/class/net/$1" 2>/dev/null |
+    grep -E '^ID_NET_LINK_FILE=/(etc|usr/local)/' | grep -qvF -e "$PINS" -e /99-default.link
+}
+
+# NAME MAC. By us or by somebody else.
+is_pinned() {
+  grep -qsx "PermanentMACAddress=$2" "$PINS$1.link" ||
+    grep -lsx "Name=$1" /etc/systemd/network/*.link /usr/local/lib/systemd/network/*.link | grep -qvF "$PINS"
+}
+
+pin_names() {
+  network_cards | while read -r device mac; do
+    if is_pinned "$device" "$mac" || [ -n "$(reason_not_to_pin "$device" "$mac")" ]; then continue; fi
+    mkdir -p "${PINS%/*}"
+    touch "$STATE/initramfs-stale"
+    store "$PINS$device.link" "# Written by $NAME.
+[Match]
+PermanentMACAddress=$mac
+Type=ether
+
+[Link]
+Name=$device
+AlternativeNamesPolicy=database onboard slot path mac" && log notice "Pinned the name $device to $mac."
+  done
+  update_initramfs
+}
+
+# A pin that has prevented a rename stays: without it the node would come up with no network.
+unpin_names() {
+  for pin in "$PINS"*.link; do
+    [ -e "$pin" ] || continue
+    device=$(sed -n 's/^Name=//p' "$pin")
+    if [ -e "/sys/class/net/$device" ] && ! keeps_name_unpinned "$device"; then
+      log warning "Kept $pin: without it $device may get another name at the next boot."
+    else
+      touch "$STATE/initramfs-stale"
+      rm -f "$pin"
+    fi
+  done
+  update_initramfs
+}
+
+keeps_name_unpinned() {
+  # What another kernel will call it cannot be known before that kernel runs.
+  case $(next_kernel '') in '' | "$(uname -r)") ;; *) return 1 ;; esac
+  names=$(udevadm test-builtin net_id "/sys/class/net/$1" 2>/dev/null)
+  case $1 in enx*) policies=MAC ;; *) policies='ONBOARD SLOT PATH' ;; esac
+  for policy in $policies; do
+    printf '%s\n' "$names" | sed -n "s/^ *ID_NET_NAME_$policy=//p"
+  done | head -n 1 | grep -qxF "$1"
+}
+
+# Cards get their names in the initramfs, which has a copy of the .link files.
+update_initramfs() {
+  [ -e "$STATE/initramfs-stale" ] || return 0
+  if ! command -v update-initramfs >/dev/null || update-initramfs -u -k all >"$RUN/initramfs.log" 2>&1; then
+    rm -f "$STATE/initramfs-stale"
+  else
+    log warning "update-initramfs -u -k all failed: $(tail -n 1 "$RUN/initramfs.log")"
+  fi
+}
+
+names_status() {
+  [ ! -e "$STATE/initramfs-stale" ] || show warning interface-names "the initramfs is out of date: run $NAME apply"
+  [ "$PIN_INTERFACES" = yes ] || { show off interface-names 'turned off'; return; }
+  network_cards | while read -r device mac; do
+    if is_pinned "$device" "$mac"; then
+      show ok interface-names "$device is pinned ($mac)"
+    else
+      reason=$(reason_not_to_pin "$device" "$mac")
+      show warning interface-names "$device is not pinned: ${reason:-run $NAME apply}"
+    fi
+  done | grep . || show off interface-names 'there is no network card to pin'
+}

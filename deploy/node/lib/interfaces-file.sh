@@ -1,0 +1,57 @@
+# shellcheck shell=sh
+# Reads interfaces(5). Not by ifquery: that would start Python twice a minute, and Proxmox VE 7 may lack ifupdown2.
+
+# Prints the file and those that it includes, to a depth of four.
+interfaces_files() (
+  file=${1:-/etc/network/interfaces} depth=${2:-0}
+  if [ ! -f "$file" ] || [ "$depth" -gt 4 ]; then return 0; fi
+  printf '%s\n' "$file"
+  awk '$1 == "source" { print $2 } $1 == "source-directory" { print $2 "/*" }' "$file" | while read -r pattern; do
+    case $pattern in /*) ;; *) pattern=${file%/*}/$pattern ;; esac
+    for included in $pattern; do interfaces_files "$included" $((depth + 1)); done
+  done
+)
+
+interfaces_text() {
+  interfaces_files | xargs -r -d '\n' awk 1
+}
+
+# A line for each address family of each interface that comes up at boot:
+# NAME 4|6 dhcp|ADDRESS[,ADDRESS...] GATEWAY|- METRIC
+configured_addresses() {
+  interfaces_text | awk '
+    function family(address) { return address ~ /:/ ? 6 : 4 }
+    function end_stanza(  i, key) {
+      for (i = 1; i <= found; i++) {
+        key = name " " family(address[i])
+        if (address[i] !~ /\// && mask != "") address[i] = address[i] "/" mask
+        list[key] = list[key] "," address[i]
+      }
+      found = 0; mask = ""
+    }
+    $1 == "auto" || $1 == "allow-auto" { for (i = 2; i <= NF; i++) automatic[$i] }
+    $1 == "iface" { end_stanza(); name = $2; if ($4 == "dhcp") dhcp[name " " ($3 == "inet6" ? 6 : 4)] }
+    $1 == "address" && $2 ~ /^[0-9a-fA-F.:\/]+$/ && $2 !~ /^([fF][eE]80:|0\.0\.0\.0)/ { address[++found] = $2 }
+    $1 == "netmask" { mask = $2 }
+    $1 == "gateway" { gateway[name " " family($2)] = $2 }
+    $1 == "metric" { metric[name] = $2 }
+    # Its routes belong in a table of their own, and SDN manages it.
+    $1 == "vrf" { in_vrf[name] }
+    END {
+      end_stanza()
+      for (key in dhcp) list[key] = ",dhcp"
+      for (key in list) {
+        split(key, part, " ")
+        if (part[1] in automatic && !(part[1] in in_vrf))
+          print key, substr(list[key], 2), (key in gateway ? gateway[key] : "-"), metric[part[1]] + 0
+      }
+    }' | sort
+}
+
+# INTERFACE OPTION
+interface_option() {
+  interfaces_text | awk -v name="$1" -v option="$2" '
+    $1 == "iface" { inside = $2 == name }
+    { gsub(/_/, "-", $1) }
+    inside && $1 == option { print $2 }'
+}

@@ -1,0 +1,180 @@
+# shellcheck shell=sh
+# Gives a bridge its address back. It never runs ifdown: the guests' ports would leave the bridge and not return.
+
+# ifup, ifdown and ifreload truncate and lock this file (ifupdown2 3.0.0, ifupdown/utils.py).
+IFUPDOWN_LOCK=/run/network/.lock
+# A reload touches every interface, corosync's too. What three did not fix, a fourth will not.
+MAX_RELOADS=3
+
+rescue() {
+  [ "$NETWORK_RESCUE" != no ] || return 0
+  exec 9>"$RUN/rescue.lock"
+  flock -n 9 || { log notice 'network rescue: another one is running'; return 0; }
+  lost=$(lost_addresses)
+  if [ -z "$lost" ]; then
+    rm -f "$RUN/lost-since" "$RUN/rescue-failures"
+    return 0
+  fi
+  due=$(lost_for_long "$lost")
+  if [ -z "$due" ] || network_is_changing; then return 0; fi
+  if [ -e "$RUN/rescued-at" ] && [ $(($(now) - $(counted "$RUN/rescued-at"))) -lt "$RESCUE_INTERVAL" ]; then return 0; fi
+  store "$RUN/rescued-at" "$(now)" || return
+  if [ "$NETWORK_RESCUE" = dry-run ]; then
+    log warning "network rescue: dry run, would restore $(describe "$due")"
+    return 0
+  fi
+  restore "$due"
+  refresh_soon
+}
+
+# The lines of configured_addresses for bridges and the VLANs on them.
+watched_addresses() {
+  configured_addresses | while read -r device rest; do
+    case " $RESCUE_IGNORE " in *" $device "*) continue ;; esac
+    for bridge in "/sys/class/net/$device/bridge" "/sys/class/net/$device"/lower_*/bridge; do
+      if [ -d "$bridge" ]; then echo "$device $rest"; fi
+    done
+  done | uniq
+}
+
+lost_addresses() {
+  watched_addresses | while read -r device family addresses rest; do
+    grep -qsx 1 "/sys/class/net/$device/carrier" || continue
+    [ "$family" = 4 ] || grep -qsx 0 "/proc/sys/net/ipv6/conf/$device/disable_ipv6" || continue
+    # Another address on the bridge, or this address on another interface, is somebody's work in progress.
+    [ -z "$(addresses_on "$device" "$family" "$addresses")" ] || continue
+    [ "$addresses" = dhcp ] || [ -z "$(ip -o address show to "${addresses%%[/,]*}")" ] || continue
+    echo "$device $family $addresses $rest"
+  done
+}
+
+# DEVICE FAMILY ADDRESSES. An address from a router advertisement does not replace a static one.
+addresses_on() {
+  case $2:$3 in
+    4:* | 6:dhcp) ip "-$2" -o address show dev "$1" scope global ;;
+    *) ip -6 -o address show dev "$1" scope global permanent ;;
+  esac
+}
+
+# Notes since when each of these lines has been lost, and prints those whose grace is over.
+lost_for_long() {
+  : >"$RUN/lost-since.new"
+  printf '%s\n' "$1" | while read -r device family addresses rest; do
+    since=$(awk -v key="$device/$family" '$1 == key { print $2 }' "$RUN/lost-since" 2>/dev/null)
+    since=${since:-$(now)}
+    echo "$device/$family $since" >>"$RUN/lost-since.new"
+    if [ "$addresses" = dhcp ]; then grace=$RESCUE_DHCP_GRACE; else grace=$RESCUE_GRACE; fi
+    [ $(($(now) - since)) -lt "$grace" ] || echo "$device $family $addresses $rest"
+  done
+  mv -f "$RUN/lost-since.new" "$RUN/lost-since"
+}
+
+network_is_changing() {
+  case $(systemctl is-active networking.service) in *ing) return 0 ;; esac
+  [ -e "$IFUPDOWN_LOCK" ] && ! flock -n "$IFUPDOWN_LOCK" true
+}
+
+restore() {
+  add_addresses "$1"
+  if is_restored "$1" 0; then
+    rescued "$1" 'by adding what was missing'
+    return
+  fi
+  reason=$(reason_not_to_reload)
+  if [ -z "$reason" ]; then
+    # A dhclient that this starts lives on, and must not inherit the lock.
+    timeout -k 5 120 ifreload -a </dev/null >"$RUN/ifreload.log" 2>&1 9>&-
+    case $1 in *' dhcp '*) patience=$RESCUE_DHCP_GRACE ;; *) patience=0 ;; esac
+    if is_restored "$1" "$patience"; then
+      rescued "$1" 'by ifreload -a'
+      return
+    fi
+    reason="ifreload -a did not help, see $RUN/ifreload.log"
+  fi
+  # Only the first failure is worded as an alarm.
+  if [ -e "$RUN/rescue-failures" ]; then verb='still cannot'; else verb='failed to'; fi
+  log warning "network rescue: $verb restore $(describe "$1"): $reason"
+  count "$RUN/rescue-failures"
+  count "$STATE/rescues-failed"
+}
+
+rescued() {
+  count "$STATE/rescues-restored"
+  rm -f "$RUN/lost-since" "$RUN/rescue-failures"
+  log warning "network rescue: restored $(describe "$1") $2 (rescue $(counted "$STATE/rescues-restored") on this node)"
+}
+
+add_addresses() {
+  printf '%s\n' "$1" | while read -r device family addresses gateway metric; do
+    [ "$addresses" != dhcp ] || continue
+    for address in $(echo "$addresses" | tr , ' '); do ip "-$family" address add "$address" dev "$device"; done
+    has_route "$family" "$gateway" ||
+      ip "-$family" route add default via "$gateway" dev "$device" metric "$metric" proto kernel onlink
+  done
+}
+
+# FAMILY GATEWAY. A default route that exists is never replaced.
+has_route() {
+  [ "$2" = - ] || [ -n "$(ip "-$1" route show default)" ]
+}
+
+# LINES SECONDS. It reads back after a pause, in which IPv6 finds a duplicate, or whatever took the address does so again.
+is_restored() {
+  deadline=$(($(now) + $2))
+  until sleep 2 && all_present "$1"; do
+    [ "$(now)" -lt "$deadline" ] || return 1
+  done
+}
+
+all_present() (
+  printf '%s\n' "$1" | while read -r device family addresses gateway _; do
+    addresses_on "$device" "$family" "$addresses" | grep -qv dadfailed || exit 1
+    has_route "$family" "$gateway" || exit 1
+  done
+)
+
+reason_not_to_reload() {
+  if ! command -v ifreload >/dev/null; then
+    echo 'ifupdown2 is not installed'
+  elif [ "$(counted "$RUN/rescue-failures")" -ge "$MAX_RELOADS" ]; then
+    echo "ifreload -a is not run again after $MAX_RELOADS failures"
+  elif interfaces_files | xargs -r -d '\n' -I FILE find -H FILE -newer "$IFUPDOWN_LOCK" 2>/dev/null | grep -q .; then
+    echo 'ifreload -a would also apply edits of /etc/network/interfaces that nobody has applied yet'
+  elif reload_drops_guests; then
+    echo "ifreload -a would disconnect guests, since this ifupdown2 is not Proxmox's"
+  fi
+}
+
+# Debian's ifupdown2 removes every port that the file does not name or condone (3.0.0, addons/bridge.py). Proxmox's
+# build keeps those of guests.
+reload_drops_guests() {
+  case $(dpkg-query -W -f '${Version}' ifupdown2 2>/dev/null) in *pmx* | *pve*) return 1 ;; esac
+  for path in /sys/class/net/*/brif/*; do
+    case ${path##*/} in tap* | veth* | fwpr*) ;; *) continue ;; esac
+    bridge=$(basename "${path%/brif/*}")
+    [ -n "$(interface_option "$bridge" bridge-ports)" ] || continue
+    condoned=$(interface_option "$bridge" bridge-ports-condone-regex)
+    echo "${path##*/}" | grep -qE "^(${condoned:-\$})" || return 0
+  done
+  return 1
+}
+
+describe() {
+  printf '%s\n' "$1" | awk '{ printf "%s%s on %s", comma, ($3 == "dhcp" ? "the DHCP address" : $3), $1; comma = ", " }'
+}
+
+rescue_status() {
+  [ "$NETWORK_RESCUE" != no ] || { show off network-rescue 'turned off'; return; }
+  bridges=$(watched_addresses | cut -d ' ' -f 1 | uniq | paste -s -d ' ')
+  if ! systemctl --quiet is-active "$NAME-rescue.timer"; then
+    show warning network-rescue "its timer is not running: run $NAME apply"
+  elif [ -z "$bridges" ]; then
+    show off network-rescue 'no bridge is configured with an address'
+  elif [ "$NETWORK_RESCUE" = dry-run ]; then
+    show off network-rescue "dry run: watches $bridges and only logs"
+  else
+    show ok network-rescue "watches $bridges; $(counted "$STATE/rescues-restored") restored, $(counted "$STATE/rescues-failed") failed"
+  fi
+  lost=$(lost_addresses)
+  [ -z "$lost" ] || show warning network-rescue "missing now: $(describe "$lost")"
+}

@@ -1,0 +1,105 @@
+# shellcheck shell=sh
+# What shows afterwards how a boot ended: a marker on disk, pstore, and netconsole.
+
+# Holds the id of the boot, and is removed by a clean shutdown.
+BOOT_MARKER=$STATE/running
+# A target of our own leaves alone any netconsole that somebody else has set up.
+NETCONSOLE=/sys/kernel/config/netconsole/$NAME
+
+note_boot() {
+  read -r boot </proc/sys/kernel/random/boot_id
+  [ "$WITNESSES" = no ] || set_up_pstore
+  if [ -e "$BOOT_MARKER" ] && ! grep -qx "$boot" "$BOOT_MARKER"; then
+    count "$STATE/unclean-boots"
+    touch "$RUN/unclean"
+    log warning 'the previous boot did not end with a clean shutdown'
+    report_pstore
+  fi
+  store "$BOOT_MARKER" "$boot" && sync "$BOOT_MARKER" "$STATE"
+}
+
+note_clean_stop() {
+  rm -f "$BOOT_MARKER"
+}
+
+pstore_backend() {
+  grep -svx -e '(null)' -e '' /sys/module/pstore/parameters/backend
+}
+
+set_up_pstore() {
+  # ramoops loads only where somebody has reserved memory for it.
+  for module in ramoops efi_pstore; do
+    pstore_backend >/dev/null || modprobe -q "$module" 2>/dev/null
+  done
+  # It moves the records to disk. The firmware has little room for them.
+  timeout 20 systemctl start systemd-pstore.service 2>/dev/null
+}
+
+# Into the journal, where `proxmox-watchdog why` finds it. Records older than the marker are of earlier boots.
+report_pstore() {
+  words=$(find /sys/fs/pstore /var/lib/systemd/pstore -type f -name 'dmesg*' -newer "$BOOT_MARKER" -exec cat {} + 2>/dev/null |
+    sed -n -E 's/^<[0-7]>(\[[^]]*\])* ?((Kernel panic - not syncing|softdog: Initiating system reboot).*)/\2/p' | head -n 1)
+  [ -z "$words" ] || log warning "pstore: $words"
+}
+
+wants_netconsole() {
+  [ "$WITNESSES" = yes ] && [ -n "$NETCONSOLE_ADDRESS" ]
+}
+
+# Runs with each refresh: the watchdog may have been off at boot, or have another MAC address by now.
+set_up_netconsole() {
+  rm -f "$RUN/netconsole-problem"
+  wants_netconsole || { remove_netconsole; return 0; }
+  problem=$(point_netconsole) || store "$RUN/netconsole-problem" "$problem"
+}
+
+# Prints the problem and fails if there is one.
+point_netconsole() {
+  route=$(ip -o route get "$NETCONSOLE_ADDRESS" 2>/dev/null) || { echo "there is no route to $NETCONSOLE_ADDRESS"; return 1; }
+  device=$(word_after dev "$route") source=$(word_after src "$route") hop=$(word_after via "$route")
+  [ "$device" != lo ] || { echo "$NETCONSOLE_ADDRESS is this node itself"; return 1; }
+  hop=${hop:-$NETCONSOLE_ADDRESS}
+  # A dying kernel sends no ARP request, so the next hop is looked up now.
+  ping -c 1 -W 2 -I "$device" "$hop" >/dev/null 2>&1
+  mac=$(word_after lladdr "$(ip neigh show to "$hop" dev "$device")")
+  [ -n "$mac" ] || { echo "$hop does not answer on $device"; return 1; }
+  wanted="extended=1 dev_name=$device local_ip=$source remote_ip=$NETCONSOLE_ADDRESS remote_port=$NETCONSOLE_PORT remote_mac=$mac"
+  if grep -qsx 1 "$NETCONSOLE/enabled" && grep -qsxF "$wanted" "$RUN/netconsole"; then return 0; fi
+  modprobe -q netconsole 2>/dev/null
+  [ -d "${NETCONSOLE%/*}" ] || timeout 20 systemctl start sys-kernel-config.mount 2>/dev/null
+  remove_netconsole
+  mkdir "$NETCONSOLE" 2>/dev/null || { echo 'the kernel module netconsole cannot be loaded'; return 1; }
+  for setting in $wanted enabled=1; do
+    { echo "${setting#*=}" >"$NETCONSOLE/${setting%%=*}"; } 2>/dev/null ||
+      { echo "the kernel refused $setting for $device, see dmesg"; return 1; }
+  done
+  store "$RUN/netconsole" "$wanted"
+  # Shows the watchdog that this node sends. A kernel booted with `quiet` passes on only errors and worse.
+  echo "<3>$NAME: netconsole is set up" >/dev/kmsg
+}
+
+word_after() {
+  printf ' %s\n' "$2" | sed -n "s/.* $1 \([^ ]*\).*/\1/p"
+}
+
+remove_netconsole() {
+  [ ! -d "$NETCONSOLE" ] || rmdir "$NETCONSOLE"
+}
+
+witnesses_status() {
+  [ "$WITNESSES" = yes ] || { show off witnesses 'turned off'; return; }
+  if ! wants_netconsole; then
+    show off netconsole 'NETCONSOLE_ADDRESS is not set'
+  elif [ -e "$RUN/netconsole-problem" ]; then
+    show warning netconsole "$(cat "$RUN/netconsole-problem")"
+  elif grep -qsx 1 "$NETCONSOLE/enabled"; then
+    show ok netconsole "sends to $NETCONSOLE_ADDRESS, port $NETCONSOLE_PORT"
+  else
+    show warning netconsole "not sending: run $NAME refresh"
+  fi
+  if backend=$(pstore_backend); then
+    show ok pstore "keeps panics in $backend"
+  else
+    show off pstore 'not available: it needs UEFI, or memory reserved for ramoops'
+  fi
+}

@@ -1,0 +1,145 @@
+import type { Configuration } from '../../config/configuration.ts'
+import type { Failure, Result } from '../../core/result.ts'
+import { buildNodeDeb, PACKAGE, packageSums } from '../../ssh/node-package/deb.ts'
+import { type Installed, type PartStatus, RemotePackage, SETTINGS_FILE } from '../../ssh/node-package/remote.ts'
+import { VERSION } from '../../version.ts'
+import { configuredClusters } from '../proxmox/configured.ts'
+import { settingsFile } from './settings-file.ts'
+
+export type Verb = 'install' | 'configure' | 'remove'
+
+/** `code` is that of SSH, where the failure is. */
+export type NodeFailure = Failure<{ code?: string }>
+
+export type Change = {
+  /** Lines that start with `+`, `-`, `~` (a file that is replaced) or a space (a heading). None: nothing to do. */
+  readonly diff: readonly string[]
+  /** Returns what the node said. */
+  readonly apply: () => Promise<Result<{ lines: readonly string[] }, NodeFailure>>
+}
+
+export type NodeStatus = { readonly version?: string; readonly parts: readonly PartStatus[] }
+
+const SUPPORTED_PVE = [7, 8, 9]
+
+/** Compares what a node has of the package with what the configuration asks for. */
+export class ManagedNode {
+  readonly name: string
+  readonly #configuration: Configuration
+
+  constructor(configuration: Configuration, name: string) {
+    this.#configuration = configuration
+    this.name = name
+  }
+
+  /** Changes nothing. */
+  async plan(verb: Verb): Promise<Result<Change, NodeFailure>> {
+    const looked = await this.#look()
+    if (!looked.ok) return looked
+    const { remote, seen } = looked
+    if (verb === 'remove') return { ok: true, diff: removalDiff(seen), apply: () => remote.remove() }
+    const settings = this.#settings(seen)
+    if (settings === undefined) return { ok: false, sentence: `${this.name} is not listed in \`nodes.hosts\`.` }
+    if (verb === 'configure' && seen.state !== 'installed') {
+      return { ok: false, sentence: `The package is not installed on ${this.name}: ${this.#advice('install')}.` }
+    }
+    if (!SUPPORTED_PVE.includes(seen.pve ?? 0)) {
+      const runs = seen.pve === undefined ? 'is not a Proxmox VE node' : `runs Proxmox VE ${seen.pve}`
+      return {
+        ok: false,
+        sentence: `${this.name} ${runs}; the package is for versions 7 to 9. List the other nodes in \`nodes.hosts\`.`,
+      }
+    }
+    const files = verb === 'install' ? packageDiff(seen) : []
+    return {
+      ok: true,
+      diff: [...files, ...settingsDiff(seen, settings)],
+      apply: () => remote.write(seen, settings, files.length > 0 ? buildNodeDeb(VERSION, new Date()) : undefined),
+    }
+  }
+
+  async status(): Promise<Result<NodeStatus, NodeFailure>> {
+    const looked = await this.#look()
+    if (!looked.ok) return looked
+    const { remote, seen } = looked
+    if (seen.state !== 'installed') {
+      const state = ['not-installed', 'config-files'].includes(seen.state) ? 'not installed' : seen.state
+      return { ok: true, parts: [{ level: 'warning', part: 'package', text: `${state}: ${this.#advice('install')}` }] }
+    }
+    const own = await remote.status()
+    return own.ok ? { ok: true, version: seen.version, parts: [...this.#drift(seen), ...own.parts] } : own
+  }
+
+  #drift(seen: Installed): PartStatus[] {
+    const settings = this.#settings(seen)
+    const parts: PartStatus[] = []
+    const warn = (part: string, text: string) => parts.push({ level: 'warning', part, text })
+    if (packageDiff(seen).length > 0) warn('package', `differs from this watchdog’s: ${this.#advice('install')}`)
+    if (settings === undefined)
+      warn('settings', 'the node is not under `nodes`, so its power cycle waits for no rescue')
+    else if (settingsDiff(seen, settings).length > 0)
+      warn('settings', `differ from the configuration: ${this.#advice('configure')}`)
+    if (!this.#cluster()?.features.includes('journals'))
+      warn('alerts', 'the watchdog cannot see this node’s alarms: set `journals: true` for its cluster')
+    return parts
+  }
+
+  async #look(): Promise<Result<{ remote: RemotePackage; seen: Installed }, NodeFailure>> {
+    const ssh = this.#cluster()?.ssh
+    if (ssh === undefined) {
+      const sentence = `SSH is not configured for ${this.name}: add \`ssh: { keyFile: PATH }\` to its cluster under \`proxmox\`.`
+      return { ok: false, code: 'not-configured', sentence }
+    }
+    const remote = new RemotePackage(ssh, this.name)
+    const seen = await remote.look()
+    return seen.ok ? { ok: true, remote, seen } : seen
+  }
+
+  #cluster() {
+    const host = this.#configuration.hosts.find(({ name }) => name === this.name)
+    return configuredClusters(this.#configuration).find(({ settings }) => settings.cluster === host?.cluster)
+  }
+
+  #settings({ client }: Installed): string | undefined {
+    const { nodes } = this.#configuration
+    return nodes?.hosts.includes(this.name) ? settingsFile(this.#configuration, nodes, this.name, client) : undefined
+  }
+
+  #advice(verb: Verb): string {
+    return `run \`proxmox-watchdog nodes ${verb} ${this.name}\``
+  }
+}
+
+function packageDiff({ state, version, sums }: Installed): string[] {
+  const wanted = packageSums()
+  const files = [
+    ...[...sums.keys()].filter((path) => !wanted.has(path)).map((path) => `- ${path}`),
+    ...[...wanted]
+      .filter(([path, sum]) => sums.get(path) !== sum)
+      .map(([path]) => `${sums.has(path) ? '~' : '+'} ${path}`),
+  ]
+  // A package that was made between two releases has its commit after a `+`.
+  if (state === 'installed' && version?.split('+')[0] === VERSION && files.length === 0) return []
+  return [`  package ${PACKAGE} ${sums.size === 0 ? '' : `${version} -> `}${VERSION}`, ...files]
+}
+
+function removalDiff(seen: Installed): string[] {
+  if (seen.state === 'not-installed') return []
+  return [
+    `  package ${PACKAGE} ${seen.version}, with its counters, gauges, netconsole and pins`,
+    ...[...seen.sums.keys()].map((path) => `- ${path}`),
+    ...settingsDiff(seen, ''),
+  ]
+}
+
+/** Without comments, and sorted, so that the old and the new value of a setting stand together. */
+function settingsDiff(seen: Installed, wanted: string): string[] {
+  const linesOf = (text: string) => text.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line))
+  const [before, after] = [linesOf(seen.settings.toString()), linesOf(wanted)]
+  const keyOf = (line: string) => line.slice(2).split('=', 1).join()
+  const lines = [
+    ...before.filter((line) => !after.includes(line)).map((line) => `- ${line}`),
+    ...after.filter((line) => !before.includes(line)).map((line) => `+ ${line}`),
+  ].sort((one, other) => keyOf(one).localeCompare(keyOf(other), 'en'))
+  return lines.length === 0 ? [] : [`  ${SETTINGS_FILE}`, ...lines]
+}

@@ -1,0 +1,36 @@
+import { Command } from 'commander'
+import type { Cli } from '../cli.ts'
+import type { NodesOptions } from '../node-package.ts'
+
+const CHANGES = [
+  ['install', 'install or upgrade the package with its settings; shows a diff first'],
+  ['configure', 'write the settings of `nodes:` to the node; shows a diff first'],
+  ['remove', 'remove the package and everything that it has set up; shows a diff first'],
+] as const
+
+export function nodesCommand(cli: Cli): Command {
+  const nodes = new Command('nodes')
+    .description('the package on the Proxmox nodes: boot gate, network rescue, gauges, witnesses')
+    .addHelpText(
+      'after',
+      '\nThese commands use SSH and need no running watchdog.\n\nExamples:\n  proxmox-watchdog nodes install --all\n  proxmox-watchdog nodes status pve2',
+    )
+  const command = (name: string, description: string) =>
+    nodes.command(name).description(description).argument('[node...]', 'names of hosts').option('--all', 'every node')
+  for (const [verb, description] of CHANGES) {
+    command(verb, description)
+      .option('--dry-run', 'only show the diff')
+      .option('-y, --yes', 'do not ask')
+      .action(async (names: string[], options: NodesOptions) => {
+        const { changeNodes } = await import('../node-package.ts')
+        cli.end(await changeNodes(cli, verb, names, options))
+      })
+  }
+  command('status', 'show each part of the package, by default on every node; exits with 0 if all is ok')
+    .option('--json', 'as JSON')
+    .action(async (names: string[], options: NodesOptions) => {
+      const { showNodes } = await import('../node-package.ts')
+      cli.end(await showNodes(cli, names, options))
+    })
+  return nodes
+}

@@ -1,0 +1,170 @@
+import { resolve } from 'node:path'
+import { loadConfiguration } from '../app/configuration/load.ts'
+import { ManagedNode, type NodeFailure, type NodeStatus, type Verb } from '../app/node-package/managed-node.ts'
+import type { Configuration } from '../config/configuration.ts'
+import { clusterHosts } from '../config/nodes.ts'
+import { formatProblems } from '../config/problem.ts'
+import { findName } from '../core/find-name.ts'
+import { wrap } from '../core/layout.ts'
+import { list } from '../core/phrase.ts'
+import type { Failure, Result } from '../core/result.ts'
+import { type Cli, fail } from './cli.ts'
+import { confirm } from './confirm.ts'
+import type { Exit } from './exit-codes.ts'
+import { type Canvas, canvasOf } from './text/canvas.ts'
+import { type Style, tame } from './text/paint.ts'
+
+export type NodesOptions = {
+  readonly all?: boolean
+  readonly yes?: boolean
+  readonly dryRun?: boolean
+  readonly json?: boolean
+}
+
+type Chosen = Result<{ configuration: Configuration; nodes: readonly ManagedNode[] }, Failure<{ exit: Exit }>>
+
+const CONNECTIONS_AT_ONCE = 8
+const DIFF_STYLE: Readonly<Record<string, Style>> = { '+': 'green', '-': 'red', '~': 'yellow' }
+const LEVEL_STYLE = { ok: 'green', off: 'dim', warning: 'yellow' } as const
+const DONE = { install: 'installed', configure: 'configured', remove: 'removed' } as const
+
+/** Looks at all nodes before it changes one, then changes one after the other and stops at the first failure. */
+export async function changeNodes(
+  cli: Cli,
+  verb: Verb,
+  names: readonly string[],
+  options: NodesOptions,
+): Promise<Exit> {
+  const chosen = choose(cli, names, options.all === true)
+  if (!chosen.ok) return fail(cli, chosen)
+  const { configuration } = chosen
+  if (verb !== 'remove' && configuration.nodes === undefined) {
+    const sentence =
+      'The configuration has no `nodes` section. Add `nodes: {}` for the defaults; docs/node-package.md has the rest.'
+    return fail(cli, { exit: 'configuration', sentence })
+  }
+  const canvas = canvasOf(cli.terminal)
+  const plans = await onEach(chosen.nodes, async (node) => ({ node, ...(await node.plan(verb)) }))
+  const failures = plans.filter((plan) => !plan.ok)
+  if (failures[0] !== undefined) {
+    const sentence = [...failures.map((each) => each.sentence), 'Nothing was changed.'].join('\n')
+    return fail(cli, { exit: exitOf(failures[0]), sentence })
+  }
+  const changes = plans.filter((plan) => plan.ok)
+  cli.terminal.out(renderDiffs(changes, canvas))
+  const due = changes.filter(({ diff }) => diff.length > 0)
+  if (due.length === 0 || options.dryRun === true) return 'ok'
+  const dueNames = due.map(({ node }) => node.name)
+  const effect = verb === 'configure' ? '' : ' qmeventd may be restarted; the guests keep running.'
+  const confirmed = await confirm(cli, `This changes ${list(dueNames)}.${effect}`, options.yes === true)
+  if (!confirmed.ok) return fail(cli, confirmed)
+  for (const [index, { node, apply }] of due.entries()) {
+    const applied = await apply()
+    if (!applied.ok) {
+      const rest = dueNames.slice(index + 1)
+      const sentence = `${applied.sentence}${rest.length > 0 ? ` Not changed: ${list(rest)}.` : ''} It is safe to repeat the command.`
+      return fail(cli, { exit: exitOf(applied), sentence })
+    }
+    cli.terminal.out(
+      [`${canvas.paint('bold', node.name)}: ${DONE[verb]}`, ...applied.lines.map((line) => `  ${tame(line)}`)].join(
+        '\n',
+      ),
+    )
+    if (verb !== 'remove') cli.terminal.out(renderParts(await node.status(), canvas))
+  }
+  const reminder = reminderOf(configuration, verb, dueNames)
+  if (reminder !== undefined) cli.terminal.err(reminder)
+  return 'ok'
+}
+
+export async function showNodes(cli: Cli, names: readonly string[], options: NodesOptions): Promise<Exit> {
+  const chosen = choose(cli, names, options.all ?? names.length === 0)
+  if (!chosen.ok) return fail(cli, chosen)
+  const found = await onEach(chosen.nodes, async (node) => ({ node: node.name, status: await node.status() }))
+  const nodes = found.map(({ node, status }) =>
+    status.ok
+      ? { node, ...status, ok: status.parts.every(({ level }) => level !== 'warning') }
+      : { node, ok: false, error: status.sentence, parts: [] },
+  )
+  const ok = nodes.every((each) => each.ok)
+  const canvas = canvasOf(cli.terminal)
+  const blocks = found.map(({ node, status }) => {
+    const version = status.ok && status.version !== undefined ? `: version ${tame(status.version)}` : ''
+    return `${canvas.paint('bold', node)}${version}\n${renderParts(status, canvas)}`
+  })
+  cli.terminal.out(options.json === true ? JSON.stringify({ ok, nodes }, null, 2) : blocks.join('\n\n'))
+  return ok ? 'ok' : 'no'
+}
+
+function choose(cli: Cli, given: readonly string[], all: boolean): Chosen {
+  if (all ? given.length > 0 : given.length === 0)
+    return { ok: false, exit: 'usage', sentence: 'Either name the nodes or pass --all.' }
+  const { config, stateDirectory } = cli.globals()
+  const loaded = loadConfiguration({ env: cli.env, file: config })
+  if (!loaded.ok) return { ok: false, exit: 'configuration', sentence: formatProblems(loaded.problems) }
+  const configuration = { ...loaded.configuration, ...(stateDirectory && { stateDirectory: resolve(stateDirectory) }) }
+  const every = configuration.nodes?.hosts ?? clusterHosts(configuration)
+  if (every.length === 0) {
+    return {
+      ok: false,
+      exit: 'configuration',
+      sentence: 'No host belongs to a cluster under `proxmox`: see docs/node-package.md.',
+    }
+  }
+  const hosts = configuration.hosts.map(({ name }) => name)
+  const unknown = given.find((name) => findName(hosts, name) === undefined)
+  if (unknown !== undefined)
+    return { ok: false, exit: 'usage', sentence: `No host is called ${unknown}. Nodes: ${every.join(', ')}.` }
+  const names = new Set(all ? every : given.flatMap((name) => findName(hosts, name) ?? []))
+  return { ok: true, configuration, nodes: [...names].map((name) => new ManagedNode(configuration, name)) }
+}
+
+async function onEach<T>(nodes: readonly ManagedNode[], ask: (node: ManagedNode) => Promise<T>): Promise<T[]> {
+  const answers: T[] = []
+  for (let from = 0; from < nodes.length; from += CONNECTIONS_AT_ONCE) {
+    answers.push(...(await Promise.all(nodes.slice(from, from + CONNECTIONS_AT_ONCE).map(ask))))
+  }
+  return answers
+}
+
+function exitOf({ code }: NodeFailure): Exit {
+  if (code === 'not-configured') return 'configuration'
+  if (code === 'unauthorized') return 'noPermission'
+  return code === 'unreachable' || code === 'timeout' ? 'unavailable' : 'no'
+}
+
+function reminderOf({ nodes, mode }: Configuration, verb: Verb, changed: readonly string[]): string | undefined {
+  if (!nodes?.networkRescue.enabled) return undefined
+  const listed = changed.filter((name) => nodes.hosts.includes(name))
+  if (verb === 'remove' && listed.length > 0) {
+    return `A power cycle of ${list(listed)} still waits for a network rescue. To end that, change \`nodes.hosts\` or remove \`nodes\`.`
+  }
+  if (verb === 'remove' || mode === 'act') return undefined
+  return 'With `mode: dry-run` the network rescue only logs. After changing the mode, run `proxmox-watchdog nodes configure --all`.'
+}
+
+/** Nodes with the same diff share it. */
+function renderDiffs(changes: readonly { node: ManagedNode; diff: readonly string[] }[], { paint }: Canvas): string {
+  const alike = Map.groupBy(changes, ({ diff }) =>
+    diff.map((line) => `\n${paint(DIFF_STYLE[line.charAt(0)], tame(line))}`).join(''),
+  )
+  return [...alike]
+    .map(
+      ([diff, group]) =>
+        `${paint('bold', group.map(({ node }) => node.name).join(', '))}:${diff || ' nothing to change'}`,
+    )
+    .join('\n\n')
+}
+
+function renderParts(status: Result<NodeStatus>, { paint, columns }: Canvas): string {
+  if (!status.ok) return `  ${paint('red', status.sentence)}`
+  return status.parts
+    .map(({ level, part, text }) =>
+      wrap(
+        `  ${paint(LEVEL_STYLE[level], level.padEnd(8))} ${tame(part).padEnd(16)} ${tame(text)}`,
+        columns,
+        ' '.repeat(28),
+      ),
+    )
+    .join('\n')
+}

@@ -1,0 +1,96 @@
+import { isIP } from 'node:net'
+import { z } from 'zod'
+import { duration, entryName, isNetworkAddress, networkAddress } from '../values.ts'
+import { section } from './section.ts'
+
+const MINUTE_MS = 60_000
+/** Each is a process on the node, in every attempt. */
+const MAX_GATE_TARGETS = 32
+
+/** The node keeps these in a list separated by spaces, and logs them. */
+const isPlainUrl = (text: string) => /^https?:\/\/[!-?A-~]+$/.test(text) && URL.canParse(text)
+
+function isHostAndPort(text: string): boolean {
+  const [, bracketed, plain, port] = /^(?:\[(.+)\]|([^:]+)):([1-9]\d{0,4})$/.exec(text) ?? []
+  return isNetworkAddress(bracketed ?? plain ?? '') && Number(port) <= 65_535
+}
+
+const targets = (target: z.ZodString, description: string) =>
+  z.array(target).max(MAX_GATE_TARGETS).prefault([]).describe(description)
+
+const bootGate = section({
+  storages: targets(entryName(), 'Proxmox storages that must be active.'),
+  urls: targets(
+    z.string().refine(isPlainUrl, 'an http:// or https:// URL without spaces or a login is expected'),
+    'URLs that must answer with 2xx, 401 or 403.',
+  ),
+  truenas: targets(
+    z
+      .string()
+      .refine(
+        (text) => isNetworkAddress(text) || (isPlainUrl(text) && /^https?:\/\/[^/?#]+\/?$/.test(text)),
+        'an address, or a URL without a path such as https://nas:444, is expected',
+      ),
+    'TrueNAS systems whose API must be up: an address, or a URL without a path.',
+  ),
+  nfs: targets(networkAddress(), 'Servers that must accept connections on port 2049.'),
+  iscsi: targets(networkAddress(), 'Servers that must accept connections on port 3260.'),
+  ports: targets(
+    z.string().refine(isHostAndPort, 'an address with a port, such as nas:445, is expected'),
+    'Other TCP ports that must be open, as `HOST:PORT`.',
+  ),
+  intervalMs: duration(1_000, MINUTE_MS).prefault('2s').describe('Pause between two attempts.'),
+  timeoutMs: duration(1_000, 60 * MINUTE_MS)
+    .prefault('5m')
+    .describe('After this the guests start anyway, with an alert.'),
+  except: z
+    .array(entryName())
+    .prefault([])
+    .describe('Nodes that do not wait, such as the one that runs the NAS as a guest.'),
+})
+
+const networkRescue = section({
+  enabled: z.boolean().default(true).describe('Whether the nodes do this. With `mode: dry-run` they only log it.'),
+  ignore: z
+    .array(z.string().regex(/^\w[\w.-]{0,14}$/, 'the name of an interface, such as vmbr1, is expected'))
+    .prefault([])
+    .describe('Bridges to leave alone.'),
+  intervalMs: duration(MINUTE_MS, 24 * 60 * MINUTE_MS)
+    .prefault('3m')
+    .describe('Minimum time between two rescues.'),
+  waitMs: duration(0, 60 * MINUTE_MS)
+    .prefault('3m')
+    .describe('How long the power cycle of a node that is down waits for its rescue.'),
+})
+
+export const nodes = section({
+  hosts: z
+    .array(entryName())
+    .min(1, 'at least one host is expected')
+    .optional()
+    .describe('The hosts that have the package. By default, every host of a cluster under `proxmox`.'),
+  bootGate: bootGate.prefault({}).describe('What must be ready before a node starts its guests at boot.'),
+  networkRescue: networkRescue.prefault({}).describe('A bridge that has lost its address gets it back.'),
+  pinInterfaces: z
+    .boolean()
+    .default(false)
+    .describe('Keep the current names of the network cards, by their MAC addresses.'),
+  witnesses: z
+    .boolean()
+    .default(false)
+    .describe('Set up netconsole and pstore on the nodes, and receive netconsole here.'),
+  watchdogAddress: z
+    .string()
+    .refine((text) => isIP(text) !== 0 && !text.includes('%'), 'an IP address is expected')
+    .optional()
+    .describe(
+      'Where the nodes send netconsole. By default `netconsole.listen`, or else the address that SSH comes from.',
+    ),
+  textfileDirectory: z
+    .string()
+    .regex(/^\/\P{Cc}*$/u, 'an absolute path is expected')
+    .default('/var/lib/prometheus/node-exporter')
+    .describe('The directory of node_exporter’s textfile collector on the nodes.'),
+})
+  .optional()
+  .describe('Settings of the package that `proxmox-watchdog nodes install` puts on the nodes (docs/node-package.md).')
