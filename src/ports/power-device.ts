@@ -8,6 +8,7 @@ export const DEVICE_ERROR_CODES = [
   'unreachable',
   'timeout',
   'credentials-refused',
+  'protocol-unsupported',
   'identity-mismatch',
   'malformed-answer',
   'no-such-outlet',

@@ -1,6 +1,7 @@
 import type { WorldSpec } from '../world/index.ts'
-import type { Credentials } from './kasa/klap-cipher.ts'
+import type { KasaModel } from './kasa/models.ts'
 import type { Transport } from './kasa/strip-server.ts'
+import type { Credentials } from './kasa/transports/klap-cipher.ts'
 import { LabFault } from './lab-fault.ts'
 import type { PveOptions } from './pve/options.ts'
 
@@ -38,6 +39,8 @@ export type LabOptions = {
   readonly addresses?: Readonly<Record<string, string>>
   /** 0 takes a free port. */
   readonly ports?: Partial<LabPorts>
+  /** Default `HS300`. */
+  readonly kasaModel?: KasaModel
   readonly transport?: Transport
   readonly credentials?: Credentials
   /** From 0 up to 1: the device's seeds and cookies. Default `Math.random`; the lab guards no secrets. */

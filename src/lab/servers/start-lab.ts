@@ -94,7 +94,13 @@ async function openStrips(work: StripWork): Promise<void> {
   }
   for (const strip of world.strips) {
     const address = addressOf(work.addresses, strip.name)
-    const server = await StripServer.open(strip, site, { address, ports: work.ports, transport, credentials })
+    const server = await StripServer.open(strip, site, {
+      address,
+      ports: work.ports,
+      model: options.kasaModel,
+      transport,
+      credentials,
+    })
     work.opened.push(server)
     work.strips.set(strip.name, server)
   }

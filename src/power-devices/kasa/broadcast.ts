@@ -2,9 +2,10 @@ import { createSocket, type RemoteInfo } from 'node:dgram'
 import { z } from 'zod'
 import { parseJsonObject } from '../../core/json.ts'
 import type { Outcome } from '../../ports/power-device.ts'
-import { tame } from './iot-answer.ts'
-import { sysinfoMessage } from './iot-message.ts'
-import { xorDecrypt, xorEncrypt } from './xor-cipher.ts'
+import { tame, whyNoSwitch } from './dialects/dialect.ts'
+import { sysinfoMessage } from './dialects/iot.ts'
+import { WAY_OUT } from './transports/exchange.ts'
+import { xorDecrypt, xorEncrypt } from './transports/legacy/cipher.ts'
 
 /**
  * The fixed probe of the newer discovery: version 2, no payload, CRC-32 of the header at its end. The answer is a
@@ -37,47 +38,61 @@ export type FoundKasa = {
   readonly alias?: string
   readonly deviceId?: string
   readonly via: 'legacy' | 'v2'
-  /** TCP port for KLAP, as the newer discovery reports it. */
+  /** TCP port for HTTP, as the newer discovery reports it. */
   readonly port?: number
+  /** The encryption that the newer discovery reports, such as `KLAP`. */
+  readonly protocol?: string
+  /** Why it cannot be used as a power device. */
+  readonly unusable?: string
 }
 
+const text = z.string().transform(tame).optional().catch(undefined)
+
+const sysinfo = z.looseObject({ model: z.string(), deviceId: text, alias: text, type: text, mic_type: text })
+
 const legacyAnswer = z.looseObject({
-  system: z.looseObject({
-    get_sysinfo: z.looseObject({
-      deviceId: z.string(),
-      model: z.string(),
-      alias: z.string().optional().catch(undefined),
-    }),
-  }),
+  // Cameras nest it once more.
+  system: z.looseObject({ get_sysinfo: sysinfo.or(z.object({ system: sysinfo }).transform(({ system }) => system)) }),
+})
+
+const scheme = z.looseObject({
+  http_port: z.int().min(1).max(65_535).optional().catch(undefined),
+  encrypt_type: text,
+  is_support_https: z.unknown().optional(),
 })
 
 const answerV2 = z.looseObject({
-  result: z.looseObject({
-    device_type: z.string(),
-    device_model: z.string(),
-    mgt_encrypt_schm: z
-      .looseObject({ http_port: z.int().min(1).max(65_535).optional() })
-      .optional()
-      .catch(undefined),
-  }),
+  result: z.looseObject({ device_type: z.string(), device_model: text, mgt_encrypt_schm: scheme.catch({}) }),
 })
 
 /** Reads an answer of the legacy discovery: get_sysinfo, obfuscated. Undefined for anything else. */
 export function readLegacyAnswer(datagram: Uint8Array, address: string): FoundKasa | undefined {
-  const parsed = legacyAnswer.safeParse(parseJsonObject(xorDecrypt(datagram)))
-  if (!parsed.success) return undefined
-  const { deviceId, model, alias } = parsed.data.system.get_sysinfo
-  const named = alias === undefined || tame(alias) === '' ? {} : { alias: tame(alias) }
-  return { address, model: tame(model), ...named, deviceId: tame(deviceId), via: 'legacy' }
+  const info = legacyAnswer.safeParse(parseJsonObject(xorDecrypt(datagram))).data?.system.get_sysinfo
+  if (info === undefined) return undefined
+  const type = info.mic_type ?? info.type
+  const unusable = type === undefined ? undefined : whyNoSwitch(type)
+  return {
+    address,
+    model: tame(info.model),
+    alias: info.alias || undefined,
+    deviceId: info.deviceId,
+    via: 'legacy',
+    unusable,
+  }
 }
 
-/** Reads an answer of the newer discovery. Devices of the Tapo family answer it too: they are left out. */
+/** Reads an answer of the newer discovery, which every kind of TP-Link device gives. Undefined for anything else. */
 export function readAnswerV2(datagram: Buffer, address: string): FoundKasa | undefined {
-  const parsed = answerV2.safeParse(parseJsonObject(datagram.subarray(HEADER_BYTES_V2).toString('utf8')))
-  if (!parsed.success || !parsed.data.result.device_type.startsWith('IOT.')) return undefined
-  const { device_model: model, mgt_encrypt_schm: scheme } = parsed.data.result
-  const port = scheme?.http_port === undefined ? {} : { port: scheme.http_port }
-  return { address, model: tame(model), via: 'v2', ...port }
+  const result = answerV2.safeParse(parseJsonObject(datagram.subarray(HEADER_BYTES_V2).toString('utf8'))).data?.result
+  if (result === undefined) return undefined
+  const { device_type: type, device_model: model = 'unknown model', mgt_encrypt_schm: offered } = result
+  const unusable = whyNoSwitch(type) ?? whyUnspoken(offered)
+  return { address, model, via: 'v2', port: offered.http_port, protocol: offered.encrypt_type, unusable }
+}
+
+function whyUnspoken({ encrypt_type: protocol, is_support_https: https }: z.output<typeof scheme>): string | undefined {
+  if (protocol === undefined || (https !== true && ['KLAP', 'AES', 'TPAP'].includes(protocol))) return undefined
+  return `its protocol (${protocol}${https === true ? ' over TLS' : ''}) is not supported: ${WAY_OUT}`
 }
 
 /** What two answers of one device say together; the legacy one says more. */

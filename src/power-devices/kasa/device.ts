@@ -9,49 +9,36 @@ import {
   type PowerDevice,
 } from '../../ports/power-device.ts'
 import { BACKOFF_AFTER_TIMEOUT_MS, callBudgetMs, MAX_TRIES } from './budget.ts'
-import { TransportDetector } from './detect.ts'
-import { armTimer, disarmTimer } from './device-timer.ts'
+import { armTimer, type Countdown, disarmTimer, keepTimer } from './device-timer.ts'
+import { failed, type Outlet, type Result, type Sysinfo } from './dialects/dialect.ts'
 import type { KasaSettings } from './driver.ts'
-import { always, type MayLeave, type Transport, type TransportLabel } from './exchange.ts'
-import { parseWatts } from './iot-answer.ts'
-import { meterMessage, relayMessage, sysinfoMessage } from './iot-message.ts'
-import { type Outlet, parseSysinfo, type Sysinfo } from './iot-sysinfo.ts'
-import { KlapTransport } from './klap-session.ts'
-import { type QueryFailure, QueryLine } from './query.ts'
+import { QueryLine } from './query.ts'
+import { Reader, readingOf, type Seen } from './reader.ts'
 import { type KasaRuntime, realRuntime } from './runtime.ts'
-import { XorTransport } from './xor-transport.ts'
-
-/** A meter that does not answer must not hold up the readings of the others for long. */
-const METER_TRIES = 2
+import { Account } from './transports/account.ts'
+import { aesHandshake } from './transports/aes.ts'
+import { TransportDetector } from './transports/detect.ts'
+import { always, type MayLeave, type Transport } from './transports/exchange.ts'
+import { klapHandshake } from './transports/klap/session.ts'
+import { XorTransport } from './transports/legacy/transport.ts'
+import { SessionTransport } from './transports/session.ts'
+import { tpapHandshake } from './transports/tpap/session.ts'
 
 /** For so long an OFF may go to the child that the last look found, so that it leaves at once. */
 const SEEN_FRESH_MS = 60_000
 
 function transportsOf(settings: KasaSettings, runtime: KasaRuntime): Transport[] {
-  const { address, timeout: timeoutMs } = settings
-  const klap = new KlapTransport({ address, port: settings.port, timeoutMs }, settings, runtime)
-  const legacy = new XorTransport({ address, port: settings.legacyPort, timeoutMs })
-  if (settings.transport === 'auto') return [klap, legacy]
-  return settings.transport === 'klap' ? [klap] : [legacy]
+  const { address, port, transport, timeout: timeoutMs } = settings
+  const link = { endpoint: { address, port, timeoutMs }, account: new Account(settings), runtime }
+  return [
+    new SessionTransport('klap', klapHandshake(link), runtime),
+    new SessionTransport('tpap', tpapHandshake(link), runtime),
+    new SessionTransport('aes', aesHandshake(link, { mayRevealPassword: transport === 'aes' }), runtime),
+    new XorTransport({ address, port: settings.legacyPort, timeoutMs }),
+  ].filter(({ kind }) => transport === 'auto' || transport === kind)
 }
 
-const failed = (code: DeviceErrorCode, what: string, mayHaveLanded: boolean): QueryFailure => ({
-  ok: false,
-  code,
-  what,
-  mayHaveLanded,
-})
-
-type Result<T> = { readonly ok: true; readonly value: T } | QueryFailure
-
-type Seen = { readonly info: Sysinfo; readonly via: TransportLabel }
-
-const readingOf = ({ outlet, state, alias }: Outlet, watts?: number): OutletReading => ({
-  outlet,
-  state,
-  watts,
-  alias,
-})
+type Found = { readonly info: Seen; readonly outlet: Outlet }
 
 /** The outlet by its number, counted from 0; its alias is not a name that a person could not change by accident. */
 function findOutlet(info: Sysinfo, outlet: string): Result<Outlet> {
@@ -62,7 +49,7 @@ function findOutlet(info: Sysinfo, outlet: string): Result<Outlet> {
   return failed('no-such-outlet', `it has no such outlet: the ${info.model} has ${has}`, false)
 }
 
-/** A Kasa strip or plug. Between calls it keeps its KLAP session, the transport that last worked, and its last look. */
+/** A Kasa or Tapo strip or plug. Between calls it keeps its session, the transport that last worked, and its last look. */
 export class KasaDevice implements PowerDevice {
   readonly name: string
   readonly driver = 'kasa'
@@ -71,13 +58,17 @@ export class KasaDevice implements PowerDevice {
   readonly #runtime: KasaRuntime
   readonly #line: QueryLine
   readonly #closing = new AbortController()
-  #seen: { readonly info: Sysinfo; readonly atMonoMs: number } | undefined
+  readonly #reader: Reader
+  /** The timers that were armed and have not been seen running since their outlet went off. */
+  readonly #armed = new Map<string, { readonly deviceId: string; readonly dueMonoMs: number }>()
+  #seen: { readonly info: Seen; readonly atMonoMs: number } | undefined
 
   constructor(name: string, settings: KasaSettings, runtime: KasaRuntime = realRuntime) {
     this.name = name
     this.#settings = settings
     this.#runtime = runtime
     this.#line = new QueryLine(new TransportDetector(transportsOf(settings, runtime)), runtime)
+    this.#reader = new Reader(this.#line)
   }
 
   identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>> {
@@ -85,12 +76,12 @@ export class KasaDevice implements PowerDevice {
       const seen = await this.#look(within)
       if (!seen.ok) return seen
       await this.#line.makeReady(within)
-      const { info, via } = seen.value
+      const info = seen.value
       const identity: DeviceIdentity = {
         deviceId: info.deviceId,
         model: info.model,
         firmware: info.firmware,
-        transport: via,
+        transport: info.via,
         outlets: info.outlets.map((outlet) => readingOf(outlet)),
       }
       return { ok: true, value: identity }
@@ -101,7 +92,7 @@ export class KasaDevice implements PowerDevice {
     return this.#call('reading its outlets', signal, async (within) => {
       const seen = await this.#look(within)
       if (!seen.ok) return seen
-      const readings = await this.#meter(seen.value.info, seen.value.info.outlets, within)
+      const readings = await this.#reader.meter(seen.value, seen.value.outlets, within)
       return signal.aborted ? failed('aborted', 'given up', false) : { ok: true, value: readings }
     })
   }
@@ -110,7 +101,8 @@ export class KasaDevice implements PowerDevice {
     return this.#call(`reading outlet ${outlet}`, signal, async (within) => {
       const found = await this.#find(outlet, within)
       if (!found.ok) return found
-      const [reading] = await this.#meter(found.value.info, [found.value.outlet], within)
+      await this.#keepTimer(found.value, within)
+      const [reading] = await this.#reader.meter(found.value.info, [found.value.outlet], within)
       return signal.aborted ? failed('aborted', 'given up', false) : { ok: true, value: reading as OutletReading }
     })
   }
@@ -123,6 +115,7 @@ export class KasaDevice implements PowerDevice {
   }
 
   turnOn(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+    this.#armed.delete(outlet)
     return this.#call(`turning outlet ${outlet} on`, signal, async (within) => {
       const switched = await this.#switch(outlet, 'on', within)
       return switched.ok ? this.#readBack(outlet, switched.value, within) : switched
@@ -134,7 +127,9 @@ export class KasaDevice implements PowerDevice {
     return this.#call(`arming the timer of outlet ${outlet}`, signal, async (within) => {
       const found = await this.#find(outlet, within)
       if (!found.ok) return found
-      const armed = await armTimer(this.#line, found.value.outlet.target, seconds, within)
+      const armed = await armTimer(this.#countdown(found.value), seconds, within)
+      const dueMonoMs = this.#runtime.monoMs() + seconds * 1000
+      if (armed.ok) this.#armed.set(outlet, { deviceId: found.value.info.deviceId, dueMonoMs })
       // What comes next is the OFF.
       await this.#line.makeReady(within)
       return armed.ok ? { ok: true, value: undefined } : armed
@@ -142,10 +137,11 @@ export class KasaDevice implements PowerDevice {
   }
 
   disarm(outlet: string, signal: AbortSignal): Promise<Outcome<void>> {
+    this.#armed.delete(outlet)
     return this.#call(`disarming the timer of outlet ${outlet}`, signal, async (within) => {
       const found = await this.#find(outlet, within)
       if (!found.ok) return found
-      const disarmed = await disarmTimer(this.#line, found.value.outlet.target, within)
+      const disarmed = await disarmTimer(this.#countdown(found.value), within)
       return disarmed.ok ? { ok: true, value: undefined } : disarmed
     })
   }
@@ -174,33 +170,32 @@ export class KasaDevice implements PowerDevice {
   }
 
   async #look(signal: AbortSignal): Promise<Result<Seen>> {
-    const queried = await this.#line.ask(sysinfoMessage(), signal)
-    if (!queried.ok) return queried
-    const parsed = parseSysinfo(queried.value)
-    if (!parsed.ok) return failed('malformed-answer', parsed.odd, false)
-    this.#seen = { info: parsed.value, atMonoMs: this.#runtime.monoMs() }
-    return { ok: true, value: { info: parsed.value, via: queried.via } }
+    const seen = await this.#reader.look(signal)
+    if (seen.ok) this.#seen = { info: seen.value, atMonoMs: this.#runtime.monoMs() }
+    return seen
   }
 
-  async #find(outlet: string, signal: AbortSignal): Promise<Result<{ info: Sysinfo; outlet: Outlet }>> {
+  async #find(outlet: string, signal: AbortSignal): Promise<Result<Found>> {
     const seen = await this.#look(signal)
     if (!seen.ok) return seen
-    const found = findOutlet(seen.value.info, outlet)
-    return found.ok ? { ok: true, value: { info: seen.value.info, outlet: found.value } } : found
+    const found = findOutlet(seen.value, outlet)
+    return found.ok ? { ok: true, value: { info: seen.value, outlet: found.value } } : found
   }
 
-  /** Adds watts where the meter answers, one question an outlet. A meter that fails leaves its watts out. */
-  async #meter(info: Sysinfo, outlets: readonly Outlet[], signal: AbortSignal): Promise<OutletReading[]> {
-    let metered = info.metered
-    const readings: OutletReading[] = []
-    for (const outlet of outlets) {
-      const queried = metered ? await this.#line.ask(meterMessage(outlet.target), signal, METER_TRIES) : undefined
-      readings.push(readingOf(outlet, queried?.ok === true ? parseWatts(queried.value) : undefined))
-      // What fails for the device, not for this outlet, would fail for each of the others at the same cost.
-      if (queried?.ok === false && (queried.errorCode === undefined || queried.code === 'not-supported'))
-        metered = false
-    }
-    return readings
+  #countdown({ info, outlet }: Found): Countdown {
+    return { line: this.#line, timers: info.dialect.timers, target: outlet.target }
+  }
+
+  /** Makes sure that the timer of an outlet has survived its OFF. Best effort, and it delays the caller by one timeout at most. */
+  async #keepTimer(found: Found, signal: AbortSignal): Promise<void> {
+    const { outlet, state } = found.outlet
+    const armed = this.#armed.get(outlet)
+    if (state !== 'off' || armed?.deviceId !== found.info.deviceId) return
+    const seconds = Math.ceil((armed.dueMonoMs - this.#runtime.monoMs()) / 1000)
+    if (seconds <= 0) return
+    const deadline = startDeadline(this.#settings.timeout, [signal])
+    const kept = await keepTimer(this.#countdown(found), seconds, deadline.signal).finally(() => deadline.end())
+    if (kept.ok) this.#armed.delete(outlet)
   }
 
   async #readBack(outlet: string, { deviceId }: Sysinfo, signal: AbortSignal): Promise<Result<OutletReading>> {
@@ -211,6 +206,7 @@ export class KasaDevice implements PowerDevice {
     if (after.value.info.deviceId !== deviceId) {
       return unread('identity-mismatch', `device ${after.value.info.deviceId} answers instead of ${deviceId}`)
     }
+    await this.#keepTimer(after.value, signal)
     // Without watts: a meter lags behind its relay, and would make the answer late.
     return { ok: true, value: readingOf(after.value.outlet) }
   }
@@ -231,7 +227,7 @@ export class KasaDevice implements PowerDevice {
     return { ...switched, code: 'timeout', what }
   }
 
-  #lastSeen(): Sysinfo | undefined {
+  #lastSeen(): Seen | undefined {
     const seen = this.#seen
     return seen !== undefined && this.#runtime.monoMs() - seen.atMonoMs < SEEN_FRESH_MS ? seen.info : undefined
   }
@@ -248,20 +244,30 @@ export class KasaDevice implements PowerDevice {
     state: 'on' | 'off',
     signal: AbortSignal,
     mayLeave: MayLeave = always,
-    seen?: Sysinfo,
+    seen?: Seen,
   ): Promise<Result<Sysinfo>> {
+    let mayHaveLanded = false
+    let deviceId = seen?.deviceId
     const known = seen === undefined ? undefined : findOutlet(seen, outlet)
     if (seen !== undefined && known?.ok === true && known.value.target.kind === 'child') {
-      const sent = await this.#line.ask(relayMessage(known.value.target, state), signal, MAX_TRIES, mayLeave)
+      const sent = await this.#line.ask(seen.dialect.relay(known.value.target, state), signal, MAX_TRIES, mayLeave)
       if (sent.ok) return { ok: true, value: seen }
-      if (sent.code !== 'no-such-outlet') return sent
+      if (sent.code !== 'no-such-outlet' && sent.otherDialect !== true) return sent
+      mayHaveLanded = sent.mayHaveLanded
     }
-    let mayHaveLanded = false
     for (let attempt = 1; ; attempt += 1) {
       const found = await this.#find(outlet, signal)
       if (!found.ok) return { ...found, mayHaveLanded }
+      deviceId ??= found.value.info.deviceId
+      if (found.value.info.deviceId !== deviceId) {
+        return failed(
+          'identity-mismatch',
+          `device ${found.value.info.deviceId} answers instead of ${deviceId}`,
+          mayHaveLanded,
+        )
+      }
       const { target } = found.value.outlet
-      const message = relayMessage(target, state)
+      const message = found.value.info.dialect.relay(target, state)
       if (target.kind === 'plug' && attempt > 1) this.#line.forget()
       const sent = await (target.kind === 'plug'
         ? this.#line.askOnce(message, signal, mayLeave)

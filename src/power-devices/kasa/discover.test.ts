@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { broadcastDiscover, readAnswerV2, readLegacyAnswer } from './broadcast.ts'
 import { discoverKasa } from './discover.ts'
 import { ScriptedDevice } from './testing/scripted-device.ts'
-import { xorDecrypt, xorEncrypt } from './xor-cipher.ts'
+import { xorDecrypt, xorEncrypt } from './transports/legacy/cipher.ts'
 
 const deviceId = '8006AAAABBBBCCCCDDDDEEEEFFFF00001111AB12'
 const sysinfo = { system: { get_sysinfo: { deviceId, model: 'HS300(US)', alias: 'rack\u001b[2J', err_code: 0 } } }
@@ -55,13 +55,29 @@ describe('answers of the network', () => {
   })
 
   test('the newer one, whose device_id is another value', () => {
-    const found = { address: '10.0.0.2', model: 'HS300(US)', via: 'v2', port: 80 }
+    const found = { address: '10.0.0.2', model: 'HS300(US)', via: 'v2', port: 80, protocol: 'KLAP' }
     expect(readAnswerV2(v2Datagram(v2), '10.0.0.2')).toEqual(found)
   })
 
-  test('Tapo devices and garbage are left out', () => {
-    const tapo = { result: { ...v2.result, device_type: 'SMART.TAPOPLUG' } }
-    expect(readAnswerV2(v2Datagram(tapo), '10.0.0.2')).toBeUndefined()
+  test.each([
+    ['SMART.TAPOPLUG', { encrypt_type: 'TPAP' }, undefined],
+    ['SMART.KASASWITCH', { encrypt_type: 'AES' }, undefined],
+    ['SMART.TAPOBULB', { encrypt_type: 'KLAP' }, 'it is a bulb'],
+    ['SMART.IPCAMERA', undefined, 'it is a camera'],
+    ['HOMEWIFISYSTEM', undefined, 'of type HOMEWIFISYSTEM'],
+    ['SMART.TAPOPLUG', { encrypt_type: 'NEXT' }, '(NEXT) is not supported: turn on "Third-Party Compatibility"'],
+    ['SMART.TAPOPLUG', { encrypt_type: 'TPAP', is_support_https: true }, 'TPAP over TLS'],
+  ])('a %s with %j is listed, with the reason if it cannot be used', (type, scheme, reason) => {
+    const answer = v2Datagram({ result: { ...v2.result, device_type: type, mgt_encrypt_schm: scheme } })
+    expect(readAnswerV2(answer, '10.0.0.2')).toMatchObject({ unusable: reason && expect.stringContaining(reason) })
+  })
+
+  test('a bulb that answers the legacy discovery is not offered as a strip', () => {
+    const bulb = { system: { get_sysinfo: { deviceId, model: 'KL130(US)', mic_type: 'IOT.SMARTBULB' } } }
+    expect(readLegacyAnswer(xorEncrypt(JSON.stringify(bulb)), '10.0.0.2')?.unusable).toContain('it is a bulb')
+  })
+
+  test('garbage is left out', () => {
     for (const bytes of [Buffer.alloc(0), Buffer.alloc(16), Buffer.from('hello there, I am not JSON at all')]) {
       expect(readAnswerV2(bytes, '10.0.0.2')).toBeUndefined()
       expect(readLegacyAnswer(bytes, '10.0.0.2')).toBeUndefined()
@@ -104,7 +120,17 @@ describe('asking the network', () => {
     })
     expect(outcome).toEqual({
       ok: true,
-      value: [{ address: '127.0.0.1', model: 'HS300(US)', alias: 'rack [2J', deviceId, via: 'legacy', port: 80 }],
+      value: [
+        {
+          address: '127.0.0.1',
+          model: 'HS300(US)',
+          alias: 'rack [2J',
+          deviceId,
+          via: 'legacy',
+          port: 80,
+          protocol: 'KLAP',
+        },
+      ],
     })
   })
 

@@ -30,7 +30,7 @@ describe('settings', () => {
     ['a setting that there is not', { address: 'a', prot: 80 }],
     ['a timeout without unit', { address: 'a', timeout: 5 }],
     ['no timeout at all', { address: 'a', timeout: '0s' }],
-    ['another transport', { address: 'a', transport: 'aes' }],
+    ['another transport', { address: 'a', transport: 'zigbee' }],
   ])('%s is refused', (_, settings) => {
     const parsed = schema.safeParse(settings)
     expect(parsed.success).toBe(false)

@@ -16,7 +16,7 @@ export const schema = z
         'a host name or an IP address is expected, without port',
       )
       .describe('Host name or IP address of the strip or plug. A fixed address (a DHCP reservation) is advisable.'),
-    port: port().default(80).describe('TCP port of the encrypted KLAP protocol over HTTP.'),
+    port: port().default(80).describe('TCP port of the encrypted protocols over HTTP: KLAP, TPAP and AES.'),
     legacyPort: port()
       .default(9999)
       .describe('TCP port of the legacy XOR protocol, open with old firmware or with "Third-Party Compatibility" on.'),
@@ -24,7 +24,7 @@ export const schema = z
       .union([z.string().min(1), secret()])
       .optional()
       .describe(
-        'E-mail address of the TP-Link account that the device is bound to, exactly as typed there: capitals count. May be a secret.',
+        'E-mail address of the TP-Link account that the device is bound to, preferably with the capitals that it has there. May be a secret.',
       ),
     password: secret()
       .optional()
@@ -33,10 +33,10 @@ export const schema = z
       .default(5000)
       .describe('How long to wait for each answer of the device before the try counts as lost.'),
     transport: z
-      .enum(['auto', 'klap', 'legacy'])
+      .enum(['auto', 'klap', 'tpap', 'aes', 'legacy'])
       .default('auto')
       .describe(
-        'The protocol to speak. auto tries KLAP first, then legacy, and looks again when the device has changed its protocol.',
+        'The protocol to speak. auto tries KLAP, TPAP, AES and legacy in turn, and looks again when the device has changed its protocol.',
       ),
   })
   .refine((settings) => (settings.username === undefined) === (settings.password === undefined), {
@@ -49,7 +49,7 @@ export type KasaSettings = z.output<typeof schema>
 /** What an aborted call still needs to end, and a busy event loop to notice. */
 const MARGIN_MS = 1000
 
-/** TP-Link Kasa strips and plugs, such as the HS300: KLAP v2, KLAP v1 and the legacy XOR protocol. */
+/** TP-Link Kasa and Tapo strips and plugs: KLAP, TPAP, AES and the legacy XOR protocol. */
 export const kasaDriver = {
   driver: 'kasa',
   schema,

@@ -1,11 +1,18 @@
 import type { DeviceErrorCode } from '../../ports/power-device.ts'
 import { BACKOFF_AFTER_TIMEOUT_MS, MAX_TRIES } from './budget.ts'
-import type { Answered, TransportDetector } from './detect.ts'
-import { always, type Cause, type ExchangeFailure, type MayLeave, type TransportLabel } from './exchange.ts'
-import { answerTo, type JsonObject } from './iot-answer.ts'
-import type { Message } from './iot-message.ts'
+import { type Answer, failed, type JsonObject, type Message, type QueryFailure } from './dialects/dialect.ts'
 import type { KasaRuntime } from './runtime.ts'
-import { Turn } from './turn.ts'
+import type { TransportDetector } from './transports/detect.ts'
+import {
+  always,
+  type Cause,
+  type ExchangeFailure,
+  type MayLeave,
+  type TransportKind,
+  type TransportLabel,
+} from './transports/exchange.ts'
+import { requestFailure } from './transports/session.ts'
+import { Turn } from './transports/turn.ts'
 
 const GAP_AFTER_DISCONNECT_MS = 250
 
@@ -13,17 +20,12 @@ const GAP_AFTER_DISCONNECT_MS = 250
 const GAPS_AFTER_MISMATCH_MS = [1000, 2000, 4000]
 const MAX_MISMATCHES = GAPS_AFTER_MISMATCH_MS.length + 1
 
-export type QueryFailure = {
-  readonly ok: false
-  readonly code: DeviceErrorCode
-  /** What happened, without a full stop. */
-  readonly what: string
-  readonly mayHaveLanded: boolean
-  /** The device's own error, where it answered with one. */
-  readonly errorCode?: number
-}
+/** A message. One that changes nothing may depend on the transport that comes to carry it. */
+type Question = Message | ((kind: TransportKind) => Message)
 
 export type Queried = { readonly ok: true; readonly value: JsonObject; readonly via: TransportLabel } | QueryFailure
+
+const FINAL: readonly Cause[] = ['aborted', 'late', 'denied']
 
 const CODE_OF: Record<Cause, DeviceErrorCode> = {
   refused: 'unreachable',
@@ -33,28 +35,24 @@ const CODE_OF: Record<Cause, DeviceErrorCode> = {
   garbage: 'malformed-answer',
   'session-lost': 'refused',
   mismatch: 'credentials-refused',
+  denied: 'credentials-refused',
+  foreign: 'protocol-unsupported',
+  unsupported: 'protocol-unsupported',
   aborted: 'aborted',
   late: 'timeout',
 }
 
-/** `entry not exist`: there is no such child. */
-const NO_SUCH_ENTRY = -14
-/** `module not support` and `member not support`. */
-const NOT_SUPPORTED = [-1, -2]
-
-function refusal(errorCode: number, words: string, mayHaveLanded: boolean): QueryFailure {
-  const what = `it refused with error ${errorCode}${words === '' ? '' : ` (${words})`}`
-  const known = NOT_SUPPORTED.includes(errorCode) ? 'not-supported' : 'refused'
-  const code = errorCode === NO_SUCH_ENTRY ? 'no-such-outlet' : known
-  return { ok: false, code, what, mayHaveLanded, errorCode }
-}
+type Replied = { readonly ok: true; readonly answer: Exclude<Answer, { kind: 'busy' }>; readonly via: TransportLabel }
 
 /** `mayHaveLanded` is the doubt that earlier tries left: this try was answered by the device itself. */
-function judge(message: Message, { reply, via }: Answered, mayHaveLanded: boolean): Queried {
-  const answer = answerTo(message, reply)
+function judge({ answer, via }: Replied, changes: boolean, mayHaveLanded: boolean): Queried {
   if (answer.kind === 'answer') return { ok: true, value: answer.value, via }
-  if (answer.kind === 'refused') return refusal(answer.errorCode, answer.words, mayHaveLanded)
-  return { ok: false, code: 'malformed-answer', what: answer.odd, mayHaveLanded: message.changes }
+  if (answer.kind === 'malformed') {
+    return { ...failed('malformed-answer', answer.odd, changes), otherDialect: answer.otherDialect }
+  }
+  const { code, errorCode, words } = answer
+  const what = `it refused with error ${errorCode}${words === '' ? '' : ` (${words})`}`
+  return { ...failed(code, what, mayHaveLanded), errorCode }
 }
 
 /**
@@ -83,19 +81,29 @@ export class QueryLine {
   }
 
   /** Asks `message`, at most `maxTries` times, and not once `mayLeave` says no. */
-  ask(message: Message, signal: AbortSignal, maxTries = MAX_TRIES, mayLeave = always): Promise<Queried> {
+  ask(message: Question, signal: AbortSignal, maxTries = MAX_TRIES, mayLeave = always): Promise<Queried> {
     return this.#inTurn(signal, () => this.#tries(message, signal, maxTries, mayLeave))
   }
 
   /** Asks `message` once and no more, for a caller that must look at the device again before the next try. */
   askOnce(message: Message, signal: AbortSignal, mayLeave = always): Promise<Queried> {
     return this.#inTurn(signal, async () => {
-      const result = await this.#detector.exchange(message.text, signal, mayLeave)
-      if (result.ok) return judge(message, result, false)
+      const result = await this.#exchange(message, signal, mayLeave)
+      if (result.ok) return judge(result, message.changes, false)
       // One mismatch is no proof of wrong credentials.
       const code = result.cause === 'mismatch' ? 'refused' : CODE_OF[result.cause]
       return { ok: false, code, what: result.what, mayHaveLanded: message.changes && result.sent }
     })
+  }
+
+  async #exchange(question: Question, signal: AbortSignal, mayLeave: MayLeave): Promise<Replied | ExchangeFailure> {
+    const messageFor = typeof question === 'function' ? question : () => question
+    const result = await this.#detector.exchange((kind) => messageFor(kind).text, signal, mayLeave)
+    if (!result.ok) return result
+    const answer = messageFor(result.kind).read(result.reply)
+    if (answer.kind !== 'busy') return { ok: true, answer, via: result.via }
+    this.forget()
+    return requestFailure('session-lost', `it is busy or has ended the session (error ${answer.errorCode})`)
   }
 
   async #inTurn(signal: AbortSignal, ask: () => Promise<Queried>): Promise<Queried> {
@@ -111,21 +119,22 @@ export class QueryLine {
     }
   }
 
-  async #tries(message: Message, signal: AbortSignal, maxTries: number, mayLeave: MayLeave): Promise<Queried> {
+  async #tries(message: Question, signal: AbortSignal, maxTries: number, mayLeave: MayLeave): Promise<Queried> {
+    const changes = typeof message !== 'function' && message.changes
     const count = { failures: 0, mismatches: 0 }
     let mayHaveLanded = false
     let renewed = false
     for (;;) {
-      const result = await this.#detector.exchange(message.text, signal, mayLeave)
-      if (result.ok) return judge(message, result, mayHaveLanded)
-      mayHaveLanded ||= message.changes && result.sent
+      const result = await this.#exchange(message, signal, mayLeave)
+      if (result.ok) return judge(result, changes, mayHaveLanded)
+      mayHaveLanded ||= changes && result.sent
       const stop = (cause: Cause, what: string): QueryFailure => ({
         ok: false,
         code: CODE_OF[cause],
         what,
         mayHaveLanded,
       })
-      if (result.cause === 'aborted' || result.cause === 'late') return stop(result.cause, result.what)
+      if (FINAL.includes(result.cause)) return stop(result.cause, result.what)
       // A session that died since the last question is no fault of this one.
       if (result.reusedSession === true && result.cause !== 'timeout' && !renewed) {
         renewed = true

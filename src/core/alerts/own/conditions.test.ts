@@ -189,6 +189,19 @@ const EXAMPLES: readonly Example[] = [
     over: 'strip accepts the watchdog’s credentials again.',
   },
   {
+    name: 'PowerDeviceProtocolUnsupported',
+    labels: { device: 'strip' },
+    begin: (rig) =>
+      rig.device({
+        reachable: false,
+        troubleTold: true,
+        lastError: { code: 'protocol-unsupported', sentence: 'Use the app' },
+      }),
+    why: 'Use the app. None of its hosts can be recovered meanwhile.',
+    end: (rig) => rig.device({ reachable: true, troubleTold: false, lastError: undefined }),
+    over: 'strip speaks a supported protocol again.',
+  },
+  {
     name: 'PowerDeviceIdentityMismatch',
     labels: { device: 'strip' },
     begin: (rig) => rig.device({ identityOk: false }),

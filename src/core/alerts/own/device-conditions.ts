@@ -5,7 +5,11 @@ import type { Judgement } from './types.ts'
 
 type OfDevices = Extract<
   ConditionName,
-  'PowerDeviceUnreachable' | 'PowerDeviceCredentialsRefused' | 'PowerDeviceIdentityMismatch' | 'KasaOutletHighPower'
+  | 'PowerDeviceUnreachable'
+  | 'PowerDeviceCredentialsRefused'
+  | 'PowerDeviceProtocolUnsupported'
+  | 'PowerDeviceIdentityMismatch'
+  | 'KasaOutletHighPower'
 >
 
 const byDevices: Condition['isTouched'] = (before, after) => before.devicesNow !== after.devicesNow
@@ -16,15 +20,18 @@ export const deviceConditions: Record<OfDevices, Condition> = {
     judge: ofDevice((now) => {
       if (now.reachable !== false) return now.reachable === true ? 'over' : 'unsure'
       // It answers, if only to refuse us: that has its own alert.
-      if (now.lastError?.code === REFUSED) return 'over'
+      if (now.lastError?.code === REFUSED || now.lastError?.code === UNSUPPORTED) return 'over'
       return now.troubleTold ? 'holds' : 'unsure'
     }),
     summary: (_sight, device) => `The power device ${device} is not responding`,
     why: (sight, device) => `${lastError(sight, device)} None of its hosts can be recovered meanwhile.`,
-    end: (sight, device) =>
-      sight.state.devicesNow[device]?.reachable === true
-        ? `${device} answers again.`
-        : `${device} answers, but refuses the watchdog’s credentials.`,
+    end(sight, device) {
+      const now = sight.state.devicesNow[device]
+      if (now?.reachable === true) return `${device} answers again.`
+      return now?.lastError?.code === UNSUPPORTED
+        ? `${device} answers, but in no supported protocol.`
+        : `${device} answers, but refuses the watchdog’s credentials.`
+    },
   },
   PowerDeviceCredentialsRefused: {
     isTouched: byDevices,
@@ -36,6 +43,17 @@ export const deviceConditions: Record<OfDevices, Condition> = {
     summary: (_sight, device) => `The power device ${device} refuses the watchdog’s credentials`,
     why: (sight, device) => `${lastError(sight, device)} None of its hosts can be recovered meanwhile.`,
     end: (_sight, device) => `${device} accepts the watchdog’s credentials again.`,
+  },
+  PowerDeviceProtocolUnsupported: {
+    isTouched: byDevices,
+    judge: ofDevice((now) => {
+      if (now.reachable === true || now.lastError?.code === REFUSED) return 'over'
+      // Not at the first failure: a device that is starting may answer anything.
+      return now.troubleTold && now.lastError?.code === UNSUPPORTED ? 'holds' : 'unsure'
+    }),
+    summary: (_sight, device) => `The power device ${device} speaks no supported protocol`,
+    why: (sight, device) => `${lastError(sight, device)} None of its hosts can be recovered meanwhile.`,
+    end: (_sight, device) => `${device} speaks a supported protocol again.`,
   },
   PowerDeviceIdentityMismatch: {
     isTouched: byDevices,
@@ -67,6 +85,7 @@ export const deviceConditions: Record<OfDevices, Condition> = {
   },
 }
 
+const UNSUPPORTED = 'protocol-unsupported'
 const REFUSED = 'credentials-refused'
 
 function ofDevice(judge: (now: DeviceNow) => Judgement) {
@@ -78,7 +97,8 @@ function ofDevice(judge: (now: DeviceNow) => Judgement) {
 }
 
 function lastError({ state }: Sight, device: string): string {
-  return state.devicesNow[device]?.lastError?.sentence ?? `${device} cannot be used.`
+  const sentence = state.devicesNow[device]?.lastError?.sentence ?? `${device} cannot be used`
+  return sentence.endsWith('.') ? sentence : `${sentence}.`
 }
 
 /** A device's name holds no slash. */

@@ -20,7 +20,12 @@ const WHILE_DEAD = known([
 /** What its record says, whether it answers or not. */
 const BY_NAMES = known(['OutletNameMismatch', 'OutletMissing'])
 const ON_RECORD = [...known(['ProxmoxMaxPowerCycles', 'OutletMappingSuspect']), ...BY_NAMES]
-const OF_DEVICES = known(['PowerDeviceUnreachable', 'PowerDeviceCredentialsRefused', 'PowerDeviceIdentityMismatch'])
+const OF_DEVICES = known([
+  'PowerDeviceUnreachable',
+  'PowerDeviceCredentialsRefused',
+  'PowerDeviceProtocolUnsupported',
+  'PowerDeviceIdentityMismatch',
+])
 const OF_UNITS = known([
   'UpsOnBattery',
   'UpsLowBattery',

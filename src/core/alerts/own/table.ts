@@ -406,6 +406,14 @@ export const OWN_ALERTS = {
     forMs: 0,
     keepFiringMs: 0,
   },
+  PowerDeviceProtocolUnsupported: {
+    severity: 'critical',
+    about: 'device',
+    kind: 'condition',
+    means: 'A power device answers, but in no supported protocol: its hosts cannot be recovered.',
+    forMs: 0,
+    keepFiringMs: 0,
+  },
   PowerDeviceIdentityMismatch: {
     severity: 'critical',
     about: 'device',

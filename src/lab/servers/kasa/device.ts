@@ -1,10 +1,9 @@
 import type { Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import type { Strip, World } from '../../world/index.ts'
-import { childOf } from './child.ts'
-import { answerRequest } from './dialect.ts'
 import { type Garbage, type Mishap, NO_FAULTS, type StripFaults } from './faults.ts'
-import { type Bench, type Child, isObject } from './reply.ts'
+import type { Model } from './models.ts'
+import { type Bench, parseObject, type RequestKind } from './reply.ts'
 import { BoundedRecord, type Query, type Violation, type ViolationCode } from './violations.ts'
 
 /** The lab around the device. `catchUp` lets happen what is due; `changed` lets the sockets follow the world. */
@@ -30,6 +29,7 @@ const MISHAP_LIMIT = 100
 export class Device {
   readonly strip: Strip
   readonly site: Site
+  readonly model: Model
   faults: StripFaults = { ...NO_FAULTS }
   readonly violations = new BoundedRecord<Violation>(RECORD_LIMIT)
   readonly queries = new BoundedRecord<Query>(RECORD_LIMIT)
@@ -40,7 +40,8 @@ export class Device {
   #mishaps: { left: number; readonly mishap: Mishap }[] = []
   #busy = false
 
-  constructor(strip: Strip, site: Site) {
+  constructor(strip: Strip, site: Site, model: Model) {
+    this.model = model
     this.strip = strip
     this.site = site
   }
@@ -76,22 +77,24 @@ export class Device {
 
   /** `client`: the connection that it came by. */
   async query(text: string, transport: string, client: Socket): Promise<Answer> {
-    const request = parse(text)
+    const request = parseObject(text)
     if (request === undefined) {
       this.violate('malformed-request', 'a request that is not a JSON object')
       return { how: 'answer', text: '{"err_code":-2,"err_msg":"invalid json"}', twice: false }
     }
-    const mishap = this.#take(request)
+    const { dialect } = this.model
+    const { kind, ...summary } = dialect.summarize(this.strip, request)
+    const mishap = this.#take(kind)
     if (mishap?.kind === 'held-command' && (await isTakenBack(client, mishap.delayMs))) {
       this.takenBack += 1
       return { how: 'silence' }
     }
     if (this.faults.slowMs > 0) await setTimeout(this.faults.slowMs)
     this.site.catchUp()
-    this.#record(request, transport)
+    this.queries.add({ atMs: this.site.world.nowMs, realMs: this.site.realMs(), transport, ...summary })
     if (mishap?.kind === 'lose-command') return { how: mishap.how ?? 'cut' }
-    if (mishap?.kind === 'error-answer') return answerWith(errorFor(request, mishap.errCode, mishap.errMsg))
-    const reply = JSON.stringify(answerRequest(this.#bench(mishap), request))
+    if (mishap?.kind === 'error-answer') return answerWith(dialect.error(request, mishap.errCode, mishap.errMsg))
+    const reply = JSON.stringify(dialect.answer(this.#bench(mishap), request))
     this.site.changed()
     switch (mishap?.kind) {
       case 'lose-answer':
@@ -117,30 +120,13 @@ export class Device {
     return { world, strip: this.strip, faults: this.faults, delivery, violate }
   }
 
-  #take(request: Record<string, unknown>): Mishap | undefined {
-    const kind = kindOf(request)
+  #take(kind: RequestKind): Mishap | undefined {
     const index = this.#mishaps.findIndex(({ mishap }) => mishap.of === 'any' || (mishap.of ?? 'switching') === kind)
     const found = this.#mishaps[index]
     if (found === undefined) return undefined
     found.left -= 1
     if (found.left <= 0) this.#mishaps.splice(index, 1)
     return found.mishap
-  }
-
-  #record(request: Record<string, unknown>, transport: string): void {
-    const modules = Object.entries(request).filter(([module]) => module !== 'context')
-    const methods = modules.flatMap(([module, given]) =>
-      Object.keys(isObject(given) ? given : {}).map((method) => `${module}.${method}`),
-    )
-    const child: Child = childOf({ strip: this.strip, violate: () => {} }, request.context)
-    this.queries.add({
-      atMs: this.site.world.nowMs,
-      realMs: this.site.realMs(),
-      transport,
-      methods: methods.join(','),
-      ...(typeof child === 'object' ? { child: child.index } : {}),
-      arguments: Object.fromEntries(modules),
-    })
   }
 }
 
@@ -154,26 +140,6 @@ async function isTakenBack(client: Socket, ms: number): Promise<boolean> {
   await setTimeout(ms)
   client.removeListener('error', onError)
   return reset
-}
-
-function parse(text: string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(text)
-    return isObject(value) ? value : undefined
-  } catch {
-    return undefined
-  }
-}
-
-function kindOf(request: Record<string, unknown>): 'switching' | 'timers' | 'other' {
-  if (isObject(request.system) && 'set_relay_state' in request.system) return 'switching'
-  if (isObject(request.count_down) && !('get_rules' in request.count_down)) return 'timers'
-  return 'other'
-}
-
-function errorFor(request: Record<string, unknown>, errCode: number, errMsg: string): unknown {
-  const modules = Object.keys(request).filter((module) => module !== 'context')
-  return Object.fromEntries(modules.map((module) => [module, { err_code: errCode, err_msg: errMsg }]))
 }
 
 function answerWith(value: unknown): Answer {

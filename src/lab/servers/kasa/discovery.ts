@@ -1,9 +1,8 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { LabFault } from '../lab-fault.ts'
 import type { Device } from './device.ts'
-import { answerRequest } from './dialect.ts'
-import { STRIP_MODEL } from './system.ts'
-import { xorSeal, xorUnseal } from './xor-cipher.ts'
+import { MAC } from './reply.ts'
+import { xorSeal, xorUnseal } from './transports/xor-cipher.ts'
 
 const HEADER_BYTES = 16
 
@@ -19,7 +18,7 @@ export type DiscoveryContext = {
   readonly device: Device
   readonly address: string
   /** What it speaks now and on which HTTP port, or undefined while it is unreachable. */
-  readonly speaks: () => { readonly legacy: boolean; readonly httpPort: number } | undefined
+  readonly speaks: () => { readonly encryption: string; readonly httpPort: number } | undefined
 }
 
 export async function openDiscovery(
@@ -45,28 +44,38 @@ export async function openDiscovery(
 }
 
 function answerLegacy({ device, speaks }: DiscoveryContext, message: Buffer): Buffer | undefined {
-  if (speaks()?.legacy !== true) return undefined
+  if (speaks()?.encryption !== 'XOR') return undefined
   const text = xorUnseal(message)
   if (!text.includes('get_sysinfo')) return undefined
   const { site, strip, faults } = device
   site.catchUp()
   const bench = { world: site.world, strip, faults, delivery: { applies: false }, violate: () => {} }
-  return xorSeal(JSON.stringify(answerRequest(bench, { system: { get_sysinfo: {} } })))
+  return xorSeal(JSON.stringify(device.model.dialect.answer(bench, { system: { get_sysinfo: {} } })))
 }
 
 function answerKlap({ device, address, speaks }: DiscoveryContext, message: Buffer): Buffer | undefined {
   const now = speaks()
   const asks = message.length >= HEADER_BYTES && message.readUInt32BE() === 0x02000001
-  if (now === undefined || now.legacy || !asks) return undefined
+  if (now === undefined || now.encryption === 'XOR' || !asks) return undefined
+  const isIot = device.model.type.startsWith('IOT.')
   const result = {
     device_id: device.strip.deviceId.slice(0, 32).toLowerCase(),
-    device_type: 'IOT.SMARTPLUGSWITCH',
-    device_model: STRIP_MODEL,
+    device_type: device.model.type,
+    device_model: device.model.label,
     ip: address,
-    mac: '00-00-5E-00-53-01',
-    is_support_iot_cloud: true,
+    mac: MAC,
+    owner: '0'.repeat(32),
+    obd_src: 'tplink',
+    protocol_version: 1,
+    ...(isIot ? { hw_ver: '2.0' } : { is_support_iot_cloud: true }),
     factory_default: false,
-    mgt_encrypt_schm: { is_support_https: false, encrypt_type: 'KLAP', http_port: now.httpPort, lv: 2 },
+    mgt_encrypt_schm: {
+      is_support_https: false,
+      encrypt_type: now.encryption,
+      http_port: now.httpPort,
+      lv: 2,
+      ...(isIot ? { new_klap: 1, ANS: false } : {}),
+    },
   }
   const body = Buffer.from(JSON.stringify({ result, error_code: 0 }), 'utf8')
   return Buffer.concat([message.subarray(0, HEADER_BYTES), body])

@@ -20,6 +20,14 @@ export type StripFaults = {
   meter: 'milli' | 'floats' | 'none'
   /** What it announces and honours as the life of a session, in real seconds. */
   sessionTimeoutSeconds: number
+  /** An OFF ends the outlet's countdown, as reported of a KP115. */
+  offCancelsTimer: boolean
+  /** 1: the earliest firmware, which wants the password itself rather than its hash. */
+  aesLoginVersion: 1 | 2
+  /** The TPAP passcode is name and password, rather than a hash of the password alone. */
+  tpapUsesName: boolean
+  /** Fields that replace its own in the results of a TPAP login. */
+  tpapAnswers: Readonly<Record<string, unknown>>
 }
 
 export const NO_FAULTS: StripFaults = {
@@ -33,6 +41,10 @@ export const NO_FAULTS: StripFaults = {
   ackWithoutApplying: false,
   meter: 'milli',
   sessionTimeoutSeconds: 86_400,
+  offCancelsTimer: false,
+  aesLoginVersion: 2,
+  tpapUsesName: false,
+  tpapAnswers: {},
 }
 
 export const GARBAGE = [

@@ -1,6 +1,6 @@
-import type { Delivery, Outlet, Strip, World } from '../../world/index.ts'
+import { clearTimers, type Delivery, type Outlet, relay, type Strip, type World } from '../../world/index.ts'
 import type { StripFaults } from './faults.ts'
-import type { ViolationCode } from './violations.ts'
+import type { Query, ViolationCode } from './violations.ts'
 
 /** What one request may touch. `delivery` is how a switch reaches the relay. */
 export type Bench = {
@@ -15,6 +15,20 @@ export type Bench = {
 export type Child = Outlet | 'none' | 'unknown'
 export type Reply = Record<string, unknown>
 
+export type RequestKind = 'switching' | 'timers' | 'other'
+
+/** The JSON that a family of devices speaks. */
+export type Dialect = {
+  answer(bench: Bench, request: Reply): Reply
+  error(request: Reply, code: number, words: string): Reply
+  summarize(
+    strip: Strip,
+    request: Reply,
+  ): Pick<Query, 'methods' | 'child' | 'arguments'> & { readonly kind: RequestKind }
+}
+
+export const MAC = '00-00-5E-00-53-01'
+
 export const failed = (errCode: number, errMsg: string): Reply => ({ err_code: errCode, err_msg: errMsg })
 export const NO_ENTRY = failed(-14, 'entry not exist')
 export const NO_MODULE = failed(-1, 'module not support')
@@ -23,3 +37,17 @@ export const BAD_ARGUMENT = failed(-3, 'invalid argument')
 
 export const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
+
+export function parseObject(text: string): Record<string, unknown> | undefined {
+  try {
+    const value: unknown = JSON.parse(text)
+    return isObject(value) ? value : undefined
+  } catch {
+    return undefined
+  }
+}
+
+export function switchOutlet({ world, faults, delivery }: Bench, outlet: Outlet, on: boolean): void {
+  relay(world, outlet, on, faults.ackWithoutApplying ? { applies: false } : delivery)
+  if (faults.offCancelsTimer && !on) clearTimers(outlet)
+}

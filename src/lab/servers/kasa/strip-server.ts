@@ -3,31 +3,48 @@ import { Listener } from '../listener.ts'
 import { Device, type Site } from './device.ts'
 import { type Discovery, openDiscovery } from './discovery.ts'
 import type { Mishap, StripFaults } from './faults.ts'
-import type { Credentials, KlapVersion } from './klap-cipher.ts'
-import { createKlapServer } from './klap-server.ts'
-import { KlapSessions } from './klap-sessions.ts'
+import { type KasaModel, MODELS } from './models.ts'
+import { AesServer } from './transports/aes-server.ts'
+import type { Credentials, KlapVersion } from './transports/klap-cipher.ts'
+import { handleKlap } from './transports/klap-server.ts'
+import { KlapSessions } from './transports/klap-sessions.ts'
+import { TpapServer } from './transports/tpap-server.ts'
+import { createWebServer, empty, type Handled, type WebRequest } from './transports/web-server.ts'
+import { serveXor } from './transports/xor-server.ts'
 import type { Query, Violation } from './violations.ts'
-import { serveXor } from './xor-server.ts'
 
-export type Transport = KlapVersion | 'legacy-xor'
+/** `locked`: firmware with a protocol that nobody knows yet. It answers 403 to all the others. */
+export type Transport = KlapVersion | 'legacy-xor' | 'aes' | 'tpap' | 'locked'
+
+const ENCRYPTION: Record<Transport, string> = {
+  'klap-v1': 'KLAP',
+  'klap-v2': 'KLAP',
+  'legacy-xor': 'XOR',
+  aes: 'AES',
+  tpap: 'TPAP',
+  locked: 'FUTURE',
+}
 
 export type StripPorts = { readonly klap: number; readonly legacy: number; readonly klapDiscovery: number }
 
 export type StripOptions = {
   readonly address: string
   readonly ports: StripPorts
+  readonly model?: KasaModel
   readonly transport: Transport
   readonly credentials: Credentials
 }
 
-/** A six-outlet strip on real sockets that forgives nothing and can be asked to misbehave. */
+/** A Kasa or Tapo device on real sockets that forgives nothing and can be asked to misbehave. */
 export class StripServer {
   readonly name: string
   readonly address: string
   readonly #strip: Strip
   readonly #device: Device
   readonly #sessions: KlapSessions
-  readonly #home: KlapVersion
+  readonly #aes: AesServer
+  readonly #tpap: TpapServer
+  readonly #home: Transport
   #transport: Transport
   #credentials: Credentials
   #seenBoots: number
@@ -40,7 +57,9 @@ export class StripServer {
     this.name = strip.name
     this.address = options.address
     this.#strip = strip
-    this.#device = new Device(strip, site)
+    this.#device = new Device(strip, site, MODELS[options.model ?? 'HS300'])
+    this.#aes = new AesServer(this.#device)
+    this.#tpap = new TpapServer(this.#device)
     this.#sessions = new KlapSessions(site.realMs, site.randomBytes)
     this.#transport = options.transport
     this.#home = options.transport === 'legacy-xor' ? 'klap-v2' : options.transport
@@ -89,17 +108,24 @@ export class StripServer {
   /** Every session is gone, as when the phone app logs in: the next request gets 403. */
   expireSessions(): void {
     this.#sessions.clear()
+    this.#aes.clear()
+    this.#tpap.clear()
+  }
+
+  /** TPAP logins refused in a row. */
+  failedLogins(): number {
+    return this.#tpap.failedLogins
   }
 
   setCredentials(credentials: Credentials): void {
     this.#credentials = credentials
-    this.#sessions.clear()
+    this.expireSessions()
   }
 
   /** The other transport's port closes; sessions are gone. Resolves when the sockets follow. */
   async setTransport(transport: Transport): Promise<void> {
     this.#transport = transport
-    this.#sessions.clear()
+    this.expireSessions()
     await this.follow()
   }
 
@@ -128,11 +154,11 @@ export class StripServer {
       // Power-cycling the strip closes the legacy port that the account's switch had opened.
       this.#seenBoots = this.#strip.boots
       if (this.#transport === 'legacy-xor') this.#transport = this.#home
-      this.#sessions.clear()
+      this.expireSessions()
     }
     if (this.#strip.deviceId !== this.#seenIdentity) {
       this.#seenIdentity = this.#strip.deviceId
-      this.#sessions.clear()
+      this.expireSessions()
     }
     const reachable = this.#reachable()
     const legacy = this.#transport === 'legacy-xor'
@@ -151,17 +177,30 @@ export class StripServer {
     return stripReachable(this.#device.site.world, this.#strip)
   }
 
+  #handle(request: WebRequest): Handled | Promise<Handled> {
+    const credentials = this.#credentials
+    switch (this.#transport) {
+      case 'aes':
+        return this.#aes.handle(request, credentials)
+      case 'tpap':
+        return this.#tpap.handle(request, credentials)
+      case 'klap-v1':
+      case 'klap-v2': {
+        const { sessionTimeoutSeconds: timeoutSeconds, throttledHandshakeMs: throttleMs } = this.faults
+        const rules = { version: this.#transport, credentials, timeoutSeconds, throttleMs }
+        return handleKlap(this.#device, this.#sessions, rules, request)
+      }
+      default:
+        return empty(403)
+    }
+  }
+
   async #listen(ports: StripPorts): Promise<void> {
-    const http = createKlapServer({
+    const http = createWebServer({
       device: this.#device,
-      sessions: this.#sessions,
       answers: () => this.#klap.answers(),
-      rules: () => ({
-        version: this.#transport === 'legacy-xor' ? this.#home : this.#transport,
-        credentials: this.#credentials,
-        timeoutSeconds: this.#device.faults.sessionTimeoutSeconds,
-        throttleMs: this.#device.faults.throttledHandshakeMs,
-      }),
+      transport: () => this.#transport,
+      handle: (request) => this.#handle(request),
     })
     this.#klap = await Listener.open(this.address, ports.klap, (socket) => http.emit('connection', socket))
     this.#legacy = await Listener.open(this.address, ports.legacy, (socket) =>
@@ -172,7 +211,7 @@ export class StripServer {
         device: this.#device,
         address: this.address,
         speaks: () =>
-          this.#reachable() ? { legacy: this.#transport === 'legacy-xor', httpPort: this.#klap.port } : undefined,
+          this.#reachable() ? { encryption: ENCRYPTION[this.#transport], httpPort: this.#klap.port } : undefined,
       },
       { legacy: this.#legacy.port, klap: ports.klapDiscovery },
     )

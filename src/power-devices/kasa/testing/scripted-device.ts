@@ -6,9 +6,10 @@ import {
   type ServerResponse,
 } from 'node:http'
 import { type AddressInfo, createServer as createTcp, type Socket, type Server as TcpServer } from 'node:net'
-import { decrypt, deriveKeys, encrypt, type KlapKeys } from '../klap-cipher.ts'
-import { authHash, type Credentials, clientProof, type KlapVersion, serverProof } from '../klap-hash.ts'
-import { readFrame, xorFrame } from '../xor-cipher.ts'
+import type { Credentials } from '../transports/account.ts'
+import { decrypt, deriveKeys, encrypt, type KlapKeys } from '../transports/klap/cipher.ts'
+import { authHash, clientProof, type KlapVersion, serverProof } from '../transports/klap/hash.ts'
+import { readFrame, xorFrame } from '../transports/legacy/cipher.ts'
 
 export type Stage = 'handshake1' | 'handshake2' | 'request' | 'legacy'
 

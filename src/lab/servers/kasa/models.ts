@@ -1,0 +1,32 @@
+import { iotDialect } from './iot/dialect.ts'
+import type { Dialect } from './reply.ts'
+import { smartDialect } from './smart-dialect.ts'
+
+export type Model = {
+  /** As the discovery reports them. */
+  readonly label: string
+  readonly type: string
+  readonly dialect: Dialect
+}
+
+/** A strip has as many outlets as the lab's world gives it; a plug is the first of them. */
+export const MODELS = {
+  HS300: { label: 'HS300(US)', type: 'IOT.SMARTPLUGSWITCH', dialect: iotDialect },
+  P316M: {
+    label: 'P316M(US)',
+    type: 'SMART.TAPOPLUG',
+    dialect: smartDialect({ model: 'P316M', isStrip: true, meter: 'get_emeter_data' }),
+  },
+  P304M: {
+    label: 'P304M(UK)',
+    type: 'SMART.TAPOPLUG',
+    dialect: smartDialect({ model: 'P304M', isStrip: true, meter: 'get_current_power' }),
+  },
+  P110: {
+    label: 'P110(UK)',
+    type: 'SMART.TAPOPLUG',
+    dialect: smartDialect({ model: 'P110', isStrip: false, meter: 'get_energy_usage' }),
+  },
+} satisfies Record<string, Model>
+
+export type KasaModel = keyof typeof MODELS

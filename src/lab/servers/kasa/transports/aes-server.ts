@@ -1,0 +1,97 @@
+import { constants, createCipheriv, createDecipheriv, createPublicKey, hash, publicEncrypt } from 'node:crypto'
+import type { Device } from '../device.ts'
+import { isObject, parseObject, type Reply } from '../reply.ts'
+import type { Credentials } from './klap-cipher.ts'
+import { type Handled, json, type WebRequest } from './web-server.ts'
+
+const SESSION_GONE = 9999
+
+type Session = { readonly id: string; readonly key: Buffer; readonly iv: Buffer; token?: string }
+
+/** "securePassthrough" of older Tapo firmware. It keeps one session: a new handshake ends the one before. */
+export class AesServer {
+  readonly #device: Device
+  #session: Session | undefined
+
+  constructor(device: Device) {
+    this.#device = device
+  }
+
+  clear(): void {
+    this.#session = undefined
+  }
+
+  handle({ url, body, cookie }: WebRequest, credentials: Credentials): Handled {
+    if (url.pathname !== '/app')
+      return { status: 200, body: Buffer.from('<html><body><center>200 OK</center></body></html>') }
+    const { method, params } = parseObject(body.toString()) ?? {}
+    if (!isObject(params)) return json({ error_code: -1003 })
+    if (method === 'handshake') return this.#handshake(String(params.key))
+    if (method !== 'securePassthrough') return json({ error_code: -1002 })
+    const session = this.#session
+    if (session === undefined || session.id !== cookie) return json({ error_code: SESSION_GONE })
+    const text = unseal(session, String(params.request))
+    if (text === undefined) {
+      this.#device.violate('bad-signature', 'a request that cannot be decrypted')
+      return json({ error_code: -1005 })
+    }
+    const inner = parseObject(text)
+    if (inner?.method === 'login_device') {
+      return { status: 200, body: seal(session, JSON.stringify(this.#logIn(session, inner.params, credentials))) }
+    }
+    if (url.searchParams.get('token') !== session.token) return json({ error_code: SESSION_GONE })
+    return { text, seal: (answer) => seal(session, answer), endSession: () => this.clear() }
+  }
+
+  #handshake(pem: string): Handled {
+    const { site, faults } = this.#device
+    const secret = site.randomBytes(32)
+    const key = wrap(pem, secret)
+    if (key === undefined) return json({ error_code: -1010 })
+    const id = site.randomBytes(16).toString('hex').toUpperCase()
+    this.#session = { id, key: secret.subarray(0, 16), iv: secret.subarray(16) }
+    return {
+      ...json({ error_code: 0, result: { key } }),
+      setCookie: `TP_SESSIONID=${id};TIMEOUT=${faults.sessionTimeoutSeconds}`,
+    }
+  }
+
+  #logIn(session: Session, params: unknown, { username, password }: Credentials): Reply {
+    const given = (name: string) => Buffer.from(String(isObject(params) && params[name]), 'base64').toString()
+    const knowsPassword =
+      this.#device.faults.aesLoginVersion === 1
+        ? given('password') === password
+        : given('password2') === hash('sha1', password)
+    if (!knowsPassword || given('username') !== hash('sha1', username)) {
+      this.clear()
+      return { error_code: -1501 }
+    }
+    session.token = this.#device.site.randomBytes(16).toString('hex').toUpperCase()
+    return { error_code: 0, result: { token: session.token } }
+  }
+}
+
+function wrap(pem: string, secret: Buffer): string | undefined {
+  try {
+    const key = createPublicKey(pem)
+    if (key.asymmetricKeyDetails?.modulusLength !== 1024) return undefined
+    return publicEncrypt({ key, padding: constants.RSA_PKCS1_PADDING }, secret).toString('base64')
+  } catch {
+    return undefined
+  }
+}
+
+function seal({ key, iv }: Session, text: string): Buffer {
+  const cipher = createCipheriv('aes-128-cbc', key, iv)
+  const response = cipher.update(text, 'utf8', 'base64') + cipher.final('base64')
+  return json({ error_code: 0, result: { response } }).body
+}
+
+function unseal({ key, iv }: Session, request: string): string | undefined {
+  try {
+    const decipher = createDecipheriv('aes-128-cbc', key, iv)
+    return decipher.update(request, 'base64', 'utf8') + decipher.final('utf8')
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,98 @@
+import { createHash, createHmac, ECDH, hkdfSync } from 'node:crypto'
+
+/* The device's side of SPAKE2+ (RFC 9383) on P-256, in plain projective arithmetic: the lab guards no secrets. */
+
+type Point = readonly [x: bigint, y: bigint, z: bigint]
+
+const P = 2n ** 256n - 2n ** 224n + 2n ** 192n + 2n ** 96n - 1n
+const ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n
+const G = decode('036b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c296')
+const M = decode('02886e2f97ace46e55ba9dd7242579f2993b64e16ef3dcab95afd497333d8fa12f')
+const N = decode('03d8bbd6c639c62937b04d997f38c3770719c629d7014d49a24b4f98baa1292b49')
+
+export type Verifier = {
+  readonly share: Buffer
+  /** Undefined where the client does not know the password. */
+  finish(
+    clientShare: Buffer,
+    clientConfirm: Buffer,
+  ): { readonly confirm: Buffer; readonly sharedKey: Buffer } | undefined
+}
+
+/** `stretched`: the 80 bytes that PBKDF2 has made of the passcode. */
+export function startVerifier(context: Buffer, stretched: Buffer, random: Buffer): Verifier {
+  const reduce = (bytes: Buffer) => BigInt(`0x${bytes.toString('hex')}`) % ORDER
+  const w0 = reduce(stretched.subarray(0, 40))
+  const w1 = reduce(stretched.subarray(40))
+  const y = reduce(random)
+  const share = encode(plus(times(G, y), times(N, w0)))
+  return {
+    share,
+    finish(clientShare, clientConfirm) {
+      let client: Point
+      try {
+        client = decode(clientShare.toString('hex'))
+      } catch {
+        return undefined
+      }
+      const z = encode(times(plus(client, times(M, ORDER - w0)), y))
+      const v = encode(times(G, (w1 * y) % ORDER))
+      const nobody = Buffer.alloc(0)
+      const transcript = createHash('sha256')
+      for (const part of [context, nobody, nobody, encode(M), encode(N), clientShare, share, z, v, shortest(w0)]) {
+        transcript.update(Buffer.of(part.length, 0, 0, 0, 0, 0, 0, 0)).update(part)
+      }
+      const main = transcript.digest()
+      const expand = (info: string, length: number) =>
+        Buffer.from(hkdfSync('sha256', main, Buffer.alloc(32), info, length))
+      const mac = (at: number, data: Buffer) =>
+        createHmac('sha256', expand('ConfirmationKeys', 64).subarray(at, at + 32))
+          .update(data)
+          .digest()
+      return mac(0, share).equals(clientConfirm)
+        ? { confirm: mac(32, clientShare), sharedKey: expand('SharedKey', 32) }
+        : undefined
+    },
+  }
+}
+
+/** Whole bytes, and a sign byte only where it makes their number even. */
+function shortest(value: bigint): Buffer {
+  const digits = value.toString(16)
+  const hex = digits.length % 2 === 0 ? digits : `0${digits}`
+  return Buffer.from(hex.length % 4 === 2 && hex >= '8' ? `00${hex}` : hex, 'hex')
+}
+
+function decode(hex: string): Point {
+  const full = String(ECDH.convertKey(hex, 'prime256v1', 'hex', 'hex', 'uncompressed'))
+  return [BigInt(`0x${full.slice(2, 66)}`), BigInt(`0x${full.slice(66)}`), 1n]
+}
+
+function encode([x, y, z]: Point): Buffer {
+  let inverse = 1n
+  for (let power = z, rest = P - 2n; rest > 0n; rest >>= 1n, power = (power * power) % P) {
+    if (rest & 1n) inverse = (inverse * power) % P
+  }
+  const hex = (value: bigint) => ((((value * inverse) % P) + P) % P).toString(16).padStart(64, '0')
+  return Buffer.from(`04${hex(x)}${hex(y)}`, 'hex')
+}
+
+/** The line through both points, or the tangent, has the slope rise / run. */
+function plus([x1, y1, z1]: Point, [x2, y2, z2]: Point): Point {
+  const [a, b, c, z] = [(x1 * z2) % P, (x2 * z1) % P, (y1 * z2) % P, (z1 * z2) % P]
+  const rise = (a === b ? 3n * (x1 * x1 - z1 * z1) : y2 * z1 - c) % P
+  const run = (a === b ? 2n * y1 * z1 : b - a) % P
+  const square = (run * run) % P
+  const cube = (square * run) % P
+  const x = (rise * rise * z - square * (a + b)) % P
+  return [(run * x) % P, (rise * (square * a - x) - cube * c) % P, (cube * z) % P]
+}
+
+function times(point: Point, factor: bigint): Point {
+  let sum = point
+  for (const bit of factor.toString(2).slice(1)) {
+    sum = plus(sum, sum)
+    if (bit === '1') sum = plus(sum, point)
+  }
+  return sum
+}

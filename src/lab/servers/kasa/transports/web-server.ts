@@ -1,0 +1,108 @@
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import type { Device } from '../device.ts'
+import { deliver, send } from './http-answer.ts'
+import { sessionCookie, unusualHttp } from './http-manners.ts'
+
+const MAX_BODY_BYTES = 16_384
+
+/** `cookie` is the id of the session, or empty. */
+export type WebRequest = { readonly url: URL; readonly body: Buffer; readonly cookie: string; readonly port: number }
+
+type Plain = { readonly status: number; readonly body: Buffer; readonly setCookie?: string }
+
+/** A transport answers a request by itself, or has decrypted it for the device. */
+export type Handled = Plain | { readonly text: string; seal(answer: string): Buffer; endSession(): void }
+
+export const empty = (status: number): Plain => ({ status, body: Buffer.alloc(0) })
+export const json = (value: object): Plain => ({ status: 200, body: Buffer.from(JSON.stringify(value)) })
+
+type WebContext = {
+  readonly device: Device
+  /** Whether the network lets anything out now. */
+  readonly answers: () => boolean
+  readonly transport: () => string
+  readonly handle: (request: WebRequest) => Handled | Promise<Handled>
+}
+
+/** The device's HTTP server; connections are handed to it by `emit('connection', socket)`. */
+export function createWebServer(context: WebContext): Server {
+  const server = createServer({ requestTimeout: 0, headersTimeout: 0 })
+  server.keepAliveTimeout = 0
+  server.on('clientError', (_error, socket) => socket.destroy())
+  const take = (request: IncomingMessage, response: ServerResponse) => {
+    request.on('error', () => {})
+    response.on('error', () => {})
+    exchange(context, request, response).catch((error: unknown) => {
+      request.socket.destroy()
+      process.emitWarning(`the lab's strip failed: ${String(error)}`)
+    })
+  }
+  server.on('request', take)
+  server.on('checkContinue', take)
+  return server
+}
+
+async function exchange(context: WebContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { device } = context
+  if (!context.answers()) return
+  const leave = device.enter()
+  if (leave === undefined) {
+    request.socket.resetAndDestroy()
+    return
+  }
+  // A client that gives up frees the device, as does the end of the answer.
+  request.socket.once('close', leave)
+  try {
+    const body = await readBody(request)
+    if (body === undefined) {
+      request.socket.destroy()
+      return
+    }
+    if (!context.answers()) return
+    await answer(context, request, response, body)
+  } finally {
+    request.socket.removeListener('close', leave)
+    leave()
+  }
+}
+
+async function answer(
+  context: WebContext,
+  request: IncomingMessage,
+  response: ServerResponse,
+  body: Buffer,
+): Promise<void> {
+  const { device } = context
+  const odd = unusualHttp(request)
+  const cookie = sessionCookie(request)
+  if (odd !== undefined || cookie === 'unclean') {
+    if (odd !== undefined) device.violate('unusual-http', odd)
+    else device.violate('cookie-with-attributes', 'the cookie holds more than the session')
+    return send(device, response, 400, Buffer.alloc(0))
+  }
+  const url = new URL(request.url ?? '/', 'http://strip.invalid')
+  const port = request.socket.localPort ?? 0
+  const handled = await context.handle({ url, body, port, cookie: cookie === 'none' ? '' : cookie.id })
+  if ('status' in handled) {
+    if (handled.setCookie !== undefined) response.setHeader('Set-Cookie', handled.setCookie)
+    return send(device, response, handled.status, handled.body)
+  }
+  const answered = await device.query(handled.text, context.transport(), request.socket)
+  if (device.faults.sessionDiesAfterOneRequest) handled.endSession()
+  if (context.answers()) await deliver(device, response, answered, handled.seal)
+}
+
+async function readBody(request: IncomingMessage): Promise<Buffer | undefined> {
+  const parts: Buffer[] = []
+  let bytes = 0
+  try {
+    for await (const part of request) {
+      parts.push(part as Buffer)
+      bytes += (part as Buffer).length
+      if (bytes > MAX_BODY_BYTES) return undefined
+    }
+  } catch {
+    return undefined
+  }
+  return Buffer.concat(parts)
+}

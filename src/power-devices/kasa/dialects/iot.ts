@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict'
+import { z } from 'zod'
+import type { DeviceErrorCode } from '../../../ports/power-device.ts'
+import {
+  type Answer,
+  type Dialect,
+  failed,
+  type JsonObject,
+  type Message,
+  type Target,
+  tame,
+  wattsOf,
+  whyNoSwitch,
+} from './dialect.ts'
+import { parseSysinfo } from './iot-sysinfo.ts'
+
+/** `module not support`, `member not support`, and `entry not exist` for a child that is not there. */
+const CODE_OF: Readonly<Record<number, DeviceErrorCode>> = {
+  [-1]: 'not-supported',
+  [-2]: 'not-supported',
+  [-14]: 'no-such-outlet',
+}
+
+function message(
+  target: Target | 'device',
+  module: 'system' | 'emeter' | 'count_down',
+  method: string,
+  parameters: object,
+  changes: boolean,
+): Message {
+  const body = { [module]: { [method]: parameters } }
+  // One child a command: with several, hardware 2.0 switches only the first and reports success.
+  const addressed = typeof target === 'object' && target.kind === 'child'
+  const whole = addressed ? { context: { child_ids: [target.childId] }, ...body } : body
+  return { text: JSON.stringify(whole), changes, read: (reply) => answerTo({ module, method, changes }, reply) }
+}
+
+export const sysinfoMessage = (): Message => message('device', 'system', 'get_sysinfo', {}, false)
+
+/**
+ * Without a context a strip may switch every outlet: hence a target is required, and the one that needs no context is
+ * that of a device found to have no children.
+ */
+export function relayMessage(target: Target, state: 'on' | 'off'): Message {
+  const built = message(target, 'system', 'set_relay_state', { state: state === 'on' ? 1 : 0 }, true)
+  assert(target.kind === 'plug' || built.text.startsWith(`{"context":{"child_ids":["${target.childId}"]}`))
+  return built
+}
+
+export const meterMessage = (target: Target): Message => message(target, 'emeter', 'get_realtime', {}, false)
+
+export const addTimerMessage = (target: Target, seconds: number): Message =>
+  message(target, 'count_down', 'add_rule', { enable: 1, delay: seconds, act: 1, name: 'restore' }, true)
+
+const record = z.record(z.string(), z.unknown())
+const failing = z.looseObject({
+  err_code: z.number().refine((code) => code !== 0),
+  err_msg: z.unknown().optional(),
+})
+
+/** The part of a reply that answers `message`: the method's object, or the nearest error above it. */
+function answerTo(message: { module: string; method: string; changes: boolean }, reply: JsonObject): Answer {
+  const module = record.safeParse(reply[message.module]).data
+  const method = record.safeParse(module?.[message.method]).data
+  for (const level of [method, module, reply]) {
+    const error = failing.safeParse(level).data
+    if (error !== undefined) {
+      const words = typeof error.err_msg === 'string' ? tame(error.err_msg) : ''
+      return { kind: 'refused', code: CODE_OF[error.err_code] ?? 'refused', errorCode: error.err_code, words }
+    }
+  }
+  if (method === undefined) {
+    return {
+      kind: 'malformed',
+      odd: `its reply holds no answer to ${message.module}.${message.method}`,
+      otherDialect: 'error_code' in reply,
+    }
+  }
+  if (message.changes && method.err_code !== 0) {
+    return { kind: 'malformed', odd: `its answer to ${message.module}.${message.method} has no err_code` }
+  }
+  return { kind: 'answer', value: method }
+}
+
+/** Watts in the answer of `emeter.get_realtime`: milliwatts, or plain floats from older firmware. */
+export function parseWatts(answer: JsonObject): number | undefined {
+  return wattsOf(answer.power_mw, 1000) ?? wattsOf(answer.power, 1)
+}
+
+const rules = z.looseObject({
+  rule_list: z.array(z.looseObject({ enable: z.number().optional(), act: z.number().optional() })),
+})
+
+/** Whether the answer of `count_down.get_rules` holds a live rule that turns on; undefined where it does not say. */
+export function holdsTurnOnRule(answer: JsonObject): boolean | undefined {
+  const list = rules.safeParse(answer).data?.rule_list
+  return list?.some((rule) => rule.enable !== 0 && rule.act === 1)
+}
+
+/** The dialect of the original Kasa devices, such as the HS300. */
+export const iot: Dialect = {
+  greeting: sysinfoMessage,
+  async describe(answer) {
+    const parsed = parseSysinfo(answer)
+    if (parsed.ok) return parsed
+    const type = answer.mic_type ?? answer.type
+    const why = typeof type === 'string' ? whyNoSwitch(type) : undefined
+    return why === undefined ? failed('malformed-answer', parsed.odd) : failed('not-supported', why)
+  },
+  relay: relayMessage,
+  meters: [{ message: meterMessage, watts: parseWatts }],
+  timers: {
+    clear: (target) => message(target, 'count_down', 'delete_all_rules', {}, true),
+    add: addTimerMessage,
+    list: (target) => message(target, 'count_down', 'get_rules', {}, false),
+    turnsOn: holdsTurnOnRule,
+    fullCodes: [-10],
+  },
+}

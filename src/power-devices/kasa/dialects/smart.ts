@@ -1,0 +1,157 @@
+import { randomBytes } from 'node:crypto'
+import { z } from 'zod'
+import { isRecord } from '../../../core/json.ts'
+import {
+  type Answer,
+  type Ask,
+  aliased,
+  type Dialect,
+  failed,
+  type JsonObject,
+  type Message,
+  type Meter,
+  type Outlet,
+  type Result,
+  type Sysinfo,
+  type Target,
+  tame,
+  wattsOf,
+  whyNoSwitch,
+} from './dialect.ts'
+
+/*
+ * Sources: python-kasa at a29d061 (exceptions.py and the recordings in tests/fixtures/smart), and for countdown rules
+ * the Rust crate tapo at 6fb8d66.
+ */
+
+const UNKNOWN_METHOD = -1002
+const WORDS: Readonly<Record<number, string>> = { [UNKNOWN_METHOD]: 'unknown method', [-1008]: 'invalid parameters' }
+/** The session has timed out or expired, the transport is not available or has failed, the device is busy. */
+const PASSING_ERRORS = [9999, -40_401, 1002, 1112, -1301]
+
+/** The largest strip has six. */
+const MAX_CHILDREN = 64
+
+/** Never taken for a plug, whatever it answers: a command to the parent may switch all of it. */
+const STRIP_MODEL = /^(?:P2\d\d|P3\d\d|P400|EP40|HS300|KP303|KS240|TP25)/i
+
+const TERMINAL_UUID = randomBytes(16).toString('base64')
+
+function message(target: Target | 'device', method: string, params?: object, changes = false): Message {
+  const isChild = target !== 'device' && target.kind === 'child'
+  const call = isChild
+    ? { method: 'control_child', params: { device_id: target.childId, requestData: { method, params } } }
+    : { method, params }
+  return {
+    text: JSON.stringify({ ...call, request_time_milis: Date.now(), terminal_uuid: TERMINAL_UUID }),
+    changes,
+    read(reply) {
+      const answer = answerIn(reply, method)
+      // The parent's success says only that it has passed the call on.
+      return isChild && answer.kind === 'answer' ? answerIn(answer.value.responseData, method) : answer
+    },
+  }
+}
+
+function answerIn(reply: unknown, method: string): Answer {
+  if (!isRecord(reply) || typeof reply.error_code !== 'number') {
+    return { kind: 'malformed', odd: `its reply holds no answer to ${method}`, otherDialect: isRecord(reply) }
+  }
+  const { error_code: errorCode, result } = reply
+  if (errorCode === 0) return { kind: 'answer', value: isRecord(result) ? result : {} }
+  if (PASSING_ERRORS.includes(errorCode)) return { kind: 'busy', errorCode }
+  const code = errorCode === UNKNOWN_METHOD ? 'not-supported' : 'refused'
+  return { kind: 'refused', code, errorCode, words: WORDS[errorCode] ?? '' }
+}
+
+const text = z.string().optional().catch(undefined)
+
+const relay = z.object({
+  device_id: z.string().regex(/^[\w-]{1,128}$/),
+  device_on: z.unknown().optional(),
+  nickname: text.transform((encoded) => Buffer.from(encoded ?? '', 'base64').toString()),
+})
+const deviceInfo = relay.extend({ type: text, model: text, hw_ver: text, fw_ver: text })
+const child = relay.extend({ position: z.int().optional() })
+const childPage = z.object({ sum: z.int().min(1).max(MAX_CHILDREN), child_device_list: z.array(child).min(1) })
+
+type Child = z.output<typeof child>
+
+function outletOf({ device_on: on, nickname }: z.output<typeof relay>, index: number, target: Target): Outlet {
+  const state = on === true ? 'on' : on === false ? 'off' : 'unknown'
+  return { outlet: String(index), state, ...aliased(nickname), target }
+}
+
+async function describe(answer: JsonObject, ask: Ask): Promise<Result<Sysinfo>> {
+  const info = deviceInfo.safeParse(answer).data
+  if (info === undefined) return failed('malformed-answer', 'its get_device_info has no usable device_id')
+  const why = info.type === undefined ? undefined : whyNoSwitch(info.type)
+  if (why !== undefined) return failed('not-supported', why)
+  const model = tame(info.model ?? '') || 'unknown model'
+  // No recorded strip has a `device_on` of its own, and every plug has.
+  const isPlug = info.device_on !== undefined && !STRIP_MODEL.test(model)
+  const outlets: Result<Outlet[]> = isPlug
+    ? { ok: true, value: [outletOf(info, 0, { kind: 'plug' })] }
+    : await stripOutlets(ask)
+  if (!outlets.ok) return outlets
+  const firmware = tame([info.hw_ver, info.fw_ver].filter(Boolean).join(' / ')) || undefined
+  return { ok: true, value: { deviceId: info.device_id, model, firmware, metered: true, outlets: outlets.value } }
+}
+
+async function stripOutlets(ask: Ask): Promise<Result<Outlet[]>> {
+  const children: Child[] = []
+  let sum = 1
+  while (children.length < sum) {
+    const asked = await ask(message('device', 'get_child_device_list', { start_index: children.length }))
+    if (!asked.ok) return asked
+    const page = childPage.safeParse(asked.value).data
+    if (page === undefined) return failed('malformed-answer', 'its list of outlets is incomplete or unreadable')
+    children.push(...page.child_device_list)
+    sum = page.sum
+  }
+  const ordered = children.length === sum ? inSocketOrder(children) : undefined
+  if (ordered === undefined) return failed('malformed-answer', 'its list of outlets does not name each exactly once')
+  return {
+    ok: true,
+    value: ordered.map((one, index) => outletOf(one, index, { kind: 'child', childId: one.device_id })),
+  }
+}
+
+/** `position` counts, from 1: a firmware update has reversed the list of the P300. The KS240 has only ids to go by. */
+function inSocketOrder(children: readonly Child[]): Child[] | undefined {
+  if (new Set(children.map(({ device_id: id }) => id)).size !== children.length) return undefined
+  if (children.every(({ position }) => position === undefined)) {
+    return children.toSorted((one, other) => (one.device_id < other.device_id ? -1 : 1))
+  }
+  const ordered = children.map((_, index) => children.find(({ position }) => position === index + 1))
+  return ordered.every((one) => one !== undefined) ? ordered : undefined
+}
+
+const meter = (method: string, field: string, unitsPerWatt: number): Meter => ({
+  message: (target) => message(target, method),
+  watts: (answer) => wattsOf(answer[field], unitsPerWatt),
+})
+
+const rules = z.object({
+  rule_list: z.array(z.object({ enable: z.boolean(), desired_states: z.object({ on: z.boolean() }) })),
+})
+
+/** The dialect of Tapo and newer Kasa devices. */
+export const smart: Dialect = {
+  greeting: () => message('device', 'get_device_info'),
+  describe,
+  relay: (target, state) => message(target, 'set_device_info', { device_on: state === 'on' }, true),
+  meters: [
+    meter('get_emeter_data', 'power_mw', 1000),
+    meter('get_energy_usage', 'current_power', 1000),
+    meter('get_current_power', 'current_power', 1),
+  ],
+  timers: {
+    clear: (target) => message(target, 'remove_countdown_rules', { remove_all: true }, true),
+    add: (target, delay) =>
+      message(target, 'add_countdown_rule', { delay, desired_states: { on: true }, enable: true }, true),
+    list: (target) => message(target, 'get_countdown_rules', { start_index: 0 }),
+    turnsOn: (list) => rules.safeParse(list).data?.rule_list.some((rule) => rule.enable && rule.desired_states.on),
+    fullCodes: [-1802, -1901, -1902],
+  },
+}

@@ -1,0 +1,68 @@
+import type { OutletReading } from '../../ports/power-device.ts'
+import type { Dialect, Meter, Outlet, Result, Sysinfo } from './dialects/dialect.ts'
+import { iot } from './dialects/iot.ts'
+import { smart } from './dialects/smart.ts'
+import type { QueryLine } from './query.ts'
+import type { TransportKind, TransportLabel } from './transports/exchange.ts'
+
+/** A meter that does not answer must not hold up the readings of the others for long. */
+const METER_TRIES = 2
+
+/** A device as one look found it. */
+export type Seen = Sysinfo & { readonly via: TransportLabel; readonly dialect: Dialect }
+
+export const readingOf = ({ outlet, state, alias }: Outlet, watts?: number): OutletReading => ({
+  outlet,
+  state,
+  watts,
+  alias,
+})
+
+/** Asks a device what it is and what its outlets draw, and learns its dialect on the way. Changes nothing. */
+export class Reader {
+  readonly #line: QueryLine
+  /** The dialect that each transport carried last; at first the one that it usually does. */
+  readonly #dialects: Record<TransportKind, Dialect> = { klap: iot, legacy: iot, aes: smart, tpap: smart }
+
+  constructor(line: QueryLine) {
+    this.#line = line
+  }
+
+  async look(signal: AbortSignal): Promise<Result<Seen>> {
+    let carrier: TransportKind = 'klap'
+    const greeting = (kind: TransportKind) => {
+      carrier = kind
+      return this.#dialects[kind].greeting()
+    }
+    let greeted = await this.#line.ask(greeting, signal)
+    if (!greeted.ok && greeted.otherDialect === true) {
+      this.#dialects[carrier] = this.#dialects[carrier] === iot ? smart : iot
+      greeted = await this.#line.ask(greeting, signal)
+    }
+    if (!greeted.ok) return greeted
+    const dialect = this.#dialects[carrier]
+    const described = await dialect.describe(greeted.value, (message) => this.#line.ask(message, signal))
+    return described.ok ? { ok: true, value: { ...described.value, via: greeted.via, dialect } } : described
+  }
+
+  /** Adds watts where a meter answers. A meter that fails leaves its watts out. */
+  async meter(seen: Seen, outlets: readonly Outlet[], signal: AbortSignal): Promise<OutletReading[]> {
+    const meters = new Set(seen.metered ? seen.dialect.meters : [])
+    const readings: OutletReading[] = []
+    for (const outlet of outlets) readings.push(readingOf(outlet, await this.#watts(outlet, meters, signal)))
+    return readings
+  }
+
+  /** Removes from `meters` what fails for the whole device: it would fail for each other outlet at the same cost. */
+  async #watts({ target }: Outlet, meters: Set<Meter>, signal: AbortSignal): Promise<number | undefined> {
+    for (const meter of meters) {
+      const queried = await this.#line.ask(meter.message(target), signal, METER_TRIES)
+      if (queried.ok) {
+        const watts = meter.watts(queried.value)
+        if (watts !== undefined) return watts
+      } else if (queried.errorCode === undefined) meters.clear()
+      else if (queried.code === 'not-supported') meters.delete(meter)
+    }
+    return undefined
+  }
+}

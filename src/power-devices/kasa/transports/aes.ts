@@ -1,0 +1,159 @@
+import {
+  constants,
+  createCipheriv,
+  createDecipheriv,
+  generateKeyPair,
+  hash,
+  type KeyObject,
+  type KeyPairKeyObjectResult,
+  privateDecrypt,
+} from 'node:crypto'
+import { promisify } from 'node:util'
+import { z } from 'zod'
+import { parseJson } from '../../../core/json.ts'
+import { type Account, TAPO_DEFAULT } from './account.ts'
+import { always } from './exchange.ts'
+import { type Endpoint, type Headers, post } from './http.ts'
+import {
+  DEFAULT_TIMEOUT_SECONDS,
+  firstAnswer,
+  type Handshake,
+  handshakeFailure,
+  type Link,
+  parseSessionCookie,
+  requestFailure,
+  type Session,
+  type Step,
+} from './session.ts'
+
+const HEADERS: Headers = { 'Content-Type': 'application/json', Accept: 'application/json', requestByApp: 'true' }
+
+/** Wrong credentials, login failed, and two ways of not knowing the form of the login. */
+const LOGIN_REFUSED = [-1501, 1111, -1003, -1008]
+
+const envelope = z.object({
+  error_code: z.number(),
+  result: z
+    .object({ key: z.string(), response: z.string(), token: z.string().regex(/^[!-~]+$/) })
+    .partial()
+    .optional(),
+})
+
+type Tunnel = {
+  readonly endpoint: Endpoint
+  readonly headers: Headers
+  readonly key: Buffer
+  readonly iv: Buffer
+  readonly timeoutSeconds: number
+}
+
+/**
+ * AES ("securePassthrough"), as in python-kasa at a29d061, transports/aestransport.py: the device sends a key under our
+ * RSA key, and we log in under that. The device proves nothing, so whoever has its address receives the login. The
+ * oldest firmware wants the password itself in it, not its hash: that is sent only with `mayRevealPassword`.
+ */
+export function aesHandshake(
+  { endpoint, account }: Link,
+  { mayRevealPassword }: { mayRevealPassword: boolean },
+): Handshake {
+  let pair: KeyPairKeyObjectResult | undefined
+  return async (signal) => {
+    pair ??= await promisify(generateKeyPair)('rsa', { modulusLength: 1024 })
+    for (const params of logins(account, mayRevealPassword)) {
+      // A refused login ends the tunnel.
+      const tunnel = await openTunnel(endpoint, pair, signal)
+      if (!tunnel.ok) return tunnel
+      const session = await logIn(tunnel.value, params, signal)
+      if (session !== 'refused') return session
+    }
+    const hint = mayRevealPassword ? '' : ' (the earliest Tapo firmware needs transport: aes)'
+    return handshakeFailure('denied', account.refusal() + hint)
+  }
+}
+
+function logins(account: Account, mayRevealPassword: boolean): object[] {
+  const own = account.bestGuess()
+  const spelled =
+    typeof own === 'string'
+      ? []
+      : [...new Set([own.username, own.username.toLowerCase()])].map((username) => ({ ...own, username }))
+  const base64 = (text: string) => Buffer.from(text).toString('base64')
+  return [...spelled, TAPO_DEFAULT].flatMap(({ username: name, password }) => {
+    const username = base64(hash('sha1', name))
+    const hashed = { username, password2: base64(hash('sha1', password)) }
+    return mayRevealPassword ? [hashed, { username, password: base64(password) }] : [hashed]
+  })
+}
+
+async function openTunnel(
+  endpoint: Endpoint,
+  pair: KeyPairKeyObjectResult,
+  signal: AbortSignal,
+): Promise<Step<Tunnel>> {
+  const der = pair.publicKey.export({ type: 'spki', format: 'der' }).toString('base64')
+  const params = { key: `-----BEGIN PUBLIC KEY-----\n${der}\n-----END PUBLIC KEY-----\n` }
+  const reply = await post(
+    endpoint,
+    '/app',
+    Buffer.from(JSON.stringify({ method: 'handshake', params })),
+    HEADERS,
+    signal,
+  )
+  const answer = firstAnswer(reply, 'AES')
+  if (!answer.ok) return answer
+  const wrapped = envelope.safeParse(answer.value).data?.result?.key
+  if (!reply.ok || wrapped === undefined) return handshakeFailure('foreign', 'it does not offer AES')
+  const secret = unwrap(wrapped, pair.privateKey)
+  if (secret === undefined) return handshakeFailure('garbage', 'the key in its AES handshake cannot be read')
+  // Some firmware leaves the prefix out when it sets the cookie.
+  const given = parseSessionCookie(reply.setCookie.map((line) => line.replace(/^SESSIONID=/, 'TP_SESSIONID=')))
+  const headers = given === undefined ? HEADERS : { ...HEADERS, Cookie: given.cookie }
+  const timeoutSeconds = given?.timeoutSeconds ?? DEFAULT_TIMEOUT_SECONDS
+  return {
+    ok: true,
+    value: { endpoint, headers, timeoutSeconds, key: secret.subarray(0, 16), iv: secret.subarray(16) },
+  }
+}
+
+/** The last 32 bytes of the PKCS#1 v1.5 block. Its padding is not judged, so there is no oracle: a wrong key fails later. */
+function unwrap(wrapped: string, key: KeyObject): Buffer | undefined {
+  try {
+    return privateDecrypt({ key, padding: constants.RSA_NO_PADDING }, Buffer.from(wrapped, 'base64')).subarray(-32)
+  } catch {
+    return undefined
+  }
+}
+
+async function logIn(tunnel: Tunnel, params: object, signal: AbortSignal): Promise<Step<Session> | 'refused'> {
+  const login = JSON.stringify({ method: 'login_device', params, request_time_milis: Date.now() })
+  const reply = await requester(tunnel, '/app')(login, signal, always)
+  if (!reply.ok) return handshakeFailure(reply.cause, reply.what)
+  const answer = envelope.safeParse(parseJson(reply.text)).data
+  if (answer !== undefined && LOGIN_REFUSED.includes(answer.error_code)) return 'refused'
+  const token = answer?.result?.token
+  if (token === undefined) return handshakeFailure('garbage', 'it answered the AES login without a token')
+  const request = requester(tunnel, `/app?token=${encodeURIComponent(token)}`)
+  return { ok: true, value: { timeoutSeconds: tunnel.timeoutSeconds, request } }
+}
+
+function requester({ endpoint, headers, key, iv }: Tunnel, path: string): Session['request'] {
+  return async (question, signal, mayLeave) => {
+    const cipher = createCipheriv('aes-128-cbc', key, iv)
+    const request = Buffer.concat([cipher.update(question), cipher.final()]).toString('base64')
+    const body = Buffer.from(JSON.stringify({ method: 'securePassthrough', params: { request } }))
+    const reply = await post(endpoint, path, body, headers, signal, mayLeave)
+    if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
+    const answer = envelope.safeParse(parseJson(reply.body.toString())).data
+    if (answer === undefined) return requestFailure('garbage', `its reply (HTTP ${reply.status}) is not an AES message`)
+    if (answer.error_code !== 0) {
+      return requestFailure('session-lost', `it answered error ${answer.error_code} to a request in its session`)
+    }
+    try {
+      const decipher = createDecipheriv('aes-128-cbc', key, iv)
+      const plain = Buffer.concat([decipher.update(answer.result?.response ?? '', 'base64'), decipher.final()])
+      return { ok: true, text: plain.toString(), via: 'aes' }
+    } catch {
+      return requestFailure('garbage', 'its reply cannot be decrypted')
+    }
+  }
+}

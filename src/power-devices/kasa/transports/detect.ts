@@ -1,0 +1,136 @@
+import { parseJsonObject } from '../../../core/json.ts'
+import {
+  always,
+  type Cause,
+  type ExchangeFailure,
+  type MayLeave,
+  TOO_OLD,
+  type Transport,
+  type TransportKind,
+  type TransportLabel,
+  WAY_OUT,
+} from './exchange.ts'
+import { handshakeFailure, requestFailure } from './session.ts'
+
+export type Answered = {
+  readonly ok: true
+  readonly reply: Readonly<Record<string, unknown>>
+  readonly via: TransportLabel
+  readonly kind: TransportKind
+}
+
+/** What says more about the device comes first: a closed second port must not hide why the first one failed. */
+const BY_RELEVANCE: readonly Cause[] = [
+  'aborted',
+  'late',
+  'mismatch',
+  'denied',
+  'unsupported',
+  'session-lost',
+  'garbage',
+  'timeout',
+  'disconnected',
+  'refused',
+  'unreachable',
+]
+
+/**
+ * Finds which transport the device speaks and remembers it. A strip changes its protocol at any time: the account's
+ * "Third-Party Compatibility" switch opens the legacy port, a power cut closes it again, a firmware update replaces AES
+ * with KLAP or KLAP with TPAP. So a failure that casts doubt on the transport asks the others: at once when the failure
+ * came at once, at the next try after a timeout.
+ */
+export class TransportDetector {
+  readonly #transports: readonly Transport[]
+  #preferred = 0
+
+  /** `transports` in the order of trust; one alone where the configuration has chosen. */
+  constructor(transports: readonly Transport[]) {
+    this.#transports = transports
+  }
+
+  forget(): void {
+    for (const transport of this.#transports) transport.forget()
+  }
+
+  makeReady(signal: AbortSignal): Promise<void> {
+    return (this.#transports[this.#preferred] as Transport).makeReady(signal)
+  }
+
+  /** `questionFor` words the question for the transport that is about to carry it. */
+  async exchange(
+    questionFor: (kind: TransportKind) => string,
+    signal: AbortSignal,
+    mayLeave = always,
+  ): Promise<Answered | ExchangeFailure> {
+    if (!mayLeave()) return TOO_OLD
+    const failures: ExchangeFailure[] = []
+    const all = this.#transports
+    let untried = [...all.slice(this.#preferred, this.#preferred + 1), ...all.toSpliced(this.#preferred, 1)]
+    for (let next = untried.shift(); next !== undefined; next = untried.shift()) {
+      const result = await exchangeJson(next, questionFor(next.kind), signal, mayLeave)
+      if (result.ok) {
+        this.#preferred = all.indexOf(next)
+        return result
+      }
+      failures.push(result)
+      if (!castsDoubt(next, result)) break
+      const otherPort = all.filter((other) => usesHttp(other) !== usesHttp(next))
+      if (result.cause === 'timeout') {
+        this.#preferred = all.indexOf(otherPort[0] ?? next)
+        break
+      }
+      if (result.cause === 'refused') untried = untried.filter((other) => otherPort.includes(other))
+    }
+    return this.#sumUp(failures)
+  }
+
+  /** That a device does not speak a protocol is worth saying only if it speaks none. */
+  #sumUp(failures: readonly ExchangeFailure[]): ExchangeFailure {
+    const others = failures.filter(({ cause }) => cause !== 'foreign')
+    const foreign = failures.length - others.length
+    const legacyIsClosed = others.every(({ cause, sent }) => !sent && (cause === 'refused' || cause === 'timeout'))
+    const speaksNone = foreign > 0 && foreign === this.#transports.filter(usesHttp).length && legacyIsClosed
+    if (!speaksNone) return others.reduce(combine)
+    const details = failures.map(({ what }) => what).join('; ')
+    return handshakeFailure(
+      'unsupported',
+      this.#transports.length === 1
+        ? `it does not speak the configured protocol (${details}). Set transport to auto, or ${WAY_OUT}`
+        : `it accepts none of the supported protocols (${details}). After a firmware update, ${WAY_OUT}`,
+    )
+  }
+}
+
+const usesHttp = ({ kind }: Transport): boolean => kind !== 'legacy'
+
+/** A reply that is no JSON comes of a wrong key or another protocol: it is no answer, and no proof of the transport. */
+async function exchangeJson(
+  transport: Transport,
+  question: string,
+  signal: AbortSignal,
+  mayLeave: MayLeave,
+): Promise<Answered | ExchangeFailure> {
+  const result = await transport.exchange(question, signal, mayLeave)
+  if (!result.ok) return result
+  const reply = parseJsonObject(result.text)
+  if (reply !== undefined) return { ok: true, reply, via: result.via, kind: transport.kind }
+  transport.forget()
+  return requestFailure('garbage', 'its reply is not a JSON object')
+}
+
+/**
+ * Whether the failure may mean that the device does not speak this transport (any more). Once a handshake has
+ * succeeded it does: what fails then is the session.
+ */
+function castsDoubt(transport: Transport, failure: ExchangeFailure): boolean {
+  if (failure.cause === 'aborted' || failure.cause === 'late' || failure.cause === 'unreachable') return false
+  return failure.stage !== 'request' || transport.kind === 'legacy'
+}
+
+/** Both failures in one, the more informative first. */
+function combine(before: ExchangeFailure, now: ExchangeFailure): ExchangeFailure {
+  const nowSaysMore = BY_RELEVANCE.indexOf(now.cause) < BY_RELEVANCE.indexOf(before.cause)
+  const [first, second] = nowSaysMore ? [now, before] : [before, now]
+  return { ...first, what: `${first.what}; ${second.what}`, sent: before.sent || now.sent }
+}

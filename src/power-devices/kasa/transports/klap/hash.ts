@@ -1,0 +1,51 @@
+import { createHash, timingSafeEqual } from 'node:crypto'
+import type { Credentials } from '../account.ts'
+
+export type KlapVersion = 'v1' | 'v2'
+
+const digest = (algorithm: 'md5' | 'sha1' | 'sha256', ...parts: readonly (Uint8Array | string)[]): Buffer => {
+  const hash = createHash(algorithm)
+  for (const part of parts) hash.update(part)
+  return hash.digest()
+}
+
+export const sha256 = (...parts: readonly (Uint8Array | string)[]): Buffer => digest('sha256', ...parts)
+
+/**
+ * What KLAP makes of an account. Both parts are case-sensitive.
+ * v1: `md5(md5(user) || md5(password))`, v2: `sha256(sha1(user) || sha1(password))`.
+ */
+export function authHash(version: KlapVersion, { username, password }: Credentials): Buffer {
+  if (version === 'v1') return digest('md5', digest('md5', username), digest('md5', password))
+  return sha256(digest('sha1', username), digest('sha1', password))
+}
+
+/** What the device proves itself with in its reply to handshake1. */
+export function serverProof(version: KlapVersion, local: Uint8Array, remote: Uint8Array, auth: Uint8Array): Buffer {
+  return version === 'v1' ? sha256(local, auth) : sha256(local, remote, auth)
+}
+
+/** What the client proves itself with: the body of handshake2. */
+export function clientProof(version: KlapVersion, local: Uint8Array, remote: Uint8Array, auth: Uint8Array): Buffer {
+  return version === 'v1' ? sha256(remote, auth) : sha256(remote, local, auth)
+}
+
+/**
+ * Which account and which version of the hashes the device uses: found offline, by trying all against its proof, so
+ * that a wrong guess costs no handshake.
+ */
+export function matchProof(
+  proof: Uint8Array,
+  local: Uint8Array,
+  remote: Uint8Array,
+  candidates: Iterable<Credentials>,
+): { version: KlapVersion; auth: Buffer; credentials: Credentials } | undefined {
+  for (const credentials of candidates) {
+    for (const version of ['v2', 'v1'] as const) {
+      const auth = authHash(version, credentials)
+      const expected = serverProof(version, local, remote, auth)
+      if (proof.length === expected.length && timingSafeEqual(proof, expected)) return { version, auth, credentials }
+    }
+  }
+  return undefined
+}

@@ -1,0 +1,59 @@
+import { WAY_OUT } from '../exchange.ts'
+import { type Endpoint, post } from '../http.ts'
+import {
+  type Handshake,
+  handshakeFailure,
+  type Link,
+  parseSessionCookie,
+  requestFailure,
+  type Session,
+} from '../session.ts'
+import { decrypt, deriveKeys, encrypt, type KlapKeys, nextSeq } from './cipher.ts'
+import { clientProof, type KlapVersion, matchProof } from './hash.ts'
+
+const SEED_BYTES = 16
+const PROOF_BYTES = 32
+
+/** KLAP ("SHIP 2.0"): two handshakes over HTTP, in which the device proves itself first, then encrypted requests. */
+export function klapHandshake({ endpoint, account, runtime }: Link): Handshake {
+  return async (signal) => {
+    const local = runtime.randomBytes(SEED_BYTES)
+    const first = await post(endpoint, '/app/handshake1', local, {}, signal)
+    if (!first.ok) return handshakeFailure(first.cause, first.what)
+    if (first.status !== 200 || first.body.length !== SEED_BYTES + PROOF_BYTES) {
+      const answered = first.status === 200 ? `${first.body.length} bytes` : first.status
+      return handshakeFailure('foreign', `it answered ${answered} to a KLAP handshake on port ${endpoint.port}`)
+    }
+    const given = parseSessionCookie(first.setCookie)
+    if (given === undefined) return handshakeFailure('foreign', 'it answered a KLAP handshake without a session cookie')
+    const remote = first.body.subarray(0, SEED_BYTES)
+    const match = matchProof(first.body.subarray(SEED_BYTES), local, remote, account.candidates())
+    if (match === undefined)
+      return handshakeFailure('mismatch', `${account.refusal()} (if the account is right, ${WAY_OUT})`)
+    account.proven(match.credentials)
+    const proof = clientProof(match.version, local, remote, match.auth)
+    const second = await post(endpoint, '/app/handshake2', proof, { Cookie: given.cookie }, signal)
+    if (!second.ok) return handshakeFailure(second.cause, second.what)
+    if (second.status !== 200) {
+      return handshakeFailure('session-lost', `it answered ${second.status} to its second handshake`)
+    }
+    const request = requester(endpoint, given.cookie, deriveKeys(local, remote, match.auth), match.version)
+    return { ok: true, value: { timeoutSeconds: given.timeoutSeconds, request } }
+  }
+}
+
+function requester(endpoint: Endpoint, cookie: string, keys: KlapKeys, version: KlapVersion): Session['request'] {
+  let seq = keys.firstSeq
+  return async (question, signal, mayLeave) => {
+    seq = nextSeq(seq)
+    const body = encrypt(keys, seq, question)
+    const reply = await post(endpoint, `/app/request?seq=${seq}`, body, { Cookie: cookie }, signal, mayLeave)
+    if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
+    if (reply.status !== 200) {
+      const cause = reply.status === 403 ? 'session-lost' : 'garbage'
+      return requestFailure(cause, `it answered ${reply.status} to a request in its session`)
+    }
+    const plain = decrypt(keys, seq, reply.body)
+    return plain.ok ? { ok: true, text: plain.text, via: `klap-${version}` } : requestFailure('garbage', plain.odd)
+  }
+}

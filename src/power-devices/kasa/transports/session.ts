@@ -1,0 +1,130 @@
+import { parseJsonObject } from '../../../core/json.ts'
+import type { KasaRuntime } from '../runtime.ts'
+import type { Account } from './account.ts'
+import {
+  always,
+  type Cause,
+  type Exchanged,
+  type ExchangeFailure,
+  type MayLeave,
+  type Transport,
+  type TransportKind,
+} from './exchange.ts'
+import type { Endpoint, HttpReply } from './http.ts'
+
+export const DEFAULT_TIMEOUT_SECONDS = 86_400
+/** A session is left this long before the device would drop it. */
+const EXPIRY_MARGIN_SECONDS = 1200
+
+/** The failures by which firmware shows that it has dropped a session. */
+const DROPPED: readonly Cause[] = ['session-lost', 'garbage', 'disconnected']
+/** One may be the phone app's doing; by then it is firmware that drops each session after one request. */
+const DROPS_ON_PURPOSE = 2
+
+export type Step<T> = { readonly ok: true; readonly value: T } | ExchangeFailure
+
+export type Session = {
+  /** How long the device keeps it. */
+  readonly timeoutSeconds: number
+  request(question: string, signal: AbortSignal, mayLeave: MayLeave): Promise<Exchanged>
+}
+
+/** Logs in by one protocol. */
+export type Handshake = (signal: AbortSignal) => Promise<Step<Session>>
+
+export type Link = { readonly endpoint: Endpoint; readonly account: Account; readonly runtime: KasaRuntime }
+
+export const handshakeFailure = (cause: Cause, what: string): ExchangeFailure => ({
+  ok: false,
+  cause,
+  what,
+  sent: false,
+  stage: 'handshake',
+})
+
+export const requestFailure = (cause: Cause, what: string, sent = true): ExchangeFailure => ({
+  ok: false,
+  cause,
+  what,
+  sent,
+  stage: 'request',
+})
+
+/** The JSON that answers the first message of `protocol`. Firmware that does not know the message answers anything, or hangs up. */
+export function firstAnswer(reply: HttpReply, protocol: string): Step<Readonly<Record<string, unknown>>> {
+  if (!reply.ok && !DROPPED.includes(reply.cause)) return handshakeFailure(reply.cause, reply.what)
+  const value = reply.ok && reply.status === 200 ? parseJsonObject(reply.body.toString()) : undefined
+  return value === undefined ? handshakeFailure('foreign', `it does not offer ${protocol}`) : { ok: true, value }
+}
+
+/** The session's name alone, and its life in seconds, of `TP_SESSIONID=xx;TIMEOUT=86400`. */
+export function parseSessionCookie(headers: readonly string[]): { cookie: string; timeoutSeconds: number } | undefined {
+  const text = headers.join(';')
+  const id = /(?:^|[;,\s])TP_SESSIONID=([\x21-\x2b\x2d-\x3a\x3c-\x7e]+)/i.exec(text)?.[1]
+  if (id === undefined) return undefined
+  const timeout = /(?:^|[;,\s])TIMEOUT=(\d{1,9})/i.exec(text)?.[1]
+  return {
+    cookie: `TP_SESSIONID=${id}`,
+    timeoutSeconds: timeout === undefined ? DEFAULT_TIMEOUT_SECONDS : Number(timeout),
+  }
+}
+
+type Kept = { readonly session: Session; readonly expiresAtMonoMs: number; used: boolean }
+
+/**
+ * A transport whose session is kept between exchanges. It makes no second try: a session that fails in any way is
+ * dropped, and the next exchange begins with a handshake.
+ */
+export class SessionTransport implements Transport {
+  readonly kind: TransportKind
+  readonly #handshake: Handshake
+  readonly #runtime: KasaRuntime
+  #kept: Kept | undefined
+  /** Second requests in a session that failed, since one succeeded. */
+  #droppedInARow = 0
+
+  constructor(kind: TransportKind, handshake: Handshake, runtime: KasaRuntime) {
+    this.kind = kind
+    this.#handshake = handshake
+    this.#runtime = runtime
+  }
+
+  forget(): void {
+    this.#kept = undefined
+  }
+
+  /** Leaves a session in which the next request is answered: a slow device takes seconds for its handshakes. */
+  async makeReady(signal: AbortSignal): Promise<void> {
+    const standing = this.#standing()
+    if (standing === undefined || (standing.used && this.#droppedInARow >= DROPS_ON_PURPOSE)) await this.#open(signal)
+  }
+
+  async exchange(question: string, signal: AbortSignal, mayLeave = always): Promise<Exchanged> {
+    const standing = this.#standing()
+    const opened = standing === undefined ? await this.#open(signal) : { ok: true as const, value: standing }
+    if (!opened.ok) return opened
+    const wasUsed = opened.value.used
+    opened.value.used = true
+    const answer = await opened.value.session.request(question, signal, mayLeave)
+    if (wasUsed && answer.ok) this.#droppedInARow = 0
+    else if (wasUsed && !answer.ok && DROPPED.includes(answer.cause)) this.#droppedInARow += 1
+    if (answer.ok) return answer
+    this.forget()
+    return { ...answer, reusedSession: standing !== undefined }
+  }
+
+  #standing(): Kept | undefined {
+    const kept = this.#kept
+    return kept !== undefined && this.#runtime.monoMs() < kept.expiresAtMonoMs ? kept : undefined
+  }
+
+  async #open(signal: AbortSignal): Promise<Step<Kept>> {
+    this.forget()
+    const beganMonoMs = this.#runtime.monoMs()
+    const opened = await this.#handshake(signal)
+    if (!opened.ok) return opened
+    const expiresAtMonoMs = beganMonoMs + (opened.value.timeoutSeconds - EXPIRY_MARGIN_SECONDS) * 1000
+    this.#kept = { session: opened.value, expiresAtMonoMs, used: false }
+    return { ok: true, value: this.#kept }
+  }
+}

@@ -1,0 +1,43 @@
+import { hash, hkdfSync } from 'node:crypto'
+import type { Credentials } from '../account.ts'
+
+/** The same in every device, and public. */
+const DEFAULT_SEED = 'GqY5o136oa4i6VprTlMW2DpVXxmfW8'
+
+/** How the device has stored the password: `extra_crypt` in its answer to `pake_register`. */
+export type StoredAs = { readonly type?: string; readonly params?: Readonly<Record<string, unknown>> }
+
+const octetsOf = (mac: string): string[] => mac.toUpperCase().match(/[0-9A-F]{2}/g) ?? []
+
+/** The passcode of a device that is bound to no account. */
+export function defaultPasscode(mac: string): string {
+  const bytes = Buffer.from(octetsOf(mac).join(''), 'hex')
+  const material = Buffer.concat([Buffer.from(DEFAULT_SEED), bytes.subarray(3, 6), bytes.subarray(0, 3)])
+  const derived = hkdfSync('sha256', material, 'tp-kdf-salt-default-passcode', 'tp-kdf-info-default-passcode', 32)
+  return Buffer.from(derived).toString('hex').toUpperCase()
+}
+
+/** The passcode of an account. Undefined for a form that is not supported, such as crypt(3): a guess would cost a login. */
+export function accountPasscode(
+  { username, password }: Credentials,
+  { type, params = {} }: StoredAs,
+  mac: string,
+): string | undefined {
+  if (!type) return `${username}/${password}`
+  if (type === 'password_sha_with_salt' && typeof params.sha_salt === 'string') {
+    const salt = Buffer.from(params.sha_salt, 'base64').toString()
+    return hash('sha256', `${Number(params.sha_name) === 0 ? 'admin' : 'user'}${salt}${password}`)
+  }
+  if (type !== 'password_shadow') return undefined
+  switch (Number(params.passwd_id ?? 0)) {
+    case 1:
+    case 5:
+      return undefined
+    case 2:
+      return hash('sha1', password)
+    case 3:
+      return hash('sha1', `${hash('md5', username)}_${octetsOf(mac).join(':')}`)
+    default:
+      return password
+  }
+}

@@ -1,0 +1,112 @@
+import { createECDH, createHmac, ECDH, hash, hkdfSync } from 'node:crypto'
+
+/* The prover of SPAKE2+ (RFC 9383) with P-256, SHA-256, HKDF and HMAC. Points are in the uncompressed form of SEC 1. */
+
+const CURVE = 'prime256v1'
+const PRIME = 0xffffffff00000001000000000000000000000000ffffffffffffffffffffffffn
+const ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n
+const M = '02886e2f97ace46e55ba9dd7242579f2993b64e16ef3dcab95afd497333d8fa12f'
+const N = '03d8bbd6c639c62937b04d997f38c3770719c629d7014d49a24b4f98baa1292b49'
+
+export type ProverInput = {
+  readonly context: Buffer
+  readonly idProver?: string
+  readonly idVerifier?: string
+  /** Big-endian numbers of any length: the two halves of the password's hash, and this login's random number. */
+  readonly w0: Buffer
+  readonly w1: Buffer
+  readonly x: Buffer
+  readonly verifierShare: Buffer
+}
+
+export type Proof = {
+  readonly share: Buffer
+  readonly confirm: Buffer
+  readonly verifierConfirm: Buffer
+  readonly sharedKey: Buffer
+}
+
+/** Undefined where the verifier's share is not on the curve, or leads to the point at infinity. */
+export function prove(input: ProverInput): Proof | undefined {
+  const points = computePoints(input)
+  if (points === undefined) return undefined
+  const { m, n, ours, theirs, z, v } = points
+  const identities = [input.idProver, input.idVerifier].map((id) => Buffer.from(id ?? ''))
+  const transcript = [input.context, ...identities, m, n, ours, theirs, z, v, encodeW0(scalar(input.w0))]
+  const main = hash('sha256', Buffer.concat(transcript.map(withLength)), 'buffer')
+  const keys = Buffer.from(hkdfSync('sha256', main, '', 'ConfirmationKeys', 64))
+  return {
+    share: ours,
+    confirm: createHmac('sha256', keys.subarray(0, 32)).update(theirs).digest(),
+    verifierConfirm: createHmac('sha256', keys.subarray(32)).update(ours).digest(),
+    sharedKey: Buffer.from(hkdfSync('sha256', main, '', 'SharedKey', 32)),
+  }
+}
+
+function computePoints({ w0, w1, x, verifierShare }: ProverInput) {
+  const m = checked(Buffer.from(M, 'hex'))
+  const n = checked(Buffer.from(N, 'hex'))
+  try {
+    const theirs = checked(verifierShare)
+    const ours = add(keyOf(scalar(x)).getPublicKey(), multiply(m, scalar(w0)))
+    const unmasked = add(theirs, negate(multiply(n, scalar(w0))))
+    return { m, n, ours, theirs, z: multiply(unmasked, scalar(x)), v: multiply(unmasked, scalar(w1)) }
+  } catch {
+    return undefined
+  }
+}
+
+/** Unlike the RFC, TPAP drops leading zero bytes, but keeps one before an odd number of bytes whose top bit is set. */
+function encodeW0(w0: bigint): Buffer {
+  const bytes = bytesOf(w0)
+  const first = bytes.findIndex((byte) => byte !== 0)
+  return bytes.subarray(first % 2 === 1 && bytes.readInt8(first) < 0 ? first - 1 : first)
+}
+
+function withLength(part: Buffer): Buffer {
+  const length = Buffer.alloc(8)
+  length.writeUInt32LE(part.length)
+  return Buffer.concat([length, part])
+}
+
+const numberOf = (bytes: Buffer): bigint => BigInt(`0x${bytes.toString('hex')}`)
+const bytesOf = (value: bigint): Buffer => Buffer.from(value.toString(16).padStart(64, '0'), 'hex')
+const scalar = (bytes: Buffer): bigint => numberOf(bytes) % ORDER
+const mod = (value: bigint): bigint => ((value % PRIME) + PRIME) % PRIME
+const xOf = (point: Buffer): bigint => numberOf(point.subarray(1, 33))
+const yOf = (point: Buffer): bigint => numberOf(point.subarray(33))
+const pointAt = (x: bigint, y: bigint): Buffer => Buffer.concat([Buffer.of(4), bytesOf(mod(x)), bytesOf(mod(y))])
+const negate = (point: Buffer): Buffer => pointAt(xOf(point), -yOf(point))
+
+/** Throws for a point that is not on the curve. */
+const checked = (point: Buffer): Buffer => ECDH.convertKey(point, CURVE, undefined, undefined, 'uncompressed') as Buffer
+
+function keyOf(secret: bigint): ECDH {
+  const key = createECDH(CURVE)
+  key.setPrivateKey(bytesOf(secret))
+  return key
+}
+
+/**
+ * Leaves the multiplication by a secret to OpenSSL. Its ECDH yields only the x of kP: of the two points with that x,
+ * the right one is the one that P moves to the x of (k + 1)P.
+ */
+function multiply(point: Buffer, k: bigint): Buffer {
+  const even = checked(Buffer.concat([Buffer.of(2), keyOf(k).computeSecret(point)]))
+  const odd = negate(even)
+  return xOf(add(even, point)) === numberOf(keyOf(k + 1n).computeSecret(point)) ? even : odd
+}
+
+function add(one: Buffer, other: Buffer): Buffer {
+  if (xOf(one) === xOf(other)) throw new RangeError('the points are equal or opposite')
+  const slope = mod((yOf(other) - yOf(one)) * invert(xOf(other) - xOf(one)))
+  const x = slope * slope - xOf(one) - xOf(other)
+  return pointAt(x, slope * (xOf(one) - x) - yOf(one))
+}
+
+/** By Fermat's little theorem, which takes the same steps for every value. */
+function invert(value: bigint): bigint {
+  let result = 1n
+  for (const bit of (PRIME - 2n).toString(2)) result = mod(result * result * (bit === '1' ? value : 1n))
+  return result
+}

@@ -1,0 +1,39 @@
+import { hash } from 'node:crypto'
+
+/** A refusal may be a hiccup of the device, and an ON may be waiting. */
+const MAX_QUICK_LOGINS = 3
+const FIRST_PAUSE_MS = 60_000
+const MAX_PAUSE_MS = 900_000
+
+/**
+ * Spaces out logins with credentials that a device has refused. Devices lock an account after a number of them, for its
+ * owner and for the corrected password, too. Other credentials are tried at once.
+ */
+export class LoginPause {
+  readonly #monoMs: () => number
+  #refused: { readonly digest: string; readonly count: number; readonly atMonoMs: number } | undefined
+
+  constructor(monoMs: () => number) {
+    this.#monoMs = monoMs
+  }
+
+  /** Why these credentials are not tried now; undefined where they may be. */
+  holds(credentials: string): string | undefined {
+    const refused = this.#refused
+    if (refused?.digest !== hash('sha256', credentials) || refused.count < MAX_QUICK_LOGINS) return undefined
+    const pauseMs = Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (refused.count - MAX_QUICK_LOGINS))
+    const minutes = Math.ceil((refused.atMonoMs + pauseMs - this.#monoMs()) / 60_000)
+    if (minutes <= 0) return undefined
+    return `it has refused the username and password ${refused.count} times. To avoid a lockout, the next login is in ${minutes} min, or as soon as they change`
+  }
+
+  refused(credentials: string): void {
+    const digest = hash('sha256', credentials)
+    const before = this.#refused?.digest === digest ? this.#refused.count : 0
+    this.#refused = { digest, count: before + 1, atMonoMs: this.#monoMs() }
+  }
+
+  accepted(): void {
+    this.#refused = undefined
+  }
+}
