@@ -70,6 +70,24 @@ function kasa(options: Omit<StripOptions, 'address' | 'ports' | 'credentials'>):
 /** Every registered driver needs a row. */
 export const SUBJECTS: readonly Subject[] = [
   { title: 'Kasa HS300', driver: 'kasa', has: ['timer', 'identity'], open: kasa({ transport: 'klap-v2' }) },
+  {
+    title: 'Tapo P304M over KLAP',
+    driver: 'kasa',
+    has: ['timer', 'identity'],
+    open: kasa({ model: 'P304M', transport: 'klap-v2' }),
+  },
+  {
+    title: 'Tapo P110 over AES',
+    driver: 'kasa',
+    has: ['timer', 'identity'],
+    open: kasa({ model: 'P110', transport: 'aes' }),
+  },
+  {
+    title: 'Tapo P316M over TPAP',
+    driver: 'kasa',
+    has: ['timer', 'identity'],
+    open: kasa({ model: 'P316M', transport: 'tpap' }),
+  },
   { title: 'fence agent', driver: 'fence', has: [], open: served((...at) => new AgentDevice(...at)) },
   { title: 'own program', driver: 'command', has: ['identity'], open: served((...at) => new ProgramDevice(...at)) },
 ]

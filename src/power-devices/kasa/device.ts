@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { formatDuration } from '../../config/values.ts'
 import {
-  type DeviceErrorCode,
   type DeviceIdentity,
   OFF_LEAVES_WITHIN_MS,
   type Outcome,
@@ -61,6 +60,8 @@ export class KasaDevice implements PowerDevice {
   readonly #reader: Reader
   /** The timers that were armed and have not been seen running since their outlet went off. */
   readonly #armed = new Map<string, { readonly deviceId: string; readonly dueMonoMs: number }>()
+  /** Who answered the last `identify`, which the core has compared with its pin. No other device is switched. */
+  #deviceId: string | undefined
   #seen: { readonly info: Seen; readonly atMonoMs: number } | undefined
 
   constructor(name: string, settings: KasaSettings, runtime: KasaRuntime = realRuntime) {
@@ -77,6 +78,7 @@ export class KasaDevice implements PowerDevice {
       if (!seen.ok) return seen
       await this.#line.makeReady(within)
       const info = seen.value
+      this.#deviceId = info.deviceId
       const identity: DeviceIdentity = {
         deviceId: info.deviceId,
         model: info.model,
@@ -110,7 +112,7 @@ export class KasaDevice implements PowerDevice {
   turnOff(outlet: string, signal: AbortSignal, withinMs = OFF_LEAVES_WITHIN_MS): Promise<Outcome<OutletReading>> {
     return this.#call(`turning outlet ${outlet} off`, signal, async (within) => {
       const switched = await this.#switchOff(outlet, withinMs, within)
-      return switched.ok ? this.#readBack(outlet, switched.value, within) : switched
+      return switched.ok ? this.#readBack(outlet, within) : switched
     })
   }
 
@@ -118,7 +120,7 @@ export class KasaDevice implements PowerDevice {
     this.#armed.delete(outlet)
     return this.#call(`turning outlet ${outlet} on`, signal, async (within) => {
       const switched = await this.#switch(outlet, 'on', within)
-      return switched.ok ? this.#readBack(outlet, switched.value, within) : switched
+      return switched.ok ? this.#readBack(outlet, within) : switched
     })
   }
 
@@ -178,6 +180,10 @@ export class KasaDevice implements PowerDevice {
   async #find(outlet: string, signal: AbortSignal): Promise<Result<Found>> {
     const seen = await this.#look(signal)
     if (!seen.ok) return seen
+    this.#deviceId ??= seen.value.deviceId
+    if (seen.value.deviceId !== this.#deviceId) {
+      return failed('identity-mismatch', `device ${seen.value.deviceId} answers instead of ${this.#deviceId}`)
+    }
     const found = findOutlet(seen.value, outlet)
     return found.ok ? { ok: true, value: { info: seen.value, outlet: found.value } } : found
   }
@@ -198,21 +204,16 @@ export class KasaDevice implements PowerDevice {
     if (kept.ok) this.#armed.delete(outlet)
   }
 
-  async #readBack(outlet: string, { deviceId }: Sysinfo, signal: AbortSignal): Promise<Result<OutletReading>> {
+  async #readBack(outlet: string, signal: AbortSignal): Promise<Result<OutletReading>> {
     const after = await this.#find(outlet, signal)
-    const unread = (code: DeviceErrorCode, what: string) =>
-      failed(code, `it acknowledged, but reading back failed: ${what}`, true)
-    if (!after.ok) return unread(after.code, after.what)
-    if (after.value.info.deviceId !== deviceId) {
-      return unread('identity-mismatch', `device ${after.value.info.deviceId} answers instead of ${deviceId}`)
-    }
+    if (!after.ok) return failed(after.code, `it acknowledged, but reading back failed: ${after.what}`, true)
     await this.#keepTimer(after.value, signal)
     // Without watts: a meter lags behind its relay, and would make the answer late.
     return { ok: true, value: readingOf(after.value.outlet) }
   }
 
   /** No OFF leaves once `withinMs` is over, and what has left and was not answered by then is taken back. */
-  async #switchOff(outlet: string, withinMs: number, signal: AbortSignal): Promise<Result<Sysinfo>> {
+  async #switchOff(outlet: string, withinMs: number, signal: AbortSignal): Promise<Result<unknown>> {
     const endMonoMs = this.#runtime.monoMs() + withinMs
     const deadline = startDeadline(withinMs, [signal])
     // The clock is asked, too: a process that stood still goes on before its timers do.
@@ -245,34 +246,30 @@ export class KasaDevice implements PowerDevice {
     signal: AbortSignal,
     mayLeave: MayLeave = always,
     seen?: Seen,
-  ): Promise<Result<Sysinfo>> {
+  ): Promise<Result<unknown>> {
     let mayHaveLanded = false
-    let deviceId = seen?.deviceId
     const known = seen === undefined ? undefined : findOutlet(seen, outlet)
-    if (seen !== undefined && known?.ok === true && known.value.target.kind === 'child') {
+    if (
+      seen !== undefined &&
+      seen.deviceId === this.#deviceId &&
+      known?.ok === true &&
+      known.value.target.kind === 'child'
+    ) {
       const sent = await this.#line.ask(seen.dialect.relay(known.value.target, state), signal, MAX_TRIES, mayLeave)
-      if (sent.ok) return { ok: true, value: seen }
+      if (sent.ok) return sent
       if (sent.code !== 'no-such-outlet' && sent.otherDialect !== true) return sent
       mayHaveLanded = sent.mayHaveLanded
     }
     for (let attempt = 1; ; attempt += 1) {
       const found = await this.#find(outlet, signal)
       if (!found.ok) return { ...found, mayHaveLanded }
-      deviceId ??= found.value.info.deviceId
-      if (found.value.info.deviceId !== deviceId) {
-        return failed(
-          'identity-mismatch',
-          `device ${found.value.info.deviceId} answers instead of ${deviceId}`,
-          mayHaveLanded,
-        )
-      }
       const { target } = found.value.outlet
       const message = found.value.info.dialect.relay(target, state)
       if (target.kind === 'plug' && attempt > 1) this.#line.forget()
       const sent = await (target.kind === 'plug'
         ? this.#line.askOnce(message, signal, mayLeave)
         : this.#line.ask(message, signal, MAX_TRIES, mayLeave))
-      if (sent.ok) return { ok: true, value: found.value.info }
+      if (sent.ok) return sent
       mayHaveLanded ||= sent.mayHaveLanded
       const final = target.kind === 'child' || sent.errorCode !== undefined || sent.code === 'aborted'
       if (final || attempt >= MAX_TRIES) return { ...sent, mayHaveLanded }

@@ -10,7 +10,7 @@ export const setup: DeviceSetup<KasaSettings> = {
     usernameVariable: 'KASA_USERNAME',
     secret: 'password',
     needed: 'with-username',
-    hint: 'Name the TP-Link account that it is bound to with --username, exactly as it is written there.',
+    hint: 'Name the TP-Link account that it is bound to with --username.',
   },
   numbering: 'Outlets count from 0: the one labelled 1 on the strip is outlet 0 here.',
   label: (outlet) => `Plug ${Number(outlet) + 1}`,

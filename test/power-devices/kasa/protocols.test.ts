@@ -6,12 +6,20 @@ const TRANSPORTS = ['klap-v2', 'aes', 'tpap'] as const
 const OFF = { value: { state: 'off' } }
 const ON = { value: { state: 'on' } }
 const WAY_OUT = 'Third-Party Compatibility'
-const failure = (code: string, words: string) => ({ error: { code, mayHaveLanded: false, sentence: expect.stringContaining(words) } })
+const failure = (code: string, words: string) => ({
+  error: { code, mayHaveLanded: false, sentence: expect.stringContaining(words) },
+})
 
 describe.each(TRANSPORTS)('SMART over %s', (transport) => {
-  test.for([['P316M', 6], ['P304M', 6], ['P110', 1]] as const)('a %s is detected, metered and cycled with its timer', async ([kasaModel, count]) => {
+  test.for([
+    ['P316M', 6],
+    ['P304M', 6],
+    ['P110', 1],
+  ] as const)('a %s is detected, metered and cycled with its timer', async ([kasaModel, count]) => {
     const { device, turnOff, outletsOff, timerOf } = await kasaBench({ transport, kasaModel })
-    expect(await device.identify(never)).toMatchObject({ value: { model: kasaModel, transport, outlets: { length: count } } })
+    expect(await device.identify(never)).toMatchObject({
+      value: { model: kasaModel, transport, outlets: { length: count } },
+    })
     expect(await device.read('0', never)).toMatchObject({ value: { state: 'on', alias: 'pve1', watts: 60 } })
     await device.arm('0', 500, never)
     expect(await device.arm('0', 600, never)).toMatchObject({ ok: true })
@@ -23,16 +31,19 @@ describe.each(TRANSPORTS)('SMART over %s', (transport) => {
     expect(await turnOff(String(count))).toMatchObject(failure('no-such-outlet', kasaModel))
   })
 
-  test.for(TRANSPORTS.filter((other) => other !== transport))('a change to %s between OFF and ON is followed', async (next) => {
-    const { device, strip, turnOff, outletsOff } = await kasaBench({ transport })
-    expect(await turnOff('4')).toMatchObject(OFF)
-    await strip.setTransport(next)
-    expect(await device.turnOn('4', never)).toMatchObject(ON)
-    expect(strip.queries().at(-1)?.transport).toBe(next)
-    await strip.setTransport(transport)
-    expect(await turnOff('1')).toMatchObject(OFF)
-    expect(outletsOff()).toEqual([1])
-  })
+  test.for(TRANSPORTS.filter((other) => other !== transport))(
+    'a change to %s between OFF and ON is followed',
+    async (next) => {
+      const { device, strip, turnOff, outletsOff } = await kasaBench({ transport })
+      expect(await turnOff('4')).toMatchObject(OFF)
+      await strip.setTransport(next)
+      expect(await device.turnOn('4', never)).toMatchObject(ON)
+      expect(strip.queries().at(-1)?.transport).toBe(next)
+      await strip.setTransport(transport)
+      expect(await turnOff('1')).toMatchObject(OFF)
+      expect(outletsOff()).toEqual([1])
+    },
+  )
 
   test('garbled answers, a busy device and lost sessions are survived', async () => {
     const { device, strip, turnOff } = await kasaBench({ transport })
@@ -80,14 +91,17 @@ test('a strip without a meter is asked once for each method, not for each outlet
   expect(strip.queries().filter(({ child }) => child !== undefined)).toHaveLength(3)
 })
 
-test.for(['P110', 'P316M', 'HS300'] as const)('a %s that is replaced after it was identified gets no OFF', async (kasaModel) => {
-  const { lab, device, turnOff, outletsOff } = await kasaBench({ kasaModel })
-  await device.identify(never)
-  await lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'F'.repeat(40) })
-  expect(await turnOff('0')).toMatchObject({ ok: false })
-  expect(await turnOff('0')).toMatchObject({ ok: false })
-  expect(outletsOff()).toEqual([])
-})
+test.for(['P110', 'P316M', 'HS300'] as const)(
+  'a %s that is replaced after it was identified gets no OFF',
+  async (kasaModel) => {
+    const { lab, device, turnOff, outletsOff } = await kasaBench({ kasaModel })
+    await device.identify(never)
+    await lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'F'.repeat(40) })
+    expect(await turnOff('0')).toMatchObject({ ok: false })
+    expect(await turnOff('0')).toMatchObject({ ok: false })
+    expect(outletsOff()).toEqual([])
+  },
+)
 
 describe.each(['HS300', 'P110'] as const)('a %s whose OFF cancels its timer', (kasaModel) => {
   test('has it armed again for the rest of the time', async () => {
@@ -186,9 +200,12 @@ describe('logins', () => {
   test.for([
     ['auto', failure('credentials-refused', 'needs transport: aes')],
     ['aes', { ok: true }],
-  ] as const)('the password itself goes to the earliest AES firmware only on request (%s)', async ([transport, outcome]) => {
-    const { strip, device } = await kasaBench({ transport: 'aes' }, { transport })
-    strip.set({ aesLoginVersion: 1 })
-    expect(await device.identify(never)).toMatchObject(outcome)
-  })
+  ] as const)(
+    'the password itself goes to the earliest AES firmware only on request (%s)',
+    async ([transport, outcome]) => {
+      const { strip, device } = await kasaBench({ transport: 'aes' }, { transport })
+      strip.set({ aesLoginVersion: 1 })
+      expect(await device.identify(never)).toMatchObject(outcome)
+    },
+  )
 })

@@ -26,13 +26,18 @@ describe.skipIf(!hasExcerpts)('recorded answers', () => {
   const recorded = hasExcerpts ? read(EXCERPTS, 'smart-devices.json') : {}
   const scripted = deviceBench()
 
-  test.for(keys(recorded))('%s is discovered, and its refusal of the old dialect leads to the new one', async (name) => {
-    const { udp20002_answer_after_16_bytes: announced, 'answer_to_{"system":{"get_sysinfo":{}}}': refusal } = recorded[name]
-    const protocol = announced.result.mgt_encrypt_schm.encrypt_type
-    expect(listed(announced)).toMatchObject({ model: name.split('_')[0], protocol, unusable: undefined })
-    scripted.device.answer = ({ method }) => (method === 'get_device_info' ? { error_code: 0, result: { device_id: 'A1', device_on: true } } : refusal)
-    expect(await connect(scripted).identify(never)).toMatchObject({ value: { deviceId: 'A1' } })
-  })
+  test.for(keys(recorded))(
+    '%s is discovered, and its refusal of the old dialect leads to the new one',
+    async (name) => {
+      const { udp20002_answer_after_16_bytes: announced, 'answer_to_{"system":{"get_sysinfo":{}}}': refusal } =
+        recorded[name]
+      const protocol = announced.result.mgt_encrypt_schm.encrypt_type
+      expect(listed(announced)).toMatchObject({ model: name.split('_')[0], protocol, unusable: undefined })
+      scripted.device.answer = ({ method }) =>
+        method === 'get_device_info' ? { error_code: 0, result: { device_id: 'A1', device_on: true } } : refusal
+      expect(await connect(scripted).identify(never)).toMatchObject({ value: { deviceId: 'A1' } })
+    },
+  )
 
   test('the emulated HS300 answers with the fields of a real one', async () => {
     const real = read(EXCERPTS, 'emulator-differs.json')['HS300(US) 2.0 / 1.1.2 as recorded']
@@ -62,7 +67,9 @@ describe.skipIf(!KASA_FIXTURES)('every recording in KASA_FIXTURES', () => {
 
   function replay(recording: Json, { method, params }: Json, relay = recording.get_device_info): Json {
     if (method === 'control_child') {
-      const child = recording.get_child_device_list.child_device_list.find((one: Json) => one.device_id === params.device_id)
+      const child = recording.get_child_device_list.child_device_list.find(
+        (one: Json) => one.device_id === params.device_id,
+      )
       const responseData = replay(recording.child_devices?.[params.device_id] ?? {}, params.requestData, child)
       return { error_code: 0, result: { responseData } }
     }
@@ -81,7 +88,9 @@ describe.skipIf(!KASA_FIXTURES)('every recording in KASA_FIXTURES', () => {
     const { recording, device } = load(file)
     expect(listed(recording.discovery_result)).toMatchObject({ unusable: undefined })
     const relays: Json[] = recording.get_child_device_list?.child_device_list ?? [recording.get_device_info]
-    const watts = JSON.stringify(recording.component_nego).includes('energy_monitoring') ? expect.any(Number) : undefined
+    const watts = JSON.stringify(recording.component_nego).includes('energy_monitoring')
+      ? expect.any(Number)
+      : undefined
     for (const relay of relays) relay.device_on = true
     expect(await device.readAll(never)).toMatchObject({ value: relays.map(() => ({ state: 'on', watts })) })
     expect(await device.turnOff('0', never, 60_000)).toMatchObject({ value: { state: 'off' } })

@@ -68,12 +68,14 @@ export class StripServer {
     this.#seenIdentity = strip.deviceId
   }
 
-  static async open(strip: Strip, site: Site, options: StripOptions): Promise<StripServer> {
+  static async open(strip: Strip, site: Site, options: StripOptions, tries = 3): Promise<StripServer> {
     const server = new StripServer(strip, site, options)
     try {
       await server.#listen(options.ports)
     } catch (error) {
       await server.stop()
+      // The number of a free TCP port may be taken for UDP.
+      if (options.ports.legacy === 0 && tries > 1) return StripServer.open(strip, site, options, tries - 1)
       throw error
     }
     return server

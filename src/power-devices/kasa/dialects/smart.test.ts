@@ -24,9 +24,13 @@ test.each([
 })
 
 test('a bulb is not a plug, although it can be turned off', async () => {
-  expect(await describe({ type: 'SMART.TAPOBULB', model: 'L530', device_on: true }, [])).toMatchObject({ code: 'not-supported' })
+  expect(await describe({ type: 'SMART.TAPOBULB', model: 'L530', device_on: true }, [])).toMatchObject({
+    code: 'not-supported',
+  })
 })
 
 test('a state that is not a boolean is unknown', async () => {
-  expect(await describe({ model: 'P110', device_on: 0 }, [])).toMatchObject({ value: { outlets: [{ state: 'unknown' }] } })
+  expect(await describe({ model: 'P110', device_on: 0 }, [])).toMatchObject({
+    value: { outlets: [{ state: 'unknown' }] },
+  })
 })

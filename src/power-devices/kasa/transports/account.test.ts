@@ -12,7 +12,9 @@ test('the configured account comes first, then the defaults, then its other spel
   vi.stubEnv('KASA_TEST_SECRET', 'hunter2')
   const tried = names(new Account({ username: 'hOme.lab7@example.com', password }))
   expect(tried.slice(0, 5)).toEqual(['hOme.lab7@example.com', ...DEFAULTS, 'home.lab7@example.com'])
-  expect(tried).toEqual(expect.arrayContaining(['Home.lab7@example.com', 'Home.Lab7@Example.com', 'HOME.LAB7@EXAMPLE.COM']))
+  expect(tried).toEqual(
+    expect.arrayContaining(['Home.lab7@example.com', 'Home.Lab7@Example.com', 'HOME.LAB7@EXAMPLE.COM']),
+  )
 })
 
 test('a name of very many words has a bounded number of spellings', () => {
