@@ -341,4 +341,6 @@ export type GuestConfig = {
 export type Ceph = {
   readonly health: 'HEALTH_OK' | 'HEALTH_WARN' | 'HEALTH_ERR' | 'unknown'
   readonly checks: readonly string[]
+  /** Names of the checks that somebody has muted, if any. */
+  readonly muted?: readonly string[]
 }

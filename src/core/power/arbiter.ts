@@ -174,7 +174,7 @@ export function createOperation(
   refs: readonly DeviceRef[],
 ): PowerOperation {
   const host = subjectOf(draft.state, request.target)
-  const isAutomatic = request.purpose === 'recovery' || request.purpose === 'ups'
+  const isAutomatic = request.purpose === 'recovery' || request.purpose === 'ups' || request.purpose === 'update'
   const needsLook =
     request.goal === 'cycle' && (isAutomatic || request.verifiesMapping === true || seemsDead(draft, request.target))
   const operation: PowerOperation = {

@@ -20,7 +20,7 @@ export type UpdateSite = {
   /** A sentence for each node that runs a backup, a migration or the like. */
   readonly tasks: readonly string[]
   readonly replication: readonly { readonly job: string; readonly isStale: boolean }[]
-  /** Missing without Ceph. `troubles`: its health checks, except for the one about `noout`. */
+  /** Missing without Ceph. `troubles`: its health checks, except for muted ones and that about `noout`. */
   readonly ceph?: { readonly noout: boolean; readonly troubles: readonly string[] }
   /** Such as `VM.Migrate on /vms`. */
   readonly missingPrivileges: readonly string[]
@@ -77,7 +77,8 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
   const jobs = model.replication.filter(({ idle }) => idle === undefined)
   const cephHangs = model.nodes.some(({ errors }) => errors.ceph?.code === 'timeout')
   const checks = ceph && isNew('ceph') ? (model.ceph?.value.checks ?? []) : ['its status cannot be read']
-  const troubles = checks.filter((check) => !check.startsWith('OSDMAP_FLAGS: noout flag'))
+  const harmless = ['OSDMAP_FLAGS: noout flag', ...(model.ceph?.value.muted ?? []).map((name) => `${name}:`)]
+  const troubles = checks.filter((check) => !harmless.some((start) => check.startsWith(start)))
   return {
     margin,
     doubt: model.agreement.doubt,

@@ -60,8 +60,8 @@ export type UpdateRun = {
   /** Raised by each step, action, result and order: a sight that was begun at another turn decides nothing. */
   readonly turn: number
   readonly lastAction?: SentAction
-  /** It goes on by itself. `since`: when its deadline began to run; missing where the wait has none. */
-  readonly waiting?: { readonly code: string; readonly sentence: string; readonly since?: At }
+  /** It goes on by itself. Its deadlines, where it has any, run from `since` and `briefSince`. */
+  readonly waiting?: { readonly code: string; readonly sentence: string; readonly since?: At; readonly briefSince?: At }
   /** It goes on with `updates resume`. `by` is missing where it has stopped by itself. */
   readonly paused?: { readonly code: string; readonly sentence: string; readonly at: At; readonly by?: string }
   readonly abortedBy?: string

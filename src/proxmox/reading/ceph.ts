@@ -1,5 +1,5 @@
 import type { Ceph } from '../../core/cluster/types.ts'
-import { maybeText, row } from './loose.ts'
+import { flag, maybeText, row } from './loose.ts'
 
 const HEALTHS = ['HEALTH_OK', 'HEALTH_WARN', 'HEALTH_ERR'] as const
 
@@ -11,5 +11,6 @@ export function readCeph(data: unknown): Ceph | undefined {
     const words = maybeText(row(row(check)?.summary)?.message)
     return words === undefined ? name : `${name}: ${words}`
   })
-  return { health: HEALTHS.find((each) => each === health.status) ?? 'unknown', checks }
+  const muted = Object.entries(row(health.checks) ?? {}).flatMap(([name, check]) => (flag(row(check)?.muted) ? [name] : []))
+  return { health: HEALTHS.find((each) => each === health.status) ?? 'unknown', checks, ...(muted.length > 0 ? { muted } : {}) }
 }

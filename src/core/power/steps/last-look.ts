@@ -79,7 +79,7 @@ export function takeLook(draft: Draft, operation: PowerOperation, answers: reado
   const fresh = answers.filter(({ sentAt }) => reached(look.askedAt, sentAt))
   if (operation.barrier === 'checking') return takeLastLook(draft, operation, host, fresh)
   const before = fresh.filter(({ sentAt }) => operation.allOffAt === undefined || !reached(operation.allOffAt, sentAt))
-  const life = before.filter((each) => isLife(host, each))
+  const life = before.filter((each) => isLife(operation, host, each))
   if (endsByLife(operation) && life.length > 0 && operation.aborted === undefined) {
     const sentence = `${operation.target} came back to life before it was off (${describe(life)}).`
     return putOperation(draft, operation.id, { aborted: { code: 'host-alive', sentence } })
@@ -95,11 +95,11 @@ function takeLastLook(draft: Draft, operation: PowerOperation, host: HostPolicy,
   )
   if (fresh.length === 0 || !complete) return
   const broken = fresh.find(({ says, channel }) => says === 'probe-broken' && canProve(host, channel))
-  if (broken !== undefined && operation.purpose === 'recovery') {
+  if (broken !== undefined && (operation.purpose === 'recovery' || operation.purpose === 'update')) {
     const sentence = `The probe ${broken.channel} is not working: ${broken.detail}.`
     return putOperation(draft, operation.id, { aborted: { code: 'evidence-missing', sentence } })
   }
-  const alive = fresh.some((each) => isLife(host, each))
+  const alive = fresh.some((each) => isLife(operation, host, each))
   putOperation(draft, operation.id, {
     finalProbe: { ...look, answeredAt: newest(fresh), alive, sentence: describe(fresh) },
     basis: [...operation.basis.filter((each) => !each.startsWith(LAST_LOOK)), `${LAST_LOOK}${describe(fresh)}`],
@@ -114,9 +114,10 @@ function newest(answers: readonly Evidence[]): At {
   )
 }
 
-/** A host that is cycled when it is wedged lives only by its userland. */
-function isLife(host: HostPolicy, { says, proves }: Evidence): boolean {
-  const userlandOnly = host.onWedged === 'cycle' && host.channels.some((channel) => channel.proves === 'userland')
+/** A host that is cycled when it is wedged lives only by its userland. A hung reboot often answers pings, too. */
+function isLife({ purpose }: PowerOperation, host: HostPolicy, { says, proves }: Evidence): boolean {
+  const cyclesWedged = host.onWedged === 'cycle' || purpose === 'update'
+  const userlandOnly = cyclesWedged && host.channels.some((channel) => channel.proves === 'userland')
   return says === 'life' && (userlandOnly ? proves === 'userland' : proves !== 'none')
 }
 

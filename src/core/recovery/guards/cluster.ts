@@ -18,8 +18,8 @@ const OF_LIVING: readonly Purpose[] = ['recovery', 'update']
 
 /** Guards about what the cluster's own members say. They rest where Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
-  { code: 'peers-unknown', purposes: RECOVERY, check: peersUnknown },
-  { code: 'peers-see-it', purposes: ['recovery', 'ups'], check: whenHeard(peersSeeIt) },
+  { code: 'peers-unknown', purposes: ['recovery', 'update'], check: peersUnknown },
+  { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: whenHeard(peersSeeIt) },
   { code: 'split-brain-risk', purposes: OF_LIVING, check: whenHeard((view) => view.viewsDisagree) },
   {
     code: 'ha-transition',

@@ -7,10 +7,10 @@ import { type Guard, RECOVERY, type Situation } from './guard.ts'
 /** Guards about what was seen of the host itself, and whether the watchdog has a network at all. */
 export const lifeGuards: readonly Guard[] = [
   { code: 'host-alive', purposes: ['recovery', 'ups'], check: hostAlive },
-  { code: 'evidence-missing', purposes: RECOVERY, check: evidenceMissing },
+  { code: 'evidence-missing', purposes: ['recovery', 'update'], check: evidenceMissing },
   { code: 'wedged', purposes: RECOVERY, check: wedged },
-  { code: 'self-isolated', purposes: RECOVERY, check: selfIsolated },
-  { code: 'startup-grace', purposes: RECOVERY, check: startupGrace },
+  { code: 'self-isolated', purposes: ['recovery', 'update'], check: selfIsolated },
+  { code: 'startup-grace', purposes: ['recovery', 'update'], check: startupGrace },
   { code: 'boot-grace', purposes: RECOVERY, check: bootGrace },
   { code: 'network-rescue', purposes: RECOVERY, check: networkRescue },
 ]

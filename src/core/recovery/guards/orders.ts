@@ -1,3 +1,4 @@
+import { installingOn } from '../../updates/live.ts'
 import { list, spell } from '../../phrase.ts'
 import { blockerOf, endOf } from '../../power/requests.ts'
 import { metaOf } from '../../state/initial.ts'
@@ -13,6 +14,7 @@ const ORDER_FRESH_MS = 120_000
 export const orderGuards: readonly Guard[] = [
   { code: 'paused', purposes: ['recovery', 'update'], check: (situation) => blockedBy(situation, 'operator') },
   { code: 'maintenance', purposes: ['recovery', 'update'], check: (situation) => blockedBy(situation, 'maintenance') },
+  { code: 'updating', purposes: ['recovery', 'operator'], check: installsPackages },
   { code: 'updating', purposes: RECOVERY, check: (situation) => blockedBy(situation, 'update') },
   { code: 'ups-on-battery', purposes: ['recovery', 'update'], check: onBatteryPower },
   { code: 'ups-on-battery', purposes: ['ups'], check: drainsAgain },
@@ -37,6 +39,14 @@ function blockedBy(
   const left = end === undefined ? 'until it is ended by hand' : `for ${spell(elapsedMs(now, end))} more`
   const what = { operator: 'Paused', maintenance: 'In maintenance', update: 'Being updated' }[owner]
   return `${what} by ${request.by} ${left}: ${request.reason}.`
+}
+
+/** Needs no lease, which may have expired while the watchdog was down. An operator overrides it by pausing the update. */
+function installsPackages({ state, host, purpose }: Situation): string | undefined {
+  const run = installingOn(state, host.name)
+  if (run === undefined || (purpose === 'operator' && run.paused !== undefined)) return undefined
+  const anyway = purpose === 'operator' ? ' To switch it anyway, first run proxmox-watchdog updates pause.' : ''
+  return `${host.name} is installing packages, and may not boot again if it loses power now.${anyway}`
 }
 
 /** From the first minute on battery until everything that was shut down is back. */

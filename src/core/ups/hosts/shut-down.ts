@@ -1,3 +1,4 @@
+import { hasStopped, installingOn } from '../../updates/live.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { clause, list, spell } from '../../phrase.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
@@ -125,6 +126,7 @@ function emptyHost(edit: OutageEdit, host: HostProgress): void {
   if (isSiteAwaited(edit, host)) return
   collectGuests(edit, host)
   if (!stopGuests(edit, host)) return
+  if (awaitsUpgrade(edit, host)) return
   if (host.ready !== true) edit.setHost(host.host, { ready: true })
   if (!isTurnOf(edit, host) || setCephFlag(edit, host.cluster) === 'wait') return
   commit(edit, host)
@@ -137,6 +139,12 @@ function emptyHost(edit: OutageEdit, host: HostProgress): void {
   })
   edit.report('power-node-shutting-down', `${host.host} is shutting down${withWhat(edit, host)}.`, { host: host.host })
   shutHostDown(edit, host.host)
+}
+
+/** dpkg may finish while the battery allows. Once mains is back, only the deadlines of the update end the wait. */
+function awaitsUpgrade(edit: OutageEdit, host: HostProgress): boolean {
+  const run = installingOn(edit.state, host.host)
+  return run !== undefined && !cannotWait(edit, host) && (isCarried(edit, host) || !hasStopped(run))
 }
 
 function withWhat(edit: OutageEdit, { host }: HostProgress): string {

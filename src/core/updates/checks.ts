@@ -1,0 +1,131 @@
+import { list } from '../phrase.ts'
+import { describeRequest, requestsOn } from '../power/requests.ts'
+import { metaOf, roundOf } from '../state/initial.ts'
+import type { State } from '../state/types.ts'
+import type { At } from '../time.ts'
+import { anyOnBattery, liveOutage, unknownUnits } from '../ups/battery/supply.ts'
+import type { HostFacts, HostProblem } from './host.ts'
+import type { FullScene, Scene } from './scene.ts'
+import { runningOn, type UpdateSite } from './site.ts'
+import type { Objection, UpdatesPolicy } from './types.ts'
+
+function waitIf(holds: boolean, code: string, sentence: string): Objection[] {
+  return holds ? [{ code, sentence }] : []
+}
+
+function stopIf(holds: boolean, code: string, sentence: string): Objection[] {
+  return holds ? [{ code, sentence, lasting: true }] : []
+}
+
+/** From the first second on battery until everything is back. */
+export function powerObjection(state: State, now: At): Objection | undefined {
+  if (!anyOnBattery(state, now) && liveOutage(state) === undefined) return undefined
+  return { code: 'ups-on-battery', sentence: 'A power failure is in progress; the update waits until it is over.' }
+}
+
+/** Against any action at all. */
+export function modeObjections(state: State): Objection[] {
+  const isDryRun = state.policy.mode === 'dry-run' || metaOf(state).forcedDryRun !== undefined
+  return [
+    ...stopIf(isDryRun, 'dry-run', 'The watchdog is in dry-run mode, so it updates nothing.'),
+    ...waitIf(!roundOf(state).storeOk, 'store-unavailable', 'The state cannot be written.'),
+  ]
+}
+
+/** A pause, maintenance, or any other request that outranks the update on this host. */
+export function requestObjections(state: State, host: string): Objection[] {
+  return requestsOn(state, host)
+    .filter(({ blocks }) => blocks.includes('update'))
+    .map((request) => ({ code: 'paused', sentence: `${describeRequest(request)} holds the update back.` }))
+}
+
+/** Asked again before every action that takes the host further out of service. */
+export function clusterObjections(state: State, scene: Scene, now: At): Objection[] {
+  const { site, node } = scene
+  const { doubt, ha, tasks } = site
+  const unknown = unknownUnits(state, now)
+  const locked = runningOn(site, node.node).filter((guest) => guest.locked)
+  return [
+    ...nodeObjections(state, scene),
+    ...quorumObjections(scene),
+    ...waitIf(doubt !== undefined, 'split-brain-risk', doubt ?? ''),
+    ...waitIf(ha.busy !== undefined, 'ha-transition', ha.busy ?? ''),
+    ...waitIf(ha.disarmed, 'ha-disarmed', 'HA is disarmed, and ignores maintenance commands until it is armed.'),
+    ...tasks.map((sentence) => ({ code: 'task-running', sentence })),
+    ...locked.map(({ name, lock }) => ({ code: 'guest-locked', sentence: `${name} is locked (${lock}).` })),
+    ...cephObjections(site),
+    ...waitIf(unknown.length > 0, 'ups-unknown', `The state of UPS ${list(unknown)} is unknown.`),
+  ]
+}
+
+function nodeObjections(state: State, { site, node: own }: Scene): Objection[] {
+  const switched = Object.values(state.intents).map(({ target }) => target)
+  return site.nodes.flatMap(({ node, host = '', online, stopping, inMaintenance }) => {
+    if (!online) return [{ code: 'node-offline', sentence: `${node} is offline.` }]
+    return [
+      // Corosync takes seconds to miss a node; the probes may know sooner.
+      ...waitIf((state.hostsNow[host]?.failures ?? 0) > 0, 'node-offline', `${node} is not responding to probes.`),
+      ...waitIf(stopping, 'node-stopping', `${node} is shutting down, or is restarting its HA service.`),
+      ...waitIf(switched.includes(host), 'cycle-in-flight', `The power of ${node} is being switched.`),
+      ...waitIf(inMaintenance && node !== own.node, 'maintenance', `${node} is in HA maintenance.`),
+    ]
+  })
+}
+
+/** A single node has no quorum to lose, and nobody else who could answer. */
+function quorumObjections({ site: { margin, nodes }, node: { node } }: Scene): Objection[] {
+  if (nodes.length === 1) return []
+  if (margin.qdevice !== 'none' && margin.qdevice !== 'connected') {
+    return [{ code: 'qdevice', sentence: 'The QDevice is not voting; check pvecm status.' }]
+  }
+  if (margin.losingCosts[node] === true) {
+    const lasting = margin.missingVotes === 0
+    const sentence = `Without ${node} the cluster would lose quorum: it has ${margin.presentVotes} votes and needs ${margin.neededVotes}.`
+    return [{ code: 'quorum-cost', sentence: lasting ? `${sentence} Add a QDevice or a node.` : sentence, lasting }]
+  }
+  return waitIf(
+    !nodes.some((other) => other.node !== node && other.answers),
+    'single-endpoint',
+    `Only ${node} answers API calls, so the cluster could not be seen while it reboots. Add endpoints under proxmox.`,
+  )
+}
+
+export function cephObjections({ ceph }: UpdateSite): Objection[] {
+  const troubles = ceph?.troubles ?? []
+  return waitIf(troubles.length > 0, 'ceph', `Ceph is not healthy: ${list(troubles)}.`)
+}
+
+/** Asked only before a host is touched: its own update raises alerts and delays replication. */
+export function startObjections(state: State, policy: UpdatesPolicy, { site, node, alerts }: Scene): Objection[] {
+  const { missingPrivileges: missing, replication } = site
+  const stale = replication.filter(({ isStale }) => isStale).map(({ job }) => job)
+  const low = (state.policy.ups?.units ?? [])
+    .map(({ name }) => name)
+    .filter((name) => (state.upsNow[name]?.heard?.chargePercent ?? 100) < policy.minChargePercent)
+  return [
+    ...stopIf(missing.length > 0, 'privileges', `The API token lacks ${list(missing)}.`),
+    ...waitIf(node.inMaintenance, 'maintenance', `${node.node} is in HA maintenance.`),
+    ...waitIf(stale.length > 0, 'replication', `Replication is failing or overdue: ${list(stale)}.`),
+    ...waitIf(low.length > 0, 'ups-charge', `UPS ${list(low)} has less than ${policy.minChargePercent} % charge.`),
+    ...waitIf(alerts.length > 0, 'blocking-alert', `A blocking alert is firing: ${list(alerts)}.`),
+  ]
+}
+
+export function busyObjections({ host, facts }: FullScene): Objection[] {
+  return waitIf(facts.packagesBusy, 'packages-busy', `apt or dpkg is already running on ${host}.`)
+}
+
+export function serviceObjections({ host, facts: { servicesDown } }: FullScene): Objection[] {
+  return waitIf(servicesDown.length > 0, 'services', `Not running on ${host}: ${list(servicesDown)}.`)
+}
+
+export function problemObjections(problems: readonly HostProblem[], reboots: boolean): Objection[] {
+  return problems.flatMap(({ code, sentence, blocks }) =>
+    stopIf(blocks === 'upgrade' || (reboots && blocks === 'reboot'), code, sentence),
+  )
+}
+
+/** Proxmox does not write /run/reboot-required for a new kernel, so the kernels are compared. */
+export function rebootReasonsOf({ boot, rebootReasons }: HostFacts): readonly string[] {
+  return [...(boot.runningKernel === boot.nextKernel ? [] : [`kernel ${boot.nextKernel}`]), ...rebootReasons]
+}

@@ -1,0 +1,162 @@
+import { clause, spell } from '../../phrase.ts'
+import { hostOf } from '../../power/arbiter.ts'
+import { Draft } from '../../state/draft.ts'
+import type { State } from '../../state/types.ts'
+import { type At, elapsedMs, later } from '../../time.ts'
+import { busyObjections, clusterObjections, powerObjection, serviceObjections, startObjections } from '../checks.ts'
+import type { BootFacts, PendingUpgrade } from '../host.ts'
+import { placeGuests } from '../placement.ts'
+import { RunEdit, SETTLE_MS } from '../run-edit.ts'
+import { type FullScene, fullSceneOf, runsWatchdog } from '../scene.ts'
+import type { UpdateSight } from '../sight.ts'
+import { advance } from '../step.ts'
+import { triesKernel } from '../steps/reboot.ts'
+import type { HostUpdate, Objection, Placement, UpdateRun, UpdatesPolicy } from '../types.ts'
+import { opensInMs } from '../windows.ts'
+import { HostModel } from './model.ts'
+import type { HostForecast, UpdateForecast } from './types.ts'
+
+/** Far more decisions than a host takes, for itself and for each guest. */
+const TURNS_PER_HOST = 100
+const TURNS_PER_GUEST = 10
+
+/** `sight` has the packages and the guests' mobility of every host of `run`. */
+export type Question = {
+  readonly state: State
+  readonly policy: UpdatesPolicy
+  readonly run: UpdateRun
+  readonly sight: UpdateSight
+  readonly now: At
+}
+
+/** Plays a run with the code that decides. Guests return after each host, so each starts from the cluster as it is. */
+export function forecastUpdate(question: Question): UpdateForecast {
+  const { state, policy, run, sight, now } = question
+  const hosts: HostForecast[] = []
+  let takesMs = 0
+  for (const host of run.hosts) {
+    const forecast = forecastHost(question, host, takesMs)
+    const isObserved = forecast.canary && forecast.steps.length > 0 && host !== run.hosts.at(-1)
+    const pauseMs = isObserved ? (policy.canary?.pauseMs ?? 0) : 0
+    const what = `observe the canary for ${spell(pauseMs)}`
+    const pause = pauseMs === 0 ? [] : [{ atMs: takesMs + forecast.takesMs, step: 'observing', what } as const]
+    hosts.push({ ...forecast, steps: [...forecast.steps, ...pause], takesMs: forecast.takesMs + pauseMs })
+    takesMs += forecast.takesMs + pauseMs
+  }
+  const all = hosts.flatMap(({ objections }) => objections)
+  const isShared = ({ sentence }: Objection) => all.filter((other) => other.sentence === sentence).length > 1
+  const power = powerObjection(state, now)
+  return {
+    securityOnly: run.securityOnly,
+    startsInMs: run.ignoresWindows ? 0 : opensInMs(policy.windows, sight.minuteOfWeek),
+    takesMs,
+    objections: distinct([...(power === undefined ? [] : [power]), ...all.filter(isShared)]),
+    hosts: hosts.map((host) => ({ ...host, objections: host.objections.filter((each) => !isShared(each)) })),
+  }
+}
+
+function forecastHost(question: Question, update: HostUpdate, startMs: number): HostForecast {
+  const { state, policy, sight, now } = question
+  const { host } = update
+  const about = { host, canary: policy.canary?.host === host, runsWatchdog: runsWatchdog(state, host) }
+  const unplayed = { ...about, rebootReasons: [], guests: [], steps: [], takesMs: 0, warnings: [] }
+  const seen = fullSceneOf(state, sight, update)
+  if (!seen.ok) return { ...unplayed, objections: distinct([seen]) }
+  const { scene } = seen
+  if (scene.checked?.ok !== true) {
+    return { ...unplayed, objections: [{ code: 'apt', sentence: scene.checked?.sentence ?? '', lasting: true }] }
+  }
+  const { pending } = scene.checked
+  const { boot, objections, ...played } = play(question, update, scene, pending, startMs)
+  // The model leaves out what passes by itself, so that is asked of the cluster as it is.
+  const passing = [
+    ...clusterObjections(state, scene, now),
+    ...startObjections(state, policy, scene),
+    ...busyObjections(scene),
+    ...serviceObjections(scene),
+  ]
+  const warnings = [...scene.facts.problems, ...pending.problems].filter(({ blocks }) => blocks === 'nothing')
+  return {
+    ...about,
+    ...played,
+    packages: pending.packages,
+    ifRebootHangs: boot && ifRebootHangs(question, scene, boot),
+    objections: distinct([...objections, ...(played.steps.length > 0 ? passing : [])]),
+    warnings: distinct(warnings).map(({ sentence }) => sentence),
+  }
+}
+
+/** Notes what objects, and goes on. */
+class OverrulingEdit extends RunEdit {
+  readonly objections: Objection[] = []
+
+  override isHeldBy(objections: readonly Objection[]): boolean {
+    this.objections.push(...objections)
+    return false
+  }
+}
+
+function play(question: Question, update: HostUpdate, scene: FullScene, pending: PendingUpgrade, startMs: number) {
+  const { policy, sight } = question
+  const model = new HostModel(scene, pending)
+  const onMains = { ...question.state, powerOutages: {}, policy: { ...question.state.policy, ups: undefined } }
+  const objections: Objection[] = []
+  const steps: HostForecast['steps'][number][] = []
+  let run: UpdateRun = { ...question.run, hosts: [update], surveyed: true, ignoresWindows: true }
+  let { now } = question
+  let blocked: readonly Placement[] | undefined
+  let boot: BootFacts | undefined
+  const maxTurns = TURNS_PER_HOST + TURNS_PER_GUEST * scene.site.guests.length
+  for (let turn = 0; turn < maxTurns && run.ended === undefined && run.paused === undefined; turn += 1) {
+    const { step, work } = run.hosts[0] as HostUpdate
+    if (step === 'entering-maintenance') blocked ??= clearTheWay(policy, scene, model, work?.rebootReasons.length !== 0)
+    const edit = new OverrulingEdit(new Draft({ ...onMains, updateRuns: { [run.id]: run } }, now), policy, run.id)
+    const hosts = { [scene.host]: { ...scene, inspected: { ok: true, facts: model.facts } as const } }
+    advance(edit, { ...sight, sites: { [update.cluster]: model.site }, hosts })
+    objections.push(...edit.objections)
+    const [effect] = edit.draft.effects
+    const { lastAction } = edit.run
+    if (effect?.kind === 'update-action' && lastAction !== undefined) {
+      steps.push({ atMs: startMs + elapsedMs(question.now, now), step, what: lastAction.what })
+      if (effect.action.work.do === 'reboot') boot = model.facts.boot
+      now = later(now, model.carryOut(effect.action.work, edit.host.guests))
+      edit.set({ lastAction: { ...lastAction, at: now, result: { outcome: 'done', code: 'done', sentence: '' } } })
+    } else if (edit.run.turn === run.turn) now = later(now, SETTLE_MS)
+    run = edit.run
+  }
+  const stuck = run.paused ?? run.waiting
+  const { guests, work } = run.hosts[0] as HostUpdate
+  return {
+    steps,
+    boot,
+    takesMs: elapsedMs(question.now, now),
+    rebootReasons: work?.rebootReasons ?? [],
+    guests: [...(blocked ?? []), ...guests.map(({ step, returns, ...placement }) => placement)],
+    objections: [...objections, ...(stuck === undefined ? [] : [stuck])],
+  }
+}
+
+/** Takes guests that block the host out of the model, so that the rest of its update shows. Answers them. */
+function clearTheWay(policy: UpdatesPolicy, scene: FullScene, model: HostModel, reboots: boolean): Placement[] {
+  const { placements } = placeGuests(policy, { ...scene, site: model.site }, reboots)
+  model.remove(({ guest }) => !placements.some((each) => each.guest === guest && each.way !== 'blocked'))
+  return placements.filter(({ way }) => way === 'blocked')
+}
+
+function ifRebootHangs({ state, policy }: Question, scene: FullScene, boot: BootFacts): string {
+  const why = boot.noOneShot === undefined ? '' : `: ${clause(boot.noOneShot)}`
+  const kernel =
+    boot.runningKernel === boot.nextKernel
+      ? ''
+      : triesKernel(policy, boot)
+        ? ` A power cycle brings it back with kernel ${boot.runningKernel}.`
+        : ` Only a person at the console can go back to kernel ${boot.runningKernel}${why}.`
+  if (scene.runsWatchdog) return `If the reboot hangs, the watchdog may be down with it and unable to alert you.${kernel}`
+  const cycles = policy.onHungReboot === 'cycle' && hostOf(state, scene.host)?.levels.length !== 0
+  const then = cycles ? `${scene.host} is power-cycled` : 'you are alerted'
+  return `If the reboot hangs, ${then} after ${spell(policy.rebootDeadlineMs)}.${kernel}`
+}
+
+function distinct(objections: readonly Objection[]): Objection[] {
+  return [...new Map(objections.map(({ code, sentence, lasting }) => [sentence, { code, sentence, lasting }])).values()]
+}

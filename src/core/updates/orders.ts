@@ -1,0 +1,111 @@
+import { answer } from '../orders/answer.ts'
+import { list } from '../phrase.ts'
+import { hostOf } from '../power/arbiter.ts'
+import { type CodedFailure, failure, type Result } from '../result.ts'
+import type { Draft } from '../state/draft.ts'
+import { roundOf } from '../state/initial.ts'
+import type { State } from '../state/types.ts'
+import type { At } from '../time.ts'
+import { modeObjections } from './checks.ts'
+import { currentHost, hasStopped, liveRun } from './live.ts'
+import { runsWatchdog } from './scene.ts'
+import { endRun } from './steps/finish.ts'
+import type { HostUpdate, RunOptions, UpdateOrder, UpdateRun } from './types.ts'
+
+type Taken = { readonly ok: boolean; readonly code: string; readonly sentence: string }
+
+/** Exactly one answer for each order. */
+export function takeUpdateOrder(draft: Draft, order: UpdateOrder): void {
+  const { ok, code, sentence } = take(draft, order)
+  if (!ok) {
+    draft.report('order-refused', `${order.by} asked for updates ${order.order}: refused. ${sentence}`, { guards: [code] })
+  }
+  answer(draft, ok, code, sentence)
+}
+
+function take(draft: Draft, order: UpdateOrder): Taken {
+  if (roundOf(draft.state).stopping) return failure('stopping', 'The watchdog is stopping: it accepts no requests.')
+  if (order.order === 'run') return start(draft, order)
+  const run = liveRun(draft.state)
+  if (run === undefined) return failure('no-update', 'No update is in progress.')
+  if (order.order === 'pause') return pause(draft, run, order.by)
+  return order.order === 'resume' ? resume(draft, run, order) : abort(draft, run, order)
+}
+
+/** The canary goes first, and the watchdog's own host last even if it is the canary. */
+export function newRun(state: State, options: RunOptions, by: string, now: At): Result<{ run: UpdateRun }, CodedFailure> {
+  const policy = state.policy.updates
+  if (policy === undefined) return failure('not-configured', 'Updates are not configured: add `updates: {}`.')
+  if (liveRun(state) !== undefined) {
+    return failure('update-in-progress', 'An update is already in progress; proxmox-watchdog updates status shows it.')
+  }
+  const { only = policy.hosts, securityOnly = policy.securityOnly } = options
+  const unknown = only.filter((host) => !policy.hosts.includes(host))
+  if (unknown.length > 0 || only.length === 0) {
+    const wrong = only.length === 0 ? 'No host is given' : `Not a host to update: ${list(unknown)}`
+    return failure('unknown-host', `${wrong}. Choose from ${list(policy.hosts)}.`)
+  }
+  const rank = (host: string) => (runsWatchdog(state, host) ? 2 : host === policy.canary?.host ? 0 : 1)
+  const hosts = policy.hosts
+    .filter((host) => only.includes(host))
+    .sort((a, b) => rank(a) - rank(b))
+    .map((host): HostUpdate => {
+      const cluster = hostOf(state, host)?.cluster ?? ''
+      return { host, cluster, step: 'pending', since: now, result: 'not-updated', storages: [], guests: [], notes: [] }
+    })
+  const ignoresWindows = options.now === true
+  return { ok: true, run: { id: 'update', by, startedAt: now, securityOnly, ignoresWindows, surveyed: false, hosts, turn: 0 } }
+}
+
+function start(draft: Draft, order: UpdateOrder & RunOptions): Taken {
+  const made = newRun(draft.state, order, order.by, draft.now)
+  if (!made.ok) return made
+  const [objection] = modeObjections(draft.state)
+  if (objection !== undefined) return failure(objection.code, objection.sentence)
+  const run = { ...made.run, id: draft.newId('update') }
+  draft.put('updateRuns', run.id, run)
+  const sentence = `The ${run.securityOnly ? 'security ' : ''}update of ${list(run.hosts.map(({ host }) => host))} has started.`
+  draft.report('update-started', `${order.by}: ${sentence}`)
+  return { ok: true, code: 'started', sentence }
+}
+
+function pause(draft: Draft, run: UpdateRun, by: string): Taken {
+  if (run.paused !== undefined) return { ok: true, code: 'paused', sentence: 'The update is already paused.' }
+  const paused = { code: 'paused', sentence: `${by} has paused the update.`, at: draft.now, by }
+  draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, paused })
+  const sentence = 'The update is paused. A migration, upgrade or reboot that has begun will finish.'
+  draft.report('update-paused', `${by}: ${sentence}`)
+  return { ok: true, code: 'paused', sentence }
+}
+
+function resume(draft: Draft, run: UpdateRun, { by, now = false }: { by: string; now?: boolean }): Taken {
+  if (run.paused === undefined && !now) return { ok: true, code: 'resumed', sentence: 'The update was not paused.' }
+  draft.put('updateRuns', run.id, { ...resumed(run, draft.now), ignoresWindows: run.ignoresWindows || now })
+  draft.report('update-resumed', `${by}: The update is resumed.`)
+  return { ok: true, code: 'resumed', sentence: 'The update is resumed.' }
+}
+
+function abort(draft: Draft, run: UpdateRun, { by, force = false }: { by: string; force?: boolean }): Taken {
+  const host = currentHost(run)
+  if (force || host?.startedAt === undefined) {
+    return { ok: true, code: 'aborted', sentence: endRun(draft, { ...run, abortedBy: by }) }
+  }
+  draft.put('updateRuns', run.id, { ...resumed(run, draft.now), abortedBy: by })
+  const sentence = `The update ends once ${host.host} is back in service. A migration, upgrade or reboot that has begun will finish.`
+  draft.report('update-aborting', `${by}: ${sentence}`)
+  return { ok: true, code: 'aborting', sentence }
+}
+
+/** After a stop a person has looked: deadlines and attempts begin again, and untouched hosts are checked again. */
+function resumed(run: UpdateRun, now: At): UpdateRun {
+  const going = { ...run, turn: run.turn + 1, paused: undefined, waiting: undefined }
+  if (!hasStopped(run)) return going
+  const hosts = run.hosts.map((host): HostUpdate => {
+    if (host.step === 'finished') return host
+    if (host.startedAt === undefined) return { ...host, work: undefined }
+    const upgrade = host.upgrade && { ...host.upgrade, since: now, unreachableSince: undefined }
+    const guests = host.guests.map((guest) => ({ ...guest, returns: 0 }))
+    return { ...host, since: now, upgrade, guests, observedBootId: undefined }
+  })
+  return { ...going, hosts, lastAction: run.lastAction?.result === undefined ? run.lastAction : undefined }
+}

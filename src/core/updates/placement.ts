@@ -1,0 +1,129 @@
+import { clause, list } from '../phrase.ts'
+import { guestOrders } from '../ups/guests/progress.ts'
+import type { Scene } from './scene.ts'
+import type { Mobility } from './sight.ts'
+import { runningOn, type UpdateGuest, type UpdateNode, type UpdateSite } from './site.ts'
+import type { GuestWay, Objection, Placement, UpdatesPolicy } from './types.ts'
+
+export type Placements = { readonly placements: readonly Placement[]; readonly objections: readonly Objection[] }
+
+/**
+ * What becomes of each guest that runs on a host, in the order in which Proxmox would stop them. Each goes to the node
+ * with the most memory left after those before it.
+ */
+export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolean): Placements {
+  const { site, node } = scene
+  const guests = runningOn(site, node.node)
+  const freeBytes = new Map(site.nodes.map((each) => [each, budgetBytes(policy, site, each)]))
+  const free = (target: UpdateNode) => freeBytes.get(target) ?? 0
+  const haBytes = sumBytes(guests.filter(({ ha }) => ha))
+  const placed = new Map<UpdateGuest, Placement>()
+  const objections: Objection[] = []
+  for (const guest of guests.toSorted((a, b) => Number(b.ha) - Number(a.ha) || b.memoryBytes - a.memoryBytes)) {
+    const mobility = scene.mobility[guest.guest]
+    if (mobility?.ok !== true) {
+      const why = mobility === undefined ? 'it has only just arrived' : clause(mobility.sentence)
+      objections.push({ code: 'guest-unknown', sentence: `Where ${guest.name} can go is not known: ${why}.` })
+      continue
+    }
+    const others = site.nodes.filter((other) => other.node !== node.node)
+    const refusal = (target: UpdateNode) => refusalOf(guest, mobility.value, target, free(target))
+    const [target] = others.filter((other) => refusal(other) === undefined).sort((a, b) => free(b) - free(a))
+    const tie = tieOf(policy, guest, mobility.value, scene)
+    if (tie !== undefined || target === undefined) {
+      const why = tie ?? list(others.map((other) => `${other.node} ${refusal(other)}`))
+      const placement = unmoved(policy, scene, guest, why, reboots)
+      placed.set(guest, placement)
+      // A node that is away may have room once it is back.
+      const lasting = tie !== undefined || others.every(takesGuests)
+      if (placement.way === 'blocked') objections.push({ code: 'guest-unmovable', sentence: placement.sentence, lasting })
+      continue
+    }
+    // HA's default scheduler counts services, and knows nothing of memory, storage or replication.
+    const isAnyChoiceGood = others
+      .filter((other) => mobility.value.confinedTo?.includes(other.node) !== false)
+      .every((other) => refusal(other) === undefined && budgetBytes(policy, site, other) >= haBytes)
+    freeBytes.set(target, free(target) - guest.memoryBytes)
+    placed.set(guest, moved(guest, target.node, guest.ha && isAnyChoiceGood))
+  }
+  const inOrder = guestOrders(guests).flat()
+  return { placements: inOrder.flatMap((guest) => placed.get(guest) ?? []), objections }
+}
+
+/** By what its guests may take, not by what they use now. */
+function budgetBytes(policy: UpdatesPolicy, site: UpdateSite, node: UpdateNode): number {
+  return (node.memoryBytes * policy.maxMemoryPercent) / 100 - node.ownMemoryBytes - sumBytes(runningOn(site, node.node))
+}
+
+function sumBytes(guests: readonly UpdateGuest[]): number {
+  return guests.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0)
+}
+
+function takesGuests({ online, inMaintenance, stopping }: UpdateNode): boolean {
+  return online && !inMaintenance && !stopping
+}
+
+function localStorages({ storages }: Mobility, { node }: Scene): readonly string[] {
+  return storages.filter((name) => !node.storages.some(({ storage, shared }) => storage === name && shared))
+}
+
+function shutDownTag(policy: UpdatesPolicy, { tags }: UpdateGuest): string | undefined {
+  return tags.find((tag) => policy.shutDownTags.includes(tag))
+}
+
+/** Why it can go nowhere at all. */
+function tieOf(policy: UpdatesPolicy, guest: UpdateGuest, mobility: Mobility, scene: Scene): string | undefined {
+  const tag = shutDownTag(policy, guest)
+  if (tag !== undefined) return `it has the tag ${tag}`
+  if (scene.site.nodes.length === 1) return 'there is no other node'
+  if (mobility.ties.length > 0) return `it uses ${list(mobility.ties)}`
+  const local = localStorages(mobility, scene)
+  if (local.length === 0 || guest.replicatedTo.length > 0 || policy.localDisks === 'copy') return undefined
+  return `it has disks on local storage (${list(local)}), which only updates.localDisks: copy would move`
+}
+
+/** Why it cannot go to this node, to follow the node's name. */
+function refusalOf(
+  guest: UpdateGuest,
+  mobility: Mobility,
+  target: UpdateNode,
+  freeBytes: number,
+): string | undefined {
+  const { replicatedTo, memoryBytes } = guest
+  if (!takesGuests(target)) return 'is not in service'
+  if (guest.ha && mobility.confinedTo?.includes(target.node) === false) return 'is excluded by an HA rule'
+  if (replicatedTo.length > 0 && !replicatedTo.includes(target.node)) return 'is not a target of its replication'
+  const missing = mobility.storages.filter((name) => !target.storages.some(({ storage }) => storage === name))
+  if (missing.length > 0) return `lacks storage ${list(missing)}`
+  if (freeBytes < memoryBytes) return `lacks ${Math.ceil((memoryBytes - freeBytes) / 1024 ** 2)} MiB of memory`
+  return mobility.refusedBy[target.node]
+}
+
+function placement({ guest, name }: UpdateGuest, way: GuestWay, words: string): Placement {
+  return { guest, name, way, sentence: `${name} (${guest}) ${words}.` }
+}
+
+function moved(guest: UpdateGuest, target: string, byHa: boolean): Placement {
+  const how = guest.guest.startsWith('lxc/') ? 'with a restart' : 'live'
+  if (byHa) return { ...placement(guest, 'ha', `is migrated ${how} by HA, to a node of its choice`), target }
+  return { ...placement(guest, 'migrate', `is migrated ${how} to ${target}`), target }
+}
+
+function unmoved(policy: UpdatesPolicy, scene: Scene, guest: UpdateGuest, why: string, reboots: boolean): Placement {
+  // In maintenance HA would try to move one of its own for ever.
+  if (!reboots && !guest.ha) return placement(guest, 'stay', `keeps running, since there is no reboot and ${why}`)
+  const comesBack = guest.onboot && !guest.ha
+  if (guest.runsWatchdog && !comesBack) {
+    return placement(guest, 'blocked', `runs the watchdog and cannot move: ${why}. Have it start at boot, without HA`)
+  }
+  if (!guest.runsWatchdog && policy.unmovableGuests === 'refuse' && shutDownTag(policy, guest) === undefined) {
+    const tag = policy.shutDownTags[0] === undefined ? '' : `tag it ${policy.shutDownTags[0]} or `
+    const advice = `To have it shut down meanwhile, ${tag}set updates.unmovableGuests: shut-down`
+    return placement(guest, 'blocked', `cannot leave ${scene.host}: ${why}. ${advice}`)
+  }
+  // On the watchdog's own host any of them may be the watchdog, which nobody would start again.
+  if ((guest.runsWatchdog || scene.runsWatchdog) && comesBack) {
+    return placement(guest, 'with-host', `stops and starts with the reboot: ${why}`)
+  }
+  return placement(guest, 'shut-down', `is shut down, and started again afterwards: ${why}`)
+}

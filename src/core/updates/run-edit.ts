@@ -1,0 +1,192 @@
+import { describeAction } from '../cluster/actions.ts'
+import { clause, spell } from '../phrase.ts'
+import type { Draft } from '../state/draft.ts'
+import { metaOf } from '../state/initial.ts'
+import { sinceMs, sinceStartMs } from '../state/since.ts'
+import type { At } from '../time.ts'
+import { currentHost, hasStopped } from './live.ts'
+import type { GuestMove, HostStep, HostUpdate, Objection, UpdateRun, UpdatesPolicy, UpdateWork } from './types.ts'
+
+export const MAX_ATTEMPTS = 3
+/** Proxmox lists a change, and HA takes up an order, within two rounds of ten seconds. */
+export const SETTLE_MS = 30_000
+const BRIEF_WAIT_MS = 5 * 60_000
+const ACTION_LIMIT_MS = 10 * 60_000
+/** A deadline that passed while the watchdog was down does not count before it has had a good look. */
+const START_GRACE_MS = 2 * 60_000
+
+/** The live run during one decision. Every change goes straight into the draft. */
+export class RunEdit {
+  readonly draft: Draft
+  readonly policy: UpdatesPolicy
+  readonly #id: string
+
+  constructor(draft: Draft, policy: UpdatesPolicy, id: string) {
+    this.draft = draft
+    this.policy = policy
+    this.#id = id
+  }
+
+  get run(): UpdateRun {
+    return this.draft.state.updateRuns[this.#id] as UpdateRun
+  }
+
+  /** A live run always has one: it ends with its last host. */
+  get host(): HostUpdate {
+    return currentHost(this.run) as HostUpdate
+  }
+
+  sinceMs(at: At): number {
+    return sinceMs(this.draft.state, at, this.draft.now)
+  }
+
+  isPast(since: At, deadlineMs: number): boolean {
+    return this.sinceMs(since) >= deadlineMs && sinceStartMs(this.draft.state, this.draft.now) >= START_GRACE_MS
+  }
+
+  set(part: Partial<UpdateRun>): void {
+    this.draft.put('updateRuns', this.#id, { ...this.run, ...part })
+  }
+
+  setHost(part: Partial<HostUpdate>, name = this.host.host): void {
+    this.set({ hosts: this.run.hosts.map((each) => (each.host === name ? { ...each, ...part } : each)) })
+  }
+
+  setGuest(move: GuestMove): void {
+    const { guests } = this.host
+    const index = guests.findIndex(({ guest }) => guest === move.guest)
+    this.setHost({ guests: index < 0 ? [...guests, move] : guests.with(index, move) })
+  }
+
+  note(sentence: string): void {
+    if (!this.host.notes.includes(sentence)) this.setHost({ notes: [...this.host.notes, sentence] })
+  }
+
+  /** Putting the host back into service goes on; the run stops after that. */
+  noteTrouble(code: string, sentence: string): void {
+    if (this.host.notes.includes(sentence)) return
+    this.note(sentence)
+    this.setHost({ trouble: this.host.trouble ?? { code, sentence } })
+  }
+
+  go(step: HostStep, part: Partial<HostUpdate> = {}): void {
+    this.setHost({ ...part, step, since: this.draft.now })
+    this.set({ turn: this.run.turn + 1, waiting: undefined })
+  }
+
+  stop(code: string, sentence: string): void {
+    stopRun(this.draft, this.run, code, sentence)
+  }
+
+  /** Waits without a deadline, for what ends by itself or has an alert of its own. */
+  rest(code: string, sentence: string): void {
+    if (this.run.waiting?.sentence !== sentence) this.set({ waiting: { code, sentence } })
+  }
+
+  /** The deadline runs from the last progress, so reasons that take turns do not extend it. */
+  wait(code: string, sentence: string, deadlineMs = this.#deadlineMs()): void {
+    const { waiting } = this.run
+    const since = waiting?.since ?? this.draft.now
+    if (this.isPast(since, deadlineMs)) this.stop(code, `${sentence} The update has waited for ${spell(deadlineMs)}.`)
+    else if (waiting?.sentence !== sentence || waiting.since !== since) this.set({ waiting: { code, sentence, since } })
+  }
+
+  /** For what may be an outage, whose alerts the update mutes: a person is called within minutes. */
+  waitBriefly(code: string, sentence: string): void {
+    const { waiting } = this.run
+    const since = waiting?.since ?? this.draft.now
+    const briefSince = waiting?.briefSince ?? this.draft.now
+    if (this.isPast(briefSince, BRIEF_WAIT_MS)) this.stop(code, sentence)
+    else if (waiting?.briefSince === undefined) this.set({ waiting: { code, sentence, since, briefSince } })
+  }
+
+  #deadlineMs(): number {
+    const { step } = this.host
+    if (step === 'booting') return this.policy.rebootDeadlineMs
+    const movesGuests = step === 'entering-maintenance' || step === 'draining' || step === 'returning-guests'
+    return movesGuests ? this.policy.migrationDeadlineMs : this.policy.waitDeadlineMs
+  }
+
+  /** Whether anything objects. If so, the run now waits or has stopped. */
+  isHeldBy(objections: readonly Objection[]): boolean {
+    const lasting = objections.filter((objection) => objection.lasting)
+    const shown = lasting.length > 0 ? lasting : objections
+    if (shown[0] === undefined) return false
+    const sentence = [...new Set(shown.map((objection) => objection.sentence))].join(' ')
+    if (lasting.length > 0) this.stop(shown[0].code, sentence)
+    else this.wait(shown[0].code, sentence)
+    return true
+  }
+
+  /** Whether this was the last action, and was acknowledged. */
+  hasDone(work: UpdateWork): boolean {
+    const { lastAction } = this.run
+    return lastAction?.what === describeWork(work, this.host) && lastAction.result?.outcome === 'done'
+  }
+
+  /** The last action may not show yet. */
+  isSettling(): boolean {
+    const { lastAction } = this.run
+    return lastAction !== undefined && this.sinceMs(lastAction.at) < SETTLE_MS
+  }
+
+  /**
+   * Sends an action whose effect is not seen yet, or gives its last attempt time to show. `marks` are stored with it.
+   * Answers a sentence once the attempts are used up.
+   */
+  attempt(work: UpdateWork, marks: Partial<HostUpdate> = {}): string | undefined {
+    const { draft, run } = this
+    const { host, cluster } = this.host
+    const what = describeWork(work, this.host)
+    const last = run.lastAction?.what === what ? run.lastAction : undefined
+    if (last !== undefined && this.isSettling()) return undefined
+    if (last?.result !== undefined && last.attempts >= MAX_ATTEMPTS) {
+      const why = last.result.outcome === 'done' ? 'it was accepted, but had no effect' : clause(last.result.sentence)
+      return `Could not ${what}: ${why}.`
+    }
+    const id = draft.newId('action')
+    const attempts = (last?.attempts ?? 0) + 1
+    const lastAction = { id, what, attempts, epoch: metaOf(draft.state).epoch, at: draft.now }
+    this.setHost(marks)
+    this.set({ turn: run.turn + 1, waiting: undefined, lastAction })
+    draft.effect({ kind: 'update-action', action: { id, cluster, host, work, limitMs: this.#limitMs(work) } })
+    draft.report('update-progress', `Updating ${host}: ${what}${attempts > 1 ? ` (attempt ${attempts})` : ''}.`, { host })
+    return undefined
+  }
+
+  /** As `attempt`, for what the run cannot do without. */
+  send(work: UpdateWork, marks?: Partial<HostUpdate>): void {
+    const failure = this.attempt(work, marks)
+    if (failure !== undefined) this.stop(`${work.do}-failed`, failure)
+  }
+
+  #limitMs(work: UpdateWork): number {
+    if (work.do === 'migrate-guest') return this.policy.migrationDeadlineMs
+    return ACTION_LIMIT_MS + (work.do === 'stop-guest' ? work.timeoutMs : 0)
+  }
+}
+
+/** Pauses the run and calls a person. The first reason stands until it is resumed. */
+export function stopRun(draft: Draft, run: UpdateRun, code: string, sentence: string): void {
+  if (hasStopped(run)) return
+  const paused = { code, sentence, at: draft.now }
+  draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, waiting: undefined, paused })
+  draft.report('update-stopped', `The update has stopped: ${sentence}`, { guards: [code] })
+}
+
+function describeWork(work: UpdateWork, { host, cluster }: HostUpdate): string {
+  switch (work.do) {
+    case 'maintenance':
+      return work.enable ? `put ${host} into HA maintenance` : `take ${host} out of HA maintenance`
+    case 'upgrade':
+      return `upgrade the packages of ${host}`
+    case 'try-kernel':
+      return `set ${host} to boot kernel ${work.kernel} once, and ${work.fallback} by default`
+    case 'end-trial':
+      return `make the new kernel the default on ${host}`
+    case 'reboot':
+      return `reboot ${host}`
+    default:
+      return describeAction({ ...work, cluster })
+  }
+}

@@ -1,0 +1,50 @@
+import type { Result } from '../result.ts'
+import { feedsOf } from '../state/initial.ts'
+import type { State } from '../state/types.ts'
+import type { HostFacts } from './host.ts'
+import type { HostSight, UpdateSight } from './sight.ts'
+import type { UpdateNode, UpdateSite } from './site.ts'
+import type { HostUpdate, Objection } from './types.ts'
+
+/** A sight as it concerns one host. */
+export type Scene = HostSight & {
+  readonly host: string
+  readonly site: UpdateSite
+  readonly node: UpdateNode
+  readonly alerts: readonly string[]
+  readonly runsWatchdog: boolean
+}
+
+/** With the inside of the host, which nothing is begun without. */
+export type FullScene = Scene & { readonly facts: HostFacts }
+
+type Seen<Found> = Result<{ scene: Found }, Objection & { readonly ok: false }>
+
+export function sceneOf(state: State, sight: UpdateSight, { host, cluster }: HostUpdate): Seen<Scene> {
+  const site = sight.sites[cluster]
+  const seen = sight.hosts[host]
+  if (site === undefined || seen === undefined) {
+    const sentence = `No node of cluster ${cluster} reports its state with quorum; proxmox-watchdog cluster shows why.`
+    return { ok: false, code: 'cluster-unknown', sentence }
+  }
+  const node = site.nodes.find((each) => each.host === host)
+  if (node === undefined) {
+    const sentence = `${host} is not a node of cluster ${cluster}. List the hosts to update in updates.hosts.`
+    return { ok: false, code: 'not-a-node', sentence, lasting: true }
+  }
+  return { ok: true, scene: { ...seen, host, site, node, alerts: sight.alerts, runsWatchdog: runsWatchdog(state, host) } }
+}
+
+export function fullSceneOf(state: State, sight: UpdateSight, host: HostUpdate): Seen<FullScene> {
+  const seen = sceneOf(state, sight, host)
+  if (!seen.ok) return seen
+  const { inspected } = seen.scene
+  if (inspected.ok) return { ok: true, scene: { ...seen.scene, facts: inspected.facts } }
+  // Once the host is touched, a lost connection is no reason to leave it out of service.
+  return { ok: false, code: 'ssh', sentence: inspected.sentence, lasting: host.startedAt === undefined }
+}
+
+export function runsWatchdog(state: State, name: string): boolean {
+  const host = state.policy.hosts.find((each) => each.name === name)
+  return host !== undefined && (host.runsHere || feedsOf(state).peers[host.cluster]?.carriesUs.includes(name) === true)
+}

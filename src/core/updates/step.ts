@@ -1,0 +1,174 @@
+import type { ActionResult } from '../cluster/actions.ts'
+import { list } from '../phrase.ts'
+import { holdLease } from '../power/lease.ts'
+import { endRequest } from '../power/requests.ts'
+import type { Draft } from '../state/draft.ts'
+import { metaOf, roundOf } from '../state/initial.ts'
+import type { Input, State } from '../state/types.ts'
+import { type At, elapsedMs } from '../time.ts'
+import { clusterObjections, modeObjections, powerObjection, requestObjections } from './checks.ts'
+import { currentHost, hasStopped, liveRun } from './live.ts'
+import { takeUpdateOrder } from './orders.ts'
+import { RunEdit, stopRun } from './run-edit.ts'
+import { type FullScene, fullSceneOf, type Scene, sceneOf } from './scene.ts'
+import type { UpdateSight, WantedSight } from './sight.ts'
+import { awaitWindow, check, isWindowOpen, survey } from './steps/check.ts'
+import { drain, enterMaintenance } from './steps/drain.ts'
+import { finishHost, observeCanary } from './steps/finish.ts'
+import { awaitBoot, reboot } from './steps/reboot.ts'
+import { leaveMaintenance, returnGuests, startGuests } from './steps/restore.ts'
+import { unitOf, upgrade, watchUpgrade } from './steps/upgrade.ts'
+import { HOST_STEPS, type HostUpdate, type UpdateRun } from './types.ts'
+
+/** An older sight shows no cluster: the process has stood still, or the API is too slow to act on. */
+const SIGHT_FRESH_MS = 2 * 60_000
+const CHECK_FRESH_MS = 10 * 60_000
+const LOST: ActionResult = { outcome: 'unclear', code: 'restarted', sentence: 'The watchdog was restarted meanwhile.' }
+
+/**
+ * Rolling updates: look, decide, act, and look again. One action is out at a time, and each rests on a sight that was
+ * begun after the last one had ended. Runs after the plan for power failures and before recovery.
+ */
+export function stepUpdates(draft: Draft, input: Input): void {
+  if (input.kind === 'update-order') takeUpdateOrder(draft, input.order)
+  const run = liveRun(draft.state)
+  if (run !== undefined && !roundOf(draft.state).stopping) stepRun(draft, run, input)
+  keepLease(draft)
+}
+
+function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
+  const policy = draft.state.policy.updates
+  const { lastAction } = run
+  if (lastAction !== undefined && lastAction.result === undefined) {
+    const isAnswer = input.kind === 'action-result' && input.action === lastAction.id
+    if (!isAnswer && lastAction.epoch === metaOf(draft.state).epoch) return
+    const ended = { ...lastAction, at: draft.now, result: isAnswer ? input.result : LOST }
+    draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, lastAction: ended })
+  } else if (policy?.hosts.includes(currentHost(run)?.host ?? '') !== true) {
+    const sentence = `${currentHost(run)?.host} is no longer configured for updates. Configure it again, or abort with --force.`
+    stopRun(draft, run, 'not-configured', sentence)
+  } else if (input.kind === 'update-sight' && input.run === run.id && input.turn === run.turn) {
+    const { at } = input.sight
+    const isFresh = Math.max(elapsedMs(at, draft.now), draft.now.wallMs - at.wallMs) < SIGHT_FRESH_MS
+    advance(new RunEdit(draft, policy, run.id), isFresh ? input.sight : { ...input.sight, sites: {} })
+  }
+}
+
+/** What the next decision needs; undefined where no sight would change anything. */
+export function wantedSight(state: State, run: UpdateRun, now: At): WantedSight | undefined {
+  const current = currentHost(run)
+  if (current === undefined || (run.lastAction !== undefined && run.lastAction.result === undefined)) return undefined
+  const { host, cluster, step, upgrade: unit } = current
+  if (unit?.state === 'running') return [{ host, cluster, unit: unitOf(run, unit.attempt), mobility: false }]
+  if (isIdle(run, current)) return undefined
+  if (powerObjection(state, now) !== undefined) return []
+  const checked = ({ host, cluster, work }: HostUpdate) => {
+    const isFresh = work?.at.bootId === now.bootId && elapsedMs(work.at, now) < CHECK_FRESH_MS
+    return { host, cluster, mobility: true, packages: isFresh ? undefined : { securityOnly: run.securityOnly } }
+  }
+  if (!run.surveyed) return run.hosts.map(checked)
+  if (step === 'pending') return []
+  if (step === 'checking') return [checked(current)]
+  return [{ host, cluster, mobility: step === 'entering-maintenance' || step === 'draining' }]
+}
+
+/** An operator's pause does not end the watch over a reboot: nobody else would report that it hangs. */
+function isIdle(run: UpdateRun, { step }: HostUpdate): boolean {
+  return hasStopped(run) || (run.paused !== undefined && step !== 'booting')
+}
+
+/** One step of the current host. */
+export function advance(edit: RunEdit, sight: UpdateSight): void {
+  const { run, host } = edit
+  const { state, now } = edit.draft
+  const power = powerObjection(state, now)
+  if (power === undefined && !isIdle(run, host)) watchOtherNodes(edit, sight)
+  if (host.upgrade?.state === 'running') {
+    const seen = sight.hosts[host.host]
+    return seen && watchUpgrade(edit, host.upgrade, seen)
+  }
+  if (isIdle(edit.run, host)) return
+  if (power !== undefined) return edit.rest(power.code, power.sentence)
+  if (!run.surveyed) return survey(edit, sight)
+  switch (host.step) {
+    case 'pending':
+      return awaitWindow(edit, sight)
+    case 'checking':
+      return isWindowOpen(edit, sight) ? withHost(edit, sight, check) : edit.go('pending')
+    case 'entering-maintenance':
+      return takeOut(edit, sight, enterMaintenance)
+    case 'draining':
+      return takeOut(edit, sight, drain)
+    case 'upgrading':
+      return takeOut(edit, sight, upgrade)
+    case 'rebooting':
+      return takeOut(edit, sight, reboot)
+    case 'booting':
+      return awaitBoot(edit, sight)
+    case 'starting-guests':
+      return putBack(edit, sight, startGuests)
+    case 'leaving-maintenance':
+      return putBack(edit, sight, leaveMaintenance)
+    case 'returning-guests':
+      return putBack(edit, sight, returnGuests)
+    case 'observing':
+      return run.abortedBy === undefined ? withHost(edit, sight, observeCanary) : finishHost(edit)
+  }
+}
+
+/** The update itself may be why another node has left, so its return does not make it safe to go on. */
+function watchOtherNodes(edit: RunEdit, sight: UpdateSight): void {
+  const { host, cluster, startedAt, step } = edit.host
+  if (startedAt === undefined || edit.run.abortedBy !== undefined) return
+  const gone = sight.sites[cluster]?.nodes.filter((node) => node.host !== host && !node.online) ?? []
+  if (gone.length === 0) return
+  const sentence = `${list(gone.map(({ node }) => node))} left the cluster during the update of ${host}.`
+  if (HOST_STEPS.indexOf(step) < HOST_STEPS.indexOf('booting')) edit.stop('node-offline', sentence)
+  else edit.noteTrouble('node-offline', sentence)
+}
+
+/** An abort is an operator's order, which a pause of automatic actions does not hold back. */
+function mayAct(edit: RunEdit): boolean {
+  const { state } = edit.draft
+  const requests = edit.run.abortedBy === undefined ? requestObjections(state, edit.host.host) : []
+  return !edit.isHeldBy([...modeObjections(state), ...requests])
+}
+
+function withHost(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene: FullScene) => void): void {
+  if (!mayAct(edit)) return
+  const seen = fullSceneOf(edit.draft.state, sight, edit.host)
+  if (seen.ok) step(edit, seen.scene)
+  else if (seen.lasting) edit.stop(seen.code, seen.sentence)
+  else edit.waitBriefly(seen.code, seen.sentence)
+}
+
+/** A step that takes the host further out of service. */
+function takeOut(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene: FullScene) => void): void {
+  if (edit.run.abortedBy !== undefined) return edit.go('starting-guests')
+  withHost(edit, sight, (_, scene) => {
+    if (!edit.isHeldBy(clusterObjections(edit.draft.state, scene, edit.draft.now))) step(edit, scene)
+  })
+}
+
+/** A step that puts it back, which needs only the host to be a member. */
+function putBack(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene: Scene) => void): void {
+  if (!mayAct(edit)) return
+  const seen = sceneOf(edit.draft.state, sight, edit.host)
+  if (!seen.ok) edit.waitBriefly(seen.code, seen.sentence)
+  else if (!seen.scene.node.online) edit.waitBriefly('node-offline', `${edit.host.host} is offline.`)
+  else step(edit, seen.scene)
+}
+
+/** Keeps recovery away from the current host. A paused run lets go, unless dpkg or a reboot is under way. */
+function keepLease(draft: Draft): void {
+  const run = liveRun(draft.state)
+  const host = run && currentHost(run)
+  const isUnderWay = host?.upgrade?.state === 'running' || host?.step === 'booting'
+  const isAtWork = host?.startedAt !== undefined && host.step !== 'observing' && run?.paused === undefined
+  const target = isUnderWay || isAtWork ? host?.host : undefined
+  const leases = Object.values(draft.state.claims).filter(({ purpose, goal }) => purpose === 'update' && goal === 'hands-off')
+  for (const lease of leases) if (lease.target !== target) endRequest(draft, lease.id)
+  if (run === undefined || target === undefined) return
+  const held = leases.find((lease) => lease.target === target)
+  holdLease(draft, held, { target, purpose: 'update', by: run.by, reason: 'a rolling update', blocks: ['recovery'] })
+}

@@ -1,0 +1,89 @@
+import { list } from '../../phrase.ts'
+import {
+  busyObjections,
+  clusterObjections,
+  problemObjections,
+  rebootReasonsOf,
+  serviceObjections,
+  startObjections,
+} from '../checks.ts'
+import { placeGuests } from '../placement.ts'
+import type { RunEdit } from '../run-edit.ts'
+import { type FullScene, fullSceneOf } from '../scene.ts'
+import type { UpdateSight } from '../sight.ts'
+import type { HostUpdate, Objection, UpdatesPolicy } from '../types.ts'
+import { opensInMs } from '../windows.ts'
+import { finishHost } from './finish.ts'
+
+type Work = NonNullable<HostUpdate['work']>
+
+/** Their upgrade restarts what an active LRM needs to feed its watchdog. */
+const CLUSTER_PACKAGES = /^(?:corosync|libknet|pve-ha-manager|pve-cluster|ifupdown2|openvswitch-switch|frr)/
+
+/** Checks all hosts before the first is touched. What passes by itself is left for the turn of each host. */
+export function survey(edit: RunEdit, sight: UpdateSight): void {
+  const objections = edit.run.hosts.flatMap((host) => {
+    const seen = fullSceneOf(edit.draft.state, sight, host)
+    if (!seen.ok) return [seen]
+    const unchecked = takeCheck(edit, seen.scene)
+    return unchecked.length > 0 ? unchecked : hostObjections(edit, seen.scene).filter(({ lasting }) => lasting)
+  })
+  if (!edit.isHeldBy(objections)) edit.set({ surveyed: true, turn: edit.run.turn + 1, waiting: undefined })
+}
+
+export function isWindowOpen({ run, policy }: RunEdit, { minuteOfWeek }: UpdateSight): boolean {
+  return run.ignoresWindows || opensInMs(policy.windows, minuteOfWeek) === 0
+}
+
+export function awaitWindow(edit: RunEdit, sight: UpdateSight): void {
+  if (isWindowOpen(edit, sight)) return edit.go('checking')
+  const windows = list(edit.policy.windows.map(({ text }) => text))
+  edit.rest('window', `${edit.host.host} waits for the next window: ${windows}.`)
+}
+
+export function check(edit: RunEdit, scene: FullScene): void {
+  if (edit.isHeldBy(takeCheck(edit, scene)) || edit.isHeldBy(hostObjections(edit, scene))) return
+  const work = edit.host.work as Work
+  if (!hasWork(work)) {
+    edit.setHost({ result: 'up-to-date' })
+    return finishHost(edit)
+  }
+  const storages = scene.node.storages.map(({ storage }) => storage)
+  edit.go(drains(edit.policy, work) ? 'entering-maintenance' : 'upgrading', { startedAt: edit.draft.now, storages })
+}
+
+/** Stores what a check of the packages found, if this sight has one. */
+function takeCheck(edit: RunEdit, scene: FullScene): Objection[] {
+  const { checked, facts, host } = scene
+  // Somebody else's apt makes the check fail, and leaves packages half-configured for a moment.
+  if (facts.packagesBusy) return busyObjections(scene)
+  if (checked === undefined) return []
+  if (!checked.ok) return [{ code: 'apt', sentence: checked.sentence, lasting: true }]
+  const { packages, problems } = checked.pending
+  const rebootReasons = [...new Set([...checked.pending.rebootReasons, ...rebootReasonsOf(facts)])]
+  const restartsCluster = packages.some(({ name }) => CLUSTER_PACKAGES.test(name))
+  edit.setHost({ work: { at: edit.draft.now, packages: packages.length, rebootReasons, restartsCluster } }, host)
+  return problemObjections(problems, rebootReasons.length > 0)
+}
+
+function hostObjections({ draft: { state, now }, policy, run }: RunEdit, scene: FullScene): Objection[] {
+  const work = run.hosts.find(({ host }) => host === scene.host)?.work as Work
+  const reboots = work.rebootReasons.length > 0
+  const problems = problemObjections(scene.facts.problems, reboots)
+  if (!hasWork(work)) return problems
+  return [
+    ...problems,
+    ...clusterObjections(state, scene, now),
+    ...startObjections(state, policy, scene),
+    ...serviceObjections(scene),
+    ...(drains(policy, work) ? placeGuests(policy, scene, reboots).objections : []),
+  ]
+}
+
+function hasWork({ packages, rebootReasons }: Work): boolean {
+  return packages > 0 || rebootReasons.length > 0
+}
+
+function drains(policy: UpdatesPolicy, { rebootReasons, restartsCluster }: Work): boolean {
+  return policy.drain === 'always' || rebootReasons.length > 0 || restartsCluster
+}

@@ -1,0 +1,99 @@
+import { list } from '../../phrase.ts'
+import { placeGuests } from '../placement.ts'
+import { MAX_ATTEMPTS, type RunEdit } from '../run-edit.ts'
+import type { Scene } from '../scene.ts'
+import { runningOn, type UpdateGuest } from '../site.ts'
+import type { GuestMove, Placement } from '../types.ts'
+
+/** Proxmox's own default for a guest without `down=`. */
+export const GUEST_DOWN_MS = 180_000
+
+/** HA guests that cannot move, or for which HA might choose a bad node, go first: in maintenance HA decides alone. */
+export function enterMaintenance(edit: RunEdit, scene: Scene): void {
+  if (!scene.site.ha.inUse || scene.node.inMaintenance) return edit.go('draining')
+  const leaving = plan(edit, scene)
+  if (leaving === undefined) return
+  const first = leaving.find((move) => move.way !== 'ha' && guestOf(scene, move)?.ha && !isLeftToHa(edit, move))
+  if (first !== undefined && !edit.host.maintenance) {
+    const failure = sendAway(edit, scene, first)
+    if (failure === undefined) return
+    if (first.way === 'shut-down') return edit.stop('guest-not-moved', failure)
+    return edit.note(leftToHa(first))
+  }
+  edit.send({ do: 'maintenance', target: scene.node.node, enable: true }, { maintenance: true })
+}
+
+/** A rule that prefers this node makes HA refuse the migration, or undo it. */
+function isLeftToHa({ host }: RunEdit, move: GuestMove): boolean {
+  return move.way === 'migrate' && (move.returns > 0 || host.notes.includes(leftToHa(move)))
+}
+
+function leftToHa({ name }: GuestMove): string {
+  return `HA did not move ${name} on request, so it chose the node itself.`
+}
+
+/** One guest at a time, each placed by how the cluster stands after the one before it. */
+export function drain(edit: RunEdit, scene: Scene): void {
+  const leaving = plan(edit, scene)
+  if (leaving === undefined) return
+  const ofHa = leaving.filter((move) => guestOf(scene, move)?.ha && move.way !== 'shut-down').map(({ name }) => name)
+  if (ofHa.length > 0) return edit.wait('ha-moving', `HA has not moved ${list(ofHa)} off ${scene.host} yet.`)
+  if (leaving[0] === undefined) return edit.go('upgrading')
+  const failure = sendAway(edit, scene, leaving[0])
+  if (failure !== undefined) edit.stop('guest-not-moved', failure)
+}
+
+/** Whether nothing runs on the host that would have to leave before a reboot. */
+export function isDrained({ host }: RunEdit, { site, node }: Scene): boolean {
+  if (site.ha.inUse && !node.inMaintenance) return false
+  const goesAlong = ({ guest }: UpdateGuest) => host.guests.some((move) => move.guest === guest && move.way === 'with-host')
+  return runningOn(site, node.node).every(goesAlong)
+}
+
+export function guestOf({ site }: Scene, { guest }: Placement): UpdateGuest | undefined {
+  return site.guests.find((each) => each.guest === guest)
+}
+
+/** Stores where each guest goes, and answers those that still have to; undefined where the run waits or has stopped. */
+function plan(edit: RunEdit, scene: Scene): readonly GuestMove[] | undefined {
+  if (!haveArrived(edit, scene)) return undefined
+  const { placements, objections } = placeGuests(edit.policy, scene, edit.host.work?.rebootReasons.length !== 0)
+  if (edit.isHeldBy(objections)) return undefined
+  const moves = placements.map((placement) => record(edit, placement))
+  const restless = moves.find(({ returns }) => returns >= MAX_ATTEMPTS)
+  if (restless === undefined) return moves.filter(({ step }) => step === 'leaving')
+  edit.stop('guest-returns', `${restless.name} keeps coming back to ${scene.host}. Pause the balancer that moves or starts it.`)
+  return undefined
+}
+
+function record(edit: RunEdit, placement: Placement): GuestMove {
+  const known = edit.host.guests.find(({ guest }) => guest === placement.guest)
+  const step = placement.way === 'stay' ? 'back' : placement.way === 'with-host' ? 'away' : 'leaving'
+  if (known?.step === step && known.sentence === placement.sentence) return known
+  const returns = (known?.returns ?? 0) + (known?.step === 'away' && step === 'leaving' ? 1 : 0)
+  const move = { ...placement, step, returns } as const
+  edit.setGuest(move)
+  return move
+}
+
+/** No further guest is moved until those that have left run again. */
+function haveArrived(edit: RunEdit, scene: Scene): boolean {
+  for (const move of edit.host.guests.filter(({ step }) => step === 'leaving')) {
+    const guest = guestOf(scene, move)
+    const isHere = guest?.node === scene.node.node
+    if (isHere && guest.running !== false) continue
+    if (guest !== undefined && guest.running !== true && move.way !== 'shut-down') {
+      const sentence = `${move.name} was to be migrated, and is not running on ${guest.node}. Start it.`
+      edit.waitBriefly('guest-not-running', sentence)
+      return false
+    }
+    edit.setGuest({ ...move, step: 'away', target: isHere ? undefined : guest?.node })
+  }
+  return true
+}
+
+function sendAway(edit: RunEdit, scene: Scene, move: GuestMove): string | undefined {
+  const about = { node: scene.node.node, guest: move.guest, timeoutMs: guestOf(scene, move)?.downMs ?? GUEST_DOWN_MS }
+  const { target } = move
+  return edit.attempt(target === undefined ? { do: 'stop-guest', ...about } : { do: 'migrate-guest', ...about, target })
+}

@@ -1,0 +1,70 @@
+import { list, spell } from '../../phrase.ts'
+import type { Draft } from '../../state/draft.ts'
+import { elapsedMs } from '../../time.ts'
+import { serviceObjections } from '../checks.ts'
+import { currentHost, leftovers } from '../live.ts'
+import type { RunEdit } from '../run-edit.ts'
+import type { FullScene } from '../scene.ts'
+import type { HostUpdate, UpdateRun } from '../types.ts'
+
+export const MAX_KEPT_RUNS = 20
+
+const RESULTS: Readonly<Record<HostUpdate['result'], string>> = {
+  updated: 'updated',
+  'up-to-date': 'already up to date',
+  incomplete: 'not fully updated',
+  'not-updated': 'not updated',
+}
+
+export function observesCanary({ policy, host, run }: RunEdit): boolean {
+  return policy.canary?.host === host.host && run.hosts.at(-1) !== host
+}
+
+/** The canary has to stay a member, in the same boot and with its services. A resume begins the pause again. */
+export function observeCanary(edit: RunEdit, scene: FullScene): void {
+  const { host, since, observedBootId = scene.facts.bootId } = edit.host
+  const pauseMs = edit.policy.canary?.pauseMs ?? 0
+  if (!scene.node.online || observedBootId !== scene.facts.bootId) {
+    return edit.stop('canary-failed', `The canary ${host} has rebooted or left the cluster since its update.`)
+  }
+  if (edit.host.observedBootId === undefined) edit.setHost({ observedBootId })
+  if (edit.isHeldBy(serviceObjections(scene))) return
+  if (edit.sinceMs(since) >= pauseMs) finishHost(edit)
+  else edit.rest('canary', `The canary ${host} is observed for ${spell(pauseMs)}.`)
+}
+
+/** The host is in service. Trouble that was put off until now stops the run, even after its last host. */
+export function finishHost(edit: RunEdit): void {
+  const { draft } = edit
+  const { host, result, trouble } = edit.host
+  if (trouble !== undefined) {
+    edit.setHost({ trouble: undefined })
+    return edit.stop(trouble.code, trouble.sentence)
+  }
+  edit.go('finished', { finishedAt: draft.now })
+  edit.set({ lastAction: undefined })
+  draft.report('update-progress', `${host} is ${RESULTS[result]}.`, { host })
+  if (edit.run.abortedBy !== undefined || currentHost(edit.run) === undefined) endRun(draft, edit.run)
+}
+
+/** Answers the report. */
+export function endRun(draft: Draft, run: UpdateRun): string {
+  const left = leftovers(run)
+  const how = run.abortedBy === undefined ? 'has finished' : `was aborted by ${run.abortedBy}`
+  const results = Object.entries(RESULTS).flatMap(([result, words]) => {
+    const hosts = run.hosts.filter((host) => host.result === result).map(({ host }) => host)
+    return hosts.length === 0 ? [] : [`${list(hosts)} ${words}`]
+  })
+  const sentence = [
+    `The update ${how} after ${spell(elapsedMs(run.startedAt, draft.now))}: ${results.join('; ')}.`,
+    ...(left.length === 0 ? [] : [`Left for you to undo: ${list(left)}.`]),
+    ...run.hosts.flatMap(({ notes }) => notes),
+  ].join(' ')
+  const older = Object.values(draft.state.updateRuns)
+    .filter(({ id }) => id !== run.id)
+    .sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs)
+  for (const { id } of older.slice(MAX_KEPT_RUNS - 1)) draft.put('updateRuns', id, undefined)
+  draft.put('updateRuns', run.id, { ...run, waiting: undefined, paused: undefined, ended: { at: draft.now, sentence } })
+  draft.report('update-ended', sentence, { severity: left.length === 0 ? 'info' : 'warning' })
+  return sentence
+}

@@ -1,0 +1,104 @@
+import { clause, list, spell } from '../../phrase.ts'
+import { hostOf, operationOn } from '../../power/arbiter.ts'
+import { makeRequest } from '../../power/requests.ts'
+import { refusalsFor } from '../../recovery/guards/evaluate.ts'
+import { later } from '../../time.ts'
+import { busyObjections, problemObjections, rebootReasonsOf, serviceObjections } from '../checks.ts'
+import type { BootFacts } from '../host.ts'
+import type { RunEdit } from '../run-edit.ts'
+import { type FullScene, fullSceneOf } from '../scene.ts'
+import type { UpdateSight } from '../sight.ts'
+import type { HostUpdate, UpdatesPolicy } from '../types.ts'
+import { isDrained } from './drain.ts'
+
+type Reboot = NonNullable<HostUpdate['reboot']>
+
+/** How long a guard may refuse the power cycle of a hung host before a person is called. */
+const GUARD_WAIT_MS = 2 * 60_000
+
+/** A fallback from an earlier run is the default until a trial succeeds, whatever the policy says now. */
+export function triesKernel(policy: UpdatesPolicy, boot: BootFacts): boolean {
+  const isWanted = policy.onHungReboot === 'cycle' || boot.fallbackKernel !== undefined
+  return isWanted && boot.noOneShot === undefined && boot.runningKernel !== boot.nextKernel
+}
+
+export function reboot(edit: RunEdit, scene: FullScene): void {
+  const { facts, site } = scene
+  const { bootId, boot } = facts
+  // A power failure or a person has rebooted it meanwhile, which also uses up a one-shot entry.
+  if (edit.host.reboot !== undefined && edit.host.reboot.bootId !== bootId) return edit.go('booting')
+  if (rebootReasonsOf(facts).length === 0) return edit.go('starting-guests', { result: 'updated' })
+  if (!isDrained(edit, scene)) return edit.go('entering-maintenance')
+  if (edit.isHeldBy(busyObjections(scene)) || edit.isHeldBy(problemObjections(facts.problems, true))) return
+  if (site.ceph?.noout === false && edit.host.noout !== 'set') {
+    const work = { do: 'ceph-flags', set: true, flags: ['noout'] } as const
+    if (!edit.hasDone(work)) return edit.send(work, { noout: 'requested' })
+    edit.setHost({ noout: 'set' })
+  }
+  const marks = { reboot: { bootId, kernel: boot.nextKernel, cycles: 0 } }
+  if (triesKernel(edit.policy, boot) && edit.host.trial !== 'set') {
+    const work = { do: 'try-kernel', kernel: boot.nextKernel, fallback: boot.runningKernel } as const
+    if (!edit.hasDone(work)) return edit.send(work, { ...marks, trial: 'requested' })
+    edit.setHost({ trial: 'set' })
+  }
+  edit.send({ do: 'reboot', bootId }, { ...marks, result: 'incomplete', step: 'booting', since: edit.draft.now })
+}
+
+/** A host is back with another boot id, as a member, with its services and its storages. */
+export function awaitBoot(edit: RunEdit, sight: UpdateSight): void {
+  const { host, storages } = edit.host
+  const expected = edit.host.reboot as Reboot
+  const inspected = sight.hosts[host]?.inspected
+  if (inspected?.ok !== true) return whileAway(edit, expected, inspected?.sentence ?? '')
+  if (inspected.facts.bootId === expected.bootId) return whileUnchanged(edit, expected)
+  const seen = fullSceneOf(edit.draft.state, sight, edit.host)
+  if (!seen.ok) return edit.wait(seen.code, seen.sentence)
+  const { node, facts } = seen.scene
+  if (!node.online) return edit.wait('not-member', `${host} has booted, but has not rejoined the cluster.`)
+  if (edit.isHeldBy(serviceObjections(seen.scene))) return
+  const missing = storages.filter((name) => !node.storages.some(({ storage }) => storage === name))
+  if (missing.length > 0) return edit.wait('storage', `Storage ${list(missing)} is not active on ${host}.`)
+  const { runningKernel, fallbackKernel } = facts.boot
+  if (runningKernel === expected.kernel) {
+    if (expected.cycles > 0) edit.noteTrouble('reboot-hung', `The reboot of ${host} hung, and took a power cycle.`)
+    return edit.go('starting-guests', { result: 'updated' })
+  }
+  const kept = fallbackKernel === runningKernel ? ' and keeps it as its default' : ''
+  const sentence = `${host} did not come up with kernel ${expected.kernel}. It runs ${runningKernel}${kept}. Find out why before other hosts get that kernel.`
+  edit.noteTrouble('wrong-kernel', sentence)
+  edit.go('starting-guests', { trial: undefined })
+}
+
+function whileUnchanged(edit: RunEdit, { bootId }: Reboot): void {
+  if (edit.hasDone({ do: 'reboot', bootId })) {
+    edit.wait('not-rebooted', `${edit.host.host} has accepted the reboot, but has not gone down.`)
+  } else if (!edit.isSettling()) edit.go('rebooting')
+}
+
+function whileAway(edit: RunEdit, expected: Reboot, sshError: string): void {
+  const { draft, policy, run } = edit
+  const { host, trial } = edit.host
+  if (operationOn(draft.state, host) !== undefined) return edit.rest('power-cycle', `${host} is being power-cycled.`)
+  const since = run.waiting?.since
+  if (since === undefined || !edit.isPast(since, policy.rebootDeadlineMs)) {
+    return edit.wait('booting', `${host} is rebooting.`)
+  }
+  const late = `${host} is not back ${spell(policy.rebootDeadlineMs)} after its ${expected.cycles > 0 ? 'power cycle' : 'reboot'}`
+  const subject = hostOf(draft.state, host)
+  if (draft.state.hostsNow[host]?.verdict === 'up') {
+    return edit.stop('ssh', `${late}: it responds to probes, but not to SSH. ${sshError}`)
+  }
+  // After a hang on the way down the one-shot entry is still unused: only a second cycle gets past it.
+  const maxCycles = trial === 'set' ? 2 : 1
+  if (policy.onHungReboot !== 'cycle' || run.paused || subject === undefined || expected.cycles >= maxCycles) {
+    return edit.stop('reboot-hung', `${late}. Check its console.`)
+  }
+  const refusals = refusalsFor(draft.state, subject, 'update', draft.now).map(({ sentence }) => clause(sentence))
+  if (refusals.length > 0) {
+    const sentence = `${late}, and cannot be power-cycled: ${refusals.join('. ')}.`
+    return edit.wait('reboot-hung', sentence, policy.rebootDeadlineMs + GUARD_WAIT_MS)
+  }
+  const until = { at: later(draft.now, GUARD_WAIT_MS) }
+  makeRequest(draft, { target: host, purpose: 'update', by: run.id, reason: late, goal: 'cycle', blocks: [], until })
+  edit.go('booting', { reboot: { ...expected, cycles: expected.cycles + 1 } })
+}

@@ -1,0 +1,122 @@
+import { cephObjections } from '../checks.ts'
+import type { RunEdit } from '../run-edit.ts'
+import type { Scene } from '../scene.ts'
+import type { UpdateGuest } from '../site.ts'
+import type { GuestMove } from '../types.ts'
+import { GUEST_DOWN_MS, guestOf } from './drain.ts'
+import { finishHost, observesCanary } from './finish.ts'
+
+/** HA moves its guests back by itself once a node leaves maintenance; it is asked only after this. */
+const HA_RETURN_MS = 90_000
+
+/** Starts what was shut down, unless Proxmox has. HA guests follow after the maintenance. */
+export function startGuests(edit: RunEdit, scene: Scene): void {
+  if (edit.host.trial !== undefined) {
+    if (!edit.hasDone({ do: 'end-trial' })) {
+      const failure = edit.attempt({ do: 'end-trial' })
+      if (failure === undefined) return
+      edit.noteTrouble('end-trial-failed', failure)
+    }
+    edit.setHost({ trial: undefined })
+  }
+  if (scene.node.startsGuests) return edit.wait('guests-starting', `${scene.host} is starting its guests.`)
+  for (const move of awayFrom(edit)) {
+    const guest = guestOf(scene, move)
+    if (guest?.node === scene.node.node && !guest.ha && !bringBack(edit, scene, move, guest)) return
+  }
+  edit.go('leaving-maintenance')
+}
+
+/** Sent even where maintenance does not show: the command that enables it may still be in HA's queue. */
+export function leaveMaintenance(edit: RunEdit, { node, host }: Scene): void {
+  const work = { do: 'maintenance', target: node.node, enable: false } as const
+  if (edit.host.maintenance && !edit.hasDone(work)) {
+    const failure = edit.attempt(work)
+    if (failure === undefined) return
+    if (node.inMaintenance) return edit.stop('maintenance-failed', failure)
+  }
+  if (node.inMaintenance) return edit.waitBriefly('maintenance', `${host} is still in HA maintenance.`)
+  edit.go('returning-guests', { maintenance: undefined })
+}
+
+export function returnGuests(edit: RunEdit, scene: Scene): void {
+  const { site } = scene
+  for (const move of awayFrom(edit)) {
+    const guest = guestOf(scene, move)
+    if (guest?.ha && site.ha.busy !== undefined) return edit.wait('ha-transition', site.ha.busy)
+    if (guest === undefined) leave(edit, move, `${move.name} no longer exists.`)
+    else if (!bringBack(edit, scene, move, guest)) return
+  }
+  const goesOn = edit.run.abortedBy === undefined && edit.host.trouble === undefined
+  if (edit.host.noout !== undefined) {
+    if (goesOn && edit.isHeldBy(cephObjections(site))) return
+    const work = { do: 'ceph-flags', set: false, flags: ['noout'] } as const
+    if (!edit.hasDone(work)) return edit.send(work)
+    edit.setHost({ noout: undefined })
+  }
+  if (goesOn && observesCanary(edit)) edit.go('observing')
+  else finishHost(edit)
+}
+
+/** In the order in which Proxmox would start them. */
+function awayFrom({ host }: RunEdit): readonly GuestMove[] {
+  return host.guests.filter(({ step }) => step === 'leaving' || step === 'away').toReversed()
+}
+
+/** Takes the next step for one guest. True once nothing more is to be done for it, so that one failure blocks no other. */
+function bringBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: UpdateGuest): boolean {
+  const isHome = guest.node === scene.node.node
+  const isNodeUp = scene.site.nodes.some(({ node, online }) => node === guest.node && online)
+  if (!isNodeUp) return giveUp(edit, move, `${guest.name} is on ${guest.node}, which is offline.`)
+  // After an abort, an order to leave may not show yet.
+  if (move.step === 'leaving' && edit.isSettling()) return false
+  if (isHome && guest.running === true && guest.lock !== 'migrate') {
+    edit.setGuest({ ...move, step: 'back' })
+    return true
+  }
+  if (guest.locked) edit.wait('guest-locked', `${guest.name} is locked (${guest.lock}).`)
+  else if (guest.running === undefined) edit.waitBriefly('guest-unknown', `The state of ${guest.name} is not known.`)
+  else return isHome ? start(edit, move, guest) : migrateBack(edit, scene, move, guest)
+  return false
+}
+
+function start(edit: RunEdit, move: GuestMove, { node, guest }: UpdateGuest): boolean {
+  // A container that has just been migrated is listed as stopped for a moment.
+  if (move.target !== undefined && edit.isSettling()) return false
+  const failure = edit.attempt({ do: 'start-guest', node, guest })
+  return failure !== undefined && giveUp(edit, move, failure)
+}
+
+function migrateBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: UpdateGuest): boolean {
+  const { name, node, running, downMs: timeoutMs = GUEST_DOWN_MS } = guest
+  if (guest.ha && edit.sinceMs(edit.host.since) < HA_RETURN_MS) {
+    edit.wait('ha-moving', `HA has not moved ${name} back to ${scene.host} yet.`)
+    return false
+  }
+  // A person may have stopped it there, so it is not started.
+  if (!running) return !edit.isSettling() && giveUp(edit, move, `${name} was moved to ${node}, and is not running.`)
+  if (isNewer(edit, scene, node) && guest.guest.startsWith('qemu/')) {
+    return leave(edit, move, `${name} stays on ${node}: a VM cannot safely migrate back to an older QEMU.`)
+  }
+  const failure = edit.attempt({ do: 'migrate-guest', node, guest: guest.guest, target: scene.node.node, timeoutMs })
+  return failure !== undefined && leave(edit, move, `${name} stays on ${node}. ${failure}`)
+}
+
+/** That node has the new packages, and the current host does not. */
+function isNewer({ run, host: own }: RunEdit, { site }: Scene, name: string): boolean {
+  if (own.work?.packages === 0 || own.upgrade?.state === 'done') return false
+  const host = site.nodes.find(({ node }) => node === name)?.host
+  return run.hosts.some((each) => each.host === host && (each.upgrade !== undefined || each.work?.packages === 0))
+}
+
+/** It runs, only not where it did. */
+function leave(edit: RunEdit, move: GuestMove, sentence: string): true {
+  edit.note(sentence)
+  edit.setGuest({ ...move, step: 'left' })
+  return true
+}
+
+function giveUp(edit: RunEdit, move: GuestMove, sentence: string): true {
+  edit.noteTrouble('guest-not-back', sentence)
+  return leave(edit, move, sentence)
+}

@@ -1,0 +1,67 @@
+import { spell } from '../../phrase.ts'
+import { busyObjections, problemObjections, rebootReasonsOf, serviceObjections } from '../checks.ts'
+import type { RunEdit } from '../run-edit.ts'
+import type { FullScene } from '../scene.ts'
+import type { HostSight } from '../sight.ts'
+import type { HostUpdate, UpdateRun } from '../types.ts'
+
+/** An upgrade may restart the network and sshd, but not for this long. */
+const UNREACHABLE_MS = 5 * 60_000
+
+/** The start time keeps it apart from the units of a state that was lost, whose ids began at 1, too. */
+export function unitOf({ id, startedAt }: UpdateRun, attempt: number): string {
+  return `proxmox-watchdog-${id}-${Math.floor(startedAt.wallMs / 1_000)}-upgrade-${attempt}`
+}
+
+export function upgrade(edit: RunEdit, scene: FullScene): void {
+  const { host, run, policy } = edit
+  if (edit.isHeldBy(busyObjections(scene))) return
+  if (host.work?.packages === 0 || host.upgrade?.state === 'done') return afterUpgrade(edit, scene)
+  // A unit runs only once, so a start that may have been lost keeps its name, and only a failure gets a new one.
+  const attempt = (host.upgrade?.attempt ?? 1) + (host.upgrade?.state === 'failed' ? 1 : 0)
+  const { changedFiles, upgradeDeadlineMs: deadlineMs } = policy
+  edit.send(
+    { do: 'upgrade', unit: unitOf(run, attempt), securityOnly: run.securityOnly, changedFiles, deadlineMs },
+    { result: 'incomplete', upgrade: { attempt, state: 'running', since: edit.draft.now } },
+  )
+}
+
+/** What the host says now counts, whatever the check expected. */
+function afterUpgrade(edit: RunEdit, scene: FullScene): void {
+  const rebootReasons = rebootReasonsOf(scene.facts)
+  const reboots = rebootReasons.length > 0
+  if (edit.isHeldBy([...problemObjections(scene.facts.problems, reboots), ...serviceObjections(scene)])) return
+  const work = edit.host.work && { ...edit.host.work, rebootReasons }
+  if (reboots) edit.go('rebooting', { work })
+  else edit.go('starting-guests', { work, result: 'updated' })
+}
+
+/** Follows a running unit, also while the run is paused or the power is out: others wait for its end. */
+export function watchUpgrade(edit: RunEdit, known: NonNullable<HostUpdate['upgrade']>, { inspected }: HostSight): void {
+  const { host } = edit.host
+  if (!inspected.ok) {
+    if (known.unreachableSince === undefined) edit.setHost({ upgrade: { ...known, unreachableSince: edit.draft.now } })
+    else if (edit.isPast(known.unreachableSince, UNREACHABLE_MS)) {
+      const sentence = `${host} has not been reachable for ${spell(UNREACHABLE_MS)} during its upgrade. It is not power-cycled, since dpkg may be running; check its console.`
+      edit.stop('upgrade-unreachable', `${sentence} ${inspected.sentence}`)
+    }
+    return
+  }
+  if (known.unreachableSince !== undefined) edit.setHost({ upgrade: { ...known, unreachableSince: undefined } })
+  const { state = 'running', sentence } = inspected.facts.upgrade ?? {}
+  if (state === 'running') return whileRunning(edit, known, sentence)
+  if (state === 'missing' && edit.isSettling()) return
+  edit.setHost({ upgrade: { attempt: known.attempt, since: known.since, state } })
+  edit.set({ turn: edit.run.turn + 1, waiting: undefined })
+  if (state === 'failed') edit.stop('upgrade-failed', sentence ?? `The upgrade of ${host} has failed.`)
+  else if (state === 'done' && sentence !== undefined) edit.note(sentence)
+}
+
+function whileRunning(edit: RunEdit, { since, attempt }: NonNullable<HostUpdate['upgrade']>, doing = ''): void {
+  const { host } = edit.host
+  const { upgradeDeadlineMs } = edit.policy
+  if (edit.isPast(since, upgradeDeadlineMs)) {
+    const sentence = `The upgrade of ${host} is still running after ${spell(upgradeDeadlineMs)}, in unit ${unitOf(edit.run, attempt)}. It is left to run.`
+    edit.stop('upgrade-overdue', `${sentence} ${doing}`.trim())
+  } else edit.rest('upgrade-running', `${host} is installing packages. ${doing}`.trim())
+}
