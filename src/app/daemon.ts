@@ -32,6 +32,7 @@ import type {
 import type { NodeWatchdogs } from '../ports/node-watchdog.ts'
 import type { PowerDevice } from '../ports/power-device.ts'
 import type { RebootsAnswer } from '../ports/reboots.ts'
+import type { UpdatesControl } from '../ports/updates.ts'
 import type { UpsControl } from '../ports/ups.ts'
 import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
 import type { Store } from '../store/store.ts'
@@ -61,6 +62,7 @@ type PreparedReload = Result<{ assembly: Assembly; note: string; senders: Sender
 const COMMANDS_FIRST_MS = 1_000
 const PRUNE_EVERY_MS = 60_000
 const MAX_EVENTS = 10_000
+const MAX_FIRING = 10_000
 
 /** The running watchdog: engine, rounds and device checks on one store, and what its faces may ask. */
 export class RunningDaemon implements Daemon {
@@ -100,6 +102,7 @@ export class RunningDaemon implements Daemon {
       probing: assembly.probing,
       queues: this.#queues,
       actions: { run: (action) => this.loaded.then(() => this.#services.ups.actions.run(action)) },
+      updates: () => this.#services.updates,
       state: initialState(store.load(), assembly.policy, clock.now()),
       onEvents: (event) => this.#publish(event),
       onIncoming: (incoming, committed) => {
@@ -115,6 +118,8 @@ export class RunningDaemon implements Daemon {
         alerting: () => this.#alerts.path.status(),
         feed: (input) => this.#engine.feed(input),
         state: () => this.#engine.state,
+        order: (order) => this.#engine.orderUpdate(order),
+        firing: () => this.#alerts.path.list({ status: 'firing', limit: MAX_FIRING }),
         eventsSince: (sinceWallMs) => this.events({ sinceWallMs, limit: MAX_EVENTS }),
         log: parts.log,
       },
@@ -233,6 +238,10 @@ export class RunningDaemon implements Daemon {
 
   nodeWatchdogs(): NodeWatchdogs | undefined {
     return this.#services.proxmox.nodeWatchdogs()
+  }
+
+  updates(): UpdatesControl | undefined {
+    return this.#services.updates
   }
 
   upsControl(): UpsControl | undefined {

@@ -2,11 +2,14 @@ import type { Configuration } from '../config/configuration.ts'
 import { CLUSTER_ALERTS } from '../core/alerts/own/cluster-table.ts'
 import type { Finding } from '../core/audit/types.ts'
 import { failure } from '../core/result.ts'
+import { liveRun } from '../core/updates/live.ts'
+import type { UpdateLoop } from '../engine/updates/update-loop.ts'
 import type { ImageService } from './images/image-service.ts'
 import type { ClusterService, ClusterServiceParts } from './proxmox/cluster-service.ts'
+import type { UpdateServiceParts } from './updates/update-service.ts'
 import type { UpsService } from './ups/ups-service.ts'
 
-type Parts = Omit<ClusterServiceParts, 'configuration'>
+type Parts = Omit<ClusterServiceParts, 'configuration'> & Pick<UpdateServiceParts, 'order' | 'firing'>
 type Proxmox = Pick<ClusterService, 'clusters' | 'shells' | 'hostOf' | 'nodeWatchdogs' | 'reboots' | 'stop'>
 type Ups = Pick<UpsService, 'actions' | 'control' | 'use' | 'close'>
 
@@ -34,6 +37,7 @@ export class OptionalServices {
   readonly #parts: Parts
   #configuration: Configuration
   images: ImageService | undefined
+  updates: UpdateLoop | undefined
   #proxmox: ClusterService | undefined
   #ups = NO_UPS
 
@@ -60,14 +64,17 @@ export class OptionalServices {
       this.#proxmox ?? (this.#needsProxmox(configuration) ? this.#createProxmox(configuration) : undefined),
       this.#ups === NO_UPS && configuration.ups !== undefined ? this.#createUps() : this.#ups,
     ])
+    const updates = this.updates ?? (await this.#createUpdates(configuration))
     return async () => {
       const running = this.#proxmox
       this.#configuration = configuration
       this.#proxmox = proxmox
       this.#ups = ups
+      this.updates = updates
       if (running === undefined) await proxmox?.start()
       else await running.reconfigure(configuration)
       await ups.use(configuration.ups)
+      updates?.start()
       await this.images?.use(configuration.images)
     }
   }
@@ -80,6 +87,7 @@ export class OptionalServices {
 
   async stop(): Promise<void> {
     await this.images?.use(undefined)
+    await this.updates?.close()
     await this.ups.close()
     await this.proxmox.stop()
   }
@@ -96,6 +104,18 @@ export class OptionalServices {
   async #createProxmox(configuration: Configuration): Promise<ClusterService> {
     const { ClusterService } = await import('./proxmox/cluster-service.ts')
     return new ClusterService({ ...this.#parts, configuration })
+  }
+
+  /** A run that has outlived its configuration can still be aborted. */
+  async #createUpdates({ updates }: Configuration): Promise<UpdateLoop | undefined> {
+    if (updates === undefined && liveRun(this.#parts.state()) === undefined) return undefined
+    const { createUpdateService } = await import('./updates/update-service.ts')
+    return createUpdateService({
+      ...this.#parts,
+      configuration: () => this.#configuration,
+      watches: () => this.proxmox.clusters(),
+      hostOf: (cluster, node) => this.proxmox.hostOf(cluster, node),
+    })
   }
 
   async #createUps(): Promise<Ups> {

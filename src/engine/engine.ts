@@ -7,10 +7,12 @@ import { roundOf } from '../core/state/initial.ts'
 import { owesPower } from '../core/state/restart.ts'
 import type { Effect, Event, FoundBreadcrumb, Input, Order, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
+import type { UpdateAction, UpdateOrder } from '../core/updates/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { OrderAnswer } from '../ports/daemon.ts'
 import type { Breadcrumbs, Journal } from '../ports/journal.ts'
 import type { Probing } from '../ports/probe.ts'
+import type { UpdatesPart } from '../ports/updates.ts'
 import type { PlanActions } from '../ports/ups.ts'
 import type { DeviceQueues } from './device-queues.ts'
 import { Memory } from './memory.ts'
@@ -24,6 +26,8 @@ export type EngineParts = {
   readonly queues: DeviceQueues
   /** Missing where no UPS is configured. */
   readonly actions?: PlanActions
+  /** Answers undefined until rolling updates are configured and loaded. */
+  readonly updates?: () => UpdatesPart | undefined
   readonly state: State
   /** Reported after its commit, or after the failure to commit it. */
   readonly onEvents: (event: Event) => void
@@ -93,6 +97,15 @@ export class Engine {
   }
 
   order(order: Order): Promise<OrderAnswer> {
+    return this.#ask({ kind: 'operator', order })
+  }
+
+  /** Only once `updates` is there, which answers it. */
+  orderUpdate(order: UpdateOrder): Promise<OrderAnswer> {
+    return this.#ask({ kind: 'update-order', order })
+  }
+
+  #ask(order: Input): Promise<OrderAnswer> {
     if (this.#closing.signal.aborted) {
       return Promise.resolve({
         ok: false,
@@ -102,7 +115,7 @@ export class Engine {
     }
     return new Promise((resolve) => {
       this.#answers.push(resolve)
-      this.feed({ kind: 'operator', order })
+      this.feed(order)
     })
   }
 
@@ -138,7 +151,7 @@ export class Engine {
 
   #take(input: Input): void {
     if (this.#closing.signal.aborted) return
-    const decision = decide(this.#memory.state, input, this.#parts.clock.now())
+    const decision = decide(this.#memory.state, input, this.#parts.clock.now(), this.#parts.updates?.()?.step)
     const before = this.#memory.settled
     const { outcome, incoming } = this.#memory.take(decision)
     this.#parts.queues.endUnwanted()
@@ -160,6 +173,7 @@ export class Engine {
         void this.#probe(effect.hosts)
         return
       case 'action':
+      case 'update-action':
         void this.#action(effect.action, committed)
         return
       case 'breadcrumb-remove':
@@ -216,15 +230,18 @@ export class Engine {
     )
   }
 
-  /** What the plan for a power failure has not on disk is not begun: a restart would not know of it. */
-  async #action(action: PlanAction, committed: boolean): Promise<void> {
-    const { actions } = this.#parts
+  /** What a plan does not have on disk is not begun: a restart would not know of it. */
+  async #action(action: PlanAction | UpdateAction, committed: boolean): Promise<void> {
     const result: ActionResult = !committed
       ? notDone('store-unavailable', 'The state could not be written, so nothing was requested.')
-      : actions === undefined
-        ? notDone('not-configured', 'Nothing is configured that could carry out this action.')
-        : await actions.run(action)
+      : await this.#run(action)
     this.feed({ kind: 'action-result', action: action.id, result })
+  }
+
+  async #run(action: PlanAction | UpdateAction): Promise<ActionResult> {
+    const { actions, updates } = this.#parts
+    const running = 'work' in action ? updates?.()?.run(action) : actions?.run(action)
+    return running ?? notDone('not-configured', 'Nothing is configured that could carry out this action.')
   }
 
   async #probe(hosts: readonly string[]): Promise<void> {

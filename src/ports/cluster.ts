@@ -2,6 +2,7 @@ import type { ClusterAction } from '../core/cluster/actions.ts'
 import type { GuestLook } from '../core/cluster/missed-starts.ts'
 import type { ApiFailure, ClusterViews, Section } from '../core/cluster/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
+import type { Mobility } from '../core/updates/sight.ts'
 
 /** What came of a call. The sentence is for people and holds no secret. */
 export type ApiOutcome<T> = Result<{ value: T }, CodedFailure<ApiFailure>>
@@ -78,6 +79,9 @@ export interface ClusterWatch {
 
   /** Asked at this moment: settings of a guest, and what ran on its node since then, in seconds of the node's clock. */
   lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<GuestLook>>
+
+  /** Asked at this moment: what keeps a guest from being migrated. */
+  mobility(guest: string, node: string, signal?: AbortSignal): Promise<ApiOutcome<Mobility>>
 
   /** Carries out an action through the API. One of several calls stops at the first that fails. */
   act(action: ClusterAction, signal?: AbortSignal): Promise<ActOutcome>

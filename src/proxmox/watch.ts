@@ -8,6 +8,7 @@ import { Slots } from './api/slots.ts'
 import { act } from './asking/actions.ts'
 import type { ClusterAsk } from './asking/ask-cluster.ts'
 import { askCluster } from './asking/ask-cluster.ts'
+import { askMobility } from './asking/mobility.ts'
 import { askHistory, askJournal, askPermissions, askWakeAddress, lookAtGuest } from './asking/questions.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
 import { TaskLogs } from './polling/tasks-section.ts'
@@ -112,6 +113,10 @@ class Watch implements ClusterWatch {
 
   lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal) {
     return lookAtGuest(this.#asking, guest, node, sinceS, signal)
+  }
+
+  mobility(guest: string, node: string, signal?: AbortSignal) {
+    return askMobility(this.#asking, guest, node, signal)
   }
 
   act(action: ClusterAction, signal?: AbortSignal) {

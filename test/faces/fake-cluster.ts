@@ -67,6 +67,10 @@ export class FakeCluster implements ClusterWatch {
     return REFUSED
   }
 
+  async mobility() {
+    return REFUSED
+  }
+
   async act(): Promise<ApiOutcome<TaskEnd>> {
     return REFUSED
   }

@@ -5,10 +5,12 @@ import { apply, snapshotOf } from '../../src/core/state/apply.ts'
 import { decide } from '../../src/core/state/decide.ts'
 import { initialState } from '../../src/core/state/initial.ts'
 import { owesPower } from '../../src/core/state/restart.ts'
+import { stepUpdates } from '../../src/core/updates/step.ts'
 
 /** What the simulation drives. Passed in, so that a mutant can stand in for the real one. */
 export type Core = {
   readonly decide: typeof decide
+  readonly stepUpdates: typeof stepUpdates
   readonly apply: typeof apply
   readonly snapshotOf: typeof snapshotOf
   readonly initialState: typeof initialState
@@ -26,7 +28,7 @@ export type ClusterCore = {
 
 const realCluster: ClusterCore = { judgeCluster, peersOf, watchStops, goneCleanly }
 
-export const realCore: Core = { decide, apply, snapshotOf, initialState, owesPower, cluster: realCluster }
+export const realCore: Core = { decide, stepUpdates, apply, snapshotOf, initialState, owesPower, cluster: realCluster }
 
 /** Bugs that an engine could make around a perfect core: mutants of the harness itself. */
 export type EngineFlaws = {

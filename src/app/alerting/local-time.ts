@@ -1,3 +1,5 @@
+import { dayOf } from '../../core/updates/windows.ts'
+
 /** The zone of this machine; undefined where that is UTC, which messages then say. */
 export function ownTimeZone(): string | undefined {
   // The first use of Intl costs 8 MB of ICU data, which a machine on UTC is spared.
@@ -18,4 +20,12 @@ export function minuteOfDay(wallMs: number, timeZone: string | undefined): numbe
   }
   const [hours = 0, minutes = 0] = format.format(wallMs).split(':').map(Number)
   return hours * 60 + minutes
+}
+
+/** Minutes since Monday 00:00 in a zone; UTC where it is missing. */
+export function minuteOfWeek(wallMs: number, timeZone: string | undefined): number {
+  const date = new Date(wallMs)
+  const day =
+    timeZone === undefined ? date.toUTCString() : date.toLocaleDateString('en-GB', { timeZone, weekday: 'short' })
+  return dayOf(day.slice(0, 3).toLowerCase()) * 24 * 60 + minuteOfDay(wallMs, timeZone)
 }

@@ -21,7 +21,7 @@ const KNOWN_HOSTS = 'known_hosts'
 export function configuredClusters(configuration: Configuration): readonly ConfiguredCluster[] {
   return configuration.proxmox.map((entry) => ({
     settings: settingsOf(entry),
-    features: featuresOf(entry, isShutDownByApi(entry, configuration)),
+    features: [...featuresOf(entry, isShutDownByApi(entry, configuration)), ...updateFeatures(entry, configuration)],
     ...(entry.ssh === undefined ? {} : { ssh: sshOf(entry, entry.ssh, configuration) }),
   }))
 }
@@ -46,6 +46,10 @@ function featuresOf({ journals, startMissed, ssh }: ProxmoxConfiguration, isPowe
     ...(ssh === undefined ? [] : (['node-watchdog'] as const)),
     ...(isPowered ? (['power'] as const) : []),
   ]
+}
+
+function updateFeatures({ cluster }: ProxmoxConfiguration, { hosts, updates }: Configuration): ProxmoxFeature[] {
+  return hosts.some((host) => host.cluster === cluster && updates?.hosts.includes(host.name)) ? ['rolling-updates'] : []
 }
 
 /** Nodes are reached where the hosts of their cluster are. */

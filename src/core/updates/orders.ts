@@ -10,7 +10,7 @@ import { modeObjections } from './checks.ts'
 import { currentHost, hasStopped, liveRun } from './live.ts'
 import { runsWatchdog } from './scene.ts'
 import { endRun } from './steps/finish.ts'
-import type { HostUpdate, RunOptions, UpdateOrder, UpdateRun } from './types.ts'
+import type { HostUpdate, RunOptions, UpdateOrder, UpdateRun, UpdatesPolicy } from './types.ts'
 
 type Taken = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
@@ -18,7 +18,9 @@ type Taken = { readonly ok: boolean; readonly code: string; readonly sentence: s
 export function takeUpdateOrder(draft: Draft, order: UpdateOrder): void {
   const { ok, code, sentence } = take(draft, order)
   if (!ok) {
-    draft.report('order-refused', `${order.by} asked for updates ${order.order}: refused. ${sentence}`, { guards: [code] })
+    draft.report('order-refused', `${order.by} asked for updates ${order.order}: refused. ${sentence}`, {
+      guards: [code],
+    })
   }
   answer(draft, ok, code, sentence)
 }
@@ -33,7 +35,12 @@ function take(draft: Draft, order: UpdateOrder): Taken {
 }
 
 /** The canary goes first, and the watchdog's own host last even if it is the canary. */
-export function newRun(state: State, options: RunOptions, by: string, now: At): Result<{ run: UpdateRun }, CodedFailure> {
+export function newRun(
+  state: State,
+  options: RunOptions,
+  by: string,
+  now: At,
+): Result<{ run: UpdateRun; policy: UpdatesPolicy }, CodedFailure> {
   const policy = state.policy.updates
   if (policy === undefined) return failure('not-configured', 'Updates are not configured: add `updates: {}`.')
   if (liveRun(state) !== undefined) {
@@ -54,7 +61,11 @@ export function newRun(state: State, options: RunOptions, by: string, now: At): 
       return { host, cluster, step: 'pending', since: now, result: 'not-updated', storages: [], guests: [], notes: [] }
     })
   const ignoresWindows = options.now === true
-  return { ok: true, run: { id: 'update', by, startedAt: now, securityOnly, ignoresWindows, surveyed: false, hosts, turn: 0 } }
+  return {
+    ok: true,
+    policy,
+    run: { id: 'update', by, startedAt: now, securityOnly, ignoresWindows, surveyed: false, hosts, turn: 0 },
+  }
 }
 
 function start(draft: Draft, order: UpdateOrder & RunOptions): Taken {

@@ -22,7 +22,7 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
   for (const guest of guests.toSorted((a, b) => Number(b.ha) - Number(a.ha) || b.memoryBytes - a.memoryBytes)) {
     const mobility = scene.mobility[guest.guest]
     if (mobility?.ok !== true) {
-      const why = mobility === undefined ? 'it has only just arrived' : clause(mobility.sentence)
+      const why = mobility === undefined ? 'Proxmox did not list it as running' : clause(mobility.sentence)
       objections.push({ code: 'guest-unknown', sentence: `Where ${guest.name} can go is not known: ${why}.` })
       continue
     }
@@ -36,7 +36,8 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
       placed.set(guest, placement)
       // A node that is away may have room once it is back.
       const lasting = tie !== undefined || others.every(takesGuests)
-      if (placement.way === 'blocked') objections.push({ code: 'guest-unmovable', sentence: placement.sentence, lasting })
+      if (placement.way === 'blocked')
+        objections.push({ code: 'guest-unmovable', sentence: placement.sentence, lasting })
       continue
     }
     // HA's default scheduler counts services, and knows nothing of memory, storage or replication.
@@ -83,12 +84,7 @@ function tieOf(policy: UpdatesPolicy, guest: UpdateGuest, mobility: Mobility, sc
 }
 
 /** Why it cannot go to this node, to follow the node's name. */
-function refusalOf(
-  guest: UpdateGuest,
-  mobility: Mobility,
-  target: UpdateNode,
-  freeBytes: number,
-): string | undefined {
+function refusalOf(guest: UpdateGuest, mobility: Mobility, target: UpdateNode, freeBytes: number): string | undefined {
   const { replicatedTo, memoryBytes } = guest
   if (!takesGuests(target)) return 'is not in service'
   if (guest.ha && mobility.confinedTo?.includes(target.node) === false) return 'is excluded by an HA rule'

@@ -150,7 +150,9 @@ export class RunEdit {
     this.setHost(marks)
     this.set({ turn: run.turn + 1, waiting: undefined, lastAction })
     draft.effect({ kind: 'update-action', action: { id, cluster, host, work, limitMs: this.#limitMs(work) } })
-    draft.report('update-progress', `Updating ${host}: ${what}${attempts > 1 ? ` (attempt ${attempts})` : ''}.`, { host })
+    draft.report('update-progress', `Updating ${host}: ${what}${attempts > 1 ? ` (attempt ${attempts})` : ''}.`, {
+      host,
+    })
     return undefined
   }
 

@@ -32,7 +32,10 @@ export function sceneOf(state: State, sight: UpdateSight, { host, cluster }: Hos
     const sentence = `${host} is not a node of cluster ${cluster}. List the hosts to update in updates.hosts.`
     return { ok: false, code: 'not-a-node', sentence, lasting: true }
   }
-  return { ok: true, scene: { ...seen, host, site, node, alerts: sight.alerts, runsWatchdog: runsWatchdog(state, host) } }
+  return {
+    ok: true,
+    scene: { ...seen, host, site, node, alerts: sight.alerts, runsWatchdog: runsWatchdog(state, host) },
+  }
 }
 
 export function fullSceneOf(state: State, sight: UpdateSight, host: HostUpdate): Seen<FullScene> {

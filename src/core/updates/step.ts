@@ -166,7 +166,9 @@ function keepLease(draft: Draft): void {
   const isUnderWay = host?.upgrade?.state === 'running' || host?.step === 'booting'
   const isAtWork = host?.startedAt !== undefined && host.step !== 'observing' && run?.paused === undefined
   const target = isUnderWay || isAtWork ? host?.host : undefined
-  const leases = Object.values(draft.state.claims).filter(({ purpose, goal }) => purpose === 'update' && goal === 'hands-off')
+  const leases = Object.values(draft.state.claims).filter(
+    ({ purpose, goal }) => purpose === 'update' && goal === 'hands-off',
+  )
   for (const lease of leases) if (lease.target !== target) endRequest(draft, lease.id)
   if (run === undefined || target === undefined) return
   const held = leases.find((lease) => lease.target === target)

@@ -33,7 +33,7 @@ export function dayOf(name: string): number {
 }
 
 /** For how many minutes a window has been open; undefined while all are closed. */
-export function openForMinutes(windows: readonly Window[], minuteOfWeek: number): number | undefined {
+function openForMinutes(windows: readonly Window[], minuteOfWeek: number): number | undefined {
   const open = windows.flatMap(({ opens, minutes }) =>
     opens.map((at) => minutesBetween(at, minuteOfWeek)).filter((since) => since < minutes),
   )
@@ -44,6 +44,12 @@ export function openForMinutes(windows: readonly Window[], minuteOfWeek: number)
 export function opensInMs(windows: readonly Window[], minuteOfWeek: number): number {
   if (windows.length === 0 || openForMinutes(windows, minuteOfWeek) !== undefined) return 0
   return Math.min(...windows.flatMap(({ opens }) => opens.map((at) => minutesBetween(minuteOfWeek, at)))) * 60_000
+}
+
+/** One automatic run for each window. The extra hour covers the night in which the clocks go back. */
+export function isRunDue(windows: readonly Window[], minuteOfWeek: number, sinceLastRunMs: number): boolean {
+  const openMinutes = openForMinutes(windows, minuteOfWeek)
+  return openMinutes !== undefined && sinceLastRunMs > (openMinutes + 61) * 60_000
 }
 
 function minutesBetween(from: number, to: number): number {

@@ -196,6 +196,7 @@ export class FakeWatch implements ClusterWatch {
   history = async () => NOT_HERE
   permissions = async () => NOT_HERE
   wakeAddress = async () => NOT_HERE
+  mobility = async () => NOT_HERE
   lookAtGuest = async () => NOT_HERE
   act = async () => NOT_HERE
   close = async () => undefined

@@ -1,19 +1,24 @@
-import type { ActionOf, ActionResult, HaRequestedState, PlanAction } from '../../core/cluster/actions.ts'
+import type { ActionOf, ActionResult, ClusterAction, HaRequestedState, PlanAction } from '../../core/cluster/actions.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import { holdingNodes } from '../../core/node-watchdog/holding.ts'
+import type { Result } from '../../core/result.ts'
 import type { At } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ActOutcome, ApiOutcome, ClusterWatch, TaskEnd } from '../../ports/cluster.ts'
-import type { NodeShell } from '../../ports/node-shell.ts'
+import type { NodeShell, ShellFailure } from '../../ports/node-shell.ts'
 import type { PlanActions } from '../../ports/ups.ts'
 
 export type ActionRunnerParts = {
   readonly clock: Clock
   readonly watches: () => readonly ClusterWatch[]
-  readonly shells: () => readonly NodeShell[]
+  /** Ends all waiting for results. */
+  readonly closing?: AbortSignal
+  readonly shells?: () => readonly NodeShell[]
   /** A magic packet of our own. */
-  readonly wake: (mac: string) => Promise<{ readonly ok: boolean; readonly sentence?: string }>
+  readonly wake?: (mac: string) => Promise<{ readonly ok: boolean; readonly sentence?: string }>
 }
+
+type Action = ClusterAction & Pick<PlanAction, 'id' | 'cluster' | 'limitMs'>
 
 const LOOK_EVERY_MS = 2_000
 
@@ -30,10 +35,11 @@ export class ActionRunner implements PlanActions {
     this.#parts = parts
   }
 
-  async run(action: PlanAction): Promise<ActionResult> {
+  async run(action: Action): Promise<ActionResult> {
     const limit = new AbortController()
     const unclear: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
-    const timeout = this.#parts.clock.sleep(action.limitMs, limit.signal).then(() => unclear)
+    const { clock, closing = limit.signal } = this.#parts
+    const timeout = clock.sleep(action.limitMs, AbortSignal.any([limit.signal, closing])).then(() => unclear)
     try {
       return await Promise.race([this.#run(action, limit.signal), timeout])
     } catch (error) {
@@ -43,7 +49,7 @@ export class ActionRunner implements PlanActions {
     }
   }
 
-  async #run(action: PlanAction, signal: AbortSignal): Promise<ActionResult> {
+  async #run(action: Action, signal: AbortSignal): Promise<ActionResult> {
     const watch = this.#parts.watches().find(({ cluster }) => cluster === action.cluster)
     // These two work without the API.
     if (action.do === 'shutdown-node' && action.by === 'ssh')
@@ -54,20 +60,18 @@ export class ActionRunner implements PlanActions {
     if (action.do === 'stop-guest') return this.#verifyStopped(watch, action.guest, outcome, signal)
     if (action.do === 'start-guest') return verifyStarted(watch, action.guest, outcome)
     if (!outcome.ok) return failedBy(outcome)
+    if (action.do === 'migrate-guest' && outcome.value?.ok !== true) return taskFailed('not-migrated', outcome.value)
     return action.do === 'quiet-ha' || action.do === 'arm-ha' ? this.#verifyHa(watch, action, signal) : DONE
   }
 
   async #shutDownBySsh(cluster: string, node: string, signal: AbortSignal): Promise<ActionResult> {
-    const shell = this.#parts.shells().find((each) => each.cluster === cluster && each.reaches(node))
+    const shell = this.#parts.shells?.().find((each) => each.cluster === cluster && each.reaches(node))
     if (shell === undefined) return failed('not-configured', `SSH is not configured for ${node}.`)
-    const outcome = await shell.act(node, 'shut-down', signal)
-    if (outcome.ok) return DONE
-    const { code, sentence, mayHaveHappened } = outcome
-    return mayHaveHappened ? { outcome: 'unclear', code, sentence } : failed(code, sentence)
+    return resultOfShell(await shell.act(node, 'shut-down', signal))
   }
 
   async #wake(watch: ClusterWatch | undefined, action: ActionOf<'wake'>, signal: AbortSignal): Promise<ActionResult> {
-    const sent = action.mac === undefined ? undefined : await this.#parts.wake(action.mac)
+    const sent = action.mac === undefined ? undefined : await this.#parts.wake?.(action.mac)
     const asked = await watch?.act(action, signal)
     if (sent?.ok === true || asked?.ok === true) return DONE
     if (asked !== undefined) return failedBy(asked)
@@ -143,6 +147,12 @@ function isRunning(watch: ClusterWatch, guest: string): boolean | undefined {
   const newest = rows.sort((a, b) => b.at.wallMs - a.at.wallMs)[0]?.value
   const found = newest?.guests.find(({ id }) => id === guest)
   return found === undefined ? undefined : found.status === 'running'
+}
+
+export function resultOfShell(outcome: Result<unknown, ShellFailure>): ActionResult {
+  if (outcome.ok) return DONE
+  const { code, sentence, mayHaveHappened } = outcome
+  return mayHaveHappened ? { outcome: 'unclear', code, sentence } : failed(code, sentence)
 }
 
 function failed(code: string, sentence: string): ActionResult {

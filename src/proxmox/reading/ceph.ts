@@ -11,6 +11,12 @@ export function readCeph(data: unknown): Ceph | undefined {
     const words = maybeText(row(row(check)?.summary)?.message)
     return words === undefined ? name : `${name}: ${words}`
   })
-  const muted = Object.entries(row(health.checks) ?? {}).flatMap(([name, check]) => (flag(row(check)?.muted) ? [name] : []))
-  return { health: HEALTHS.find((each) => each === health.status) ?? 'unknown', checks, ...(muted.length > 0 ? { muted } : {}) }
+  const muted = Object.entries(row(health.checks) ?? {}).flatMap(([name, check]) =>
+    flag(row(check)?.muted) ? [name] : [],
+  )
+  return {
+    health: HEALTHS.find((each) => each === health.status) ?? 'unknown',
+    checks,
+    ...(muted.length > 0 ? { muted } : {}),
+  }
 }

@@ -1,9 +1,9 @@
-import { installingOn } from '../../updates/live.ts'
 import { list, spell } from '../../phrase.ts'
 import { blockerOf, endOf } from '../../power/requests.ts'
 import { metaOf } from '../../state/initial.ts'
 import { sinceMs } from '../../state/since.ts'
 import { elapsedMs } from '../../time.ts'
+import { installingOn } from '../../updates/live.ts'
 import { anyOnBattery, fedHost, liveOutage, onBattery, unknownUnits } from '../../ups/battery/supply.ts'
 import { AUTOMATIC, type Guard, RECOVERY, type Situation } from './guard.ts'
 

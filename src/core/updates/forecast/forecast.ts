@@ -151,7 +151,8 @@ function ifRebootHangs({ state, policy }: Question, scene: FullScene, boot: Boot
       : triesKernel(policy, boot)
         ? ` A power cycle brings it back with kernel ${boot.runningKernel}.`
         : ` Only a person at the console can go back to kernel ${boot.runningKernel}${why}.`
-  if (scene.runsWatchdog) return `If the reboot hangs, the watchdog may be down with it and unable to alert you.${kernel}`
+  if (scene.runsWatchdog)
+    return `If the reboot hangs, the watchdog may be down with it and unable to alert you.${kernel}`
   const cycles = policy.onHungReboot === 'cycle' && hostOf(state, scene.host)?.levels.length !== 0
   const then = cycles ? `${scene.host} is power-cycled` : 'you are alerted'
   return `If the reboot hangs, ${then} after ${spell(policy.rebootDeadlineMs)}.${kernel}`

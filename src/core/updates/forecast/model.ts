@@ -54,12 +54,22 @@ export class HostModel {
         const { boot } = this.facts
         const nextKernel = rebootReasons.flatMap((reason) => NEW_KERNEL.exec(reason)?.[1] ?? [])[0] ?? boot.nextKernel
         const reasons = [...this.facts.rebootReasons, ...rebootReasons.filter((reason) => !NEW_KERNEL.test(reason))]
-        this.facts = { ...this.facts, boot: { ...boot, nextKernel }, rebootReasons: reasons, upgrade: { state: 'done' } }
+        this.facts = {
+          ...this.facts,
+          boot: { ...boot, nextKernel },
+          rebootReasons: reasons,
+          upgrade: { state: 'done' },
+        }
         return UPGRADE_MS + packages.length * PACKAGE_MS
       }
       case 'reboot': {
         const { boot } = this.facts
-        this.facts = { ...this.facts, bootId: 'next', boot: { ...boot, runningKernel: boot.nextKernel }, rebootReasons: [] }
+        this.facts = {
+          ...this.facts,
+          bootId: 'next',
+          boot: { ...boot, runningKernel: boot.nextKernel },
+          rebootReasons: [],
+        }
         for (const { guest, way } of moves) {
           const { onboot, ha } = this.#guest(guest) ?? {}
           if (way === 'shut-down' && onboot && !ha) this.#setGuest(guest, { running: true })

@@ -46,7 +46,8 @@ export function drain(edit: RunEdit, scene: Scene): void {
 /** Whether nothing runs on the host that would have to leave before a reboot. */
 export function isDrained({ host }: RunEdit, { site, node }: Scene): boolean {
   if (site.ha.inUse && !node.inMaintenance) return false
-  const goesAlong = ({ guest }: UpdateGuest) => host.guests.some((move) => move.guest === guest && move.way === 'with-host')
+  const goesAlong = ({ guest }: UpdateGuest) =>
+    host.guests.some((move) => move.guest === guest && move.way === 'with-host')
   return runningOn(site, node.node).every(goesAlong)
 }
 
@@ -62,7 +63,10 @@ function plan(edit: RunEdit, scene: Scene): readonly GuestMove[] | undefined {
   const moves = placements.map((placement) => record(edit, placement))
   const restless = moves.find(({ returns }) => returns >= MAX_ATTEMPTS)
   if (restless === undefined) return moves.filter(({ step }) => step === 'leaving')
-  edit.stop('guest-returns', `${restless.name} keeps coming back to ${scene.host}. Pause the balancer that moves or starts it.`)
+  edit.stop(
+    'guest-returns',
+    `${restless.name} keeps coming back to ${scene.host}. Pause the balancer that moves or starts it.`,
+  )
   return undefined
 }
 

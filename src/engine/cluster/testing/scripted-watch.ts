@@ -66,6 +66,10 @@ export class ScriptedWatch implements ClusterWatch {
   }
 
   /** As the views have it. */
+  async mobility() {
+    return REFUSED
+  }
+
   async lookAtGuest(guest: string, node: string): Promise<ApiOutcome<GuestLook>> {
     const view = this.#views.views[node]
     const config = view?.guests?.value[guest]

@@ -82,6 +82,7 @@ export class HaCluster implements ClusterWatch {
       history: this.history,
       permissions: this.permissions,
       wakeAddress: this.wakeAddress,
+      mobility: this.mobility,
       lookAtGuest: this.lookAtGuest,
       close: this.close,
     }
@@ -105,6 +106,7 @@ export class HaCluster implements ClusterWatch {
   history = async () => NO
   permissions = async () => NO
   wakeAddress = async () => NO
+  mobility = async () => NO
   lookAtGuest = async () => NO
   close = async () => {}
 }

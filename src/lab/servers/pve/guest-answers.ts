@@ -137,6 +137,12 @@ function running(guest: Guest) {
   }
 }
 
+const PASSTHROUGH = { qemu: { hostpci0: '0000:01:00' }, lxc: { mp0: '/srv/media,mp=/media' } }
+
+export function volumeOf({ storage, vmid }: Guest): string {
+  return `${storage}:${vmid}/vm-${vmid}-disk-0.raw`
+}
+
 /** What was never set is not there. Some numbers are strings, some are not. */
 export const guestConfig = (type: 'qemu' | 'lxc'): Answer => {
   return (call) => {
@@ -144,6 +150,8 @@ export const guestConfig = (type: 'qemu' | 'lxc'): Answer => {
     const memoryMiB = Math.round(guest.memoryBytes / 1024 ** 2)
     const common = {
       digest: digest(guest),
+      [type === 'lxc' ? 'rootfs' : 'scsi0']: `${volumeOf(guest)},size=8G`,
+      ...(guest.passthrough ? PASSTHROUGH[type] : {}),
       ...(guest.onboot ? { onboot: 1 } : {}),
       ...(guest.startup === undefined ? {} : { startup: guest.startup }),
       ...tagsOf(guest),

@@ -139,10 +139,11 @@ export const managerStatus: Answer = (call) => {
   }
 }
 
-export const haResources: Answer = ({ cluster }) => {
-  return cluster.ha.services.map(({ sid, requested }) => {
+export const haResources: Answer = (call) => {
+  return call.cluster.ha.services.map(({ sid, requested }) => {
     const digest = 'afe27bda764ace826e8f8789c1dfcd616b4558e9'
-    return { sid, type: sid.split(':')[0], state: requested, digest }
+    const group = isNine(call) ? undefined : confined(call).find((one) => one.sid === sid)?.name
+    return { sid, type: sid.split(':')[0], state: requested, digest, group }
   })
 }
 
@@ -164,13 +165,23 @@ const REQUESTS = {
   ignored: 'ignored',
 } as const
 
+function confined({ cluster }: Call) {
+  return cluster.ha.services.flatMap(({ sid, guest }) => {
+    const { name, haNodes } = cluster.guests.find(({ id }) => id === guest) ?? {}
+    return haNodes === undefined ? [] : [{ name, sid, nodes: haNodes.map((node) => `${node}:1`).join() }]
+  })
+}
+
 /** Groups became rules with 9: each release knows one of the two. */
 export const haRules: Answer = (call) => {
-  if (isNine(call)) return []
+  const rule = { type: 'node-affinity', strict: 1 }
+  if (isNine(call))
+    return confined(call).map(({ name, sid, nodes }) => ({ ...rule, rule: name, resources: sid, nodes }))
   throw new Refusal(501, "Method 'GET /cluster/ha/rules' not implemented")
 }
 export const haGroups: Answer = (call) => {
-  if (!isNine(call)) return []
+  if (!isNine(call))
+    return confined(call).map(({ name, nodes }) => ({ type: 'group', group: name, restricted: 1, nodes }))
   throw new Refusal(500, 'cannot index groups: ha groups have been migrated to rules')
 }
 

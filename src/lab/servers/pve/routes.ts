@@ -4,6 +4,7 @@ import { agentInterfaces, containerInterfaces, guestConfig, guestStatus, guestsO
 import { arm, disarm, haCurrent, haGroups, haResources, haRules, managerStatus, setHaResource } from './ha-answers.ts'
 import { guestHistory, metricsExport, nodeHistory, storageHistory } from './history-answers.ts'
 import { journal } from './journal-answer.ts'
+import { migrateGuest, migrationCheck } from './migration-answers.ts'
 import {
   backupJobs,
   ceph,
@@ -60,6 +61,8 @@ const GET: Readonly<Record<string, Answer>> = {
   '/nodes/{node}/lxc/{vmid}/rrddata': guestHistory('lxc'),
   '/nodes/{node}/qemu/{vmid}/agent/network-get-interfaces': agentInterfaces,
   '/nodes/{node}/lxc/{vmid}/interfaces': containerInterfaces,
+  '/nodes/{node}/qemu/{vmid}/migrate': migrationCheck('qemu'),
+  '/nodes/{node}/lxc/{vmid}/migrate': migrationCheck('lxc'),
   '/nodes/{node}/tasks': nodeTasks,
   '/nodes/{node}/tasks/{upid}/status': taskStatus,
   '/nodes/{node}/tasks/{upid}/log': taskLog,
@@ -87,6 +90,8 @@ const POST: Readonly<Record<string, Answer>> = {
   '/nodes/{node}/lxc/{vmid}/status/shutdown': stopGuest('lxc', 'shutdown'),
   '/nodes/{node}/qemu/{vmid}/status/stop': stopGuest('qemu', 'stop'),
   '/nodes/{node}/lxc/{vmid}/status/stop': stopGuest('lxc', 'stop'),
+  '/nodes/{node}/qemu/{vmid}/migrate': migrateGuest('qemu'),
+  '/nodes/{node}/lxc/{vmid}/migrate': migrateGuest('lxc'),
   '/nodes/{node}/stopall': allGuests('stopall'),
   '/nodes/{node}/startall': allGuests('startall'),
   '/nodes/{node}/wakeonlan': wakeOnLan,

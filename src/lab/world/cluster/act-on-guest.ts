@@ -31,6 +31,10 @@ export function actOnGuest(world: World, action: OnGuest): ActResult {
       return done(`${guest.id} has the tags ${action.tags.join(', ') || 'none'}`)
     case 'backup-start':
       return backUp(world, cluster, guest, action.forMs ?? BACKUP_MS)
+    case 'migration-fail':
+    case 'migration-ok':
+      guest.migrationFails = action.kind === 'migration-fail'
+      return done(`migrations of ${guest.id} ${guest.migrationFails ? 'fail' : 'work'} from now on`)
     case 'migrate':
       return migrate(world, cluster, guest, action.to)
   }

@@ -21,6 +21,10 @@ export function actOnNode(world: World, action: OnNode): ActResult {
       return oneWay(cluster, node, action.from, action.kind === 'partition-from')
     case 'node-maintenance':
     case 'node-maintenance-end':
+      // ha-manager only queues the command, and succeeds whatever the manager makes of it.
+      if (action.kind === 'node-maintenance' && cluster.ha.armed !== 'armed') {
+        return done(`HA is disarmed, and ignores the maintenance command for ${node.name}`)
+      }
       node.maintenance = action.kind === 'node-maintenance'
       return done(`${node.name} is ${node.maintenance ? '' : 'no longer '}in maintenance`)
     case 'clock-skew':

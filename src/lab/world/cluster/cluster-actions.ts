@@ -13,6 +13,7 @@ type OnGuest =
   | { readonly kind: 'guest-lock'; readonly guest: string; readonly lock: string }
   | { readonly kind: 'guest-unlock'; readonly guest: string }
   | { readonly kind: 'guest-tags'; readonly guest: string; readonly tags: readonly string[] }
+  | { readonly kind: 'migration-fail' | 'migration-ok'; readonly guest: string }
   | { readonly kind: 'migrate'; readonly guest: string; readonly to: string }
 
 type OnData =
@@ -58,6 +59,8 @@ const KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'guest-unlock': true,
   'guest-tags': true,
   migrate: true,
+  'migration-fail': true,
+  'migration-ok': true,
   'storage-full': true,
   'storage-freed': true,
   'backup-fail': true,

@@ -175,6 +175,8 @@ function createGuest(world: World, spec: GuestSpec, disk: string, bornMs: number
     cores: spec.cores ?? 1,
     memoryBytes: (spec.memoryMiB ?? 512) * 1024 ** 2,
     storage: spec.storage ?? disk,
+    passthrough: spec.passthrough,
+    haNodes: spec.haNodes,
   }
 }
 

@@ -2,6 +2,7 @@ import type { World } from '../types.ts'
 import { takesGuests } from './guests.ts'
 import { say } from './journal.ts'
 import { AGENT_LOCK_MS } from './lrm.ts'
+import { arrive, migrationTrouble } from './migration.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, Guest, Node, NodeState, Service, ServiceState } from './types.ts'
 
@@ -107,13 +108,40 @@ function followService(world: World, cluster: Cluster, master: Node, service: Se
       moveTo(service, guest, target)
       return setService(world, cluster, master, service, shared ? 'started' : 'error')
     }
-    moveTo(service, guest, target)
+    if (migrationTrouble(world, cluster, guest, target) === undefined) {
+      arrive(world, cluster, guest, target)
+      service.node = target.name
+    }
     return endMigration(world, cluster, master, service, guest)
   }
   const node = cluster.nodes.find(({ name }) => name === service.node)
   if (service.state === 'freeze' && cluster.ha.armed === 'armed' && cluster.ha.nodeStates[service.node] === 'online') {
     if (takesGuests(node)) setService(world, cluster, master, service, 'started')
   }
+  if (service.state === 'started' && cluster.ha.armed === 'armed' && takesGuests(node)) {
+    beginMigration(world, cluster, master, service, guest)
+  }
+}
+
+/**
+ * On request, off a node in maintenance, and back to it afterwards; in its next round, and without a look at memory. One
+ * that fails is tried for ever (`next_state_started` in PVE/HA/Manager.pm of pve-ha-manager 5.2.0).
+ */
+function beginMigration(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): void {
+  const isDrained = cluster.ha.nodeStates[service.node] === 'maintenance'
+  if (isDrained) service.maintenanceNode = service.node
+  else if (service.maintenanceNode === service.node) service.maintenanceNode = undefined
+  const wanted = service.askedTo ?? (isDrained ? undefined : service.maintenanceNode)
+  if ((wanted === undefined && !isDrained) || guest.lock !== undefined) return
+  const target = nodeToRecover(cluster, (name) => name === (wanted ?? name) && guest.haNodes?.includes(name) !== false)
+  const roundMs = Math.ceil(Math.max(world.nowMs, service.sinceMs + 1) / CRM_ROUND_MS) * CRM_ROUND_MS
+  if (target !== undefined && world.nowMs < roundMs) return stepAt(world, cluster, roundMs)
+  service.askedTo = undefined
+  if (target === undefined) return
+  if (!isDrained) service.maintenanceNode = undefined
+  service.target = target.name
+  guest.lock = 'migrate'
+  setService(world, cluster, master, service, 'migrate')
 }
 
 /** What is `ignored` from now on is dropped in the next round, and taken up again in one, too. */
@@ -151,12 +179,12 @@ function nodeToGo(cluster: Cluster, service: Service): Node | undefined {
 }
 
 /** The online node with the fewest services; the first of equals. */
-function nodeToRecover(cluster: Cluster): Node | undefined {
+function nodeToRecover(cluster: Cluster, isAllowed = (_node: string) => true): Node | undefined {
   let best: Node | undefined
   const count = (node: Node) => cluster.ha.services.filter((service) => service.node === node.name).length
   for (const node of cluster.nodes) {
     const may = node.running && node.quorate && cluster.ha.nodeStates[node.name] === 'online' && isHealthy(node)
-    if (may && (best === undefined || count(node) < count(best))) best = node
+    if (may && isAllowed(node.name) && (best === undefined || count(node) < count(best))) best = node
   }
   return best
 }

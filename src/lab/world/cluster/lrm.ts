@@ -56,6 +56,7 @@ function whileActive(world: World, cluster: Cluster, node: Node): void {
   }
   lrm.starvedSinceMs = undefined
   lrm.fenceWords = 0
+  if (node.maintenance && !hasServices(cluster, node)) return closeWatchdog(world, cluster, node)
   if (hasConfigured(cluster, node) && cluster.ha.armed === 'armed') {
     lrm.waitsSinceMs = undefined
     return

@@ -24,6 +24,10 @@ export type GuestSpec = {
   readonly memoryMiB?: number
   /** Where its disk lies; default the first storage. */
   readonly storage?: string
+  /** A PCI device of a VM, a bind mount of a container: it cannot be migrated. */
+  readonly passthrough?: boolean
+  /** The only nodes on which HA runs it: a strict rule, or before 9 a restricted group. */
+  readonly haNodes?: readonly string[]
   /** What HA is asked for; missing: not managed by HA. */
   readonly ha?: 'started' | 'stopped' | 'ignored' | 'disabled'
 }

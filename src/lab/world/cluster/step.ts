@@ -4,6 +4,7 @@ import { followHosts } from './follow-hosts.ts'
 import { followGuests } from './guests.ts'
 import { followLrms } from './lrm.ts'
 import { followMembership } from './membership.ts'
+import { followMigrations } from './migration.ts'
 import { followQuorum } from './quorum.ts'
 import { followReplications } from './replications.ts'
 import { followTasks } from './tasks.ts'
@@ -25,6 +26,7 @@ export function stepCluster(world: World, cluster: Cluster): void {
     followQuorum(world, cluster)
     followLrms(world, cluster)
     followCrm(world, cluster)
+    followMigrations(world, cluster)
     followGuests(world, cluster)
     followTasks(world, cluster)
     followReplications(world, cluster)

@@ -133,6 +133,10 @@ export type Guest = {
   readonly cores: number
   readonly memoryBytes: number
   readonly storage: string
+  readonly passthrough?: boolean
+  readonly haNodes?: readonly string[]
+  migrationFails?: boolean
+  migration?: { readonly task: Task; readonly target: Node }
 }
 
 export type ServiceState =
@@ -156,6 +160,10 @@ export type ServiceView = {
 export type Service = { -readonly [K in keyof ServiceView]: ServiceView[K] } & {
   sinceMs: number
   target: string | undefined
+  /** A migration in the manager's queue of commands. */
+  askedTo?: string
+  /** The node that it left for maintenance, and returns to. */
+  maintenanceNode?: string
 }
 
 export type NodeState = 'online' | 'unknown' | 'fence' | 'maintenance'

@@ -1,0 +1,43 @@
+import type { Configuration } from '../../config/configuration.ts'
+import { matchedLabels, matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
+import type { Incident } from '../../core/alerts/types.ts'
+import { UpdateLoop, type UpdateLoopParts } from '../../engine/updates/update-loop.ts'
+import { createHostUpdater } from '../../ssh/updates/host-updater.ts'
+import { minuteOfWeek, ownTimeZone } from '../alerting/local-time.ts'
+import { ownAddresses } from '../configuration/surroundings.ts'
+import { configuredClusters } from '../proxmox/configured.ts'
+
+export type UpdateServiceParts = Pick<UpdateLoopParts, 'clock' | 'state' | 'feed' | 'order' | 'watches' | 'hostOf'> & {
+  /** The one in force. */
+  readonly configuration: () => Configuration
+  readonly firing: () => readonly Incident[]
+}
+
+/** Rolling updates, wired to SSH, the alert path and the local time. */
+export function createUpdateService({ configuration, firing, ...parts }: UpdateServiceParts): UpdateLoop {
+  return new UpdateLoop({
+    ...parts,
+    ownAddresses,
+    updaters: () =>
+      configuredClusters(configuration()).flatMap(({ settings, ssh }) =>
+        ssh === undefined ? [] : [createHostUpdater(settings.cluster, ssh)],
+      ),
+    blockingAlerts: () => blockingAlerts(configuration().updates?.blockingAlerts ?? [], firing()),
+    minuteOfWeek() {
+      const { windows = [], timeZone } = configuration().updates ?? {}
+      return minuteOfWeek(parts.clock.now().wallMs, windows.length === 0 ? undefined : (timeZone ?? ownTimeZone()))
+    },
+  })
+}
+
+/** Names of those that match any of `patterns`. A silence is how an operator lets an update pass one. */
+export function blockingAlerts(
+  patterns: readonly string[],
+  firing: readonly Pick<Incident, 'labels' | 'severity' | 'muted'>[],
+): readonly string[] {
+  const matchers = patterns.map(parseMatcher).flatMap((parsed) => (parsed.ok ? [parsed.matcher] : []))
+  const names = firing
+    .filter((alert) => alert.muted?.by !== 'silence' && matchers.some((each) => matches(each, matchedLabels(alert))))
+    .map(({ labels }) => labels.alertname ?? 'an alert without a name')
+  return [...new Set(names)]
+}

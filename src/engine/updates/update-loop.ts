@@ -1,0 +1,132 @@
+import type { ActionResult } from '../../core/cluster/actions.ts'
+import { failure } from '../../core/result.ts'
+import { sinceStartMs } from '../../core/state/since.ts'
+import type { Input, State } from '../../core/state/types.ts'
+import { forecastUpdate } from '../../core/updates/forecast/forecast.ts'
+import { liveRun } from '../../core/updates/live.ts'
+import { newRun } from '../../core/updates/orders.ts'
+import { stepUpdates, wantedSight } from '../../core/updates/step.ts'
+import type { RunOptions, UpdateAction, UpdateOrder } from '../../core/updates/types.ts'
+import { isRunDue, opensInMs } from '../../core/updates/windows.ts'
+import type { OrderAnswer } from '../../ports/daemon.ts'
+import type { PlanAnswer, UpdatesControl, UpdatesPart } from '../../ports/updates.ts'
+import { ActionRunner, resultOfShell } from '../ups/action-runner.ts'
+import { Lookout, type LookoutParts, noSsh } from './lookout.ts'
+
+export type UpdateLoopParts = LookoutParts & {
+  readonly state: () => State
+  readonly feed: (input: Input) => void
+  readonly order: (order: UpdateOrder) => Promise<OrderAnswer>
+}
+
+const LOOK_EVERY_MS = 5_000
+/** For the canary's pause, and while there is no run. */
+const IDLE_MS = 30_000
+const SCHEDULE_AFTER_MS = 2 * 60_000
+
+/** Shows a live run what it wants to see, carries out its actions, and starts automatic runs. */
+export class UpdateLoop implements UpdatesPart, UpdatesControl {
+  readonly step = stepUpdates
+  readonly #parts: UpdateLoopParts
+  readonly #lookout: Lookout
+  readonly #runner: ActionRunner
+  readonly #closing = new AbortController()
+  #nap = new AbortController()
+  #looping: Promise<void> | undefined
+  #planning: Promise<PlanAnswer> | undefined
+  /** A refused automatic run is reported once for each window. */
+  #scheduledWallMs = 0
+
+  constructor(parts: UpdateLoopParts) {
+    this.#parts = parts
+    this.#lookout = new Lookout(parts)
+    this.#runner = new ActionRunner({ clock: parts.clock, watches: parts.watches, closing: this.#closing.signal })
+  }
+
+  start(): void {
+    this.#looping ??= this.#loop()
+  }
+
+  /** What runs on a host or in Proxmox goes on, and the next process finds it. */
+  async close(): Promise<void> {
+    this.#closing.abort()
+    this.#nap.abort()
+    await this.#looping
+  }
+
+  async order(order: UpdateOrder): Promise<OrderAnswer> {
+    const answer = await this.#parts.order(order)
+    this.#lookout.forget()
+    this.#nap.abort()
+    return answer
+  }
+
+  windowOpensInMs(): number {
+    return opensInMs(this.#parts.state().policy.updates?.windows ?? [], this.#parts.minuteOfWeek())
+  }
+
+  /** One at a time, since apt locks its lists. */
+  async plan(options: RunOptions): Promise<PlanAnswer> {
+    if (this.#planning !== undefined) {
+      return failure('update-in-progress', 'Another plan is being made. Try again in a minute.')
+    }
+    this.#planning = this.#plan(options).finally(() => {
+      this.#planning = undefined
+    })
+    return this.#planning
+  }
+
+  async #plan(options: RunOptions): Promise<PlanAnswer> {
+    const { state, clock } = this.#parts
+    const made = newRun(state(), options, 'plan', clock.now())
+    if (!made.ok) return made
+    const { run, policy } = made
+    const packages = { securityOnly: run.securityOnly }
+    const wanted = run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, mobility: true }))
+    this.#lookout.forget()
+    const sight = await this.#lookout.look(wanted, this.#closing.signal)
+    return { ok: true, forecast: forecastUpdate({ state: state(), policy, run, sight, now: clock.now() }) }
+  }
+
+  async run({ work, host, ...action }: UpdateAction): Promise<ActionResult> {
+    if ('guest' in work || work.do === 'ceph-flags') return this.#runner.run({ ...action, ...work })
+    const updater = this.#parts.updaters().find(({ cluster }) => cluster === action.cluster)
+    if (updater === undefined) return { outcome: 'failed', code: 'not-configured', sentence: noSsh(host).sentence }
+    return resultOfShell(await updater.act(host, work, this.#closing.signal))
+  }
+
+  async #loop(): Promise<void> {
+    const { state, clock, feed } = this.#parts
+    const { signal } = this.#closing
+    // Takes up the lease of an earlier process before the first look, which may be slow.
+    feed({ kind: 'wake' })
+    while (!signal.aborted) {
+      this.#nap = new AbortController()
+      await Promise.allSettled([this.#planning])
+      await this.#startIfDue()
+      const run = liveRun(state())
+      const wanted = run && wantedSight(state(), run, clock.now())
+      if (run !== undefined && wanted !== undefined) {
+        const sight = await this.#lookout.look(wanted, signal)
+        if (signal.aborted) return
+        feed({ kind: 'update-sight', run: run.id, turn: run.turn, sight })
+        if (liveRun(state())?.turn !== run.turn) continue
+      }
+      const isIdle = run === undefined || run.waiting?.code === 'canary'
+      await clock.sleep(isIdle ? IDLE_MS : LOOK_EVERY_MS, this.#nap.signal)
+    }
+  }
+
+  async #startIfDue(): Promise<void> {
+    const { clock, minuteOfWeek, order } = this.#parts
+    const state = this.#parts.state()
+    const policy = state.policy.updates
+    // Which host is the watchdog's own is known only once the cluster has been read.
+    if (policy?.automatic !== true || sinceStartMs(state, clock.now()) < SCHEDULE_AFTER_MS) return
+    const { wallMs } = clock.now()
+    const ends = Object.values(state.updateRuns).map(({ ended }) => ended?.at.wallMs ?? wallMs)
+    if (!isRunDue(policy.windows, minuteOfWeek(), wallMs - Math.max(this.#scheduledWallMs, ...ends))) return
+    this.#scheduledWallMs = wallMs
+    await order({ order: 'run', by: 'schedule' })
+  }
+}

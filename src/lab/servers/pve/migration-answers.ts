@@ -1,0 +1,93 @@
+import { lockedWords, managed } from '../../world/cluster/guests.ts'
+import { MIGRATION_MS } from '../../world/cluster/migration.ts'
+import { addTask } from '../../world/cluster/tasks.ts'
+import type { Guest } from '../../world/index.ts'
+import { type Answer, type Call, isNine } from './call.ts'
+import { flag } from './cluster-answers.ts'
+import { guestHere, volumeOf } from './guest-answers.ts'
+import { noQuorum, Refusal } from './refusal.ts'
+import { upidOf } from './task-answers.ts'
+
+// `migrate_vm_precondition` and `migrate_vm` of qemu-server 9.2.6 and pve-container 6.1.10.
+
+export const migrationCheck = (type: 'qemu' | 'lxc'): Answer => {
+  return (call) => {
+    const { cluster, node, delays, parameters } = call
+    if (type === 'lxc' && !isNine(call)) {
+      throw new Refusal(501, `Method 'GET /nodes/${node.name}/lxc/${parameters.vmid}/migrate' not implemented`)
+    }
+    if (!node.quorate) throw noQuorum(delays.lockMs)
+    const { guest } = guestHere(call, type)
+    if (guest.lock !== undefined) throw new Refusal(500, lockedWords(guest))
+    const others = cluster.nodes.map(({ name }) => name).filter((name) => name !== node.name)
+    const allowed = others.filter((name) => !isNine(call) || guest.haNodes?.includes(name) !== false)
+    const sid = `${type === 'qemu' ? 'vm' : 'ct'}:${guest.vmid}`
+    const rule = { 'blocking-ha-resources': [{ sid, cause: 'node-affinity' }] }
+    const blocked = Object.fromEntries(others.filter((name) => !allowed.includes(name)).map((name) => [name, rule]))
+    const running = flag(guest.running)
+    if (type === 'lxc') return { running, 'allowed-nodes': allowed, 'not-allowed-nodes': blocked }
+    return {
+      running,
+      allowed_nodes: allowed,
+      not_allowed_nodes: { ...Object.fromEntries(allowed.map((name) => [name, {}])), ...blocked },
+      local_disks: isLocal(call, guest)
+        ? [{ volid: volumeOf(guest), cdrom: 0, is_unused: 0, size: 8 * 1024 ** 3 }]
+        : [],
+      local_resources: guest.passthrough ? ['hostpci0'] : [],
+      'mapped-resources': [],
+      'mapped-resource-info': {},
+    }
+  }
+}
+
+/** Few mistakes are refused at once: most only fail the task, and for a guest of HA not even that. */
+export const migrateGuest = (type: 'qemu' | 'lxc'): Answer => {
+  return (call) => {
+    const { world, cluster, node, parameters, delays, caller } = call
+    if (parameters.target === node.name) {
+      throw new Refusal(400, 'Parameter verification failed.', { errors: { target: 'target is local node.' } })
+    }
+    if (!node.quorate) throw noQuorum(delays.lockMs)
+    const target = cluster.nodes.find(({ name }) => name === parameters.target)
+    if (target === undefined) throw new Refusal(500, `no such cluster node '${parameters.target}'`)
+    const { guest } = guestHere(call, type)
+    const refusal = refusalOf(call, guest)
+    if (refusal !== undefined) throw new Refusal(500, refusal)
+    const about = { node: node.name, id: `${guest.vmid}`, user: caller.user }
+    const service = cluster.ha.services.find((one) => one.guest === guest.id)
+    if (service !== undefined && managed(cluster, guest)) {
+      service.askedTo = target.name
+      return upidOf(call, addTask(world, cluster, { ...about, type: 'hamigrate', forMs: 0 }))
+    }
+    const endsAs = earlyFailureOf(call, guest)
+    const forMs = endsAs === undefined ? MIGRATION_MS : 0
+    const task = addTask(world, cluster, { ...about, type: type === 'qemu' ? 'qmigrate' : 'vzmigrate', forMs, endsAs })
+    if (endsAs === undefined) Object.assign(guest, { lock: 'migrate', migration: { task, target } })
+    return upidOf(call, task)
+  }
+}
+
+function refusalOf({ cluster, parameters: { online, restart, target } }: Call, guest: Guest): string | undefined {
+  if (guest.type === 'lxc') {
+    const isAllowed = !guest.running || online === '1' || restart === '1'
+    return isAllowed ? undefined : `can't migrate running container without --online or --restart`
+  }
+  if (guest.lock !== undefined) return lockedWords(guest)
+  if (!guest.running) return undefined
+  if (online !== '1') return `can't migrate running VM without --online`
+  const jobs = cluster.replications.filter((job) => job.guest === guest.id)
+  if (jobs.length === 0 || jobs.some((job) => job.target === target)) return undefined
+  return `Cannot live-migrate replicated VM to node '${target}' - not a replication target. Use 'force' to override.`
+}
+
+function earlyFailureOf(call: Call, guest: Guest): string | undefined {
+  if (guest.lock !== undefined) return lockedWords(guest)
+  if (!guest.running) return undefined
+  const { online, 'with-local-disks': withDisks } = call.parameters
+  if (guest.type === 'lxc') return online === '1' ? 'lxc live migration is currently not implemented' : undefined
+  return isLocal(call, guest) && withDisks !== '1' ? 'migration aborted' : undefined
+}
+
+function isLocal({ cluster }: Call, guest: Guest): boolean {
+  return cluster.storages.find(({ name }) => name === guest.storage)?.shared !== true
+}

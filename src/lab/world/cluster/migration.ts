@@ -1,0 +1,50 @@
+import type { World } from '../types.ts'
+import { START_MS, takesGuests } from './guests.ts'
+import { storageActive } from './storage.ts'
+import { stepAt } from './touch.ts'
+import type { Cluster, Guest, Node } from './types.ts'
+
+export const MIGRATION_MS = 20_000
+
+/** What makes a migration fail, whoever asks for it (PVE/QemuMigrate.pm, PVE/LXC/Migrate.pm). */
+export function migrationTrouble(world: World, cluster: Cluster, guest: Guest, target: Node): string | undefined {
+  const storage = cluster.storages.find(({ name }) => name === guest.storage)
+  if (!takesGuests(target)) return `Can't connect to destination address using public key`
+  if (guest.passthrough) {
+    return guest.type === 'qemu'
+      ? `can't migrate VM which uses local devices: hostpci0`
+      : `cannot migrate local bind mount point 'mp0'`
+  }
+  if (storage !== undefined && !storageActive(world, storage, target)) return `storage '${storage.name}' is not online`
+  return guest.migrationFails ? 'migration problems' : undefined
+}
+
+/** A VM keeps running. A container is stopped, and started on the other node. Its replication turns round. */
+export function arrive(world: World, cluster: Cluster, guest: Guest, target: Node): void {
+  for (const job of cluster.replications) {
+    if (job.guest === guest.id && job.target === target.name) Object.assign(job, { target: guest.node })
+  }
+  guest.node = target.name
+  if (guest.type !== 'lxc' || !guest.running) return
+  guest.running = false
+  guest.startsAtMs = world.nowMs + START_MS
+}
+
+/** Ends the migrations that the API has begun for guests outside HA. One whose node dies leaves its lock behind. */
+export function followMigrations(world: World, cluster: Cluster): void {
+  for (const guest of cluster.guests) {
+    if (guest.migration === undefined) continue
+    const { task, target } = guest.migration
+    if (task.endMs === undefined && world.nowMs < task.endsAtMs) {
+      stepAt(world, cluster, task.endsAtMs)
+      continue
+    }
+    guest.migration = undefined
+    cluster.changed = true
+    if (task.endMs !== undefined) continue
+    task.endMs = world.nowMs
+    task.status = migrationTrouble(world, cluster, guest, target) ?? 'OK'
+    guest.lock = undefined
+    if (task.status === 'OK') arrive(world, cluster, guest, target)
+  }
+}

@@ -1,0 +1,88 @@
+import type { Mobility } from '../../core/updates/sight.ts'
+import { readGuestConfig } from './guest-config.ts'
+import { flag, type Row, row, rows, settings, text } from './loose.ts'
+
+/**
+ * From a guest's configuration and `GET .../migrate` (`migrate_vm_precondition` of qemu-server 9.2.6 and pve-container
+ * 6.1.10). That of a container knows only of HA rules, and is missing in older versions.
+ */
+export function readMobility(config: unknown, precheck: unknown): Mobility | undefined {
+  const [given, check, read] = [row(config), row(precheck), readGuestConfig(config)]
+  if (given === undefined || check === undefined || read === undefined) return undefined
+  const disks = rows(check.local_disks) ?? []
+  const unused = Object.entries(given).flatMap(([key, value]) => (/^unused\d+$/.test(key) ? [value] : []))
+  const volumes = [...disks.map(({ volid }) => volid), ...unused]
+  const storages = volumes.flatMap((volume) => /^([\w.-]+):/.exec(text(volume))?.[1] ?? [])
+  // It lists allowed nodes, too, each as `{}`.
+  const refused = Object.entries(row(check.not_allowed_nodes ?? check['not-allowed-nodes']) ?? {})
+  return {
+    ties: [...deviceTies(check), ...disks.flatMap(diskTies), ...containerTies(given)],
+    storages: [...new Set([...(read.storages ?? []), ...storages])],
+    refusedBy: Object.fromEntries(
+      refused.flatMap(([node, why]) => refusals(row(why) ?? {}).map((each) => [node, each])),
+    ),
+  }
+}
+
+function texts(value: unknown): readonly string[] {
+  return Array.isArray(value) ? value.map(text) : []
+}
+
+/** A mapped device moves with a running VM only if its mapping says so (`prepare` in PVE/QemuMigrate.pm). */
+function deviceTies(check: Row): readonly string[] {
+  const info = row(check['mapped-resource-info']) ?? {}
+  const mapped = texts(check['mapped-resources']).filter((key) => !flag(row(info[key])?.['live-migration']))
+  return [...texts(check.local_resources), ...mapped].map((key) => `local device ${key}`)
+}
+
+function diskTies(disk: Row): readonly string[] {
+  const volume = text(disk.volid)
+  if (flag(disk.cdrom)) return /vm-\d+-cloudinit/.test(volume) ? [] : [`local CD ${volume}`]
+  return volume.startsWith('/') ? [`host disk ${volume}`] : []
+}
+
+/** Proxmox refuses bind mounts (PVE/LXC/Migrate.pm). It does not check devices: the container moves, and fails to start. */
+function containerTies(config: Row): readonly string[] {
+  const hasRawMount = Array.isArray(config.lxc) && config.lxc.some((entry) => isHostMount(texts(entry)))
+  const ties = Object.entries(config).flatMap(([key, value]) => {
+    const { volume = '', path = volume, shared } = settings(text(value), 'volume')
+    if (/^dev\d+$/.test(key)) return isOnEveryNode(path) ? [] : [`local device ${key}`]
+    return /^(?:mp\d+|rootfs)$/.test(key) && volume.startsWith('/') && !flag(shared) ? [`bind mount ${key}`] : []
+  })
+  return hasRawMount ? [...ties, 'a mount from its host (lxc.mount.entry)'] : ties
+}
+
+function isHostMount([key, value = '']: readonly string[]): boolean {
+  return key === 'lxc.mount.entry' && value.startsWith('/') && !isOnEveryNode(value)
+}
+
+function isOnEveryNode(path: string): boolean {
+  return /^\/dev\/(?:net|fuse)\b/.test(path)
+}
+
+/** A node affinity also blocks nodes of lower priority, which HA does use in maintenance: `readConfinement` judges it. */
+function refusals(why: Row): readonly string[] {
+  const apart = (rows(why['blocking-ha-resources']) ?? []).filter(({ cause }) => cause !== 'node-affinity')
+  return [
+    ...texts(why.unavailable_storages).map((storage) => `lacks storage ${storage}`),
+    ...texts(why['unavailable-resources']).map((device) => `lacks mapped device ${device}`),
+    ...apart.map(({ sid }) => `runs ${text(sid)}, from which an HA rule keeps it apart`),
+  ]
+}
+
+/** From `GET /cluster/ha/rules` (PVE/API2/HA/Rules.pm of pve-ha-manager 5.2.0). HA ignores a rule that has errors. */
+export function readConfinement(sid: string, rules: unknown): readonly string[] | undefined {
+  const inForce = (rows(rules) ?? []).filter(({ disable, errors }) => !flag(disable) && errors === undefined)
+  return nodesOf(inForce.find(({ strict, resources }) => flag(strict) && text(resources).split(',').includes(sid)))
+}
+
+/** The same before Proxmox VE 9, from `GET /cluster/ha/resources` and `/cluster/ha/groups`. */
+export function readGroupConfinement(sid: string, resources: unknown, groups: unknown): readonly string[] | undefined {
+  const name = rows(resources)?.find((resource) => resource.sid === sid)?.group
+  return nodesOf(rows(groups)?.find(({ group, restricted }) => group === name && flag(restricted)))
+}
+
+/** `pve1:2,pve2`, with priorities. */
+function nodesOf(rule: Row | undefined): readonly string[] | undefined {
+  return rule && text(rule.nodes).replace(/:\d+/g, '').split(',')
+}

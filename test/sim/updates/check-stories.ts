@@ -1,0 +1,136 @@
+import { expect } from 'vitest'
+import type { Action } from '../../../src/lab/world/index.ts'
+import { HOUR, MINUTE } from '../setup.ts'
+import type { SiteOptions } from './site.ts'
+import type { Stories } from './stories.ts'
+import type { UpdateNight } from './update-night.ts'
+
+const QDEVICE = { qdevice: { algorithm: 'ffsplit', host: 'qnetd' } } as const
+const UNATTENDED = { code: 'unattended-upgrades', blocks: 'upgrade', sentence: 'It is on.' } as const
+
+/** The plan names the objection, and a run stops for it without having touched anything. */
+function refuses(
+  code: string,
+  options: SiteOptions,
+  cause?: Action | ((night: UpdateNight) => unknown),
+): Stories[string] {
+  return (open) => {
+    const night = open({ ...options, updates: { waitDeadline: '1m', ...options.updates } })
+    if (typeof cause === 'function') cause(night)
+    else if (cause !== undefined) night.sim.act(cause)
+    night.sim.runFor(2 * MINUTE)
+    const plan = night.plan()
+    expect([plan, ...plan.hosts].flatMap(({ objections }) => objections.map((each) => each.code))).toContain(code)
+    expect(night.order('run').stops(code).actions).toEqual([])
+  }
+}
+
+const onLastHost = (fault: object) => (night: UpdateNight) => Object.assign(night.inside('pve3'), fault)
+
+export const checkStories: Stories = {
+  'two nodes without a third vote are refused': refuses('quorum-cost', { nodes: 2 }),
+  'a QDevice that does not vote is refused': refuses(
+    'qdevice',
+    { nodes: 2, cluster: QDEVICE },
+    { kind: 'qdevice-down' },
+  ),
+  'a node that is off is refused': refuses(
+    'node-offline',
+    { nodes: 5, updates: { hosts: ['pve1'] } },
+    { kind: 'shutdown', host: 'pve5' },
+  ),
+  'somebody else’s maintenance is refused': refuses('maintenance', {}, { kind: 'node-maintenance', host: 'pve1' }),
+  'disarmed HA is refused': refuses('ha-disarmed', {}, { kind: 'disarm-ha', mode: 'freeze' }),
+  'a running backup is refused': refuses('task-running', {}, { kind: 'backup-start', guest: 'lxc/102', forMs: HOUR }),
+  'a locked guest is refused': refuses('guest-locked', {}, { kind: 'guest-lock', guest: 'qemu/101', lock: 'snapshot' }),
+  'failing replication is refused': refuses(
+    'replication',
+    { cluster: { replications: [{ id: '101-0', target: 'pve2', everyMs: MINUTE }] } },
+    { kind: 'replication-fail', job: '101-0' },
+  ),
+  'a blocking alert is refused': refuses('blocking-alert', {}, (night) =>
+    Object.assign(night, { alerts: ['DiskDying'] }),
+  ),
+  'an API endpoint only on the host itself is refused': refuses('single-endpoint', {}, ({ proxmox }) =>
+    Object.assign(proxmox, { unasked: ['pve2', 'pve3'] }),
+  ),
+  'a battery that is not charged is refused': refuses(
+    'ups-charge',
+    { batteryWattHours: 100, updates: { minCharge: 100 } },
+    ({ sim }) => {
+      sim.act({ kind: 'ups-mains-off', ups: 'rack' })
+      sim.runFor(10 * MINUTE)
+      sim.act({ kind: 'ups-mains-on', ups: 'rack' })
+      sim.runUntilTrue(() => sim.has('power-outage-over'), HOUR)
+    },
+  ),
+  'a repository that fails on the last host stops the run before the first': refuses(
+    'apt',
+    {},
+    onLastHost({ aptError: '401' }),
+  ),
+  'a key that the last host refuses stops the run before the first': refuses(
+    'ssh',
+    {},
+    onLastHost({ sshError: 'Denied.' }),
+  ),
+  'unattended-upgrades on the last host stops the run before the first': refuses(
+    UNATTENDED.code,
+    {},
+    onLastHost({ problems: [UNATTENDED] }),
+  ),
+  'a local disk on the last host stops the run before the first': refuses('guest-unmovable', {
+    guests: [{ vmid: 100, name: 'db', node: 'pve3', storage: 'local' }],
+  }),
+  'a guest that fits nowhere by its allocation is refused': refuses('guest-unmovable', {
+    guests: [1, 2, 3].map((number) => ({
+      vmid: 100 + number,
+      name: `big${number}`,
+      node: `pve${number}`,
+      memoryMiB: 8192,
+    })),
+  }),
+  'a guest that an HA rule confines to its node is refused': refuses('guest-unmovable', {
+    guests: [{ vmid: 100, name: 'web', node: 'pve1', ha: 'started', haNodes: ['pve1'] }],
+  }),
+
+  'two nodes with a QDevice are updated, and it is asked again before each reboot'(open) {
+    const night = open({ nodes: 2, cluster: QDEVICE }).order('run').installs('pve2')
+    night.sim.act({ kind: 'qdevice-down' })
+    night.stops('qdevice').sim.act({ kind: 'qdevice-up' })
+    night.order('resume').finishes()
+  },
+
+  'a backup that begins late delays the reboot'(open) {
+    const night = open()
+      .order('run', { only: ['pve1'] })
+      .installs('pve1')
+    night.sim.act({ kind: 'backup-start', guest: 'lxc/102', forMs: 5 * MINUTE })
+    night.until('the wait', () => night.run.waiting?.code === 'task-running').finishes()
+  },
+
+  'a node whose membership flickers stops the run'(open) {
+    const night = open({ nodes: 5, guests: [] }).order('run').installs('pve1')
+    night.sim.act({ kind: 'partition', host: 'pve5' })
+    night.sim.runFor(MINUTE / 2)
+    night.sim.act({ kind: 'rejoin', host: 'pve5' })
+    expect(night.stops('node-offline').inside('pve1').boots).toBe(0)
+  },
+
+  'the next host waits until Ceph is healthy again'(open) {
+    const night = open({ cluster: { ceph: true } })
+      .order('run')
+      .reaches('pve1', 'booting')
+    night.proxmox.cephChecks = ['OSD_DOWN: 1 osds down']
+    expect(night.stops('ceph', /OSD_DOWN/).results).toBe('pve1 updated, pve2 not-updated, pve3 not-updated')
+    night.proxmox.cephChecks = []
+    night.order('resume').finishes()
+  },
+
+  'a noout flag that somebody else has set stays'(open) {
+    const night = open({ cluster: { ceph: true } })
+    night.proxmox.cluster.cephFlags?.add('noout')
+    expect(night.order('run', { only: ['pve3'] }).settles().results).toBe('pve3 updated')
+    expect(night.proxmox.cluster.cephFlags).toContain('noout')
+  },
+}

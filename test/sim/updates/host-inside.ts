@@ -1,0 +1,123 @@
+import { failure, type Result } from '../../../src/core/result.ts'
+import type { HostAction, HostFacts, HostProblem, PendingUpgrade, UpgradeUnit } from '../../../src/core/updates/host.ts'
+import type { Action, ClusterNode } from '../../../src/lab/world/index.ts'
+import { MINUTE } from '../setup.ts'
+import { answers } from './proxmox-side.ts'
+
+export const OLD_KERNEL = '6.14.8-2-pve'
+export const NEW_KERNEL = '6.14.11-4-pve'
+const KERNEL = 'proxmox-kernel-6.14'
+const SECURITY = 'libssl3'
+
+type Around = { readonly nowMs: number; act(action: Action): unknown }
+
+/** apt, dpkg and the boot loader of a simulated node. Its public fields are what a story may set. */
+export class HostInside {
+  packages = [KERNEL, SECURITY]
+  installedKernel = OLD_KERNEL
+  upgradeMs = MINUTE
+  problems: readonly HostProblem[] = []
+  rebootReasons: readonly string[] = []
+  servicesDown: readonly string[] = []
+  noOneShot?: string
+  sshError?: string
+  aptError?: string
+  upgradeError?: string
+  newKernelHangs = false
+  onReboot: 'reboots' | 'ignores' | 'hangs' = 'reboots'
+
+  runningKernel = OLD_KERNEL
+  fallbackKernel?: string
+  boots = 0
+  readonly units = new Map<string, UpgradeUnit>()
+  dpkg?: { readonly unit: string; readonly endsMs: number; readonly packages: readonly string[] }
+  readonly #around: Around
+  readonly #node: ClusterNode
+  #oneShot?: string
+  #bootEpoch = -1
+  #bootCount: number
+
+  constructor(around: Around, node: ClusterNode) {
+    this.#around = around
+    this.#node = node
+    this.#bootCount = node.bootCount
+  }
+
+  /** Catches up with its host. */
+  follow(): void {
+    const { host, name, bootCount } = this.#node
+    const isBooting = host.state === 'booting' && host.epoch !== this.#bootEpoch
+    if (isBooting || bootCount > this.#bootCount) {
+      this.#bootEpoch = host.epoch
+      this.#bootCount = bootCount + (isBooting ? 1 : 0)
+      this.boots += 1
+      this.rebootReasons = []
+      this.runningKernel = this.#oneShot ?? this.fallbackKernel ?? this.installedKernel
+      this.#oneShot = undefined
+      if (this.newKernelHangs && this.runningKernel === NEW_KERNEL) this.#around.act({ kind: 'hang', host: name })
+    }
+    if (this.dpkg === undefined || host.state === 'hung') return
+    if (host.state === 'up' && this.#around.nowMs < this.dpkg.endsMs) return
+    const { unit, packages } = this.dpkg
+    const sentence = host.state === 'up' ? this.upgradeError : `The upgrade of ${name} was interrupted.`
+    this.dpkg = undefined
+    this.units.set(unit, { state: sentence === undefined ? 'done' : 'failed', sentence })
+    if (sentence !== undefined) return
+    if (packages.includes(KERNEL)) this.installedKernel = NEW_KERNEL
+    this.packages = this.packages.filter((each) => !packages.includes(each))
+  }
+
+  inspect(unit: string | undefined): Result<{ facts: HostFacts }> {
+    const refusal = this.#refusal()
+    const { runningKernel, installedKernel, fallbackKernel, noOneShot, problems, rebootReasons, servicesDown } = this
+    const facts: HostFacts = {
+      bootId: `boot-${this.boots}`,
+      boot: { loader: 'grub', runningKernel, nextKernel: installedKernel, pinned: false, noOneShot, fallbackKernel },
+      packagesBusy: this.dpkg !== undefined,
+      upgrade: unit === undefined ? undefined : (this.units.get(unit) ?? { state: 'missing' }),
+      problems,
+      rebootReasons,
+      servicesDown,
+    }
+    return refusal ?? { ok: true, facts }
+  }
+
+  check(securityOnly: boolean): Result<{ pending: PendingUpgrade }> {
+    const names = this.#pending(securityOnly)
+    const packages = names.map((name) => ({ name, from: '1', to: '2' }))
+    const rebootReasons = names.includes(KERNEL) ? [`kernel ${NEW_KERNEL}`] : []
+    return this.#refusal(this.aptError) ?? { ok: true, pending: { packages, rebootReasons, problems: [] } }
+  }
+
+  act(action: HostAction): Result {
+    const refusal = this.#refusal()
+    if (refusal !== undefined) return refusal
+    const { nowMs } = this.#around
+    if (action.do === 'maintenance') {
+      this.#around.act({ kind: action.enable ? 'node-maintenance' : 'node-maintenance-end', host: action.target })
+    } else if (action.do === 'upgrade' && !this.units.has(action.unit)) {
+      this.units.set(action.unit, { state: 'running' })
+      this.dpkg = { unit: action.unit, endsMs: nowMs + this.upgradeMs, packages: this.#pending(action.securityOnly) }
+    } else if (action.do === 'try-kernel') {
+      this.#oneShot = action.kernel
+      this.fallbackKernel = action.fallback
+    } else if (action.do === 'end-trial') {
+      this.#oneShot = undefined
+      this.fallbackKernel = undefined
+    } else if (action.do === 'reboot' && action.bootId === `boot-${this.boots}` && this.onReboot !== 'ignores') {
+      this.#around.act({ kind: 'reboot', host: this.#node.name })
+      if (this.onReboot === 'hangs') this.#around.act({ kind: 'wedge', host: this.#node.name })
+    }
+    return { ok: true }
+  }
+
+  #pending(securityOnly: boolean): readonly string[] {
+    return this.packages.filter((name) => !securityOnly || name === SECURITY)
+  }
+
+  #refusal(otherwise?: string) {
+    this.follow()
+    const sentence = answers(this.#node) ? (this.sshError ?? otherwise) : `${this.#node.name} does not answer SSH.`
+    return sentence === undefined ? undefined : failure('failed', sentence)
+  }
+}

@@ -1,0 +1,148 @@
+import type { ActionResult, ClusterAction } from '../../../src/core/cluster/actions.ts'
+import { judgeCluster } from '../../../src/core/cluster/model.ts'
+import type { ClusterModel } from '../../../src/core/cluster/model-types.ts'
+import type { GuestConfig, NodeView } from '../../../src/core/cluster/types.ts'
+import { failure } from '../../../src/core/result.ts'
+import type { HostSight, Mobility } from '../../../src/core/updates/sight.ts'
+import { Afterwards } from '../../../src/lab/servers/pve/call.ts'
+import { NO_PVE_FAULTS } from '../../../src/lab/servers/pve/faults.ts'
+import { ALL_PRIVILEGES, USUAL_DELAYS } from '../../../src/lab/servers/pve/options.ts'
+import { Refusal } from '../../../src/lab/servers/pve/refusal.ts'
+import { type Route, routeOf } from '../../../src/lab/servers/pve/routes.ts'
+import { Wall } from '../../../src/lab/servers/pve/wall.ts'
+import { stepCluster } from '../../../src/lab/world/cluster/step.ts'
+import type { Cluster, ClusterNode, Guest } from '../../../src/lab/world/index.ts'
+import { readCeph } from '../../../src/proxmox/reading/ceph.ts'
+import { readGuestConfig } from '../../../src/proxmox/reading/guest-config.ts'
+import { readConfinement, readMobility } from '../../../src/proxmox/reading/mobility.ts'
+import { readReplication } from '../../../src/proxmox/reading/replication.ts'
+import { readResources } from '../../../src/proxmox/reading/resources.ts'
+import { readNode } from '../cluster/world-views.ts'
+import { SECOND, WALL_START } from '../setup.ts'
+import type { Simulation } from '../simulation.ts'
+
+export const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
+export const failed = (sentence: string): ActionResult => ({ outcome: 'failed', code: 'failed', sentence })
+
+const CALL = {
+  wall: new Wall(WALL_START, 0, 1),
+  caller: { user: 'watchdog@pve', tokenId: undefined, grants: { '/': ALL_PRIVILEGES } },
+  delays: USUAL_DELAYS,
+  faults: NO_PVE_FAULTS,
+}
+const routes = new Map<string, Route>()
+
+/** The lab's Proxmox API and the client's readers, without HTTP between them. */
+export class ProxmoxSide {
+  readonly #sim: Simulation
+  readonly cluster: Cluster
+  readonly #configs: Record<string, GuestConfig> = {}
+  /** Health checks of Ceph, beyond its flags. */
+  cephChecks: readonly string[] = []
+  /** Nodes at which the watchdog has no endpoint. */
+  unasked: readonly string[] = []
+
+  constructor(sim: Simulation) {
+    this.#sim = sim
+    this.cluster = sim.world.clusters[0] as Cluster
+    for (const { id, node, addresses } of this.cluster.guests) {
+      const config = readGuestConfig(this.#call(this.node(node), 'GET', `/nodes/${node}/${id}/config`)) as GuestConfig
+      this.#configs[id] = { ...config, addresses }
+    }
+  }
+
+  node(name: string): ClusterNode {
+    return this.cluster.nodes.find((node) => node.name === name) as ClusterNode
+  }
+
+  model(): ClusterModel {
+    const at = this.#sim.now()
+    const read = <T>(value: T | undefined) => (value === undefined ? undefined : { at, value })
+    const views: Record<string, NodeView> = {}
+    for (const node of this.cluster.nodes.filter((each) => answers(each) && !this.unasked.includes(each.name))) {
+      const get = (path: string) => (node.quorate ? this.#call(node, 'GET', path) : undefined)
+      const ceph = this.cluster.cephFlags && readCeph(get('/cluster/ceph/status'))
+      const isListed = Object.values(views).some(({ resources }) => resources !== undefined)
+      views[node.name] = {
+        ...readNode(this.#sim.world, this.cluster, node, at),
+        resources: isListed ? undefined : read(readResources(get('/cluster/resources'))),
+        guests: isListed ? undefined : read(this.#configs),
+        replication: read(readReplication(get(`/nodes/${node.name}/replication`))),
+        ceph: read(ceph && { ...ceph, checks: [...ceph.checks, ...this.cephChecks] }),
+      }
+    }
+    return judgeCluster({ cluster: this.cluster.name, views, unreached: {} }, at)
+  }
+
+  mobility({ id, type, vmid, node }: Guest): HostSight['mobility'][string] {
+    const get = (path: string) => this.#call(this.node(node), 'GET', path)
+    try {
+      const mobility = readMobility(get(`/nodes/${node}/${id}/config`), get(`/nodes/${node}/${id}/migrate`)) as Mobility
+      const confinedTo = readConfinement(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`, get('/cluster/ha/rules'))
+      return { ok: true, value: { ...mobility, confinedTo } }
+    } catch (error) {
+      return failure('rejected', messageOf(error))
+    }
+  }
+
+  /** Calls `end` once the action's task, if it has one, is over. */
+  act(action: ClusterAction, end: (result: ActionResult) => void): void {
+    const { cluster } = this
+    const node = 'node' in action ? this.node(action.node) : cluster.nodes.find((each) => answers(each) && each.quorate)
+    const serial = cluster.taskCount + 1
+    try {
+      const answer = this.#call(node, ...requestOf(action))
+      if (answer instanceof Afterwards) answer.run()
+    } catch (error) {
+      return this.#sim.at(this.#sim.nowMs + SECOND, () => end(failed(messageOf(error))))
+    }
+    const task = 'guest' in action ? cluster.tasks.find((each) => each.serial === serial) : undefined
+    stepCluster(this.#sim.world, cluster)
+    const endMs = (task?.endsAtMs ?? this.#sim.nowMs) + (action.do === 'quiet-ha' ? 30 : 1) * SECOND
+    this.#sim.at(endMs, () => end(task === undefined || task.status === 'OK' ? DONE : failed(`${task.status}.`)))
+  }
+
+  #call(node: ClusterNode | undefined, verb: string, path: string, given: Record<string, string> = {}): unknown {
+    if (node === undefined || !answers(node)) throw new Refusal(595, 'No route to host')
+    const route = routes.get(verb + path) ?? (routeOf(verb, path) as Route)
+    routes.set(verb + path, route)
+    const { cluster } = this
+    const parameters = { ...given, ...route.inPath }
+    return route.answer({ ...CALL, world: this.#sim.world, cluster, node, version: cluster.version, parameters })
+  }
+}
+
+export function answers({ host }: ClusterNode): boolean {
+  return host.state === 'up' && !host.netCut
+}
+
+function messageOf(error: unknown): string {
+  if (error instanceof Refusal) return error.message
+  throw error
+}
+
+function requestOf(action: ClusterAction): [string, string, Record<string, string>?] {
+  switch (action.do) {
+    case 'migrate-guest': {
+      const how = action.guest.startsWith('lxc') ? 'restart' : 'online'
+      const parameters = { target: action.target, [how]: '1', 'with-local-disks': '1' }
+      return ['POST', `/nodes/${action.node}/${action.guest}/migrate`, parameters]
+    }
+    case 'stop-guest':
+      return ['POST', `/nodes/${action.node}/${action.guest}/status/shutdown`]
+    case 'start-guest':
+      return ['POST', `/nodes/${action.node}/${action.guest}/status/start`]
+    case 'ceph-flags':
+      return ['PUT', `/cluster/ceph/flags/${action.flags[0]}`, { value: action.set ? '1' : '0' }]
+    case 'quiet-ha':
+      return ['POST', '/cluster/ha/status/disarm-ha', { 'resource-mode': 'ignore' }]
+    case 'arm-ha':
+      return ['POST', '/cluster/ha/status/arm-ha']
+    case 'shutdown-node':
+      return ['POST', `/nodes/${action.node}/status`, { command: 'shutdown' }]
+    case 'replicate':
+      return ['POST', `/nodes/${action.node}/replication/${action.job}/schedule_now`]
+    default:
+      throw new Error(`${action.do} is not part of these nights`)
+  }
+}

@@ -1,0 +1,122 @@
+import { expect } from 'vitest'
+import { MINUTE } from '../setup.ts'
+import { NEW_KERNEL, OLD_KERNEL } from './host-inside.ts'
+import type { Stories } from './stories.ts'
+
+const PVE1 = { only: ['pve1'] }
+const CYCLES = { updates: { onHungReboot: 'cycle' } }
+const ONLY_FIRST = 'pve1 incomplete, pve2 not-updated, pve3 not-updated'
+
+export const rebootStories: Stories = {
+  'a kernel that is installed but not running is booted without any package'(open) {
+    const night = open()
+    Object.assign(night.inside('pve1'), { packages: [], installedKernel: NEW_KERNEL })
+    expect(night.order('run', PVE1).finishes().actions).not.toContain('upgrade the packages of pve1')
+    expect(night.inside('pve1').runningKernel).toBe(NEW_KERNEL)
+  },
+
+  'a reboot that turns out to be due after the upgrade drains the host first'(open) {
+    const night = open()
+      .order('run', { ...PVE1, securityOnly: true })
+      .installs('pve1')
+    night.inside('pve1').rebootReasons = ['a kernel module has changed']
+    expect(night.finishes().inside('pve1').boots).toBe(1)
+  },
+
+  'a host that would not boot properly is not rebooted'(open) {
+    const night = open().order('run').installs('pve1')
+    night.inside('pve1').problems = [{ code: 'dkms', blocks: 'reboot', sentence: 'r8125 is not built.' }]
+    expect(night.stops('dkms').actions).not.toContain('reboot pve1')
+  },
+
+  'a reboot that is swallowed does not count as done'(open) {
+    const night = open(CYCLES)
+    night.inside('pve1').onReboot = 'ignores'
+    night.order('run', PVE1).stops('not-rebooted')
+    expect(night.proxmox.node('pve1').maintenance).toBe(true)
+    night.inside('pve1').onReboot = 'reboots'
+    expect(night.order('resume').finishes().sim.has('cycle-begun')).toBe(false)
+  },
+
+  'a new kernel that hangs is ended by the outlet, and the previous one comes back'(open) {
+    const night = open(CYCLES)
+    night.inside('pve1').newKernelHangs = true
+    expect(night.plan().hosts[0]?.ifRebootHangs).toContain(`brings it back with kernel ${OLD_KERNEL}`)
+    expect(night.order('run').stops('wrong-kernel').results).toBe(ONLY_FIRST)
+    expect(night.sim.count('cycle-done')).toBe(1)
+    expect(night.runningGuests()).toEqual(night.ranOn)
+    night.order('abort').finishes()
+    expect(night.inside('pve1')).toMatchObject({ runningKernel: OLD_KERNEL, fallbackKernel: OLD_KERNEL })
+  },
+
+  'a shutdown that hangs and answers pings is given its time, then power-cycled'(open) {
+    const night = open(CYCLES)
+    night.inside('pve1').onReboot = 'hangs'
+    night
+      .order('run', PVE1)
+      .reaches('pve1', 'booting')
+      .sim.runFor(5 * MINUTE)
+    expect(night.sim.has('cycle-planned')).toBe(false)
+    night
+      .stops('reboot-hung', /took a power cycle/)
+      .order('resume')
+      .finishes()
+    expect(night.inside('pve1')).toMatchObject({ runningKernel: NEW_KERNEL, fallbackKernel: undefined })
+  },
+
+  'a hang on the way down and another in the new kernel take two cycles'(open) {
+    const night = open(CYCLES)
+    Object.assign(night.inside('pve1'), { onReboot: 'hangs', newKernelHangs: true })
+    expect(night.order('run').stops('wrong-kernel').sim.count('cycle-done')).toBe(2)
+  },
+
+  'without a one-shot entry the plan says so, and one cycle is all'(open) {
+    const night = open(CYCLES)
+    Object.assign(night.inside('pve1'), { noOneShot: 'GRUB cannot write to LVM', newKernelHangs: true })
+    expect(night.plan().hosts[0]?.ifRebootHangs).toMatch(/Only a person at the console can go back .* LVM/)
+    expect(night.order('run').stops('reboot-hung').sim.count('cycle-done')).toBe(1)
+  },
+
+  'a hung reboot calls a person and touches nothing, unless the owner allows the cycle'(open) {
+    const night = open({ guests: [] })
+    night.inside('pve1').newKernelHangs = true
+    night
+      .order('run')
+      .stops('reboot-hung')
+      .sim.runFor(30 * MINUTE)
+    expect(night.sim.has('cycle-planned')).toBe(false)
+    expect(night.results).toBe(ONLY_FIRST)
+  },
+
+  'a host that only the watchdog cannot reach is not power-cycled'(open) {
+    const night = open(CYCLES).order('run').reaches('pve1', 'booting')
+    night.inside('pve1').sshError = 'The host key has changed.'
+    night.stops('ssh', /host key/).sim.lies.push({ host: 'pve1', says: 'silence' })
+    night.order('resume').stops('reboot-hung', /still see pve1/)
+    expect(night.sim.has('cycle-planned')).toBe(false)
+  },
+
+  'a hung reboot of a paused update is reported, and not power-cycled'(open) {
+    const night = open(CYCLES)
+    night.inside('pve1').newKernelHangs = true
+    night.order('run').reaches('pve1', 'booting').order('pause').stops('reboot-hung')
+    expect(night.sim.has('cycle-planned')).toBe(false)
+  },
+
+  'a host is back only as a member, with its services'(open) {
+    const night = open().order('run').reaches('pve1', 'booting')
+    night.inside('pve1').servicesDown = ['pvestatd']
+    night.sim.act({ kind: 'partition', host: 'pve1' })
+    night.stops('not-member').sim.act({ kind: 'rejoin', host: 'pve1' })
+    expect(night.order('resume').stops('services').results).toBe(ONLY_FIRST)
+  },
+
+  'guests that missed their start are started once the storage is there'(open) {
+    const night = open({ guests: [{ vmid: 100, name: 'db', node: 'pve1', onboot: true, tags: ['update-shutdown'] }] })
+    night.order('run', PVE1).reaches('pve1', 'booting').sim.act({ kind: 'cut-net', host: 'nas' })
+    night.sim.runFor(4 * MINUTE)
+    expect(night.run.waiting?.code).toBe('storage')
+    night.sim.act({ kind: 'heal', host: 'nas' })
+    expect(night.finishes().actions.at(-1)).toBe('start qemu/100 on pve1')
+  },
+}
