@@ -41,14 +41,25 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
       continue
     }
     // HA's default scheduler counts services, and knows nothing of memory, storage or replication.
-    const isAnyChoiceGood = others
-      .filter((other) => mobility.value.confinedTo?.includes(other.node) !== false)
-      .every((other) => refusal(other) === undefined && budgetBytes(policy, site, other) >= haBytes)
-    freeBytes.set(target, free(target) - guest.memoryBytes)
-    placed.set(guest, moved(guest, target.node, guest.ha && isAnyChoiceGood))
+    const allowed = others.filter((other) => mobility.value.confinedTo?.includes(other.node) !== false)
+    const isGood = (other: UpdateNode) => refusal(other) === undefined && budgetBytes(policy, site, other) >= haBytes
+    const byHa = guest.ha && allowed.every(isGood)
+    const chosen = byHa ? likelyChoiceOfHa(site, allowed, placed) : target
+    freeBytes.set(chosen, free(chosen) - guest.memoryBytes)
+    placed.set(guest, moved(guest, chosen.node, byHa))
   }
   const inOrder = guestOrders(guests).flat()
   return { placements: inOrder.flatMap((guest) => placed.get(guest) ?? []), objections }
+}
+
+function likelyChoiceOfHa(
+  site: UpdateSite,
+  nodes: readonly UpdateNode[],
+  placed: Map<UpdateGuest, Placement>,
+): UpdateNode {
+  const services = ({ node }: UpdateNode) =>
+    site.guests.filter((guest) => guest.ha && (placed.get(guest)?.target ?? guest.node) === node).length
+  return nodes.reduce((best, each) => (services(each) < services(best) ? each : best))
 }
 
 /** By what its guests may take, not by what they use now. */

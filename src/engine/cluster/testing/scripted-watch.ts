@@ -65,11 +65,11 @@ export class ScriptedWatch implements ClusterWatch {
     return REFUSED
   }
 
-  /** As the views have it. */
   async mobility() {
     return REFUSED
   }
 
+  /** As the views have it. */
   async lookAtGuest(guest: string, node: string): Promise<ApiOutcome<GuestLook>> {
     const view = this.#views.views[node]
     const config = view?.guests?.value[guest]
