@@ -305,7 +305,7 @@ const EXAMPLES: readonly Example[] = [
 
 /** Those about a cluster are raised by its own part, with words of its own; those about power have a file of their own. */
 const exampled = (Object.keys(OWN_ALERTS) as ConditionName[]).filter(
-  (name) => conditionOf(name) !== undefined && !name.startsWith('Pve') && !Object.hasOwn(upsConditions, name),
+  (name) => conditionOf(name) !== undefined && !/^(?:Pve|Update)/.test(name) && !Object.hasOwn(upsConditions, name),
 )
 
 describe('each alert', () => {

@@ -84,7 +84,7 @@ function earlyFailureOf(call: Call, guest: Guest): string | undefined {
   if (guest.lock !== undefined) return lockedWords(guest)
   if (!guest.running) return undefined
   const { online, 'with-local-disks': withDisks } = call.parameters
-  if (guest.type === 'lxc') return online === '1' ? 'lxc live migration is currently not implemented' : undefined
+  if (guest.type === 'lxc') return online === '1' ? 'migration aborted' : undefined
   return isLocal(call, guest) && withDisks !== '1' ? 'migration aborted' : undefined
 }
 
