@@ -32,7 +32,7 @@ export default defineConfig({
     setupFiles: ['scripts/test/seeded.ts'],
     // Waits are on conditions: only what hangs lasts this long, however slow and busy the machine is.
     testTimeout: 900_000,
-    hookTimeout: 300_000,
+    hookTimeout: 900_000,
     expect: { poll: { timeout: 240_000, interval: 50 } },
     sequence: { sequencer: WaitingFirst },
     // One or two more than the cores of a small machine keeps those busy while others wait.

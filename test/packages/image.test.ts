@@ -71,9 +71,9 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
     ).config
     await containers.run('podman', 'pull', insecure, image)
     await registry.stop()
-  }, 300_000)
+  })
 
-  afterAll(() => containers?.close(), 60_000)
+  afterAll(() => containers?.close())
 
   /** Asks in a running container until what it answers is as expected, or it has ended. */
   async function answer(container, expected, ...command) {

@@ -1,15 +1,16 @@
 import { expect, test } from 'vitest'
-import type { Policy } from '../policy.ts'
+import { DEFAULT_HOST, DEFAULT_POLICY } from '../../config/testing/defaults.ts'
 import { apply, isDurable, snapshotOf } from './apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from './initial.ts'
 import type { Change, OutletRecord } from './types.ts'
 
 const now = { wallMs: 0, bootId: 'boot', monoMs: 0 }
-const before = initialState(EMPTY_SNAPSHOT, {} as Policy, now)
+const before = initialState(EMPTY_SNAPSHOT, DEFAULT_POLICY, now)
 
 const put = (key: string, value?: OutletRecord): Change => ({ collection: 'outlets', key, value })
 
-test('a change yields a new state; the given one stays as it was', () => {
+test.each([1, 500])('with %i hosts a change yields a new state; the given one stays as it was', (hosts) => {
+  const before = initialState(EMPTY_SNAPSHOT, { ...DEFAULT_POLICY, hosts: Array(hosts).fill(DEFAULT_HOST) }, now)
   const frozen = JSON.stringify(before)
   const after = apply(before, [put('a', { key: 'a' }), put('b', { key: 'b' }), put('a')])
   expect(after.outlets).toEqual({ b: { key: 'b' } })
