@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest'
+import { configurationSchema } from './schema/configuration.ts'
+import { TEST_REGISTRIES } from './testing/registries.ts'
+import { resolveUpdates, updatesFindings } from './updates.ts'
+
+const schema = configurationSchema(TEST_REGISTRIES)
+const CLUSTER = {
+  cluster: 'main',
+  endpoints: [{ url: 'https://192.0.2.1:8006' }],
+  token: { id: 'a@pve!b', secret: { env: 'T' } },
+}
+
+function parse(updates: object | undefined, more: object = { ssh: { keyFile: '/etc/key' } }) {
+  const hosts = [
+    { name: 'pve1', address: '192.0.2.1', cluster: 'main' },
+    { name: 'nas', address: '192.0.2.2', cluster: 'storage' },
+  ]
+  return schema.parse({ hosts, proxmox: [{ ...CLUSTER, ...more }], updates })
+}
+
+test('updates are off by default, and once on neither start, stop guests nor cut power by themselves', () => {
+  expect(resolveUpdates(parse(undefined))).toBeUndefined()
+  const careful = { hosts: ['pve1'], automatic: false, unmovableGuests: 'refuse', onHungReboot: 'alert' }
+  expect(resolveUpdates(parse({}))).toMatchObject(careful)
+  expect(updatesFindings(parse({}))).toEqual([])
+})
+
+test.each([
+  [{ hosts: ['pve9'] }, /pve9/],
+  [{ hosts: ['pve1', 'pve1'] }, /listed twice/],
+  [{ hosts: ['nas'] }, /needs `ssh`/],
+  [{ canary: { host: 'nas' } }, /nas/],
+  [{ automatic: true }, /add `windows`/],
+])('updates with %j are refused', (updates, message) => {
+  expect(updatesFindings(parse(updates))).toMatchObject([{ message: expect.stringMatching(message) }])
+})
+
+test('updates without SSH, or with a bad window, are refused', () => {
+  expect(updatesFindings(parse({}, {}))[0]?.message).toMatch(/add `ssh`/)
+  expect(() => parse({ windows: ['at night'] })).toThrow(/a window such as/)
+})

@@ -1,0 +1,170 @@
+import { once } from 'node:events'
+import { setTimeout } from 'node:timers/promises'
+import { expect, onTestFinished, test } from 'vitest'
+import type { Result } from '../../src/core/result.ts'
+import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
+import { DeviceQueues } from '../../src/engine/device-queues.ts'
+import { Engine } from '../../src/engine/engine.ts'
+import { FakeBreadcrumbs, FakeJournal, FakeProbing } from '../../src/engine/testing/fakes.ts'
+import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
+import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
+import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
+import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
+import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
+import type { Cluster } from '../../src/lab/world/index.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import type { HostUpdater } from '../../src/ports/host-updater.ts'
+import { watchCluster } from '../../src/proxmox/watch.ts'
+import { HostInside } from '../sim/updates/host-inside.ts'
+import { GUESTS, type SiteOptions, updateSite } from '../sim/updates/site.ts'
+
+const NETWORK = await claimNetwork()
+const PATIENT = { timeout: 100_000 }
+
+/**
+ * The engine and the real client at the lab's API. Time passes only in short sleeps, so the load of the machine decides
+ * nothing. No node reboots: a call that is not answered would never time out.
+ */
+async function open(options: SiteOptions, privileges: readonly string[] = ALL_PRIVILEGES) {
+  const { world: spec, policy } = updateSite(options)
+  const wallMs = Date.now()
+  let nowMs = 0
+  const clockOf = (maxMs: number, standsStill = () => false): Clock => ({
+    pace: 1,
+    now: () => ({ wallMs: wallMs + nowMs, monoMs: nowMs, bootId: 'boot' }),
+    async sleep(ms, signal) {
+      if (signal?.aborted) return
+      if (ms > maxMs && signal !== undefined) return void (await once(signal, 'abort'))
+      await setTimeout(2)
+      if (!standsStill()) nowMs += ms
+    },
+  })
+  const { id, secret } = LAB_API_TOKEN
+  const proxmox = { tokens: { [id]: { secret, grants: { '/': privileges } } } }
+  const lab = await startLab({ spec, network: NETWORK, ports: FREE_PORTS, realMs: () => nowMs, proxmox })
+  const cluster = lab.world.clusters[0] as Cluster
+  const endpoints = lab
+    .state()
+    .hosts.slice(0, 2)
+    .map(({ address, httpsPort }) => ({ url: `https://${address}:${httpsPort}` }))
+  const auth = { kind: 'token', id, secret: { reveal: () => secret } } as const
+  const settings = {
+    cluster: 'main',
+    endpoints,
+    auth,
+    tls: { verify: false },
+    pollMs: 60_000,
+    timeoutMs: 60_000,
+  } as const
+  const watch = watchCluster(settings, { clock: clockOf(5_000), random: () => 0 })
+  const around = {
+    get nowMs() {
+      return nowMs
+    },
+    act: lab.act.bind(lab),
+  }
+  const insides = new Map(cluster.nodes.map((node) => [node.name, new HostInside(around, node)]))
+  const inside = (node: string) => insides.get(node) as HostInside
+  const updater: HostUpdater = {
+    cluster: 'main',
+    inspect: async (node, unit) => overSsh(inside(node).inspect(unit)),
+    check: async (node, securityOnly) => overSsh(inside(node).check(securityOnly)),
+    act: async (node, action) => overSsh(inside(node).act(action)),
+  }
+  const clock = clockOf(-1)
+  const engine: Engine = new Engine({
+    clock,
+    journal: new FakeJournal([]),
+    breadcrumbs: new FakeBreadcrumbs([]),
+    probing: new FakeProbing(new ManualClock()),
+    queues: new DeviceQueues([], clock),
+    state: initialState(EMPTY_SNAPSHOT, policy, clock.now()),
+    updates: () => loop,
+    onEvents: () => {},
+  })
+  const runs = () => Object.values(engine.state.updateRuns)
+  const isActing = () => runs().some(({ lastAction }) => lastAction !== undefined && lastAction.result === undefined)
+  const loop = new UpdateLoop({
+    clock: clockOf(30_000, isActing),
+    state: () => engine.state,
+    feed: (input) => engine.feed(input),
+    order: (order) => engine.orderUpdate(order),
+    watches: () => [watch],
+    updaters: () => [updater],
+    hostOf: (_cluster, node) => node,
+    ownAddresses: () => [],
+    blockingAlerts: () => [],
+    minuteOfWeek: () => Math.floor(nowMs / 60_000),
+  })
+  onTestFinished(async () => {
+    engine.close()
+    await loop.close()
+    await watch.close()
+    await lab.stop()
+  })
+  engine.start([])
+  await expect.poll(() => Object.values(watch.views().views).filter(({ updates }) => updates).length, PATIENT).toBe(2)
+  return { lab, cluster, loop, runs, nowMs: () => nowMs }
+}
+
+function overSsh<Value>(result: Result<Value>) {
+  return result.ok
+    ? result
+    : ({ ok: false, sentence: result.sentence, code: 'failed', mayHaveHappened: false } as const)
+}
+
+test('a window starts one run, which migrates VMs and containers away and back through the API', PATIENT, async () => {
+  const updates = { hosts: ['pve1'], windows: ['monday 00:10-02:00'], automatic: true, securityOnly: true }
+  const { lab, cluster, loop, runs, nowMs } = await open({
+    guests: GUESTS.slice(0, 3).map((guest) => ({ ...guest, node: 'pve1', storage: guest.ha ? 'nas' : 'local' })),
+    updates: { ...updates, drain: 'always', localDisks: 'copy' },
+  })
+  await lab.act({ kind: 'migration-fail', guest: 'qemu/101' })
+  loop.start()
+  await expect.poll(() => runs()[0]?.paused?.sentence, PATIENT).toMatch(/qemu\/101 .* migration problems/)
+  await lab.act({ kind: 'migration-ok', guest: 'qemu/101' })
+  expect(await loop.order({ order: 'resume', by: 'test' })).toMatchObject({ ok: true })
+  await expect.poll(() => runs()[0]?.ended?.sentence ?? runs()[0]?.paused?.sentence, PATIENT).toMatch(/pve1 updated\.$/)
+  expect(runs()[0]?.startedAt.monoMs).toBeGreaterThanOrEqual(600_000)
+  const moves = cluster.tasks.filter(({ type, status }) => type.endsWith('migrate') && status === 'OK')
+  expect(moves.map(({ id }) => id)).toEqual(['101', '102', '102', '101'])
+  expect(cluster.guests).toMatchObject(Array(3).fill({ node: 'pve1', running: true }))
+  await expect.poll(nowMs, PATIENT).toBeGreaterThan(2 * 3_600_000)
+  expect(runs().map(({ by }) => by)).toEqual(['schedule'])
+})
+
+test.each(['8.4', '9.2'] as const)('the plan reads what ties guests to their node from Proxmox %s', async (version) => {
+  const { lab, loop } = await open({
+    cluster: { version },
+    guests: [
+      { vmid: 100, name: 'gpu', node: 'pve1', passthrough: true },
+      { vmid: 101, name: 'media', node: 'pve1', type: 'lxc', passthrough: true },
+      { vmid: 102, name: 'db', node: 'pve1', type: 'lxc', storage: 'local' },
+      { vmid: 103, name: 'pinned', node: 'pve1', ha: 'started', haNodes: ['pve1'] },
+      { vmid: 104, name: 'web', node: 'pve1', ha: 'started', haNodes: ['pve1', 'pve3'] },
+    ],
+  })
+  const plan = await loop.plan({ only: ['pve1'] })
+  expect(plan.ok && plan.forecast.hosts[0]?.guests).toMatchObject([
+    { way: 'blocked', sentence: expect.stringContaining('local device hostpci0') },
+    { way: 'blocked', sentence: expect.stringContaining('bind mount mp0') },
+    { way: 'blocked', sentence: expect.stringContaining('disks on local storage') },
+    { way: 'blocked', sentence: expect.stringContaining('pve2 is excluded by an HA rule') },
+    { way: 'ha', target: 'pve3' },
+  ])
+  expect(
+    lab
+      .proxmox()
+      .calls()
+      .filter(({ verb }) => verb !== 'GET'),
+  ).toEqual([])
+})
+
+test('a token that cannot see guests does not make a host look empty', async () => {
+  const { loop } = await open(
+    {},
+    ALL_PRIVILEGES.filter((privilege) => privilege !== 'VM.Audit'),
+  )
+  const plan = await loop.plan({})
+  expect(plan.ok && plan.forecast.objections).toMatchObject([{ sentence: 'The API token lacks VM.Audit on /vms.' }])
+})
