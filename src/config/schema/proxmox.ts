@@ -33,7 +33,7 @@ const ssh = section({
 })
   .optional()
   .describe(
-    'For what the API cannot show or do: the facts for `audit`, `nodes`, and `node-watchdog disarm --for-good`.',
+    'For what the API cannot show or do: the facts for `audit`, `nodes`, `node-watchdog disarm --for-good`, and `updates`.',
   )
 
 const cluster = section({

@@ -31,6 +31,8 @@ export type UpdateNode = {
   /** Missing where no configured host is this node. */
   readonly host?: string
   readonly online: boolean
+  /** 0 where it is not known. */
+  readonly uptimeS: number
   /** The watchdog has an API endpoint there that answers. */
   readonly answers: boolean
   readonly inMaintenance: boolean
@@ -105,6 +107,7 @@ function nodesOf({ nodes, guests, storages, tasks }: ClusterModel, { hostOf }: S
       node: name,
       host: hostOf(name),
       online: online === true,
+      uptimeS: row?.uptimeS ?? 0,
       answers: standing === 'fresh',
       inMaintenance,
       stopping: stopping !== undefined,

@@ -1,5 +1,4 @@
 import type { ActionResult } from '../cluster/actions.ts'
-import { list } from '../phrase.ts'
 import { holdLease } from '../power/lease.ts'
 import { endRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
@@ -9,6 +8,7 @@ import { type At, elapsedMs } from '../time.ts'
 import { clusterObjections, modeObjections, powerObjection, requestObjections } from './checks.ts'
 import { currentHost, hasStopped, liveRun } from './live.ts'
 import { takeUpdateOrder } from './orders.ts'
+import { watchOtherNodes } from './other-nodes.ts'
 import { RunEdit, stopRun } from './run-edit.ts'
 import { type FullScene, fullSceneOf, type Scene, sceneOf } from './scene.ts'
 import type { UpdateSight, WantedSight } from './sight.ts'
@@ -18,7 +18,7 @@ import { finishHost, observeCanary } from './steps/finish.ts'
 import { awaitBoot, reboot } from './steps/reboot.ts'
 import { leaveMaintenance, returnGuests, startGuests } from './steps/restore.ts'
 import { unitOf, upgrade, watchUpgrade } from './steps/upgrade.ts'
-import { HOST_STEPS, type HostUpdate, type UpdateRun } from './types.ts'
+import type { HostUpdate, UpdateRun } from './types.ts'
 
 /** An older sight shows no cluster: the process has stood still, or the API is too slow to act on. */
 const SIGHT_FRESH_MS = 2 * 60_000
@@ -83,6 +83,7 @@ export function advance(edit: RunEdit, sight: UpdateSight): void {
   const { state, now } = edit.draft
   const power = powerObjection(state, now)
   if (power === undefined && !isIdle(run, host)) watchOtherNodes(edit, sight)
+  else if (host.uptimes !== undefined) edit.setHost({ uptimes: undefined })
   if (host.upgrade?.state === 'running') {
     const seen = sight.hosts[host.host]
     return seen && watchUpgrade(edit, host.upgrade, seen)
@@ -114,17 +115,6 @@ export function advance(edit: RunEdit, sight: UpdateSight): void {
     case 'observing':
       return run.abortedBy === undefined ? withHost(edit, sight, observeCanary) : finishHost(edit)
   }
-}
-
-/** The update itself may be why another node has left, so its return does not make it safe to go on. */
-function watchOtherNodes(edit: RunEdit, sight: UpdateSight): void {
-  const { host, cluster, startedAt, step } = edit.host
-  if (startedAt === undefined || edit.run.abortedBy !== undefined) return
-  const gone = sight.sites[cluster]?.nodes.filter((node) => node.host !== host && !node.online) ?? []
-  if (gone.length === 0) return
-  const sentence = `${list(gone.map(({ node }) => node))} left the cluster during the update of ${host}.`
-  if (HOST_STEPS.indexOf(step) < HOST_STEPS.indexOf('booting')) edit.stop('node-offline', sentence)
-  else edit.noteTrouble('node-offline', sentence)
 }
 
 /** An abort is an operator's order, which a pause of automatic actions does not hold back. */

@@ -118,6 +118,8 @@ export type HostUpdate = {
   }
   /** The boot that is to end, the kernel that is expected next, and power cycles that were requested. */
   readonly reboot?: { readonly bootId: string; readonly kernel: string; readonly cycles: number }
+  /** Of the other nodes, in seconds, when they were first watched. A stop or a power failure clears them. */
+  readonly uptimes?: Readonly<Record<string, number>>
   /** The boot in which the canary is observed. */
   readonly observedBootId?: string
   /** Stops the run once this host is back in service. */

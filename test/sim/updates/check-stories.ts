@@ -117,6 +117,13 @@ export const checkStories: Stories = {
     expect(night.stops('node-offline').inside('pve1').boots).toBe(0)
   },
 
+  'a node that fenced itself unseen stops the run'(open) {
+    const night = open({ nodes: 2, cluster: QDEVICE }).order('run').reaches('pve1', 'booting')
+    night.sim.crash({ downMs: 5 * MINUTE })
+    night.sim.act({ kind: 'panic', host: 'pve2', rebootsAfterMs: 1_000 })
+    expect(night.stops('node-offline', /pve2 left/).results).toBe('pve1 updated, pve2 not-updated')
+  },
+
   'the next host waits until Ceph is healthy again'(open) {
     const night = open({ cluster: { ceph: true } })
       .order('run')

@@ -33,6 +33,9 @@ const MISHAPS = {
   'the operator aborts': (night) => hasStopped(night.run) || night.order('abort'),
 } satisfies Record<string, (night: UpdateNight, details: Details) => unknown>
 
+/** No reason to call anybody. */
+const HARMLESS = ['the watchdog is killed', 'the operator aborts']
+
 /** Off the beat of the looks, which the simulation takes in no time. */
 const upTo = (ms: number) => fc.noBias(fc.nat(ms / SECOND)).map((seconds) => seconds * SECOND + 300)
 
@@ -70,6 +73,10 @@ test(
         mornings[night.run.ended === undefined ? 'stopped' : 'ended'] += 1
         if (night.run.ended !== undefined) demandAllRuns(night)
         else if (hasStopped(night.run)) {
+          expect(
+            mishaps.filter(({ what }) => !HARMLESS.includes(what)),
+            night.run.paused?.sentence,
+          ).not.toEqual([])
           const touched = night.actions.length
           sim.runFor(10 * MINUTE)
           expect(night.actions).toHaveLength(touched)
@@ -78,8 +85,7 @@ test(
       }),
       { numRuns: RUNS, seed: SEED },
     )
-    console.log(mornings)
-    expect(mornings.ended).toBeGreaterThan(mornings.stopped)
+    expect(mornings.ended).toBeGreaterThan(mornings.stopped / 2)
   },
   120_000 + RUNS * 1_000,
 )

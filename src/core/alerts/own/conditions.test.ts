@@ -303,7 +303,7 @@ const EXAMPLES: readonly Example[] = [
   },
 ]
 
-/** Those about a cluster are raised by its own part, with words of its own; those about power have a file of their own. */
+/** Those about a cluster are raised by its own part, with words of its own; those about power and updates have tests of their own. */
 const exampled = (Object.keys(OWN_ALERTS) as ConditionName[]).filter(
   (name) => conditionOf(name) !== undefined && !/^(?:Pve|Update)/.test(name) && !Object.hasOwn(upsConditions, name),
 )

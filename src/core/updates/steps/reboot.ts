@@ -5,6 +5,7 @@ import { refusalsFor } from '../../recovery/guards/evaluate.ts'
 import { later } from '../../time.ts'
 import { busyObjections, problemObjections, rebootReasonsOf, serviceObjections } from '../checks.ts'
 import type { BootFacts } from '../host.ts'
+import { isAlone } from '../other-nodes.ts'
 import type { RunEdit } from '../run-edit.ts'
 import { type FullScene, fullSceneOf } from '../scene.ts'
 import type { UpdateSight } from '../sight.ts'
@@ -53,8 +54,9 @@ export function awaitBoot(edit: RunEdit, sight: UpdateSight): void {
   if (inspected.facts.bootId === expected.bootId) return whileUnchanged(edit, expected)
   const seen = fullSceneOf(edit.draft.state, sight, edit.host)
   if (!seen.ok) return edit.wait(seen.code, seen.sentence)
-  const { node, facts } = seen.scene
-  if (!node.online) return edit.wait('not-member', `${host} has booted, but has not rejoined the cluster.`)
+  const { site, node, facts } = seen.scene
+  if (!node.online || isAlone(site, host))
+    return edit.wait('not-member', `${host} has booted, but has not rejoined the cluster.`)
   if (edit.isHeldBy(serviceObjections(seen.scene))) return
   const missing = storages.filter((name) => !node.storages.some(({ storage }) => storage === name))
   if (missing.length > 0) return edit.wait('storage', `Storage ${list(missing)} is not active on ${host}.`)
@@ -63,8 +65,9 @@ export function awaitBoot(edit: RunEdit, sight: UpdateSight): void {
     if (expected.cycles > 0) edit.noteTrouble('reboot-hung', `The reboot of ${host} hung, and took a power cycle.`)
     return edit.go('starting-guests', { result: 'updated' })
   }
-  const kept = fallbackKernel === runningKernel ? ' and keeps it as its default' : ''
-  const sentence = `${host} did not come up with kernel ${expected.kernel}. It runs ${runningKernel}${kept}. Find out why before other hosts get that kernel.`
+  const kept = fallbackKernel === runningKernel ? ', and keeps it as its default' : ''
+  const cause = expected.cycles > 0 ? ' Its reboot hung.' : kept === '' ? '' : ' It may have crashed, or lost power.'
+  const sentence = `${host} runs kernel ${runningKernel} instead of ${expected.kernel}${kept}.${cause} Find out why before other hosts get the new kernel.`
   edit.noteTrouble('wrong-kernel', sentence)
   edit.go('starting-guests', { trial: undefined })
 }

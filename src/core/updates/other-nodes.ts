@@ -1,0 +1,35 @@
+import { list } from '../phrase.ts'
+import type { RunEdit } from './run-edit.ts'
+import type { UpdateSight } from './sight.ts'
+import type { UpdateNode, UpdateSite } from './site.ts'
+import { HOST_STEPS } from './types.ts'
+
+/** Nodes report each other's uptime with different delays. */
+const UPTIME_SLACK_S = 30
+
+/**
+ * Stops the run when another node leaves the cluster. The update itself may be the cause, so its return does not make it
+ * safe to go on. One that fenced itself while nobody had quorum shows only by its uptime.
+ */
+export function watchOtherNodes(edit: RunEdit, sight: UpdateSight): void {
+  const { host, cluster, startedAt, step, uptimes } = edit.host
+  const site = sight.sites[cluster]
+  if (site === undefined || startedAt === undefined || (step === 'booting' && isAlone(site, host))) return
+  const others = site.nodes.filter((node) => node.host !== host)
+  if (uptimes === undefined)
+    edit.setHost({ uptimes: Object.fromEntries(others.map(({ node, uptimeS }) => [node, uptimeS])) })
+  const hasRebooted = ({ node, uptimeS }: UpdateNode) =>
+    uptimeS > 0 && uptimeS + UPTIME_SLACK_S < (uptimes?.[node] ?? 0)
+  // An abort has to get past a node that is away, which has an alert of its own.
+  const isAborted = edit.run.abortedBy !== undefined
+  const gone = others.filter((node) => hasRebooted(node) || (!node.online && !isAborted))
+  if (gone.length === 0) return
+  const sentence = `${list(gone.map(({ node }) => node))} left the cluster during the update of ${host}.`
+  if (HOST_STEPS.indexOf(step) < HOST_STEPS.indexOf('booting')) edit.stop('node-offline', sentence)
+  else edit.noteTrouble('node-offline', sentence)
+}
+
+/** A node that has just booted may have the vote of the QDevice before it sees any other node. */
+export function isAlone({ nodes }: UpdateSite, host: string): boolean {
+  return nodes.length > 1 && nodes.every((node) => node.host === host || !node.online)
+}
