@@ -5,7 +5,7 @@ export const problem = z.object({ code: z.string(), sentence: z.string() })
 
 export const outlet = z.object({
   device: z.string(),
-  outlet: z.string().describe('as configured: a number from 0 for a strip, empty for a BMC'),
+  outlet: z.string().describe('as configured: a number or name for a strip, empty for a BMC'),
   label: z.string().optional().describe('from the configuration'),
   alias: z.string().optional().describe('what the device calls it'),
   host: z.string().optional().describe('the host that it feeds'),

@@ -2,7 +2,8 @@ import { standInProbe } from '../config/addresses.ts'
 import type { Configuration, ProbeConfiguration } from '../config/configuration.ts'
 import { toPolicy } from '../config/policy.ts'
 import { REFERENCE } from '../core/evidence/observe.ts'
-import type { Policy, ReferencePolicy } from '../core/policy.ts'
+import type { Policy, ReferencePolicy, WakeOnLan } from '../core/policy.ts'
+import type { Result } from '../core/result.ts'
 import { ProbeRounds, type RoundTarget } from '../engine/probe-rounds.ts'
 import type { Clock } from '../ports/clock.ts'
 import { OFF_LEAVES_WITHIN_MS, type PowerDevice } from '../ports/power-device.ts'
@@ -15,6 +16,8 @@ export type Assembly = {
   readonly policy: Policy
   readonly probing: ProbeRounds
   readonly devices: readonly PowerDevice[]
+  /** Missing where no host has `wakeOnLan`. */
+  readonly wakeOnLan?: (to: WakeOnLan) => Promise<Result>
   readonly configuration: Configuration
 }
 
@@ -29,6 +32,7 @@ export async function assemble(configuration: Configuration, clock: Clock): Prom
     policy: isConfigured ? policy : { ...policy, references: policy.references.map(standIn) },
     probing: new ProbeRounds({ targets, probes, clock, vantage: 'here' }),
     devices,
+    wakeOnLan: await loadWakeOnLan(configuration),
     configuration,
   }
 }
@@ -37,6 +41,12 @@ function createDevices({ powerDevices }: Configuration): Promise<PowerDevice[]> 
   return Promise.all(
     powerDevices.map(({ name, driver, settings }) => registered(REGISTRIES.drivers, driver).create(name, settings)),
   )
+}
+
+async function loadWakeOnLan({ hosts }: Configuration): Promise<Assembly['wakeOnLan']> {
+  if (hosts.every(({ wakeOnLan }) => wakeOnLan === undefined)) return undefined
+  const { wakeByPacket } = await import('../wake-on-lan/magic-packet.ts')
+  return ({ mac, broadcast, port }) => wakeByPacket(mac, broadcast, port)
 }
 
 /** One probe of each kind that is used, by kind. */

@@ -78,6 +78,7 @@ export class RunningDaemon implements Daemon {
   readonly #queues: DeviceQueues
   readonly #listeners = new Set<(event: Event) => void>()
   #probing: Assembly['probing']
+  #wakeOnLan: Assembly['wakeOnLan']
   #http: Configuration['http']
   /** Devices of a new configuration that wait until no power operation uses the old ones. */
   #waiting: PowerDevice[] = []
@@ -93,6 +94,7 @@ export class RunningDaemon implements Daemon {
     this.about = parts.about
     this.#parts = parts
     this.#probing = assembly.probing
+    this.#wakeOnLan = assembly.wakeOnLan
     this.#http = assembly.configuration.http
     this.#queues = new DeviceQueues(assembly.devices, clock)
     this.#engine = new Engine({
@@ -101,6 +103,7 @@ export class RunningDaemon implements Daemon {
       breadcrumbs,
       probing: assembly.probing,
       queues: this.#queues,
+      wakeOnLan: (to) => this.#wakeOnLan?.(to),
       actions: { run: (action) => this.loaded.then(() => this.#services.ups.actions.run(action)) },
       updates: () => this.#services.updates,
       state: initialState(store.load(), assembly.policy, clock.now()),
@@ -336,6 +339,7 @@ export class RunningDaemon implements Daemon {
     const { policy, probing, devices, configuration } = next.assembly
     const old = this.#probing
     this.#probing = probing
+    this.#wakeOnLan = next.assembly.wakeOnLan
     this.#http = configuration.http
     this.#rounds.useProbing(probing)
     this.#engine.reconfigure(policy, probing)

@@ -16,7 +16,11 @@ import { telegramDriver } from '../notify/telegram/driver.ts'
 import { webhookDriver } from '../notify/webhook/driver.ts'
 import { commandDriver } from '../power-devices/command/driver.ts'
 import { fenceDriver } from '../power-devices/fence/driver.ts'
+import { homeAssistantDriver } from '../power-devices/home-assistant/driver.ts'
 import { kasaDriver } from '../power-devices/kasa/driver.ts'
+import { nutDriver } from '../power-devices/nut/driver.ts'
+import { shellyDriver } from '../power-devices/shelly/driver.ts'
+import { tasmotaDriver } from '../power-devices/tasmota/driver.ts'
 import { http } from '../probes/http.ts'
 import { https } from '../probes/https.ts'
 import { icmp } from '../probes/icmp.ts'
@@ -27,6 +31,10 @@ export const REGISTRIES: Registries = {
   probes: { icmp, https, http, tcp },
   drivers: {
     kasa: kasaDriver,
+    shelly: shellyDriver,
+    tasmota: tasmotaDriver,
+    'home-assistant': homeAssistantDriver,
+    nut: nutDriver,
     fence: fenceDriver,
     command: commandDriver,
   },

@@ -47,7 +47,7 @@ function create({ name, driver, settings }: PowerDeviceConfiguration): Promise<P
 }
 
 function notAsked({ name }: PowerDeviceConfiguration): string {
-  return `The outlets of ${name} have not been compared with the device yet: run \`config check --devices\`. Outlets count from 0.`
+  return `The outlets of ${name} have not been compared with the device yet: run \`config check --devices\`. Kasa and Shelly outlets count from 0.`
 }
 
 /** From the watchdog that runs on this state, or from what it left there; nothing where neither can be read. */

@@ -1,7 +1,8 @@
 import { parseDocument } from 'yaml'
 import { REGISTRIES } from '../app/registry.ts'
+import { SecretMissing, secretsOf } from '../config/secret.ts'
 import type { Result } from '../core/result.ts'
-import type { DeviceSetup, SectionKey, SetupTarget } from '../ports/device-setup.ts'
+import type { DeviceSetup, Inspected, SectionKey, SetupTarget } from '../ports/device-setup.ts'
 import type { DeviceError, DeviceIdentity, Outcome, PowerDriver } from '../ports/power-device.ts'
 import type { Cli } from './cli.ts'
 import type { CliFailure } from './client.ts'
@@ -16,10 +17,7 @@ export type DeviceOptions = {
 
 type Kind = { readonly driver: PowerDriver; readonly setup: DeviceSetup }
 
-export type DeviceFound = Result<
-  Kind & { identity: DeviceIdentity; section: readonly SectionKey[]; settings: unknown },
-  CliFailure
->
+export type DeviceFound = Result<Kind & { identity: Inspected; section: readonly SectionKey[] }, CliFailure>
 
 const DEFAULT_DRIVER = 'kasa'
 
@@ -93,14 +91,26 @@ async function ask({ driver, setup }: Kind, target: SetupTarget): Promise<Device
     ...Object.entries(target.overrides).map(([key, value]) => ({ key, value })),
   ]
   const written = section.flatMap(({ key, value }) => (value === undefined ? [] : [[key, value]]))
-  const parsed = driver.schema.safeParse(Object.fromEntries(written))
+  const parsed = (setup.hubSchema ?? driver.schema).safeParse(Object.fromEntries(written))
   if (!parsed.success) {
     const problems = parsed.error.issues.map(({ path, message }) => [...path, message].join(': '))
     return usage(`These settings do not fit the ${driver.driver} driver: ${problems.join('; ')}.`)
   }
   const settings = parsed.data
+  const missing = missingSecret(settings)
+  if (missing !== undefined) return usage(`The ${setup.login.secret} is missing: ${missing}.`)
   const seen = await (setup.inspect?.(settings) ?? read({ driver, setup }, settings))
-  return seen.ok ? { ok: true, driver, setup, identity: seen.value, section, settings } : failureOf(seen.error)
+  return seen.ok ? { ok: true, driver, setup, identity: seen.value, section } : failureOf(seen.error)
+}
+
+function missingSecret(settings: unknown): string | undefined {
+  try {
+    for (const { secret } of secretsOf(settings)) secret.reveal()
+    return undefined
+  } catch (error) {
+    if (error instanceof SecretMissing) return error.message
+    throw error
+  }
 }
 
 async function read({ driver, setup }: Kind, settings: unknown): Promise<Outcome<DeviceIdentity>> {

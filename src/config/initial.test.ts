@@ -32,7 +32,7 @@ const OUTLETS = [
 describe('renderInitialConfiguration', () => {
   it('maps what is known and leaves the rest as comments', () => {
     const { text, configuration } = load({
-      device: { ...kasa('192.168.1.205', 'me@example.com'), model: 'HS300(US)', outlets: OUTLETS },
+      devices: [{ ...kasa('192.168.1.205', 'me@example.com'), model: 'HS300(US)', outlets: OUTLETS }],
       addresses: { 'pve 1': '192.168.1.105', PVE2: '192.168.1.106', NAS: 'not an address' },
       gateway: '192.168.1.1',
     })
@@ -48,11 +48,11 @@ describe('renderInitialConfiguration', () => {
   })
 
   it('can be loaded with nothing known', () => {
-    expect(load({ device: { ...kasa('strip.lan'), outlets: [] } }).configuration.hosts).toEqual([])
+    expect(load({ devices: [{ ...kasa('strip.lan'), outlets: [] }] }).configuration.hosts).toEqual([])
   })
 
   it('becomes a working file by taking the comment signs away', () => {
-    const text = renderInitialConfiguration({ device: { ...kasa('10.0.0.5'), outlets: OUTLETS } })
+    const text = renderInitialConfiguration({ devices: [{ ...kasa('10.0.0.5'), outlets: OUTLETS }] })
     const filled = text
       .replaceAll(/^( *)# (- name:| {2}address:| {2}probes:| {2}power:)/gm, '$1$2')
       .replaceAll('ADDRESS', '10.0.0.1')
@@ -72,7 +72,7 @@ describe('renderInitialConfiguration', () => {
     fc.assert(
       fc.property(fc.array(outlet, { maxLength: 6 }), gateway, fc.string({ unit: 'binary' }), (outlets, via, model) => {
         const { configuration } = load({
-          device: { ...kasa('10.0.0.5', model || 'u'), model, outlets },
+          devices: [{ ...kasa('10.0.0.5', model || 'u'), model, outlets }],
           gateway: via,
         })
         expect(configuration.mode).toBe('dry-run')

@@ -12,16 +12,20 @@ export type InitialOutlet = {
   readonly watts?: number
 }
 
+export type InitialDevice = {
+  readonly name: string
+  readonly driver: string
+  readonly section: readonly SectionKey[]
+  readonly model?: string
+  /** One sentence on how its outlets are numbered. */
+  readonly numbering?: string
+  readonly outlets: readonly InitialOutlet[]
+}
+
 export type InitialConfiguration = {
-  readonly device: {
-    readonly name: string
-    readonly driver: string
-    readonly section: readonly SectionKey[]
-    readonly model?: string
-    /** One sentence on how its outlets are numbered. */
-    readonly numbering?: string
-    readonly outlets: readonly InitialOutlet[]
-  }
+  readonly devices: readonly InitialDevice[]
+  /** For Wake-on-LAN, by the `host` of an outlet. */
+  readonly macs?: ReadonlyMap<string, string>
   /** Addresses that are known by the `host` of an outlet, such as `pve1` to `192.168.1.105`. */
   readonly addresses?: Readonly<Record<string, string>>
   /** The default gateway, which serves as reference. */
@@ -33,19 +37,21 @@ export type InitialConfiguration = {
  * not known stands as a comment. Whatever the device says of itself is only ever quoted or commented.
  */
 export function renderInitialConfiguration(initial: InitialConfiguration): string {
-  const device = initial.device.name
-  const guesses = initial.device.outlets.map((outlet) => guessHost(outlet, initial.addresses ?? {}))
+  const guesses = initial.devices.flatMap(({ name, outlets }) =>
+    outlets.map((outlet) => guessHost(name, outlet, initial)),
+  )
   const known = guesses.filter(({ address }) => address !== undefined)
   const unknown = guesses.filter(({ address }) => address === undefined)
   return [
     ...head(),
     ...references(initial.gateway),
-    ...powerDevice(initial.device),
+    'powerDevices:',
+    ...initial.devices.flatMap(powerDevice),
     ...channels(),
     'hosts:',
     ...(known.length === 0 ? ['  # No host is known yet: uncomment the lines below, and fill in the addresses.'] : []),
-    ...uniqueNames(known).flatMap((guess) => hostLines(guess, device, '  ')),
-    ...unknown.flatMap((guess) => hostLines(guess, device, '  # ')),
+    ...uniqueNames(known).flatMap((guess) => hostLines(guess, '  ')),
+    ...unknown.flatMap((guess) => hostLines(guess, '  # ')),
     '  # A machine without a power device is only watched:',
     '  # - name: NAME',
     '  #   address: ADDRESS',
@@ -88,7 +94,7 @@ function references(gateway: string | undefined): string[] {
   ]
 }
 
-function powerDevice({ name, driver, section, model, numbering, outlets }: InitialConfiguration['device']): string[] {
+function powerDevice({ name, driver, section, model, numbering, outlets }: InitialDevice): string[] {
   const last = outlets.at(-1)?.outlet ?? ''
   const outletLines = [
     `    # As they were found.${numbering === undefined ? '' : ` ${numbering}`}`,
@@ -98,7 +104,6 @@ function powerDevice({ name, driver, section, model, numbering, outlets }: Initi
     `    #   - { outlet: ${outletValue(last)}, label: NAS, protected: true, maxWatts: 150 }`,
   ]
   return [
-    'powerDevices:',
     `  - name: ${name}${model === undefined ? '' : `   # ${commentText(model)}`}`,
     `    driver: ${driver}`,
     ...section.flatMap(keyLine),
@@ -145,9 +150,15 @@ function channels(): string[] {
   ]
 }
 
-type Guess = { readonly outlet: InitialOutlet; readonly name: string; readonly address?: string }
+type Guess = {
+  readonly device: string
+  readonly outlet: InitialOutlet
+  readonly name: string
+  readonly address?: string
+  readonly mac?: string
+}
 
-function guessHost(outlet: InitialOutlet, addresses: Readonly<Record<string, string>>): Guess {
+function guessHost(device: string, outlet: InitialOutlet, { addresses = {}, macs }: InitialConfiguration): Guess {
   const alias = (outlet.host ?? outlet.alias)?.trim() ?? ''
   const name = alias
     .toLowerCase()
@@ -157,8 +168,8 @@ function guessHost(outlet: InitialOutlet, addresses: Readonly<Record<string, str
   const usable = entryName().safeParse(name).success ? name : nameByOutlet(outlet.outlet)
   const address = outlet.host === undefined ? undefined : addresses[outlet.host]
   return address !== undefined && isNetworkAddress(address)
-    ? { outlet, name: usable, address }
-    : { outlet, name: usable }
+    ? { device, outlet, name: usable, address, mac: macs?.get(outlet.host ?? '') }
+    : { device, outlet, name: usable }
 }
 
 function nameByOutlet(outlet: string): string {
@@ -175,13 +186,14 @@ function uniqueNames(guesses: readonly Guess[]): Guess[] {
   })
 }
 
-function hostLines({ outlet, name, address }: Guess, device: string, indent: string): string[] {
+function hostLines({ device, outlet, name, address, mac }: Guess, indent: string): string[] {
   const which = outlet.outlet === '' ? '' : `, outlet: ${outletValue(outlet.outlet)}`
   return [
     `${indent}- name: ${JSON.stringify(name)}   # ${describe(outlet)}`,
     `${indent}  address: ${address === undefined ? 'ADDRESS' : JSON.stringify(address)}`,
     `${indent}  probes: [icmp, https]   # https: the Proxmox web service on port 8006`,
     `${indent}  power: [{ device: ${device}${which} }]`,
+    ...(mac === undefined ? [] : [`${indent}  wakeOnLan: ${flow({ mac })}`]),
   ]
 }
 

@@ -90,6 +90,11 @@ export const timeZone = () =>
     }
   }, 'the name of a time zone such as Europe/Berlin is expected')
 
+export const macAddress = () =>
+  z
+    .string()
+    .regex(/^[0-9a-fA-F]{2}(?:[:-][0-9a-fA-F]{2}){5}$/, 'a hardware address such as bc:24:11:00:00:01 is expected')
+
 export const port = () => z.int().min(1).max(65_535)
 
 /** How it is said that something else than an address was given. */

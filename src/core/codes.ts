@@ -108,6 +108,8 @@ export const EVENT_CODES = {
   'cycle-cut-short': ['warning', 'A power operation was ended early; what was off is turned on.'],
   'cycle-failed': ['critical', 'A power cycle could not be carried out.'],
   'cycle-fallback': ['warning', 'The next level of power devices takes over.'],
+  'wake-on-lan-sent': ['info', 'Wake-on-LAN packets are sent to a host that was turned on.'],
+  'wake-on-lan-failed': ['warning', 'A Wake-on-LAN packet could not be sent.'],
   'cycle-limit': ['critical', 'The power cycle limit has been reached; the watchdog stops trying and needs a person.'],
   'lockout-cleared': ['info', 'A lockout was cleared.'],
   'switched-off': ['warning', 'An outlet was turned off on request.'],

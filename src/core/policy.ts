@@ -48,6 +48,7 @@ export type HostPolicy = {
   /** Devices of one level act together; the next level is the fallback. Empty: the host is only watched. */
   readonly levels: readonly (readonly DeviceRef[])[]
   readonly mappingHash: string
+  readonly wakeOnLan?: WakeOnLan
   /** The watchdog itself runs on this host or on a guest of it. */
   readonly runsHere: boolean
   /** Only of a node that rescues its own network: how long it is given for that once it is down. */
@@ -57,6 +58,9 @@ export type HostPolicy = {
   readonly bootGraceMs: number
   readonly onWedged: 'alert' | 'cycle'
 }
+
+/** Where the magic packets for a host go. */
+export type WakeOnLan = { readonly mac: string; readonly broadcast: string; readonly port: number }
 
 /** Something that answers when the watchdog's own network is healthy: a gateway, a DNS server. */
 export type ReferencePolicy = {

@@ -1,7 +1,9 @@
 import type { Incoming } from '../core/alerts/types.ts'
 import type { ActionResult, PlanAction } from '../core/cluster/actions.ts'
 import { movedHosts } from '../core/evidence/moved.ts'
+import type { WakeOnLan } from '../core/policy.ts'
 import { type Command, type CommandResult, outletKey } from '../core/power/types.ts'
+import type { Result } from '../core/result.ts'
 import { decide } from '../core/state/decide.ts'
 import { roundOf } from '../core/state/initial.ts'
 import { owesPower } from '../core/state/restart.ts'
@@ -28,6 +30,8 @@ export type EngineParts = {
   readonly actions?: PlanActions
   /** Answers undefined until rolling updates are configured and loaded. */
   readonly updates?: () => UpdatesPart | undefined
+  /** Sends one magic packet. Never rejects. */
+  readonly wakeOnLan?: (to: WakeOnLan) => Promise<Result> | undefined
   readonly state: State
   /** Reported after its commit, or after the failure to commit it. */
   readonly onEvents: (event: Event) => void
@@ -176,6 +180,9 @@ export class Engine {
       case 'update-action':
         void this.#action(effect.action, committed)
         return
+      case 'wake-on-lan':
+        void this.#wakeOnLan(effect.host, effect)
+        return
       case 'breadcrumb-remove':
         this.#breadcrumbsToRemove.push(effect.intent)
         if (committed) this.#removeBreadcrumbs()
@@ -242,6 +249,12 @@ export class Engine {
     const { actions, updates } = this.#parts
     const running = 'work' in action ? updates?.()?.run(action) : actions?.run(action)
     return running ?? notDone('not-configured', 'Nothing is configured that could carry out this action.')
+  }
+
+  /** Like an ON, it waits for no disk. */
+  async #wakeOnLan(host: string, to: WakeOnLan): Promise<void> {
+    const sent = await this.#parts.wakeOnLan?.(to)
+    if (sent?.ok === false) this.feed({ kind: 'noted', code: 'wake-on-lan-failed', sentence: sent.sentence, host })
   }
 
   async #probe(hosts: readonly string[]): Promise<void> {

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { createServer, type RequestListener, type Server } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
-import { type AddressInfo, createServer as createTcpServer, type Server as TcpServer } from 'node:net'
+import { type AddressInfo, connect, createServer as createTcpServer, type Server as TcpServer } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
 import { selfSigned } from '../../test/sockets/certificate.ts'
 import { httpCall, retryAfterMs } from './call.ts'
@@ -137,5 +137,40 @@ describe('retryAfterMs', () => {
     ['99999999', 86_400_000],
   ])('%s', (header, ms) => {
     expect(retryAfterMs(header, 1_000)).toBe(ms)
+  })
+})
+
+describe.each(['http', 'https'])('a request by %s that must not arrive late', (scheme) => {
+  async function start(listener: RequestListener) {
+    const server = scheme === 'http' ? createServer(listener) : createTlsServer(selfSigned('device'), listener)
+    const url = `${scheme}://127.0.0.1:${await listen(server)}/`
+    return { url, timeoutMs: 60_000, tls: { verify: false } as const, mayLeave: () => true }
+  }
+
+  it('is sent only while it may leave, and only to a trusted server', async () => {
+    let requests = 0
+    const call = await start((_, response) => response.end(String(++requests)))
+    expect(await httpCall({ ...call, mayLeave: () => false })).toMatchObject({ code: 'timeout', mayHaveArrived: false })
+    expect(await httpCall(call)).toMatchObject({ text: '1' })
+    expect(await httpCall({ ...call, tls: undefined })).toMatchObject(
+      scheme === 'http' ? { ok: true } : { code: 'tls' },
+    )
+  })
+
+  it('is taken back by a reset when it is cancelled', async () => {
+    const cancel = new AbortController()
+    const reset = Promise.withResolvers<unknown>()
+    const call = await start(() => cancel.abort())
+    // A TLS server hides how its connection ended, so a relay looks at the wire.
+    const relay = createTcpServer((socket) => {
+      socket.on('error', reset.resolve).on('end', () => reset.resolve('closed normally'))
+      socket.pipe(connect(Number(new URL(call.url).port), '127.0.0.1').on('error', () => {})).pipe(socket)
+    })
+    const url = `${scheme}://127.0.0.1:${await listen(relay)}/`
+    expect(await httpCall({ ...call, url, signal: cancel.signal })).toMatchObject({
+      code: 'aborted',
+      mayHaveArrived: true,
+    })
+    expect(await reset.promise).toMatchObject({ code: 'ECONNRESET' })
   })
 })

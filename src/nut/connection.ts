@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { failure } from '../core/result.ts'
@@ -17,13 +18,19 @@ type Waiting = {
 export class NutConnection {
   readonly server: string
   readonly #timeoutMs: number
+  readonly #tcp: Socket
+  readonly #signal: AbortSignal | undefined
+  readonly #abort = () => this.close()
   #socket: Socket
   #lines = new Lines()
   #waiting: Waiting | undefined
   #queue: Promise<unknown> = Promise.resolve()
   #ended: NutOutcome<never> | undefined
 
-  private constructor(socket: Socket, server: string, timeoutMs: number) {
+  private constructor(socket: Socket, server: string, timeoutMs: number, signal?: AbortSignal) {
+    this.#tcp = socket
+    this.#signal = signal
+    signal?.addEventListener('abort', this.#abort)
     this.#socket = socket
     this.server = server
     this.#timeoutMs = timeoutMs
@@ -32,13 +39,13 @@ export class NutConnection {
 
   /**
    * Connected, encrypted where that is wanted, and with user and password said: upsd reports only later if they are
-   * wrong.
+   * wrong. It is closed when `signal` aborts.
    */
-  static async open(unit: NutUnit, timeoutMs: number): Promise<NutOutcome<NutConnection>> {
+  static async open(unit: NutUnit, timeoutMs: number, signal?: AbortSignal): Promise<NutOutcome<NutConnection>> {
     const server = serverOf(unit)
-    const socket = await connected(unit, timeoutMs)
+    const socket = await connected(unit, timeoutMs, signal)
     if (typeof socket === 'string') return failure('unreachable', `upsd at ${server} ${socket}.`)
-    const connection = new NutConnection(socket, server, timeoutMs)
+    const connection = new NutConnection(socket, server, timeoutMs, signal)
     const begun = await connection.#begin(unit)
     if (begun.ok) return { ok: true, value: connection }
     connection.close()
@@ -167,27 +174,28 @@ export class NutConnection {
     if (this.#ended !== undefined) return
     this.#ended = why
     this.#socket.removeAllListeners('data')
+    this.#signal?.removeEventListener('abort', this.#abort)
+    // After a plain close the kernel goes on retransmitting a command, and an OFF could arrive minutes late.
+    if (this.#waiting !== undefined && this.#tcp.readyState === 'open')
+      this.#tcp.on('error', () => {}).resetAndDestroy()
     this.#socket.destroy()
     this.#waiting?.end(why)
   }
 }
 
 /** A socket, or why there is none. */
-function connected({ host, port }: NutUnit, timeoutMs: number): Promise<Socket | string> {
-  return new Promise((resolve) => {
-    const socket = connect({ host, port, noDelay: true })
-    const timer = setTimeout(() => {
-      socket.destroy()
-      resolve('did not accept the connection in time')
-    }, timeoutMs)
-    socket.once('error', (error: NodeJS.ErrnoException) => {
-      clearTimeout(timer)
-      resolve(`cannot be reached (${error.code ?? error.message})`)
-    })
-    socket.once('connect', () => {
-      clearTimeout(timer)
-      socket.removeAllListeners('error')
-      resolve(socket)
-    })
-  })
+async function connected({ host, port }: NutUnit, timeoutMs: number, signal?: AbortSignal): Promise<Socket | string> {
+  const socket = connect({ host, port, noDelay: true })
+  const late = new Error('did not accept the connection in time')
+  const timer = setTimeout(() => socket.destroy(late), timeoutMs)
+  try {
+    await once(socket, 'connect', { signal })
+    return socket
+  } catch (error) {
+    socket.destroy()
+    const { code, message } = error as NodeJS.ErrnoException
+    return error === late ? message : `cannot be reached (${code ?? message})`
+  } finally {
+    clearTimeout(timer)
+  }
 }

@@ -1,4 +1,5 @@
-import type { DeviceIdentity, Outcome } from './power-device.ts'
+import type { z } from 'zod'
+import type { DeviceIdentity, Outcome, OutletReading } from './power-device.ts'
 
 /** What the command line says about a device that is not configured yet. */
 export type SetupTarget = {
@@ -19,6 +20,11 @@ export type SectionKey = {
   readonly example?: string
   readonly comment?: string
 }
+
+/** `section` holds the keys that select it. */
+export type HubSwitch = OutletReading & { readonly section?: readonly SectionKey[] }
+
+export type Inspected = Omit<DeviceIdentity, 'outlets'> & { readonly outlets: readonly HubSwitch[] }
 
 /** One IPv4 network of this machine. */
 export type SearchedNetwork = {
@@ -61,9 +67,9 @@ export interface DeviceSetup<Settings = unknown> {
   /** The keys of its section. They are validated by the driver's schema, and the device is read with exactly these. */
   section(target: SetupTarget): Promise<Outcome<readonly SectionKey[]>>
   /** Lists what the device offers, where that is more than `identify` reports. */
-  inspect?(settings: Settings): Promise<Outcome<DeviceIdentity>>
-  /** Further keys, which depend on the outlets that hosts were mapped to. */
-  sectionFor?(outlets: readonly string[], settings: Settings): Promise<readonly SectionKey[]>
+  inspect?(settings: Settings): Promise<Outcome<Inspected>>
+  /** For a hub, each of whose switches is a power device of its own: the keys that `inspect` needs to list them. */
+  readonly hubSchema?: z.ZodType
   /** Missing where such devices do not announce themselves. */
   search?(network: SearchedNetwork): Promise<Outcome<readonly FoundDevice[]>>
 }

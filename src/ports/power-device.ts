@@ -85,7 +85,12 @@ export interface PowerDevice {
 }
 
 /** `required`: a strip. `none`: one switch, such as a BMC. `names`: the only outlets that there are. */
-export type Addressing = { readonly outlet: 'required' | 'none' | 'optional'; readonly names?: readonly string[] }
+export type Addressing = {
+  readonly outlet: 'required' | 'none' | 'optional'
+  readonly names?: readonly string[]
+  /** The address of the machine through which the device is reached, if any. */
+  readonly hub?: string
+}
 
 /** Declares a kind of power device. */
 export interface PowerDriver<Settings = unknown> {

@@ -183,14 +183,20 @@ export class VerifiedDevice implements PowerDevice {
   async #readBack({ outlet, state }: SwitchCommand, call: Call): Promise<Outcome<OutletReading>> {
     const endMs = performance.now() + this.#facts.timing.verifyWithin
     for (;;) {
+      // The last reading begins after the time is up: behind a hub, only that one may be known to be fresh.
+      const isLast = performance.now() >= endMs
       const read = await this.#read(outlet, call)
       if (!read.ok) {
         return failed(read.error.code, `it acknowledged, but reading back failed: ${read.error.sentence}`, true)
       }
       // Without watts: a meter lags behind its relay.
       if (read.value.state === state) return { ok: true, value: { ...read.value, watts: undefined } }
-      if (performance.now() + READ_BACK_PAUSE_MS > endMs) {
-        return failed('refused', `it acknowledged, but the state is still ${read.value.state}`, true)
+      if (isLast) {
+        return failed(
+          'refused',
+          `it acknowledged, but ${read.value.state === 'unknown' ? 'the device has not reported its state since' : `is still ${read.value.state}`}`,
+          true,
+        )
       }
       // The next reading reports an abort.
       await sleep(READ_BACK_PAUSE_MS, undefined, { signal: call.signal }).catch(() => {})

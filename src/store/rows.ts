@@ -30,6 +30,7 @@ const hosts = z.looseObject({
   lockout: noted.optional(),
   cycleTimes: z.array(at).readonly(),
   bootGraceUntil: at.optional(),
+  waking: z.looseObject({ since: at, purpose: z.enum(['recovery', 'operator']), sentAt: at.optional() }).optional(),
   mappingSuspect: noted.optional(),
   mappingVerifiedAt: at.optional(),
   provenOutlets: z.array(z.string()).readonly().optional(),

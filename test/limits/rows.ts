@@ -391,6 +391,10 @@ export const ROWS: Readonly<Record<string, Row>> = {
     constants: ['src/config/schema/nodes.ts MAX_GATE_TARGETS'],
     tests: ['src/app/node-package/settings-file.test.ts > a boot gate takes 32 targets of a kind, and no more'],
   },
+  'entities of Home Assistant, for `discover` and `init`': {
+    constants: ['src/power-devices/home-assistant/setup.ts MAX_STATES_BYTES'],
+    tests: ['test/power-devices/setup.test.ts > a list of entities of more than 32 MiB is refused'],
+  },
   'expected heartbeats': {
     constants: ['src/config/schema/heartbeats.ts MAX'],
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { type AddressInfo, connect, createServer } from 'node:net'
+import { type AddressInfo, connect, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -9,8 +9,13 @@ import { missingPeers, peer } from './find-peer.ts'
 
 export const ADMIN = { username: 'admin', password: 'theups' }
 export const SECONDARY = { username: 'upsmon', password: 'watching' }
+export const OUTLETS_USER = { username: 'watchdog', password: 'switching' }
 
 const USERS = `
+[watchdog]
+  password = switching
+  instcmds = outlet.1.load.off outlet.1.load.on outlet.1.load.on.delay
+  upsmon secondary
 [admin]
   password = "theups"
   actions = SET
@@ -55,6 +60,20 @@ export class Upsd {
     writeFileSync(join(directory, 'upsd.users'), USERS, { mode: 0o600 })
     await upsd.startServer()
     for (const name of units) while (!upsd.#hasDriver(name)) await sleep(50)
+    return upsd
+  }
+
+  /** With a driver of the test's own, which listens on the socket that upsd expects. */
+  static async withDriver(name: string, driver: Server): Promise<Upsd> {
+    const upsd = new Upsd()
+    const { directory } = upsd
+    upsd.port = await freePort()
+    mkdirSync(join(directory, 'run'))
+    writeFileSync(join(directory, 'ups.conf'), `[${name}]\n driver = dummy-ups\n port = none\n`)
+    writeFileSync(join(directory, 'upsd.conf'), `LISTEN 127.0.0.1 ${upsd.port}\nMAXAGE 600\n`)
+    writeFileSync(join(directory, 'upsd.users'), USERS, { mode: 0o600 })
+    await new Promise<void>((resolve) => driver.listen(upsd.#socketOf(name), resolve))
+    await upsd.startServer()
     return upsd
   }
 

@@ -180,8 +180,11 @@ describe.concurrent('every power device', () => {
     rig.emulator.setHubDown?.(true)
     await rig.until('on-failed')
     rig.emulator.setHubDown?.(false)
-    await rig.until('host-recovered')
-    expect(rig.switchings).toEqual(ONE_CYCLE)
+    await rig.until('cycle-done')
+    expect(rig.switchings).toEqual([
+      '0 off by command',
+      `0 on by ${subject.has.includes('timer') ? 'timer' : 'command'}`,
+    ])
   })
 
   test.for(having('hub'))(

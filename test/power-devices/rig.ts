@@ -5,12 +5,13 @@ import type { Configuration } from '../../src/config/configuration.ts'
 import { toPolicy } from '../../src/config/policy.ts'
 import { formatProblems } from '../../src/config/problem.ts'
 import type { EventCode } from '../../src/core/codes.ts'
+import type { WakeOnLan } from '../../src/core/policy.ts'
 import { decide } from '../../src/core/state/decide.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { Effect, Event, Input, Order, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { DeviceQueues } from '../../src/engine/device-queues.ts'
-import type { SwitchSite } from '../../src/lab/servers/switches/switch-server.ts'
+import type { Login, SwitchServer, SwitchSite } from '../../src/lab/servers/switches/switch-server.ts'
 import { claimNetwork } from '../../src/lab/testing/network.ts'
 import {
   type Action,
@@ -23,7 +24,7 @@ import {
 } from '../../src/lab/world/index.ts'
 import type { PowerDevice } from '../../src/ports/power-device.ts'
 import { probe } from '../sim/prober.ts'
-import type { Emulator, Subject } from './subjects.ts'
+import { type Emulator, LOGIN, type Subject, served } from './subjects.ts'
 
 export const HOLD_MS = 120_000
 const MAX_WAIT_MS = 3_600_000
@@ -46,9 +47,9 @@ export type RigOptions = {
   /** Real time. The default is never reached, however busy the machine is. */
   readonly timeout?: string
   readonly site?: SwitchSite
-  /** Further keys of pve1, and further devices. */
+  /** Further keys of pve1 and of its device. */
   readonly host?: object
-  readonly devices?: readonly object[]
+  readonly device?: object
 }
 
 /**
@@ -63,6 +64,7 @@ export class Rig {
   /** Of commands and checks. */
   readonly failures: { readonly code: string; readonly sentence: string }[] = []
   state: State
+  onWakeOnLan: ((to: WakeOnLan) => Promise<void>) | undefined
   readonly #queues: DeviceQueues
   readonly #effects: Effect[] = []
   #wakeMs = Number.POSITIVE_INFINITY
@@ -78,11 +80,11 @@ export class Rig {
   }
 
   /** Resolves when the device is pinned and pve1 is known to be up. */
-  static async open(context: TestContext, subject: Subject, options: RigOptions = {}): Promise<Rig> {
+  static async open(context: TestContext, subject: Pick<Subject, 'open'>, options: RigOptions = {}): Promise<Rig> {
     const site = options.site ?? createSite()
     const emulator = await subject.open(site, ADDRESS)
     context.onTestFinished(() => emulator.stop())
-    const configuration = configure(subject, emulator, options)
+    const configuration = configure(emulator, options)
     const devices = configuration.powerDevices.map(({ name, driver, settings }) =>
       registered(REGISTRIES.drivers, driver).create(name, settings),
     )
@@ -157,6 +159,7 @@ export class Rig {
     const effect = this.#effects.shift()
     if (effect === undefined) return this.#advance()
     if (effect.kind === 'probe') this.feed({ kind: 'probed', evidence: this.#probe(effect.hosts) })
+    if (effect.kind === 'wake-on-lan') await this.onWakeOnLan?.(effect)
     if (effect.kind !== 'command') return
     await this.emulator.follow()
     const result = await this.#queues.run(effect.command, () => true)
@@ -177,18 +180,30 @@ export class Rig {
   }
 }
 
+/** A rig whose emulator the test can reach. `traits` are set before the first request. */
+export async function rigWith<Server extends SwitchServer>(
+  context: TestContext,
+  Kind: new (site: SwitchSite, login: Login) => Server,
+  traits: Partial<Server> = {},
+  options: RigOptions = {},
+): Promise<{ rig: Rig; server: Server }> {
+  const site = options.site ?? createSite()
+  const server = Object.assign(new Kind(site, LOGIN), traits)
+  return { server, rig: await Rig.open(context, { open: served(() => server) }, { ...options, site }) }
+}
+
 /** The core reads every two seconds for as long as an OFF may land: with the long timeout that would be hundreds of reads. */
 const SLOWEST_COMMAND_MS = 6_000
 
-function configure({ driver }: Subject, { settings, outlet }: Emulator, options: RigOptions): Configuration {
-  const { shape } = registered(REGISTRIES.drivers, driver).schema
+function configure({ settings, outlet }: Emulator, options: RigOptions): Configuration {
+  const { shape } = registered(REGISTRIES.drivers, String(settings.driver)).schema
   const timing = { timeout: options.timeout ?? '60s', ...('verifyWithin' in shape ? { verifyWithin: '0s' } : {}) }
   const power = [{ device: 'strip', outlet: outlet || undefined }]
   const text = JSON.stringify({
     mode: 'act',
     recovery: { offHold: `${HOLD_MS}ms`, bootGrace: '10m' },
     references: [{ name: 'gateway', address: '127.0.0.1' }],
-    powerDevices: [{ name: 'strip', ...timing, ...settings }, ...(options.devices ?? [])],
+    powerDevices: [{ name: 'strip', ...timing, ...settings, ...options.device }],
     hosts: [{ name: 'pve1', address: '127.0.0.2', probes: ['icmp'], power, ...options.host }],
   })
   const loaded = loadConfiguration({ file: 'contract.yaml', text, env: {} })

@@ -1,6 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { type StripOptions, StripServer } from '../../src/lab/servers/kasa/strip-server.ts'
+import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
+import { NutPduServer } from '../../src/lab/servers/switches/nut-pdu.ts'
+import { ShellyGen1Server, ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import type { Login, SwitchMishap, SwitchServer, SwitchSite } from '../../src/lab/servers/switches/switch-server.ts'
+import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
 import { AgentDevice, ProgramDevice } from './agent-device.ts'
 
 export const LOGIN: Login = { username: 'admin', password: 'c0rrect&horse=+%' }
@@ -87,6 +91,36 @@ export const SUBJECTS: readonly Subject[] = [
     driver: 'kasa',
     has: ['timer', 'identity'],
     open: kasa({ model: 'P316M', transport: 'tpap' }),
+  },
+  {
+    title: 'Shelly Gen 1',
+    driver: 'shelly',
+    has: ['timer', 'identity'],
+    open: served((...at) => new ShellyGen1Server(...at)),
+  },
+  {
+    title: 'Shelly Gen 2',
+    driver: 'shelly',
+    has: ['timer', 'identity'],
+    open: served((...at) => new ShellyGen2Server(...at)),
+  },
+  {
+    title: 'Tasmota',
+    driver: 'tasmota',
+    has: ['timer', 'identity'],
+    open: served((...at) => new TasmotaServer(...at)),
+  },
+  {
+    title: 'Home Assistant',
+    driver: 'home-assistant',
+    has: ['identity', 'hub'],
+    open: served((...at) => new HomeAssistantServer(...at)),
+  },
+  {
+    title: 'NUT PDU',
+    driver: 'nut',
+    has: ['timer', 'identity', 'hub'],
+    open: served((...at) => new NutPduServer(...at)),
   },
   { title: 'fence agent', driver: 'fence', has: [], open: served((...at) => new AgentDevice(...at)) },
   { title: 'own program', driver: 'command', has: ['identity'], open: served((...at) => new ProgramDevice(...at)) },

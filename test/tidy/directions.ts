@@ -27,6 +27,8 @@ const LEAVES = [
   'process/',
   'http-client/',
   'api/',
+  'nut/connection.ts',
+  'nut/protocol.ts',
 ]
 
 /** The specifiers that a source file imports or re-exports from, types included. */

@@ -15,6 +15,8 @@ export function switchedLines(all: readonly Outlet[], host: Host | undefined, wa
     (outlet) =>
       `Outlet ${outletName(outlet)}${nameOf(outlet)} is ${[outlet.state, watts(outlet.watts)].filter((part) => part !== '').join(', ')}.`,
   )
+  if (host !== undefined && outlets.length === 0)
+    return [`${host.name} (${host.address}) is ${host.verdict}, and has no outlet.`]
   if (host !== undefined) {
     lines.push(`It feeds ${host.name} (${host.address}), which is ${host.verdict}.`)
     if (wanted !== 'on' && host.verdict === 'up')

@@ -73,7 +73,7 @@ describe('what the manual says to add to the file that `init` writes', () => {
     const added = shown.replace('AB:CD:...', Array(32).fill('AB').join(':'))
     const outlets = [{ outlet: '0', host: 'pve1' }]
     const device = { name: 'strip', driver: 'kasa', section: [{ key: 'address', value: '192.168.1.205' }], outlets }
-    const written = renderInitialConfiguration({ device, addresses: { pve1: '192.168.1.105' } })
+    const written = renderInitialConfiguration({ devices: [device], addresses: { pve1: '192.168.1.105' } })
     const loaded = loadConfiguration({ file: 'config.yaml', text: `${written}\n${added}`, env: {} })
     expect(loaded.ok ? '' : formatProblems(loaded.problems)).toBe('')
   })

@@ -1,5 +1,7 @@
 import { X509Certificate } from 'node:crypto'
-import { LAB_API_TOKEN, LAB_CERTIFICATE, LAB_UPSD_USER, type Lab } from '../../lab/servers/index.ts'
+import { stringify } from 'yaml'
+import type { DeviceRef } from '../../core/power/types.ts'
+import { LAB_API_TOKEN, LAB_CERTIFICATE, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab } from '../../lab/servers/index.ts'
 import type { LabPaths } from './lab-directory.ts'
 import { timeoutAt } from './pace.ts'
 
@@ -7,6 +9,7 @@ import { timeoutAt } from './pace.ts'
 const PROBE_TIMEOUT_MS = 300
 const STRIP_TIMEOUT_MS = 400
 const CHANNEL_TIMEOUT_MS = 2_000
+const NAS = 'nas'
 
 /** The configuration of the lab, as a person would write it for a real one. */
 export function labConfiguration(
@@ -16,9 +19,8 @@ export function labConfiguration(
   pace: number,
 ): string {
   const timeout = (ms: number) => `timeout: ${timeoutAt(pace, ms)}ms`
-  const { hosts, strips, gateway } = lab.state()
-  const [strip] = strips
-  if (strip === undefined) throw new RangeError('the lab has no strip')
+  const { hosts, gateway } = lab.state()
+  const power = powerDevices(lab, paths.password, `${timeoutAt(pace, STRIP_TIMEOUT_MS)}ms`)
   const lines = [
     '# The lab of `proxmox-watchdog lab`, rewritten at each start. Ports are unusual so that no root is needed.',
     'mode: act',
@@ -28,18 +30,7 @@ export function labConfiguration(
     'recovery: { offHold: 10m, bootGrace: 10m, startupGrace: 60s }',
     'references:',
     `  - { name: gateway, address: ${gateway.address}, probes: [{ tcp: { port: ${gateway.port}, ${timeout(PROBE_TIMEOUT_MS)} } }] }`,
-    'powerDevices:',
-    '  - name: strip',
-    '    driver: kasa',
-    `    address: ${strip.address}`,
-    `    port: ${strip.ports.klap}`,
-    `    legacyPort: ${strip.ports.legacy}`,
-    '    username: lab@example.com',
-    `    password: { file: ${paths.password} }`,
-    `    ${timeout(STRIP_TIMEOUT_MS)}`,
-    '    outlets:',
-    '      - { outlet: 3, label: unused }',
-    '      - { outlet: 4, label: NAS, protected: true }',
+    stringify({ powerDevices: power }, { aliasDuplicateObjects: false }).trimEnd(),
     ...proxmox(lab, paths.apiToken),
     ...ups(lab, paths.upsPassword),
     'channels:',
@@ -47,8 +38,7 @@ export function labConfiguration(
     'hosts:',
   ]
   for (const host of hosts) {
-    const [supply] = host.supplies
-    const mapped = host.name !== 'nas' && supply !== undefined
+    const { device, outlet } = supplyOf(lab, host.name)
     lines.push(
       `  - name: ${host.name}`,
       `    address: ${host.address}`,
@@ -56,10 +46,55 @@ export function labConfiguration(
       '    probes:',
       `      - tcp: { port: ${host.bannerPort}, banner: "SSH-2.0-", ${timeout(PROBE_TIMEOUT_MS)} }`,
       `      - https: { port: ${host.httpsPort}, ${timeout(PROBE_TIMEOUT_MS)} }`,
-      ...(mapped ? [`    power: [{ device: strip, outlet: ${supply.split('/')[1]} }]`] : []),
+      ...(host.name === NAS ? [] : [`    power: [{ device: ${device}${outlet === '' ? '' : `, outlet: ${outlet}`} }]`]),
     )
   }
   return `${lines.join('\n')}\n`
+}
+
+/** What the configuration calls the outlet of a host. Behind Home Assistant each is a device of its own. */
+export function supplyOf(lab: Lab, host: string): DeviceRef {
+  const index = lab.world.hosts.find(({ name }) => name === host)?.supplies[0]?.index ?? 0
+  const outlet = outletName(lab, index)
+  return { device: outlet === '' ? `${host}-plug` : 'strip', outlet }
+}
+
+function outletName(lab: Lab, index: number): string {
+  return lab.switchServer('strip')?.outletName(index) ?? String(index)
+}
+
+function powerDevices(lab: Lab, passwordFile: string, timeout: string): object[] {
+  const password = { file: passwordFile }
+  const outlets = [
+    { outlet: Number(outletName(lab, 3)), label: 'unused' },
+    { outlet: Number(outletName(lab, 4)), label: 'NAS', protected: true },
+  ]
+  const server = lab.switchServer('strip')
+  if (server === undefined) {
+    const { address, ports } = lab.strip('strip')
+    const login = { username: LAB_CREDENTIALS.username, password }
+    return [
+      {
+        name: 'strip',
+        driver: 'kasa',
+        address,
+        port: ports.klap,
+        legacyPort: ports.legacy,
+        ...login,
+        timeout,
+        outlets,
+      },
+    ]
+  }
+  const timing = { timeout, verifyWithin: timeout }
+  if (server.outletName(0) !== '') return [{ name: 'strip', ...server.settings(password), ...timing, outlets }]
+  return lab.world.hosts
+    .filter(({ name }) => name !== NAS)
+    .map(({ name, supplies }) => ({
+      name: supplyOf(lab, name).device,
+      ...server.settings(password, supplies[0]?.index),
+      ...timing,
+    }))
 }
 
 /** Every node is asked at its own address, where its pages are, too. */

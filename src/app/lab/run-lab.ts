@@ -2,9 +2,11 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { randomSecret } from '../../accounts/secrets.ts'
 import { formatProblems } from '../../config/problem.ts'
 import { spell } from '../../core/phrase.ts'
+import { outletKey } from '../../core/power/types.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import type { Event } from '../../core/state/types.ts'
 import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, LabFault, startLab } from '../../lab/servers/index.ts'
+import type { StripKind } from '../../lab/servers/switches/kinds.ts'
 import { homeLabWithUps } from '../../lab/world/index.ts'
 import { addUser } from '../access/manage.ts'
 import { loadConfiguration } from '../configuration/load.ts'
@@ -13,7 +15,7 @@ import { type Started, startDaemon } from '../start.ts'
 import { onStopSignals } from '../stop-signals.ts'
 import { PacedClock } from '../system-clock.ts'
 import { LabChannel } from './lab-channel.ts'
-import { labConfiguration } from './lab-configuration.ts'
+import { labConfiguration, supplyOf } from './lab-configuration.ts'
 import { serveLabControl } from './lab-control.ts'
 import {
   inTheWay,
@@ -32,6 +34,7 @@ export type LabRunOptions = {
   readonly env: NodeJS.ProcessEnv
   /** Lab seconds in a real one; by default what this machine can follow. */
   readonly pace?: number
+  readonly strip: StripKind
   /** Play the tour; else the lab waits for orders from another terminal. */
   readonly tour: boolean
   /** Go on after the tour, until interrupted. */
@@ -96,7 +99,7 @@ type Place = { readonly lab: Lab; readonly number: number; readonly paths: LabPa
  * Labs at once differ in their network, which only one of them can listen in: its number is that of the lab, and of its
  * folder. What another user put in the place of a folder is reported and left alone.
  */
-async function openLab({ env, write }: LabRunOptions, clock: PacedClock): Promise<Place> {
+async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock): Promise<Place> {
   let taken = ''
   for (let number = 1; number <= MAX_LABS; number++) {
     const paths = labPaths(labDirectory(env, number))
@@ -107,6 +110,7 @@ async function openLab({ env, write }: LabRunOptions, clock: PacedClock): Promis
     }
     try {
       const lab = await startLab({
+        ...strip.options,
         spec: homeLabWithUps(),
         timeScale: clock.pace,
         network: networkOf(number),
@@ -193,7 +197,7 @@ async function play(
   signal: AbortSignal,
 ): Promise<TourEnd> {
   const { lab, clock, number } = site
-  introduce(site, started, narrator)
+  introduce(site, started, narrator, options.strip)
   const end = options.tour ? await tour({ lab, daemon: started.daemon, narrator, clock, signal }) : 'done'
   if (!options.stay || signal.aborted) return end
   if (options.tour) showPage(site, started, narrator)
@@ -226,20 +230,24 @@ function showPage({ password }: Site, started: Started, narrator: Narrator): voi
   ])
 }
 
-function introduce(site: Site, started: Started, narrator: Narrator): void {
+function introduce(site: Site, started: Started, narrator: Narrator, strip: StripKind): void {
   const { lab, channel, clock } = site
-  const { hosts, strips, gateway, upses, upsd } = lab.state()
+  const { hosts, gateway, upses, upsd } = lab.state()
   const tcp = started.http.tcp()
   narrator.greet(hosts.map(({ name }) => name))
   narrator.heading('A simulated lab on real sockets, and the real watchdog on it')
   narrator.plain(`  Nothing outside this machine is touched. A second here is ${spell(clock.pace * 1000)} in the lab.`)
   narrator.pairs([
-    ...hosts.map(({ name, address, httpsPort, supplies }): Pair => {
+    ...hosts.map(({ name, address, httpsPort }): Pair => {
       const remark = name === 'nas' ? ' (protected, only watched)' : ''
-      return [name, `https://${address}:${httpsPort} outlet ${supplies.join(', ')}${remark}`]
+      return [name, `https://${address}:${httpsPort} outlet ${outletKey(supplyOf(lab, name))}${remark}`]
     }),
-    ...strips.map(({ name, address, ports, outlets }): Pair => {
-      return [name, `${address}:${ports.klap}, ${outlets.length} outlets, KLAP v2`]
+    ...lab.world.strips.map(({ name, outlets }): Pair => {
+      const { address, port } = lab.switchServer(name) ?? {
+        address: lab.strip(name).address,
+        port: lab.strip(name).ports.klap,
+      }
+      return [name, `${address}:${port}, ${outlets.length} outlets, ${strip.title}`]
     }),
     ...upses.map(({ name, runtimeMs }): Pair => {
       return [name, `${upsd?.address}:${upsd?.port}, a UPS for all of them, ${spell(runtimeMs)} of battery`]

@@ -1,11 +1,16 @@
 import { Command } from 'commander'
-import type { InitialOutlet } from '../../config/initial.ts'
+import type { InitialDevice, InitialOutlet } from '../../config/initial.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { DeviceOptions } from '../discover-device.ts'
+import type { DeviceFound, DeviceOptions } from '../discover-device.ts'
 import type { Exit } from '../exit-codes.ts'
 import { collect, deviceOptions } from './discover.ts'
 
-type Options = DeviceOptions & { readonly output: string; readonly host: string[]; readonly gateway?: string }
+type Options = DeviceOptions & {
+  readonly output: string
+  readonly host: string[]
+  readonly wakeOnLan?: string[]
+  readonly gateway?: string
+}
 
 export function initCommand(cli: Cli): Command {
   const init = new Command('init')
@@ -18,6 +23,7 @@ export function initCommand(cli: Cli): Command {
       collect,
       [],
     )
+    .option('--wake-on-lan <name=mac>', 'for a host that stays off when its power returns; may be repeated', collect)
     .option('--gateway <address>', 'the reference target; by default the default gateway of this machine')
     .addHelpText(
       'after',
@@ -42,30 +48,31 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
   if (wrong !== undefined) {
     return fail(cli, { exit: 'usage', sentence: `--host ${wrong}: ALIAS=ADDRESS or NAME=ADDRESS@OUTLET is expected.` })
   }
+  const hosts = options.host.map(parseHost)
+  const { macAddress } = await import('../../config/values.ts')
+  const macs = new Map((options.wakeOnLan ?? []).map((pair) => pair.split('=') as [string, string]))
+  for (const [name, mac] of macs) {
+    if (hosts.some((host) => host.name === name) && macAddress().safeParse(mac).success) continue
+    return fail(cli, {
+      exit: 'usage',
+      sentence: `--wake-on-lan ${name}: NAME=MAC is expected, with the name of a --host.`,
+    })
+  }
   const { discoverDevice } = await import('../discover-device.ts')
   const found = await discoverDevice(cli, address, options)
   if (!found.ok) return fail(cli, found)
   const { renderInitialConfiguration } = await import('../../config/initial.ts')
   const { defaultGateway } = await import('../../app/default-gateway.ts')
-  const { identity, setup } = found
-  const hosts = options.host.map(parseHost)
-  // With one outlet and one host there is nothing to guess.
-  const only =
-    identity.outlets.length === 1 && hosts.length === 1 && hosts[0]?.outlet === undefined ? hosts[0] : undefined
-  const outlets = identity.outlets.map((outlet) => ({ ...outlet, host: (only ?? hostOn(outlet, hosts))?.name }))
-  for (const host of hosts) warnUnmatched(cli, host, outlets)
-  const used = outlets.filter(({ host }) => host !== undefined).map(({ outlet }) => outlet)
-  const more = (await setup.sectionFor?.(used, found.settings)) ?? []
+  const { setup } = found
+  const devices = devicesOf(cli, found, hosts)
+  if (devices.length === 0) {
+    const sentence = 'Say which switch feeds which host, with --host NAME=ADDRESS@OUTLET. `discover` lists the outlets.'
+    return fail(cli, { exit: 'usage', sentence })
+  }
   const text = renderInitialConfiguration({
-    device: {
-      name: setup.name,
-      driver: found.driver.driver,
-      section: [...found.section, ...more.filter(({ key }) => !found.section.some((each) => each.key === key))],
-      model: identity.model,
-      numbering: setup.numbering,
-      outlets,
-    },
+    devices,
     addresses: Object.fromEntries(hosts.map((host) => [host.name, host.address])),
+    macs,
     gateway: options.gateway ?? defaultGateway(),
   })
   if (options.output === '-') {
@@ -92,6 +99,29 @@ type Host = { readonly text: string; readonly name: string; readonly address: st
 function parseHost(text: string): Host {
   const [, name = '', address = '', outlet] = HOST.exec(text) ?? []
   return { text, name: name.trim(), address, outlet }
+}
+
+/** The device with its hosts; of a hub, one device for each switch that feeds a host. */
+function devicesOf(cli: Cli, found: DeviceFound & { ok: true }, hosts: readonly Host[]): InitialDevice[] {
+  const { identity, setup, section } = found
+  const isHub = setup.hubSchema !== undefined
+  // With one outlet and one host there is nothing to guess. A hub's only switch may be anything.
+  const isObvious = !isHub && identity.outlets.length === 1 && hosts.length === 1 && hosts[0]?.outlet === undefined
+  const outlets = identity.outlets.map((outlet) => ({
+    ...outlet,
+    host: (isObvious ? hosts[0] : hostOn(outlet, hosts))?.name,
+  }))
+  for (const host of hosts) warnUnmatched(cli, host, outlets)
+  const device = { driver: found.driver.driver, model: identity.model, numbering: setup.numbering }
+  if (!isHub) return [{ ...device, name: setup.name, section, outlets }]
+  return outlets
+    .filter(({ host }) => host !== undefined)
+    .map((outlet, index) => ({
+      ...device,
+      name: `${setup.name}-${index + 1}`,
+      section: [...section, ...(outlet.section ?? [])],
+      outlets: [{ ...outlet, outlet: '' }],
+    }))
 }
 
 function hostOn({ outlet, alias }: InitialOutlet, hosts: readonly Host[]): Host | undefined {

@@ -3,7 +3,12 @@ import { numberArgument } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 
-type LabRunOptions = { readonly pace?: string; readonly tour: boolean; readonly stay?: boolean }
+type LabRunOptions = {
+  readonly strip?: string
+  readonly pace?: string
+  readonly tour: boolean
+  readonly stay?: boolean
+}
 
 const MAX_PACE = 60
 const ON_HOST = {
@@ -24,6 +29,7 @@ export function labCommand(cli: Cli): Command {
   const lab = new Command('lab')
     .description('a simulated cluster and strip on loopback, and the real watchdog on them')
     .option('--pace <factor>', `lab seconds in a real one, 1 to ${MAX_PACE} (default: 30, less on a slow machine)`)
+    .option('--strip <kind>', 'the kind of power device, such as shelly or tasmota (default: kasa)')
     .option('--no-tour', 'only start it, and wait for orders from another terminal')
     .option('--stay', 'keep running after the tour until interrupted (the default on a terminal)')
     .addHelpText(
@@ -141,12 +147,21 @@ export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exi
   if (pace !== undefined && !(pace >= 1 && pace <= MAX_PACE)) {
     return fail(cli, { exit: 'usage', sentence: `--pace takes a number from 1 to ${MAX_PACE}, not ${options.pace}.` })
   }
+  const { STRIP_KINDS } = await import('../../lab/servers/switches/kinds.ts')
+  const strip = STRIP_KINDS.get(options.strip ?? 'kasa')
+  if (strip === undefined) {
+    return fail(cli, {
+      exit: 'usage',
+      sentence: `--strip takes one of ${[...STRIP_KINDS.keys()].join(', ')}, not ${options.strip}.`,
+    })
+  }
   const { runLab } = await import('../../app/lab/run-lab.ts')
   const { withOwnColours } = await import('../text/paint.ts')
   const { terminal, env } = cli
   const end = await runLab({
     env,
     pace,
+    strip,
     tour: options.tour,
     stay: options.stay === true,
     write: (text) => terminal.raw(withOwnColours(text)),

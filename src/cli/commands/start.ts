@@ -8,13 +8,14 @@ import { run } from './run.ts'
 export function startCommand(cli: Cli): Command {
   return new Command('start')
     .description('run the watchdog if a file or the environment configures it; otherwise start the lab')
-    .action(async () => cli.end(await start(cli)))
+    .option('--strip <kind>', 'start the lab, whatever is configured, with this kind of power device, such as shelly')
+    .action(async ({ strip }: { strip?: string }) => cli.end(await start(cli, strip)))
 }
 
-async function start(cli: Cli): Promise<Exit> {
+async function start(cli: Cli, strip: string | undefined): Promise<Exit> {
   const { existsSync } = await import('node:fs')
   const { configurationPresence } = await import('../../config/locate.ts')
   const meant = cli.globals().config !== undefined || configurationPresence(cli.env, existsSync) !== 'none'
-  if (meant) return run(cli)
-  return startLabRun(cli, { tour: true, stay: cli.terminal.canAsk })
+  if (meant && strip === undefined) return run(cli)
+  return startLabRun(cli, { strip, tour: true, stay: cli.terminal.canAsk })
 }

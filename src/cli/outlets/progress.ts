@@ -43,7 +43,14 @@ export type Wanted = 'on' | 'off' | 'cycle' | 'verify'
 const ENDS: Readonly<Record<Wanted, Readonly<Record<string, Exit>>>> = {
   cycle: { 'cycle-done': 'ok', 'cycle-failed': 'failed', 'cycle-abandoned': 'abandoned', 'switched-on': 'cutShort' },
   off: { 'outlets-off': 'ok', 'cycle-failed': 'failed', 'cycle-abandoned': 'abandoned', 'switched-on': 'cutShort' },
-  on: { 'switched-on': 'ok', 'cycle-done': 'ok', 'cycle-failed': 'failed', 'cycle-abandoned': 'abandoned' },
+  on: {
+    'switched-on': 'ok',
+    'wake-on-lan-sent': 'ok',
+    'wake-on-lan-failed': 'failed',
+    'cycle-done': 'ok',
+    'cycle-failed': 'failed',
+    'cycle-abandoned': 'abandoned',
+  },
   verify: {
     'mapping-verified': 'ok',
     'mapping-unproven': 'unproven',

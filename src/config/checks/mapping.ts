@@ -26,7 +26,7 @@ function badRef(ref: SketchRef, host: SketchHost, device: SketchDevice, registri
     const message = `${who} is mapped to outlet ${ref.outlet} of ${ref.device}, which is protected and never switched automatically; without \`power\` the host is only watched`
     return [{ path: [...ref.path, 'outlet'], first: [...protectedEntry.path, 'protected'], message }]
   }
-  return addressing(ref, device, registries)
+  return addressing(ref, host, device, registries)
 }
 
 function unknownDevice(ref: SketchRef, devices: readonly SketchDevice[]): Finding {
@@ -34,11 +34,15 @@ function unknownDevice(ref: SketchRef, devices: readonly SketchDevice[]): Findin
   return { path: [...ref.path, 'device'], ...unknownName('power device', ref.device, names, 'powerDevices') }
 }
 
-function addressing(ref: SketchRef, device: SketchDevice, { drivers }: Registries): Finding[] {
+function addressing(ref: SketchRef, host: SketchHost, device: SketchDevice, { drivers }: Registries): Finding[] {
   const declared: Registries['drivers'][string] | undefined =
     device.driver !== undefined && Object.hasOwn(drivers, device.driver) ? drivers[device.driver] : undefined
   if (declared === undefined) return []
-  const { outlet, names } = declared.addressing(device.written)
+  const { outlet, names, hub } = declared.addressing(device.written)
+  if (hub !== undefined && hub.toLowerCase() === host.address?.toLowerCase()) {
+    const message = `${ref.device} is reached through ${hub}, which is this host: after the OFF nothing could turn it on again`
+    return [{ path: [...ref.path, 'device'], message }]
+  }
   const at = [...ref.path, 'outlet']
   if (outlet === 'required' && ref.outlet === '') {
     const example = names?.[0] ?? 0

@@ -24,7 +24,11 @@ export type Sketch = {
 
 export type Named = { readonly name: string | undefined; readonly path: Path }
 export type SketchName = { readonly name: string; readonly path: Path }
-export type SketchHost = Named & { readonly power: readonly SketchRef[]; readonly fallback: readonly SketchRef[] }
+export type SketchHost = Named & {
+  readonly address: string | undefined
+  readonly power: readonly SketchRef[]
+  readonly fallback: readonly SketchRef[]
+}
 export type SketchRef = { readonly device: string; readonly outlet: string; readonly path: Path }
 export type SketchOutlet = { readonly outlet: string; readonly protected: boolean; readonly path: Path }
 export type SketchDevice = Named & {
@@ -38,6 +42,7 @@ export function sketch(data: unknown): Sketch {
   return {
     hosts: maps(root.hosts, ['hosts']).map(([host, path]) => ({
       name: text(host.name),
+      address: text(host.address),
       path,
       power: refs(host.power, [...path, 'power']),
       fallback: refs(host.fallback, [...path, 'fallback']),

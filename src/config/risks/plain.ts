@@ -14,9 +14,9 @@ const ADDRESS_KEYS = ['url', 'failUrl', 'webhook', 'server', 'servers', 'base', 
  * TLS.
  */
 export const secretInClear: RiskRule = (configuration, surroundings) =>
-  configured(configuration).flatMap(({ name, settings }): Risk[] => {
+  configured(configuration).flatMap(({ name, settings, driver }): Risk[] => {
     const meant = asMeant(settings, surroundings)
-    const way = wayInClear(meant, surroundings)
+    const way = driver === 'tasmota' ? tasmotaPlain(meant, surroundings) : wayInClear(meant, surroundings)
     if (way === undefined) return []
     return [
       {
@@ -51,6 +51,15 @@ function wayInClear(settings: unknown, surroundings: Surroundings): Way | undefi
   const { signingSecret: _, ...sent } = settings
   if (!holdsSecret(sent) || !addresses.some((url) => url.protocol === 'http:' && leaves(url.hostname))) return undefined
   return { how: 'over plain HTTP', remedy: 'Use an address with https, or one on this machine.' }
+}
+
+function tasmotaPlain(settings: unknown, surroundings: Surroundings): Way | undefined {
+  if (!isRecord(settings) || !holdsSecret(settings) || staysHere(String(settings.address), surroundings))
+    return undefined
+  return {
+    how: 'over plain HTTP',
+    remedy: 'Use this password nowhere else, and keep the device in a network of its own.',
+  }
 }
 
 function addressesIn(value: unknown, { revealSecrets = false }: Surroundings): URL[] {

@@ -89,7 +89,7 @@ export function configured({
   proxmox,
   ups,
   http,
-}: Configuration): readonly { name: string; settings: unknown }[] {
+}: Configuration): readonly { name: string; settings: unknown; driver?: string }[] {
   const { channels, heartbeats, hooks, relay, expectations } = alerting
   return [
     ...powerDevices,

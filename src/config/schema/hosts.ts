@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { Registries } from '../registry.ts'
-import { entryName, networkAddress } from '../values.ts'
+import { entryName, macAddress, networkAddress, port } from '../values.ts'
 import { outletNumber } from './power-devices.ts'
 import { probeList } from './probes.ts'
 import { section } from './section.ts'
@@ -39,6 +39,16 @@ export function host(probes: Registries['probes']) {
       'The outlets that feed it. All of one list switch together: two supplies are two entries. None: only watched.',
     ),
     fallback: powerRefs().describe('What is tried where `power` cannot be switched, such as its BMC.'),
+    wakeOnLan: section({
+      mac: macAddress().describe('Hardware address of the network card that wakes the host.'),
+      broadcast: z
+        .ipv4('an IPv4 address such as 192.168.1.255 is expected')
+        .default('255.255.255.255')
+        .describe("Where the packets go. With several networks, the broadcast address of the host's."),
+      port: port().default(9).describe('Their UDP port.'),
+    })
+      .optional()
+      .describe('Starts a host that stays off: after the watchdog has turned its power on, and on `outlets on`.'),
     runsHere: z
       .boolean()
       .default(false)

@@ -19,7 +19,9 @@ export const outletNumber = () =>
     .transform(String)
 
 const outlet = section({
-  outlet: outletNumber().describe('Number (from 0, as the device counts) or name of the outlet.'),
+  outlet: outletNumber().describe(
+    'Number or name of the outlet, as `discover` lists it. Kasa and Shelly count from 0.',
+  ),
   label: z.string().max(64).optional().describe('A label for what is plugged into it.'),
   protected: z
     .boolean()

@@ -1,12 +1,11 @@
 import { z } from 'zod'
 import { pinning } from '../../tls/pinning.ts'
-import { duration, entryName, networkAddress, port, secret } from '../values.ts'
+import { duration, entryName, macAddress, networkAddress, port, secret } from '../values.ts'
 import { section } from './section.ts'
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
 const MAX = 64
-const MAC = /^[0-9a-fA-F]{2}(?:[:-][0-9a-fA-F]{2}){5}$/
 
 const percent = () => z.number().min(0).max(100)
 
@@ -56,9 +55,7 @@ const fed = section({
     .describe(
       'How it comes back, one way after the other: `firmware` waits for its own setting, `wake` sends a magic packet, `outlet` turns its power off and on once it is verified down. By default all that it has.',
     ),
-  mac: z
-    .string()
-    .regex(MAC, 'a hardware address such as bc:24:11:00:00:01 is expected')
+  mac: macAddress()
     .optional()
     .describe('For `wake`: the magic packet is then sent by the watchdog. Without it a running node has to do it.'),
 })

@@ -1,9 +1,11 @@
 import type { Refusal } from '../codes.ts'
 import { clause, spell } from '../phrase.ts'
+import type { HostPolicy } from '../policy.ts'
 import { hostOf, ON_REQUEST_MS, OUTLET, operationOn, subjectOf } from '../power/arbiter.ts'
 import { deviceOf, hostsOn, offOnPurpose, outletOf } from '../power/outlets.ts'
 import { endRequest, makeRequest } from '../power/requests.ts'
 import { type DeviceRef, outletKey, type PowerRequest } from '../power/types.ts'
+import { beginWaking } from '../power/wake-on-lan.ts'
 import { refusalsFor } from '../recovery/guards/evaluate.ts'
 import type { Draft } from '../state/draft.ts'
 import { roundOf } from '../state/initial.ts'
@@ -25,9 +27,8 @@ export function switchOrder(draft: Draft, order: SwitchOrder): void {
   if (target === undefined) return
   const busy = busyElsewhere(draft, target)
   if (busy !== undefined) return refuse(draft, order, 'cycle-in-flight', busy, target)
-  if (order.goal === 'on' && hostOf(draft.state, target)?.levels.length === 0) {
-    return refuse(draft, order, 'unmapped', `No power device is configured for ${target}: it is only watched.`, target)
-  }
+  const host = hostOf(draft.state, target)
+  if (order.goal === 'on' && host?.levels.length === 0) return wake(draft, order, host)
   const refusals = refusalsOf(draft, order, target)
   // An ON is tried for ever: of an outlet that does not exist it would call for help for ever.
   const missing = refusals.find(({ code }) => code === 'outlet-missing')
@@ -102,6 +103,17 @@ function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Refusal[]
 function isOffByUs({ state }: Draft, target: string): boolean {
   const subject = subjectOf(state, target)
   return operationOn(state, target) !== undefined || (subject !== undefined && offOnPurpose(state, subject))
+}
+
+/** A host without a power device can only be woken. */
+function wake(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
+  const { name } = host
+  if (host.wakeOnLan === undefined) {
+    return refuse(draft, order, 'unmapped', `No power device is configured for ${name}: it is only watched.`, name)
+  }
+  beginWaking(draft, host, 'operator')
+  draft.report('claim-made', `${order.by} asked for ${name} to be turned on: ${clause(order.reason)}.`, { host: name })
+  answer(draft, true, 'turning-on', `${name} is being woken.`)
 }
 
 function turnOn(draft: Draft, order: SwitchOrder, target: string): void {

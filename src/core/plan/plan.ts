@@ -68,6 +68,8 @@ function describeEffect(effect: Effect): string {
       return describeCommand(effect.command)
     case 'probe':
       return `probe ${list(effect.hosts)} once more, outside the rounds`
+    case 'wake-on-lan':
+      return `send a Wake-on-LAN packet to ${effect.host} (${effect.mac})`
     case 'breadcrumb-remove':
       return `remove the breadcrumb of ${effect.intent}: no outlet is waiting to be turned on`
     case 'action':

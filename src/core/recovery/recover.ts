@@ -6,6 +6,7 @@ import { arbitrateTarget, operationOn } from '../power/arbiter.ts'
 import { offOnPurposeIn } from '../power/outlets.ts'
 import { makeRequest, requestsOn } from '../power/requests.ts'
 import { outletList } from '../power/types.ts'
+import { keepWaking } from '../power/wake-on-lan.ts'
 import type { Draft } from '../state/draft.ts'
 import { recordOf, roundOf } from '../state/initial.ts'
 import { sinceMs } from '../state/since.ts'
@@ -30,6 +31,7 @@ export function recover(draft: Draft): void {
     const now = draft.state.hostsNow[host.name]
     if (now === undefined) continue
     watchVerification(draft, host, now)
+    if (host.wakeOnLan !== undefined) keepWaking(draft, host, now)
     if (isOffOnPurpose(host)) continue
     if (now.verdict === 'down' || now.verdict === 'wedged') considerDead(draft, host, now, unresponsive)
     else if (now.verdict === 'up') considerAlive(draft, host, now)

@@ -4,7 +4,7 @@ import type { Incoming } from '../alerts/types.ts'
 import type { ActionResult, PlanAction } from '../cluster/actions.ts'
 import type { EventCode, Refusal, Severity } from '../codes.ts'
 import type { Evidence, Verdict } from '../evidence/types.ts'
-import type { Policy } from '../policy.ts'
+import type { Policy, WakeOnLan } from '../policy.ts'
 import type { Command, CommandResult, PowerOperation, PowerRequest, Reading } from '../power/types.ts'
 import type { At } from '../time.ts'
 import type { UpdateSight } from '../updates/sight.ts'
@@ -22,6 +22,8 @@ export type HostRecord = {
   /** When cycles of this host began, newest last, at most 32: for the rolling day. */
   readonly cycleTimes: readonly At[]
   readonly bootGraceUntil?: At
+  /** It was turned on and has not replied yet: it gets Wake-on-LAN packets. */
+  readonly waking?: { readonly since: At; readonly purpose: 'recovery' | 'operator'; readonly sentAt?: At }
   /** Why the mapping of host and outlet is not trusted; cleared by a verified cycle or by hand. */
   readonly mappingSuspect?: { readonly at: At; readonly sentence: string }
   readonly mappingVerifiedAt?: At
@@ -388,6 +390,7 @@ export type Effect =
   /** Asked of the world only once it is committed; answers with an `action-result` input. */
   | { readonly kind: 'action'; readonly action: PlanAction }
   | { readonly kind: 'update-action'; readonly action: UpdateAction }
+  | ({ readonly kind: 'wake-on-lan'; readonly host: string } & WakeOnLan)
   | { readonly kind: 'breadcrumb-remove'; readonly intent: string }
   | {
       readonly kind: 'answer'

@@ -14,12 +14,18 @@ import { LabFault } from './lab-fault.ts'
 import type { Listener, ListenerMode } from './listener.ts'
 import type { PveApi } from './pve/pve-api.ts'
 import { describeLab, type LabServers, type LabState } from './state.ts'
+import type { SwitchServer } from './switches/switch-server.ts'
 import type { UpsdServer } from './upsd/upsd-server.ts'
 
 /** No timer waits longer: `setTimeout` counts in 31 bits. */
 const MAX_WAIT_MS = 60_000
 
-type OwnServers = LabServers & { readonly gateway: Listener; readonly pve: PveApi; readonly upsd?: UpsdServer }
+type OwnServers = LabServers & {
+  readonly switches: ReadonlyMap<string, SwitchServer>
+  readonly gateway: Listener
+  readonly pve: PveApi
+  readonly upsd?: UpsdServer
+}
 
 /** The lab on real sockets. Time runs from its start until `stop`. */
 export class Lab {
@@ -90,6 +96,11 @@ export class Lab {
     return server
   }
 
+  /** Undefined where the strip is a Kasa device. */
+  switchServer(name: string): SwitchServer | undefined {
+    return this.#servers.switches.get(name)
+  }
+
   /** The Proxmox API's own controls: what is wrong with it, and what it was asked. */
   proxmox(): PveApi {
     return this.#servers.pve
@@ -127,19 +138,25 @@ export class Lab {
     clearTimeout(this.#timer)
     this.#servers.pve.stop()
     for (const watcher of [...this.#watchers]) watcher()
-    const { hosts, strips, gateway, upsd } = this.#servers
-    const servers = [...hosts.values(), ...strips.values(), gateway, ...(upsd === undefined ? [] : [upsd])]
+    const { hosts, strips, switches, gateway, upsd } = this.#servers
+    const servers = [
+      ...hosts.values(),
+      ...strips.values(),
+      ...switches.values(),
+      gateway,
+      ...(upsd === undefined ? [] : [upsd]),
+    ]
     await Promise.all(servers.map((server) => server.stop()))
   }
 
   *#follow(): Generator<Promise<void>> {
-    const { hosts, strips, gateway, upsd } = this.#servers
+    const { hosts, strips, switches, gateway, upsd } = this.#servers
     for (const host of this.world.hosts) {
       const server = hosts.get(host.name)
       if (server !== undefined) yield server.set(hostMode(this.world, host))
     }
     yield gateway.set(lookAtGateway(this.world).says === 'life' ? 'answering' : 'silent')
-    for (const strip of strips.values()) yield strip.follow()
+    for (const strip of [...strips.values(), ...switches.values()]) yield strip.follow()
     if (upsd !== undefined) yield upsd.follow()
   }
 

@@ -4,6 +4,7 @@ import type { Transport } from './kasa/strip-server.ts'
 import type { Credentials } from './kasa/transports/klap-cipher.ts'
 import { LabFault } from './lab-fault.ts'
 import type { PveOptions } from './pve/options.ts'
+import type { Login, SwitchServer, SwitchSite } from './switches/switch-server.ts'
 
 export type LabPorts = {
   readonly https: number
@@ -41,6 +42,11 @@ export type LabOptions = {
   readonly ports?: Partial<LabPorts>
   /** Default `HS300`. */
   readonly kasaModel?: KasaModel
+  /** Serves the strips as another kind of device than Kasa, on the port `klap`. */
+  readonly switchServer?: new (
+    site: SwitchSite,
+    login: Login,
+  ) => SwitchServer
   readonly transport?: Transport
   readonly credentials?: Credentials
   /** From 0 up to 1: the device's seeds and cookies. Default `Math.random`; the lab guards no secrets. */

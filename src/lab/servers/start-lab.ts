@@ -9,6 +9,7 @@ import { Listener } from './listener.ts'
 import { assignAddresses, LAB_CREDENTIALS, type LabOptions, type LabPorts, USUAL_PORTS } from './options.ts'
 import { PveApi } from './pve/pve-api.ts'
 import { Wall } from './pve/wall.ts'
+import type { SwitchServer } from './switches/switch-server.ts'
 import { UpsdServer } from './upsd/upsd-server.ts'
 
 /**
@@ -31,18 +32,19 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     opened.push(gateway)
     const hosts = new Map<string, HostServer>()
     const strips = new Map<string, StripServer>()
+    const switches = new Map<string, SwitchServer>()
     const clock = new LabClock(timeScale, world.nowMs, realMs)
     const pve = openApi(options, world, timeScale, () => lab)
     const upsd = await openUpsd(world, addresses, ports.upsd, () => lab)
     if (upsd !== undefined) opened.push(upsd)
-    const lab: Lab = new Lab(world, clock, { hosts, strips, gateway, pve, upsd })
+    const lab: Lab = new Lab(world, clock, { hosts, strips, switches, gateway, pve, upsd })
     opened.push(lab)
     for (const { name } of world.hosts) {
       const serveApi: ServeApi = (request, response, answers) => pve.serve(name, request, response, answers)
       const isNode = findNode(world, name) !== undefined
       hosts.set(name, await serveHost(name, addressOf(addresses, name), ports, isNode ? serveApi : undefined))
     }
-    await openStrips({ world, addresses, ports, options, realMs, lab, strips, opened })
+    await openStrips({ world, addresses, ports, options, realMs, lab, strips, switches, opened })
     lab.changed()
     await lab.settled()
     return lab
@@ -79,6 +81,7 @@ type StripWork = {
   readonly realMs: () => number
   readonly lab: Lab
   readonly strips: Map<string, StripServer>
+  readonly switches: Map<string, SwitchServer>
   readonly opened: { stop(): Promise<void> }[]
 }
 
@@ -94,6 +97,11 @@ async function openStrips(work: StripWork): Promise<void> {
   }
   for (const strip of world.strips) {
     const address = addressOf(work.addresses, strip.name)
+    if (options.switchServer !== undefined) {
+      const server = new options.switchServer({ ...site, strip }, { ...credentials, username: 'admin' })
+      work.switches.set(strip.name, await server.listen(address, work.ports.klap))
+      continue
+    }
     const server = await StripServer.open(strip, site, {
       address,
       ports: work.ports,

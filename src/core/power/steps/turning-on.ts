@@ -8,6 +8,7 @@ import { hostOf, outletsAre } from '../arbiter.ts'
 import { hostsOn } from '../outlets.ts'
 import { endRequest } from '../requests.ts'
 import { type Leg, OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../types.ts'
+import { beginWaking } from '../wake-on-lan.ts'
 import { fallBack } from './checking.ts'
 import { backoffMs, issue, putLeg, putOperation, TIMER_SLACK_MS } from './command.ts'
 
@@ -147,6 +148,7 @@ function finish(draft: Draft, operation: PowerOperation): void {
           }
         : {}),
     })
+    beginWaking(draft, host, operation.purpose)
   }
   if (operation.kind === 'cycle' && cut) draft.putMeta({ lastCycleEndedAt: draft.now })
 }

@@ -35,8 +35,8 @@ export abstract class SwitchServer {
     this.login = login
   }
 
-  /** Its section in a configuration, without `name`. `secret` refers to the password. */
-  abstract settings(secret: object): Record<string, unknown>
+  /** Its section in a configuration, without `name`. `secret` refers to the password; `index` chooses among a hub's switches. */
+  abstract settings(secret: object, index?: number): Record<string, unknown>
 
   protected abstract serve(socket: Socket): void
 

@@ -1,0 +1,51 @@
+import type { GuardCode } from '../codes.ts'
+import { spell } from '../phrase.ts'
+import type { HostPolicy } from '../policy.ts'
+import { refusalsFor } from '../recovery/guards/evaluate.ts'
+import type { Draft } from '../state/draft.ts'
+import { sinceMs } from '../state/since.ts'
+import type { HostNow, State } from '../state/types.ts'
+import { reached } from '../time.ts'
+import { operationOn } from './arbiter.ts'
+import { outletKey, type Purpose } from './types.ts'
+
+/** Nothing answers a magic packet, and a network card needs a while for its link after power returns. */
+const RESEND_MS = 30_000
+
+/** The guards that keep recovery from starting a host. The others are about cutting power. */
+const HOLDS: readonly GuardCode[] = ['dry-run', 'paused', 'maintenance', 'updating', 'ups-on-battery', 'ups-unknown']
+
+/**
+ * Wake-on-LAN completes an ON of recovery or of an operator, and never begins by itself: a host that is off for any other
+ * reason was turned off by a person. Plans start their hosts in their own order.
+ */
+export function beginWaking(draft: Draft, host: HostPolicy, purpose: Purpose): void {
+  if (host.wakeOnLan === undefined || (purpose !== 'recovery' && purpose !== 'operator')) return
+  draft.putRecord(host.name, { waking: { since: draft.now, purpose } })
+}
+
+/** Sends magic packets until the host replies, its boot grace is over, or its power is switched again. */
+export function keepWaking(draft: Draft, host: HostPolicy, { lastLifeAt }: HostNow): void {
+  const { state, now } = draft
+  const waking = state.hosts[host.name]?.waking
+  if (waking === undefined || host.wakeOnLan === undefined) return
+  const { since, sentAt, purpose } = waking
+  const hasReplied = lastLifeAt !== undefined && (lastLifeAt.bootId !== since.bootId || !reached(lastLifeAt, since))
+  if (hasReplied || sinceMs(state, since, now) > host.bootGraceMs || isTakenOver(state, host)) {
+    return draft.putRecord(host.name, { waking: undefined })
+  }
+  const leftMs = sentAt === undefined ? 0 : RESEND_MS - sinceMs(state, sentAt, now)
+  if (leftMs > 0) return draft.wakeIn(leftMs)
+  if (refusalsFor(state, host, purpose, now).some(({ code }) => HOLDS.includes(code))) return
+  draft.putRecord(host.name, { waking: { ...waking, sentAt: now } })
+  draft.effect({ kind: 'wake-on-lan', host: host.name, ...host.wakeOnLan })
+  draft.wakeIn(RESEND_MS)
+  if (sentAt !== undefined) return
+  const sentence = `Wake-on-LAN packets are sent to ${host.name} (${host.wakeOnLan.mac}) until it replies, for up to ${spell(host.bootGraceMs)}.`
+  draft.report('wake-on-lan-sent', sentence, { host: host.name })
+}
+
+function isTakenOver(state: State, { name, levels }: HostPolicy): boolean {
+  if (operationOn(state, name) !== undefined) return true
+  return (levels[0] ?? []).some((ref) => state.outlets[outletKey(ref)]?.lastState === 'off')
+}

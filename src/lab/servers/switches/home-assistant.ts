@@ -1,0 +1,108 @@
+import { parseJsonObject } from '../../../core/json.ts'
+import type { Outlet } from '../../world/index.ts'
+import { HttpSwitchServer, type SwitchAnswer, type SwitchRequest } from './switch-server.ts'
+
+type Entity = { entity_id: string; state: string; attributes: object; last_changed: string }
+
+const UNAUTHORIZED = { status: 401, body: '401: Unauthorized' }
+const BAD_REQUEST = { status: 400, body: '400: Bad Request' }
+
+const switchOf = (index: number) => `switch.outlet_${index}`
+const sensorOf = (index: number) => `sensor.outlet_${index}_power`
+
+/**
+ * Home Assistant's REST API in front of a strip. Like the real one it answers from memory, and a service call succeeds
+ * whether or not a device heard it.
+ */
+export class HomeAssistantServer extends HttpSwitchServer {
+  /** `polling` learns of the device on `update_entity` alone. `push` hears its reports, and never notices that it is gone. */
+  integration: 'polling' | 'push' = 'polling'
+  isAssumed = false
+  isAdministrator = true
+  protected override readonly isHub = true
+  readonly #entities = new Map<string, Entity>()
+  #changes = 0
+  #reports = 0
+
+  settings(token: object, index = 0): Record<string, unknown> {
+    const url = `http://${this.address}:${this.port}`
+    return { driver: 'home-assistant', url, token, entity: switchOf(index), powerSensor: sensorOf(index) }
+  }
+
+  override outletName(): string {
+    return ''
+  }
+
+  protected answer({ method, url, headers, body }: SwitchRequest): SwitchAnswer {
+    if (headers.authorization !== `Bearer ${this.login?.password}`) return UNAUTHORIZED
+    if (this.#entities.size === 0 || (this.integration === 'push' && this.isDeviceReachable)) this.#refresh()
+    const [, resource, rest] = /^\/api\/(\w+)(?:\/(.+))?$/.exec(url.pathname) ?? []
+    const data = parseJsonObject(body) ?? {}
+    switch (`${method} ${resource}`) {
+      case 'GET states':
+        return this.#states(rest)
+      case 'POST services':
+        return this.#service(
+          rest,
+          this.site.strip.outlets.find(({ index }) => switchOf(index) === data.entity_id),
+        )
+      case 'POST template':
+        return this.#template(String(data.template))
+      default:
+        return { status: 404, body: '404: Not Found' }
+    }
+  }
+
+  #states(id: string | undefined): SwitchAnswer {
+    const body = id === undefined ? [...this.#entities.values()] : this.#entities.get(id)
+    return body === undefined ? { status: 404, body: { message: 'Entity not found.' } } : { body }
+  }
+
+  #service(name: string | undefined, outlet: Outlet | undefined): SwitchAnswer {
+    if (name === 'homeassistant/update_entity') {
+      if (outlet !== undefined && this.integration === 'polling') this.#refresh()
+      return { body: [] }
+    }
+    if (name !== 'switch/turn_on' && name !== 'switch/turn_off') return BAD_REQUEST
+    if (outlet === undefined || !this.isDeviceReachable) return { body: [] }
+    const on = name === 'switch/turn_on'
+    this.switchRelay(outlet, on)
+    // Many integrations show the wanted state until their next poll.
+    if (this.integration === 'polling') this.#write(switchOf(outlet.index), on ? 'on' : 'off', this.#attributes(outlet))
+    return { body: [] }
+  }
+
+  #template(template: string): SwitchAnswer {
+    if (!this.isAdministrator) return UNAUTHORIZED
+    const id = /^\{\{\s*device_id\('([\w.]+)'\)\s*\|\s*to_json\s*\}\}$/.exec(template)?.[1]
+    if (id === undefined) return BAD_REQUEST
+    return { body: JSON.stringify(this.#entities.has(id) ? this.site.strip.deviceId.slice(-32).toLowerCase() : null) }
+  }
+
+  #refresh(): void {
+    this.#reports += 1
+    const known = (state: string) => (this.isDeviceReachable ? state : 'unavailable')
+    for (const outlet of this.site.strip.outlets) {
+      // No real load is steady.
+      const watts = outlet.watts === 0 ? 0 : outlet.watts + (this.#reports % 2) / 10
+      this.#write(switchOf(outlet.index), known(outlet.on ? 'on' : 'off'), this.#attributes(outlet))
+      this.#write(sensorOf(outlet.index), known(watts.toFixed(1)), { unit_of_measurement: 'W', device_class: 'power' })
+    }
+  }
+
+  #attributes({ alias }: Outlet): object {
+    return { friendly_name: alias, ...(this.isAssumed && { assumed_state: true }) }
+  }
+
+  #write(entity_id: string, state: string, attributes: object): void {
+    const before = this.#entities.get(entity_id)
+    this.#changes += 1
+    const now = new Date(this.site.world.nowMs + this.#changes).toISOString()
+    this.#entities.set(entity_id, {
+      entity_id,
+      state,
+      attributes,
+      last_changed: before?.state === state ? before.last_changed : now,
+    })
+  }
+}

@@ -1,0 +1,111 @@
+import type { Socket } from 'node:net'
+import { createInterface } from 'node:readline'
+import { armTimer, clearTimers, type Outlet } from '../../world/index.ts'
+import { quote, split } from '../upsd/words.ts'
+import { SwitchServer } from './switch-server.ts'
+
+const NAME = 'pdu'
+
+type Session = { USERNAME?: string; PASSWORD?: string }
+
+/** upsd with one switched PDU, after server/netinstcmd.c and server/netuser.c of NUT 2.8.5. */
+export class NutPduServer extends SwitchServer {
+  /** The driver is between two polls: upsd serves what it has, and does not know that the PDU is gone. */
+  isBetweenPolls = false
+  protected override readonly isHub = true
+  #variables: [string, string][] = []
+
+  settings(password: object): Record<string, unknown> {
+    const { address: server, port, login } = this
+    return { driver: 'nut', server, port, upsName: NAME, username: login?.username, password, timer: true }
+  }
+
+  override outletName(index: number): string {
+    return String(index + 1)
+  }
+
+  protected serve(socket: Socket): void {
+    const session: Session = {}
+    const lines = createInterface({ input: socket }).on('error', () => {})
+    lines.on('line', (line) => {
+      const answer = this.exchange(() => this.#answer(split(line) ?? [], session))
+      if (answer === undefined) socket.destroy()
+      else socket.write(`${answer}\n`)
+    })
+  }
+
+  #answer([verb, first, ...rest]: string[], session: Session): string {
+    if (verb === 'USERNAME' || verb === 'PASSWORD') {
+      session[verb] = first
+      return 'OK'
+    }
+    if (verb === 'LIST') return this.#list(first, rest[0])
+    if (verb !== 'LOGIN' && verb !== 'INSTCMD') return 'ERR UNKNOWN-COMMAND'
+    if (session.USERNAME === undefined) return 'ERR USERNAME-REQUIRED'
+    if (first !== NAME) return 'ERR UNKNOWN-UPS'
+    if (session.USERNAME !== this.login?.username || session.PASSWORD !== this.login.password)
+      return 'ERR ACCESS-DENIED'
+    return verb === 'LOGIN' ? 'OK' : this.#instantCommand(rest)
+  }
+
+  get #isStale(): boolean {
+    return !this.isBetweenPolls && !this.isDeviceReachable
+  }
+
+  #list(what: string | undefined, name: string | undefined): string {
+    const listed = (head: string, rows: string[]) =>
+      [`BEGIN LIST ${head}`, ...rows.map((row) => `${head} ${row}`), `END LIST ${head}`].join('\n')
+    if (what === 'UPS') return listed('UPS', [`${NAME} "Rack PDU"`])
+    if (name !== NAME) return 'ERR UNKNOWN-UPS'
+    if (this.#isStale) return 'ERR DATA-STALE'
+    if (what === 'CMD') return listed(`CMD ${NAME}`, this.commands())
+    if (what !== 'VAR') return 'ERR INVALID-ARGUMENT'
+    if (!this.isBetweenPolls) this.#variables = this.poll()
+    return listed(
+      `VAR ${NAME}`,
+      this.#variables.map(([key, value]) => `${key} ${quote(value)}`),
+    )
+  }
+
+  /** The OK says only that the command was handed to the driver. */
+  #instantCommand([command = '', argument]: string[]): string {
+    if (this.#isStale) return 'ERR DATA-STALE'
+    if (!this.commands().includes(command)) return 'ERR CMD-NOT-SUPPORTED'
+    if (this.isDeviceReachable) this.carryOut(command, argument)
+    return 'OK'
+  }
+
+  // The side of NUT's driver, which can also be put behind a real upsd.
+
+  commands(): string[] {
+    const own = this.site.strip.outlets.map(({ index }) => `outlet.${index + 1}`)
+    return ['outlet', ...own].flatMap((outlet) => ['off', 'on', 'on.delay'].map((what) => `${outlet}.load.${what}`))
+  }
+
+  poll(): [string, string][] {
+    const { outlets, deviceId } = this.site.strip
+    return [
+      ['device.model', 'Lab ePDU'],
+      ['device.serial', deviceId.slice(-10)],
+      ...outlets.flatMap(({ index, alias, on, watts }): [string, string][] => [
+        [`outlet.${index + 1}.desc`, alias],
+        [`outlet.${index + 1}.status`, on ? 'on' : 'off'],
+        [`outlet.${index + 1}.realpower`, watts.toFixed(0)],
+      ]),
+    ]
+  }
+
+  carryOut(command: string, argument: string | undefined): void {
+    const [, number, what] = /^outlet(?:\.(\d+))?\.load\.(.+)$/.exec(command) ?? []
+    for (const outlet of this.site.strip.outlets) {
+      if (number !== undefined && Number(number) !== outlet.index + 1) continue
+      if (what !== 'on.delay') this.switchRelay(outlet, what === 'on')
+      else this.#delayOn(outlet, Number(argument))
+    }
+  }
+
+  #delayOn(outlet: Outlet, seconds: number): void {
+    clearTimers(outlet)
+    if (seconds >= 0) armTimer(this.site.world, outlet, seconds * 1000, true)
+  }
+}

@@ -1,0 +1,146 @@
+import { createHash } from 'node:crypto'
+import { isRecord, parseJsonObject } from '../../../core/json.ts'
+import { armTimer, clearTimers, type Outlet } from '../../world/index.ts'
+import { HttpSwitchServer, type Login, type SwitchAnswer, type SwitchRequest } from './switch-server.ts'
+
+// After Shelly's API documentation, and the answers of real devices that aioshelly keeps as fixtures.
+
+const NOT_FOUND = { status: 404, body: 'Not Found' }
+
+abstract class ShellyServer extends HttpSwitchServer {
+  /** The app's "auto off": every ON starts a timer of this length. */
+  autoOffSeconds: number | undefined
+
+  settings(password: object): Record<string, unknown> {
+    const login = this.login && { username: this.login.username, password }
+    return { driver: 'shelly', address: this.address, port: this.port, ...login }
+  }
+
+  protected get mac(): string {
+    return this.site.strip.deviceId.slice(-12)
+  }
+
+  /** A command replaces the running timer. The new one flips the relay back, whichever way that is. */
+  protected set(outlet: Outlet, on: boolean, flipAfterSeconds = on ? this.autoOffSeconds : undefined): void {
+    if (!this.switchRelay(outlet, on)) return
+    clearTimers(outlet)
+    if (flipAfterSeconds !== undefined) armTimer(this.site.world, outlet, flipAfterSeconds * 1000, !on)
+  }
+}
+
+const timerSeconds = ({ timer }: Outlet) => (timer === undefined || timer.fired ? undefined : timer.delayMs / 1000)
+
+export class ShellyGen1Server extends ShellyServer {
+  /** A Shelly 1 has none, and lists one all the same. */
+  hasMeter = true
+
+  protected answer({ url, headers }: SwitchRequest): SwitchAnswer {
+    const { login, mac } = this
+    const { outlets } = this.site.strip
+    if (url.pathname === '/shelly') {
+      return { body: { type: 'SHSW-25', mac, auth: login !== undefined, fw: '20230913-113421/v1.14.0-gcb84623' } }
+    }
+    if (login !== undefined && headers.authorization !== `Basic ${btoa(`${login.username}:${login.password}`)}`) {
+      return { status: 401, headers: { 'www-authenticate': 'Basic realm="Shelly"' }, body: '401 Unauthorized' }
+    }
+    if (url.pathname === '/settings')
+      return { body: { name: null, relays: outlets.map(({ alias }) => ({ name: alias || null })) } }
+    if (url.pathname !== '/status') return this.#relay(url)
+    const meters = outlets.map(({ watts }) => ({
+      is_valid: true,
+      ...(this.hasMeter ? { power: watts, total: 2632 } : { power: 0 }),
+    }))
+    return { body: { mac, relays: outlets.map(relayStatus), meters } }
+  }
+
+  #relay({ pathname, searchParams }: URL): SwitchAnswer {
+    const outlet = this.site.strip.outlets[Number(/^\/relay\/(\d+)$/.exec(pathname)?.[1])]
+    if (outlet === undefined) return NOT_FOUND
+    const turn = searchParams.get('turn')
+    if (turn !== null && turn !== 'on' && turn !== 'off') return { status: 400, body: 'Bad turn!' }
+    if (turn !== null) this.set(outlet, turn === 'on', Number(searchParams.get('timer')) || undefined)
+    return { body: relayStatus(outlet) }
+  }
+}
+
+function relayStatus(outlet: Outlet): object {
+  const seconds = timerSeconds(outlet)
+  return { ison: outlet.on, has_timer: seconds !== undefined, timer_duration: seconds ?? 0, source: 'http' }
+}
+
+const NONCE_LIFE_MS = 60_000
+const MAX_NONCES = 32
+
+export class ShellyGen2Server extends ShellyServer {
+  #nonces: { readonly value: number; readonly untilMs: number; count: number }[] = []
+
+  get #id(): string {
+    return `shellypro4pm-${this.mac.toLowerCase()}`
+  }
+
+  protected answer(request: SwitchRequest): SwitchAnswer {
+    const { login, mac } = this
+    if (request.url.pathname === '/shelly') {
+      const auth_en = login !== undefined
+      return { body: { name: null, id: this.#id, mac, model: 'SPSW-004PE16EU', gen: 2, ver: '1.1.0', auth_en } }
+    }
+    if (login !== undefined && !this.#admits(request, login)) return this.#challenge()
+    if (request.url.pathname !== '/rpc' || request.method !== 'POST') return NOT_FOUND
+    const { id, method, params } = parseJsonObject(request.body) ?? {}
+    if (id === undefined) return { status: 400, body: 'Bad Request' }
+    return { body: { id, src: this.#id, ...this.#call(method, isRecord(params) ? params : {}) } }
+  }
+
+  #call(method: unknown, params: Record<string, unknown>): object {
+    const each = (describe: (outlet: Outlet) => object) =>
+      Object.fromEntries(
+        this.site.strip.outlets.map((one) => [`switch:${one.index}`, { id: one.index, ...describe(one) }]),
+      )
+    switch (method) {
+      case 'Shelly.GetConfig':
+        return { result: { sys: { device: { name: null } }, ...each(({ alias }) => ({ name: alias || null })) } }
+      case 'Shelly.GetStatus': {
+        const switches = each((one) => ({ output: one.on, apower: one.watts, timer_duration: timerSeconds(one) }))
+        return { result: { 'input:0': { id: 0, state: false }, sys: { mac: this.mac }, ...switches } }
+      }
+      case 'Switch.Set':
+        return this.#switchSet(params)
+      default:
+        return { error: { code: 404, message: `No handler for ${method}` } }
+    }
+  }
+
+  #switchSet({ id, on, toggle_after: after }: Record<string, unknown>): object {
+    const outlet = typeof id === 'number' ? this.site.strip.outlets[id] : undefined
+    if (outlet === undefined) return { error: { code: -105, message: `Argument 'id', value ${id} not found!` } }
+    if (typeof on !== 'boolean' || (after !== undefined && (typeof after !== 'number' || after <= 0))) {
+      return { error: { code: -103, message: 'Invalid argument!' } }
+    }
+    const was_on = outlet.on
+    this.set(outlet, on, after)
+    return { result: { was_on } }
+  }
+
+  #challenge(): SwitchAnswer {
+    const value = (this.#nonces.at(-1)?.value ?? 1_700_000_000) + 1
+    this.#nonces = [...this.#nonces, { value, untilMs: this.site.world.nowMs + NONCE_LIFE_MS, count: 0 }].slice(
+      -MAX_NONCES,
+    )
+    const challenge = `Digest qop="auth", realm="${this.#id}", nonce="${value}", algorithm=SHA-256`
+    return { status: 401, headers: { 'www-authenticate': challenge }, body: '' }
+  }
+
+  /** The user is always admin, and a count is good only once. */
+  #admits({ method, url, headers }: SwitchRequest, { password }: Login): boolean {
+    const pairs = [...(headers.authorization ?? '').matchAll(/(\w+)=(?:"([^"]*)"|([^\s,]+))/g)]
+    const given = Object.fromEntries(pairs.map(([, key, quoted, bare]) => [key, quoted ?? bare]))
+    const count = Number.parseInt(given.nc, 16)
+    const nonce = this.#nonces.find(({ value }) => String(value) === given.nonce)
+    if (nonce === undefined || this.site.world.nowMs > nonce.untilMs || !(count > nonce.count)) return false
+    nonce.count = count
+    const sha = (text: string) => createHash('sha256').update(text).digest('hex')
+    const [ha1, ha2] = [sha(`admin:${this.#id}:${password}`), sha(`${method}:${url.pathname}${url.search}`)]
+    const expected = sha(`${ha1}:${nonce.value}:${given.nc}:${given.cnonce}:auth:${ha2}`)
+    return given.username === 'admin' && given.algorithm === 'SHA-256' && given.response === expected
+  }
+}

@@ -1,0 +1,77 @@
+import { armTimer, clearTimers, type Outlet } from '../../world/index.ts'
+import { HttpSwitchServer, type SwitchAnswer, type SwitchRequest } from './switch-server.ts'
+
+/** After Tasmota's own command handlers, with its check of the referrer switched on. */
+export class TasmotaServer extends HttpSwitchServer {
+  /** Old firmware has no `TimedPower`, reports its relays as a number, and refuses a login with status 200. */
+  isOld = false
+  /** One meter for all relays, as on most strips. */
+  sharesMeter = false
+  stateText = { on: 'ON', off: 'OFF' }
+
+  settings(password: object): Record<string, unknown> {
+    return { driver: 'tasmota', address: this.address, port: this.port, ...(this.login && { password }) }
+  }
+
+  override outletName(index: number): string {
+    return String(index + 1)
+  }
+
+  protected answer({ url, headers }: SwitchRequest): SwitchAnswer {
+    if (url.pathname !== '/cm') return { status: 404, body: 'File Not Found' }
+    if (headers.referer?.indexOf(this.address) !== 'http://'.length) return { body: '' }
+    const { user, password, cmnd = '' } = Object.fromEntries(url.searchParams)
+    if (this.login !== undefined && (user !== 'admin' || password !== this.login.password)) {
+      return { status: this.isOld ? 200 : 401, body: { WARNING: 'Need user=<username>&password=<password>' } }
+    }
+    return { body: this.#command(cmnd.toLowerCase()) }
+  }
+
+  #command(text: string): object {
+    if (text === 'status 0') return this.#status()
+    const [, timed, index, payload] = /^(timed)?power(\d*)(?: (.+))?$/.exec(text) ?? []
+    if (index === undefined || (timed !== undefined && this.isOld)) return { Command: 'Unknown' }
+    const outlets = this.site.strip.outlets.filter((one) => index === '0' || one.index + 1 === Number(index || 1))
+    if (outlets.length === 0) return { Command: 'Error' }
+    for (const outlet of outlets) {
+      if (timed !== undefined) this.#timedPower(outlet, payload)
+      // A plain command leaves a running timer alone.
+      else if (payload !== undefined) this.switchRelay(outlet, isOn(payload))
+    }
+    return timed !== undefined && payload === undefined ? { TimedPower: 'Done' } : this.#powers(outlets)
+  }
+
+  /** Without a state it turns on now and off later. */
+  #timedPower(outlet: Outlet, payload: string | undefined): void {
+    clearTimers(outlet)
+    if (payload === undefined) return
+    const [ms, state = 'on'] = payload.split(',')
+    armTimer(this.site.world, outlet, Math.max(50, Number(ms) | 0), !isOn(state))
+    this.switchRelay(outlet, isOn(state))
+  }
+
+  #powers(outlets: readonly Outlet[]): object {
+    const key = (index: number) => (this.site.strip.outlets.length === 1 ? 'POWER' : `POWER${index + 1}`)
+    return Object.fromEntries(outlets.map(({ index, on }) => [key(index), this.stateText[on ? 'on' : 'off']]))
+  }
+
+  #status(): object {
+    const { outlets, deviceId } = this.site.strip
+    const bits = outlets.reduce((higher, { on }) => `${Number(on)}${higher}`, '')
+    const watts = outlets.map((one) => Math.round(one.watts))
+    const hasOneMeter = this.sharesMeter || outlets.length === 1
+    return {
+      Status: {
+        Module: 0,
+        FriendlyName: outlets.map(({ alias }) => alias),
+        Power: this.isOld ? Number(`0b${bits}`) : bits,
+      },
+      StatusFWR: { Version: this.isOld ? '8.1.0(tasmota)' : '14.2.0(release-tasmota)' },
+      StatusNET: { IPAddress: this.address, Mac: deviceId.slice(-12).match(/../g)?.join(':') },
+      StatusSNS: { ENERGY: { Power: hasOneMeter ? watts.reduce((sum, one) => sum + one) : watts } },
+      StatusSTS: { UptimeSec: Math.floor(this.site.world.nowMs / 1000), ...this.#powers(outlets) },
+    }
+  }
+}
+
+const isOn = (word: string) => word === '1' || word === 'on'

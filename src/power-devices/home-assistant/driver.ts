@@ -1,0 +1,49 @@
+import { z } from 'zod'
+import { secret } from '../../config/values.ts'
+import type { PowerDriver } from '../../ports/power-device.ts'
+import { pinning } from '../../tls/pinning.ts'
+import { slowestCommandMs, timingKeys } from '../timing.ts'
+
+const schema = z.strictObject({
+  url: z
+    .string()
+    .refine(
+      (text) => /^https?:\/\/[^\s@?#]+$/.test(text) && URL.canParse(text),
+      'an address such as http://192.168.1.20:8123 is expected',
+    )
+    .describe('Address of Home Assistant. It must not run on a host that it switches.'),
+  token: secret('token').describe('A long-lived access token.'),
+  entity: z
+    .string()
+    .regex(/^switch\.[a-z0-9_]{1,248}$/, 'one switch entity such as switch.pve1 is expected')
+    .describe('The switch. Each switch is a power device of its own.'),
+  powerSensor: z
+    .string()
+    .regex(/^sensor\.[a-z0-9_]{1,248}$/, 'one sensor entity such as sensor.pve1_power is expected')
+    .optional()
+    .describe('The sensor that measures its power, in W, kW or mW.'),
+  pinDevice: z
+    .boolean()
+    .default(true)
+    .describe(
+      'Pin the device behind the entity, so that a reused entity ID is noticed. Needs the token of an administrator.',
+    ),
+  tls: pinning().optional(),
+  ...timingKeys('10s', '15s'),
+})
+
+export type HomeAssistantSettings = z.output<typeof schema>
+
+/** One switch entity of Home Assistant, by its REST API. */
+export const homeAssistantDriver = {
+  driver: 'home-assistant',
+  schema,
+  addressing: ({ url }) => ({ outlet: 'none', hub: URL.parse(String(url))?.hostname.replace(/^\[|\]$/g, '') }),
+  endpoint: ({ url, entity }) => `${url} ${entity}`,
+  slowestCommandMs,
+  create: async (name, settings) => (await import('./device.ts')).createHomeAssistant(name, settings),
+  async setup() {
+    const { setup } = await import('./setup.ts')
+    return { ...setup, hubSchema: schema.omit({ entity: true, powerSensor: true }) }
+  },
+} satisfies PowerDriver<HomeAssistantSettings>

@@ -1,0 +1,68 @@
+import { z } from 'zod'
+import type { DeviceSetup, HubSwitch } from '../../ports/device-setup.ts'
+import { jsonOf, originOf } from '../http-request.ts'
+import { searchMdns } from '../mdns.ts'
+import { deviceText } from '../verified-device.ts'
+import { type EntityState, entityState, type Hub, request, switchStateOf, TOKEN_REFUSED, wattsOf } from './api.ts'
+
+const USUAL_PORT = 8123
+const MAX_STATES_BYTES = 32 * 1024 * 1024
+/** What integrations append to the ID of a switch for its power sensor. */
+const SENSOR_SUFFIXES = ['power', 'current_consumption', 'active_power', 'energy_power']
+
+export const setup: DeviceSetup<Hub> = {
+  name: 'plug',
+  login: {
+    variable: 'HOME_ASSISTANT_TOKEN',
+    secret: 'token',
+    needed: 'always',
+    hint: 'Put a long-lived access token into HOME_ASSISTANT_TOKEN.',
+  },
+  section: async ({ address, port = USUAL_PORT, secret }) => ({
+    ok: true,
+    value: [
+      {
+        key: 'url',
+        value: address.includes('://') ? address : originOf(address, port),
+        comment: 'Home Assistant must not run on the host that it switches',
+      },
+      { key: 'token', value: secret },
+    ],
+  }),
+  async inspect(hub) {
+    const call = { signal: new AbortController().signal }
+    const answer = await request(hub, 'states', call, { maxAnswerBytes: MAX_STATES_BYTES })
+    const states = jsonOf(answer, z.array(entityState), call, TOKEN_REFUSED)
+    if (!states.ok)
+      return {
+        ok: false,
+        error: { ...states.error, sentence: `Home Assistant at ${hub.url}: ${states.error.sentence}` },
+      }
+    const byId = new Map(states.value.map((state) => [state.entity_id, state]))
+    const outlets = states.value
+      .filter(({ entity_id }) => /^switch\.\w+$/.test(entity_id))
+      .map((each) => listed(each, byId))
+    return { ok: true, value: { deviceId: hub.url, model: 'Home Assistant', transport: 'REST API', outlets } }
+  },
+  search: (network) =>
+    searchMdns(network, '_home-assistant._tcp.local', ({ instance }) => {
+      return { model: 'Home Assistant', alias: instance, protocol: 'REST API' }
+    }),
+}
+
+function listed(entity: EntityState, byId: ReadonlyMap<string, EntityState>): HubSwitch {
+  const stem = entity.entity_id.replace('switch.', 'sensor.')
+  const sensor = SENSOR_SUFFIXES.map((suffix) => byId.get(`${stem}_${suffix}`)).find(
+    (each) => wattsOf(each) !== undefined,
+  )
+  return {
+    outlet: entity.entity_id,
+    state: switchStateOf(entity),
+    alias: deviceText(entity.attributes.friendly_name),
+    watts: wattsOf(sensor),
+    section: [
+      { key: 'entity', value: entity.entity_id },
+      { key: 'powerSensor', value: sensor?.entity_id, example: `${stem}_power` },
+    ],
+  }
+}

@@ -1,0 +1,131 @@
+import { createSocket } from 'node:dgram'
+import type { FoundDevice, SearchedNetwork } from '../ports/device-setup.ts'
+import type { Outcome } from '../ports/power-device.ts'
+import { deviceText, failed } from './verified-device.ts'
+
+/** One instance of a DNS-SD service. Its texts are safe to print. */
+export type Announcement = {
+  readonly instance: string
+  readonly address: string
+  readonly port?: number
+  readonly txt: ReadonlyMap<string, string>
+}
+
+const TYPE = { a: 1, ptr: 12, txt: 16, srv: 33 }
+const HEADER_BYTES = 12
+const MAX_NAME_PARTS = 128
+const MAX_FOUND = 1024
+/** Datagrams get lost: the question is asked at these fractions of the wait. */
+const ROUNDS = [0, 1 / 3]
+
+/**
+ * Asks for the instances of `service`, such as `_http._tcp.local`, and lists those that `recognise` knows. The question
+ * does not come from port 5353, so responders answer by unicast (RFC 6762, 6.7) and a local Avahi is not in the way.
+ */
+export async function searchMdns(
+  { bindAddress, mdns, waitMs }: SearchedNetwork,
+  service: string,
+  recognise: (announcement: Announcement) => Omit<FoundDevice, 'address' | 'port'> | undefined,
+): Promise<Outcome<readonly FoundDevice[]>> {
+  const found = new Map<string, FoundDevice>()
+  const over = Promise.withResolvers<NodeJS.ErrnoException | undefined>()
+  const socket = createSocket('udp4').on('error', over.resolve)
+  socket.on('message', (datagram, from) => {
+    for (const announcement of readAnnouncements(datagram, service, from.address)) {
+      const { address, port } = announcement
+      const device = recognise(announcement)
+      if (device !== undefined && found.size < MAX_FOUND) found.set(address, { address, port, ...device })
+    }
+  })
+  const ask = () => socket.send(question(service), mdns.port, mdns.address, (error) => error && over.resolve(error))
+  const timers = [setTimeout(over.resolve, waitMs, undefined)]
+  socket.bind({ port: 0, address: bindAddress }, () => {
+    socket.setMulticastInterface(bindAddress)
+    timers.push(...ROUNDS.map((part) => setTimeout(ask, part * waitMs)))
+  })
+  const error = await over.promise
+  for (const timer of timers) clearTimeout(timer)
+  socket.close()
+  if (error !== undefined) return failed('unreachable', `asking by mDNS from ${bindAddress} failed: ${error.code}`)
+  return { ok: true, value: [...found.values()] }
+}
+
+function question(service: string): Buffer {
+  const header = Buffer.alloc(HEADER_BYTES)
+  header.writeUInt16BE(1, 4)
+  const labels = service.split('.').map((label) => Buffer.from([label.length, ...Buffer.from(label)]))
+  return Buffer.concat([header, ...labels, Buffer.from([0, 0, TYPE.ptr, 0, 1])])
+}
+
+/** A damaged datagram announces nothing. */
+export function readAnnouncements(datagram: Buffer, service: string, sender: string): Announcement[] {
+  try {
+    const records = readRecords(datagram)
+    const all = (type: number, name: string) =>
+      records.filter((one) => one.type === type && one.name === name.toLowerCase())
+    return all(TYPE.ptr, service).map(({ at }) => {
+      const { name } = readName(datagram, at)
+      const [srv] = all(TYPE.srv, name)
+      const own = srv === undefined ? [] : all(TYPE.a, readName(datagram, srv.at + 6).name)
+      const addresses = own.filter(({ data }) => data.length === 4).map(({ data }) => data.join('.'))
+      return {
+        instance: deviceText(name.slice(0, -service.length - 1)) ?? '',
+        // Behind a reflector the sender is the router.
+        address: addresses.includes(sender) ? sender : (addresses[0] ?? sender),
+        port: srv?.data.readUInt16BE(4),
+        txt: new Map(all(TYPE.txt, name).flatMap(({ data }) => readTexts(data))),
+      }
+    })
+  } catch (error) {
+    if (error instanceof RangeError) return []
+    throw error
+  }
+}
+
+type ResourceRecord = { readonly name: string; readonly type: number; readonly at: number; readonly data: Buffer }
+
+/** RFC 1035, 4.1. Reading past the end throws `RangeError`. */
+function readRecords(datagram: Buffer): ResourceRecord[] {
+  let at = HEADER_BYTES
+  for (let left = datagram.readUInt16BE(4); left > 0; left -= 1) at = readName(datagram, at).end + 4
+  const count = datagram.readUInt16BE(6) + datagram.readUInt16BE(8) + datagram.readUInt16BE(10)
+  const records: ResourceRecord[] = []
+  while (records.length < count) {
+    const { name, end } = readName(datagram, at)
+    const from = end + 10
+    at = from + datagram.readUInt16BE(end + 8)
+    records.push({
+      name: name.toLowerCase(),
+      type: datagram.readUInt16BE(end),
+      at: from,
+      data: datagram.subarray(from, at),
+    })
+  }
+  return records
+}
+
+function readName(datagram: Buffer, from: number): { readonly name: string; readonly end: number } {
+  const labels: string[] = []
+  let end: number | undefined
+  for (let at = from, parts = 0; parts < MAX_NAME_PARTS; parts += 1) {
+    const length = datagram.readUInt8(at)
+    if (length === 0) return { name: labels.join('.'), end: end ?? at + 1 }
+    if (length >= 0xc0) {
+      end ??= at + 2
+      at = datagram.readUInt16BE(at) & 0x3fff
+    } else {
+      labels.push(datagram.toString('utf8', at + 1, at + 1 + length))
+      at += 1 + length
+    }
+  }
+  throw new RangeError('a name does not end')
+}
+
+function readTexts(data: Buffer): [string, string][] {
+  const pairs: [string, string][] = []
+  for (let at = 0; at < data.length; at += 1 + data.readUInt8(at)) {
+    const [key = '', ...value] = data.toString('utf8', at + 1, at + 1 + data.readUInt8(at)).split('=')
+    pairs.push([key, deviceText(value.join('=')) ?? ''])
+  }
+  return pairs
+}

@@ -1,0 +1,145 @@
+import { tame } from '../../core/visible.ts'
+import { NutConnection } from '../../nut/connection.ts'
+import type { NutFailure, NutOutcome } from '../../nut/protocol.ts'
+import type { DeviceErrorCode, DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
+import {
+  type Call,
+  type DeviceProtocol,
+  DONE,
+  deviceText,
+  failed,
+  type SwitchCommand,
+  VerifiedDevice,
+} from '../verified-device.ts'
+import type { NutOutletSettings } from './driver.ts'
+
+// Source: docs/nut-names.txt, server/netinstcmd.c, server/netuser.c and drivers/snmp-ups.c of NUT 2.8.5.
+
+/** Outlet 0, and a command without a number, mean the whole device. */
+const OFF_COMMAND = /^outlet\.((?:group\.)?[1-9]\d*)\.load\.off$/
+
+const CODES: Readonly<Record<NutFailure, DeviceErrorCode>> = {
+  unreachable: 'unreachable',
+  timeout: 'timeout',
+  tls: 'unreachable',
+  broken: 'malformed-answer',
+  'access-denied': 'credentials-refused',
+  'unknown-ups': 'refused',
+  'data-stale': 'unreachable',
+  'driver-not-connected': 'unreachable',
+  'not-supported': 'not-supported',
+  refused: 'refused',
+}
+
+type Variables = ReadonlyMap<string, string | undefined>
+
+export function createNutOutlets(name: string, settings: NutOutletSettings): PowerDevice {
+  const facts = { name, driver: 'nut', address: `${settings.upsName}@${settings.server}`, timing: settings }
+  return new VerifiedDevice(facts, new NutProtocol(settings))
+}
+
+/**
+ * upsd answers with what its driver last polled, by default up to 30 seconds ago, and cannot be made to ask again. So after
+ * a command an outlet is unknown until its state changes, or until a poll must have confirmed it or marked it stale.
+ */
+class NutProtocol implements DeviceProtocol {
+  readonly #settings: NutOutletSettings
+  readonly #doubts = new Map<string, { readonly status: string | undefined; readonly untilMs: number }>()
+  #variables: Variables = new Map()
+  #commands: ReadonlySet<string> = new Set()
+
+  constructor(settings: NutOutletSettings) {
+    this.#settings = settings
+  }
+
+  async look(call: Call, only?: string): Promise<Outcome<DeviceIdentity>> {
+    const { upsName, server, checkLogin } = this.#settings
+    const listed = await this.#connected(call, (upsd) => this.#list(upsd, checkLogin && only === undefined))
+    if (!listed.ok) return listed
+    const outlets = [...this.#commands]
+      .flatMap((command) => OFF_COMMAND.exec(command)?.[1] ?? [])
+      .filter((outlet) => this.#commands.has(`outlet.${outlet}.load.on`))
+      .sort((one, other) => one.length - other.length || (one < other ? -1 : 1))
+      .map((outlet) => this.#reading(outlet))
+    if (outlets.length === 0)
+      return failed('refused', 'it has no outlet that can be switched off and on: see `upscmd -l`')
+    const model = this.#first('device.model', 'ups.model') ?? 'NUT device'
+    const deviceId = this.#first('device.serial', 'ups.serial', 'device.macaddr') ?? `${model} ${upsName}@${server}`
+    return { ok: true, value: { deviceId, model, firmware: this.#first('ups.firmware'), transport: 'NUT', outlets } }
+  }
+
+  async switch({ outlet, state }: SwitchCommand, call: Call): Promise<Outcome<void>> {
+    const sent = await this.#instantCommand(call, `outlet.${outlet}.load.${state}`)
+    if (sent.ok || sent.error.mayHaveLanded) {
+      const untilMs = performance.now() + this.#settings.verifyWithin
+      this.#doubts.set(outlet, { status: this.#first(`outlet.${outlet}.status`), untilMs })
+    }
+    return sent
+  }
+
+  /** Opt-in: NUT hands the argument to the device as it is, and not every model takes it as seconds. */
+  async arm(outlet: string, seconds: number, call: Call): Promise<Outcome<void>> {
+    if (!this.#settings.timer) return failed('not-supported', '`timer` is not set')
+    return this.#instantCommand(call, `outlet.${outlet}.load.on.delay`, String(seconds))
+  }
+
+  disarm(outlet: string, call: Call): Promise<Outcome<void>> {
+    return this.arm(outlet, -1, call)
+  }
+
+  async #list(upsd: NutConnection, logsIn: boolean): Promise<Outcome<void>> {
+    const { upsName } = this.#settings
+    // upsd accepts any password until it is used, and LOGIN is the one use that leaves the device alone.
+    const login = logsIn ? await upsd.ask('LOGIN', upsName) : undefined
+    if (login?.ok === false && login.code === 'access-denied') {
+      return failed(
+        'credentials-refused',
+        'upsd refuses the login: check the password, and that the user has `upsmon secondary`',
+      )
+    }
+    const variables = await upsd.list('VAR', upsName)
+    if (!variables.ok) return failureOf(variables)
+    const commands = await upsd.list('CMD', upsName)
+    if (!commands.ok) return failureOf(commands)
+    this.#variables = new Map(variables.value.map(([, , name = '', value]) => [name, value]))
+    this.#commands = new Set(commands.value.map(([, , name = '']) => name))
+    return DONE
+  }
+
+  #first(...names: readonly string[]): string | undefined {
+    return names.map((name) => deviceText(this.#variables.get(name))).find((value) => value !== undefined)
+  }
+
+  #reading(outlet: string): OutletReading {
+    const status = this.#first(`outlet.${outlet}.status`)
+    const doubt = this.#doubts.get(outlet)
+    if (doubt !== undefined && (doubt.status !== status || performance.now() >= doubt.untilMs))
+      this.#doubts.delete(outlet)
+    const alias = this.#first(`outlet.${outlet}.desc`, `outlet.${outlet}.name`)
+    if (this.#doubts.has(outlet) || (status !== 'on' && status !== 'off')) return { outlet, alias, state: 'unknown' }
+    const watts = Number(this.#first(`outlet.${outlet}.realpower`))
+    return { outlet, alias, state: status, watts: Number.isFinite(watts) && watts >= 0 ? watts : undefined }
+  }
+
+  #instantCommand(call: Call, ...words: readonly string[]): Promise<Outcome<void>> {
+    return this.#connected(call, async (upsd) => {
+      if (call.mayLeave?.() === false) return failed('timeout', 'the command could not be sent in time')
+      const sent = await upsd.ask('INSTCMD', this.#settings.upsName, ...words)
+      // After an ERR the connection is still open, and upsd has passed nothing on.
+      return sent.ok ? DONE : failureOf(sent, upsd.closed)
+    })
+  }
+
+  async #connected({ signal }: Call, work: (upsd: NutConnection) => Promise<Outcome<void>>): Promise<Outcome<void>> {
+    const { server: host, upsName: name, timeout } = this.#settings
+    const opened = await NutConnection.open({ ...this.#settings, name, host }, timeout, signal)
+    const outcome = opened.ok ? await work(opened.value).finally(() => opened.value.close()) : failureOf(opened)
+    return outcome.ok || !signal.aborted
+      ? outcome
+      : failed('aborted', 'the call was cancelled', outcome.error.mayHaveLanded)
+  }
+}
+
+function failureOf({ code, sentence }: NutOutcome<never> & { ok: false }, mayHaveLanded = false): Outcome<never> {
+  return failed(CODES[code], tame(sentence.replace(/\.$/, '')), mayHaveLanded)
+}

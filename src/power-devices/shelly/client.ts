@@ -1,0 +1,72 @@
+import { hash, randomBytes } from 'node:crypto'
+import type { z } from 'zod'
+import type { Outcome } from '../../ports/power-device.ts'
+import { basicAuthorization, httpRequest, jsonOf, originOf } from '../http-request.ts'
+import type { Call } from '../verified-device.ts'
+import type { ShellySettings } from './driver.ts'
+
+/** Requests to one Shelly, with the login that it last asked for: Basic on Gen 1, digest since Gen 2. */
+export class ShellyClient {
+  readonly #settings: ShellySettings
+  #challenge = ''
+  #uses = 0
+  /** Once it has asked for a digest, whoever answers at this address never gets the password itself. */
+  #knowsDigest = false
+
+  constructor(settings: ShellySettings) {
+    this.#settings = settings
+  }
+
+  /** A GET, or with a `body` a POST. */
+  async ask<T>(path: string, shape: z.ZodType<T>, call: Call, body?: object): Promise<Outcome<T>> {
+    let answer = await this.#send(path, call, body)
+    if (this.#settings.password === undefined) return jsonOf(answer, shape, call, 'it asks for a login: set `password`')
+    // The first request, or an expired nonce. A refused request has switched nothing, so it is safe to repeat.
+    if (answer.ok && answer.value.status === 401) {
+      this.#challenge = String(answer.value.headers['www-authenticate'] ?? 'Basic')
+      this.#knowsDigest ||= /^Digest /i.test(this.#challenge)
+      this.#uses = 0
+      answer = await this.#send(path, call, body)
+    }
+    return jsonOf(answer, shape, call, 'it refuses the login: check `password`')
+  }
+
+  #send(path: string, call: Call, body?: object) {
+    const { address, port, timeout: timeoutMs } = this.#settings
+    const headers: Record<string, string> = body === undefined ? {} : { 'content-type': 'application/json' }
+    const authorization = this.#authorization(body === undefined ? 'GET' : 'POST', path)
+    if (authorization !== undefined) headers.authorization = authorization
+    const url = `${originOf(address, port)}${path}`
+    return httpRequest({ url, headers, timeoutMs, body: body && JSON.stringify(body) }, call)
+  }
+
+  #authorization(method: string, uri: string): string | undefined {
+    const { username, password } = this.#settings
+    if (password === undefined || this.#challenge === '' || uri === '/shelly') return undefined
+    if (!this.#knowsDigest) return basicAuthorization(username, password.reveal())
+    this.#uses += 1
+    const request = { method, uri, count: this.#uses, cnonce: randomBytes(12).toString('hex') }
+    return digestAuthorization(this.#challenge, 'admin', password.reveal(), request)
+  }
+}
+
+type DigestRequest = { readonly method: string; readonly uri: string; readonly count: number; readonly cnonce: string }
+
+/** RFC 7616 with SHA-256 and `qop=auth`, the only form that Shelly uses. */
+export function digestAuthorization(
+  challenge: string,
+  username: string,
+  password: string,
+  request: DigestRequest,
+): string {
+  const { method, uri, count, cnonce } = request
+  const field = (name: string) => new RegExp(`\\b${name}="?([^",]*)`).exec(challenge)?.[1] ?? ''
+  const digest = (...parts: string[]) => hash('sha256', parts.join(':'))
+  const [realm, nonce] = [field('realm'), field('nonce')]
+  const nc = count.toString(16).padStart(8, '0')
+  const response = digest(digest(username, realm, password), nonce, nc, cnonce, 'auth', digest(method, uri))
+  const quoted = Object.entries({ username, realm, nonce, uri, cnonce, response }).map(
+    ([key, text]) => `${key}="${text}"`,
+  )
+  return `Digest ${quoted.join(', ')}, algorithm=SHA-256, qop=auth, nc=${nc}`
+}

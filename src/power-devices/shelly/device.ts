@@ -1,0 +1,111 @@
+import { z } from 'zod'
+import type { DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
+import {
+  type Call,
+  type DeviceProtocol,
+  DONE,
+  deviceText,
+  failed,
+  type SwitchCommand,
+  VerifiedDevice,
+} from '../verified-device.ts'
+import { ShellyClient } from './client.ts'
+import type { ShellySettings } from './driver.ts'
+import { GEN_1, GEN_2, type Names, type Relay } from './generations.ts'
+
+/** A state that was read longer ago is not set again: somebody may have turned the outlet on since. */
+const STATE_FRESH_MS = 2000
+
+const text = z.string().nullish().transform(deviceText)
+
+/** `/shelly`, which every generation serves without a login. */
+const deviceInfo = z.object({
+  mac: z.string().regex(/^[0-9a-f]{12}$/i),
+  gen: z.int().default(1),
+  type: text,
+  model: text,
+  fw: text,
+  ver: text,
+})
+
+export function createShelly(name: string, settings: ShellySettings): PowerDevice {
+  const facts = { name, driver: 'shelly', address: settings.address, timing: settings }
+  return new VerifiedDevice(facts, new ShellyProtocol(new ShellyClient(settings)))
+}
+
+/**
+ * A Shelly's timer flips the relay back. Set on an outlet that is on, it would cut a running host. So it only ever travels
+ * with an OFF, and an ON counts only once no timer is left.
+ */
+class ShellyProtocol implements DeviceProtocol {
+  readonly #client: ShellyClient
+  #generation = GEN_2
+  #names: Names | undefined
+
+  constructor(client: ShellyClient) {
+    this.#client = client
+  }
+
+  async look(call: Call, only?: string): Promise<Outcome<DeviceIdentity>> {
+    const info = await this.#client.ask('/shelly', deviceInfo, call)
+    if (!info.ok) return info
+    const { mac, gen, type, model = type ?? 'Shelly', fw, ver: firmware = fw } = info.value
+    this.#generation = gen === 1 ? GEN_1 : GEN_2
+    if (only === undefined) {
+      const names = await this.#generation.names(this.#client, call)
+      if (!names.ok) return names
+      this.#names = names.value
+    }
+    const relays = await this.#generation.relays(this.#client, call)
+    if (!relays.ok) return relays
+    if (relays.value.length === 0) return failed('refused', `the ${model} has no relay, or is set up for a cover`)
+    const sharedName = relays.value.length === 1 ? this.#names?.device : undefined
+    const outlets = relays.value.map(({ outlet, on, watts }): OutletReading => {
+      return { outlet, state: on ? 'on' : 'off', watts, alias: this.#names?.relays.get(outlet) ?? sharedName }
+    })
+    return { ok: true, value: { deviceId: mac.toUpperCase(), model, firmware, transport: `Gen ${gen}`, outlets } }
+  }
+
+  async switch(command: SwitchCommand, call: Call): Promise<Outcome<void>> {
+    const sent = await this.#generation.set(this.#client, command, call)
+    if (!sent.ok) return sent
+    if (command.state === 'off') return DONE
+    const after = await this.#relay(command.outlet, call)
+    if (!after.ok) return failed(after.error.code, after.error.sentence, true)
+    if (!after.value.on || !after.value.hasTimer) return DONE
+    return failed(
+      'refused',
+      'it is on, but a timer in the device will turn it off again: disable "auto off" there',
+      true,
+    )
+  }
+
+  async arm(): Promise<Outcome<void>> {
+    return DONE
+  }
+
+  /** There is no call that cancels a timer: the present state is set again, without one. */
+  async disarm(outlet: string, call: Call): Promise<Outcome<void>> {
+    const before = await this.#relay(outlet, call)
+    if (!before.ok) return before
+    if (!before.value.hasTimer) return DONE
+    const command = { outlet, state: before.value.on ? 'on' : 'off' } as const
+    const staleAtMs = performance.now() + STATE_FRESH_MS
+    const sent = await this.#generation.set(this.#client, command, {
+      ...call,
+      mayLeave: () => performance.now() < staleAtMs,
+    })
+    const after = sent.ok ? await this.#relay(outlet, call) : sent
+    if (!after.ok) return after
+    return after.value.hasTimer
+      ? failed('refused', 'its timer still runs: disable "auto on" and "auto off" there')
+      : DONE
+  }
+
+  async #relay(outlet: string, call: Call): Promise<Outcome<Relay>> {
+    const relays = await this.#generation.relays(this.#client, call)
+    if (!relays.ok) return relays
+    const relay = relays.value.find((each) => each.outlet === outlet)
+    return relay === undefined ? failed('no-such-outlet', 'it has no such outlet') : { ok: true, value: relay }
+  }
+}

@@ -1,0 +1,120 @@
+import { z } from 'zod'
+import type { DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
+import { httpRequest, jsonOf, originOf } from '../http-request.ts'
+import {
+  type Call,
+  type DeviceProtocol,
+  DONE,
+  deviceText,
+  failed,
+  type SwitchCommand,
+  VerifiedDevice,
+} from '../verified-device.ts'
+import type { TasmotaSettings } from './driver.ts'
+
+// Source: Tasmota's CmndStatus, CmndTimedPower (added in 13.3.0.4), HandleHttpCommand and HttpCheckPriviledgedAccess.
+
+const fields = z.record(z.string(), z.unknown())
+
+const status = z.object({
+  Status: z.object({
+    FriendlyName: z.array(z.unknown()).catch([]),
+    // A bit for each relay, as a number or as binary digits. It serves where `StateText` has replaced ON and OFF.
+    Power: z.union([
+      z.int(),
+      z
+        .string()
+        .regex(/^[01]{1,32}$/)
+        .transform((bits) => Number.parseInt(bits, 2)),
+    ]),
+  }),
+  StatusFWR: fields,
+  StatusNET: z.object({ Mac: z.string().regex(/^[0-9A-F:]{17}$/i) }),
+  StatusSNS: z
+    .object({ ENERGY: z.object({ Power: z.union([z.number(), z.array(z.number())]) }) })
+    .optional()
+    .catch(undefined),
+  StatusSTS: fields,
+})
+
+export function createTasmota(name: string, settings: TasmotaSettings): PowerDevice {
+  const facts = { name, driver: 'tasmota', address: settings.address, timing: settings }
+  return new VerifiedDevice(facts, new TasmotaProtocol(settings))
+}
+
+/** The timer is `TimedPower`, which can only turn on here. `PulseTime` is never used: it is saved, and turns a relay off. */
+class TasmotaProtocol implements DeviceProtocol {
+  readonly #settings: TasmotaSettings
+
+  constructor(settings: TasmotaSettings) {
+    this.#settings = settings
+  }
+
+  async look(call: Call): Promise<Outcome<DeviceIdentity>> {
+    const answer = await this.#command('Status 0', call)
+    if (!answer.ok) return answer
+    const { data } = status.safeParse(answer.value)
+    if (data === undefined) return failed('malformed-answer', 'its answer is not the status of a Tasmota device')
+    const outlets = outletsOf(data)
+    if (outlets.length === 0) return failed('refused', 'it has no relay: check its template')
+    const firmware = deviceText(data.StatusFWR.Version)
+    return {
+      ok: true,
+      value: { deviceId: data.StatusNET.Mac.toUpperCase(), model: 'Tasmota', firmware, transport: 'HTTP', outlets },
+    }
+  }
+
+  async switch({ outlet, state, onAfterSeconds }: SwitchCommand, call: Call): Promise<Outcome<void>> {
+    const plain = `Power${outlet} ${state === 'on' ? 1 : 0}`
+    const command = onAfterSeconds === undefined ? plain : `TimedPower${outlet} ${onAfterSeconds * 1000},0`
+    const sent = await this.#command(command, call)
+    return sent.ok ? DONE : sent
+  }
+
+  /** The timer travels with the OFF. Clearing it shows whether this firmware has one. */
+  async arm(outlet: string, seconds: number, call: Call): Promise<Outcome<void>> {
+    if (seconds * 1000 >= 2 ** 31) return failed('not-supported', 'its timer cannot run that long')
+    return this.disarm(outlet, call)
+  }
+
+  async disarm(outlet: string, call: Call): Promise<Outcome<void>> {
+    const cleared = await this.#command(`TimedPower${outlet}`, call)
+    return cleared.ok ? DONE : cleared
+  }
+
+  async #command(cmnd: string, call: Call): Promise<Outcome<z.output<typeof fields>>> {
+    const { address, port, username, password, timeout: timeoutMs } = this.#settings
+    const origin = originOf(address, port)
+    const login = password === undefined ? {} : { user: username, password: password.reveal() }
+    const query = Object.entries({ ...login, cmnd }).map(([key, value]) => `${key}=${encodeURIComponent(value)}`)
+    // With "HTTP API enable" off, Tasmota answers only requests that name it as their referrer.
+    const request = { url: `${origin}/cm?${query.join('&')}`, headers: { referer: `${origin}/` }, timeoutMs }
+    const refused =
+      password === undefined ? 'it asks for a login: set `password`' : 'it refuses the login: check `password`'
+    const answer = jsonOf(await httpRequest(request, call), fields, call, refused)
+    if (!answer.ok) return answer
+    const warning = deviceText(answer.value.WARNING)
+    // Older firmware refuses a login with status 200.
+    if (warning?.includes('password=')) return failed('credentials-refused', refused)
+    if (warning !== undefined) return failed('refused', `it says: ${warning}`, call.mayLeave !== undefined)
+    if (answer.value.Command === undefined) return answer
+    return failed(answer.value.Command === 'Unknown' ? 'not-supported' : 'refused', `it rejects the command ${cmnd}`)
+  }
+}
+
+function outletsOf({ Status, StatusSNS, StatusSTS }: z.output<typeof status>): OutletReading[] {
+  const relays = Object.keys(StatusSTS).filter((key) => /^POWER(?:[1-9]\d?)?$/.test(key))
+  const meters = [StatusSNS?.ENERGY.Power ?? []].flat()
+  return relays.map((key) => {
+    const index = Number(key.slice('POWER'.length) || 1) - 1
+    const word = StatusSTS[key]
+    const isOn = word === 'ON' || (word !== 'OFF' && ((Status.Power >>> index) & 1) === 1)
+    return {
+      outlet: String(index + 1),
+      state: isOn ? 'on' : 'off',
+      // One meter for a whole strip says nothing about an outlet.
+      watts: meters.length === relays.length ? meters[index] : undefined,
+      alias: deviceText(Status.FriendlyName[index]),
+    }
+  })
+}

@@ -1,0 +1,28 @@
+import { z } from 'zod'
+import { networkAddress, port, secret } from '../../config/values.ts'
+import type { PowerDriver } from '../../ports/power-device.ts'
+import { slowestCommandMs, timingKeys } from '../timing.ts'
+
+const schema = z.strictObject({
+  address: networkAddress().describe('Host name or IP address of the device. A DHCP reservation is advisable.'),
+  port: port().default(80).describe('TCP port of its web interface.'),
+  username: z.string().min(1).default('admin').describe('Its user. Only a custom build has another than admin.'),
+  password: secret().optional().describe('Its `WebPassword`, if one is set.'),
+  ...timingKeys(),
+})
+
+export type TasmotaSettings = z.output<typeof schema>
+
+/** Power1 to Power32. Power0 means every relay at once, so no host may name it. */
+const RELAYS = Array.from({ length: 32 }, (_, index) => String(index + 1))
+
+/** Plugs and strips that run Tasmota, by its HTTP commands: no MQTT broker is involved. */
+export const tasmotaDriver = {
+  driver: 'tasmota',
+  schema,
+  addressing: () => ({ outlet: 'required', names: RELAYS }),
+  endpoint: ({ address, port }) => `${address}:${port}`,
+  slowestCommandMs,
+  create: async (name, settings) => (await import('./device.ts')).createTasmota(name, settings),
+  setup: async () => (await import('./setup.ts')).setup,
+} satisfies PowerDriver<TasmotaSettings>

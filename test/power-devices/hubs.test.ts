@@ -1,0 +1,108 @@
+import { describe, expect, test } from 'vitest'
+import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
+import { NutPduServer } from '../../src/lab/servers/switches/nut-pdu.ts'
+import type { SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
+import type { Outlet } from '../../src/lab/world/index.ts'
+import { wattsOf } from '../../src/power-devices/home-assistant/api.ts'
+import { ADDRESS, rigWith } from './rig.ts'
+
+test('a hub that runs on the host that it switches is refused', async (context) => {
+  for (const Kind of [HomeAssistantServer, NutPduServer]) {
+    const opening = rigWith<SwitchServer>(context, Kind, {}, { host: { address: ADDRESS } })
+    await expect(opening).rejects.toThrow('nothing could turn it on again')
+  }
+})
+
+describe('Home Assistant', () => {
+  test('a plug that drops out before it reports its OFF is not believed to be on', async (context) => {
+    class DroppingOut extends HomeAssistantServer {
+      protected override switchRelay(outlet: Outlet, on: boolean): boolean {
+        this.site.strip.online = on
+        return super.switchRelay(outlet, on)
+      }
+    }
+    const { rig } = await rigWith(context, DroppingOut, { integration: 'push' })
+    await rig.act({ kind: 'hang', host: 'pve1' })
+    await rig.until('on-failed')
+    expect(rig.events.filter(({ sentence }) => sentence.includes('verified'))).toEqual([])
+    await rig.act({ kind: 'strip-online', strip: 'strip' })
+    await rig.until('host-recovered')
+    expect(rig.switchings).toEqual(['0 off by command', '0 on by command'])
+  })
+
+  test('after an OFF without effect, only its power sensor can show that the plug is still on', async (context) => {
+    const ends = { 'cycle-failed': {}, 'on-failed': { powerSensor: undefined } }
+    for (const [end, device] of Object.entries(ends)) {
+      const { rig, server } = await rigWith(context, HomeAssistantServer, { integration: 'push' }, { device })
+      server.plan({ kind: 'ack-without-applying', count: 99 })
+      rig.order('cycle')
+      await rig.until(() => rig.codes.some((code) => code in ends))
+      expect(rig.codes.filter((code) => code in ends)).toEqual([end])
+    }
+  })
+
+  test.for([
+    ['only assumes the state', { isAssumed: true }, {}],
+    ['set `pinDevice: false`', { isAdministrator: false }, {}],
+    ['has no entity switch.typo', {}, { entity: 'switch.typo' }],
+  ] as const)('the first check says: %s', async ([words, traits, device], context) => {
+    const { rig } = await rigWith(context, HomeAssistantServer, traits, { device })
+    expect(rig.failures).toMatchObject([{ sentence: expect.stringContaining(words) }])
+  })
+
+  test('an ordinary user can cycle without pinning, and with a sensor that is gone', async (context) => {
+    const device = { pinDevice: false, powerSensor: 'sensor.gone' }
+    const { rig } = await rigWith(
+      context,
+      HomeAssistantServer,
+      { isAdministrator: false, integration: 'push' },
+      { device },
+    )
+    rig.order('cycle')
+    await rig.until('cycle-done')
+    expect(rig.switchings).toEqual(['0 off by command', '0 on by command'])
+  })
+
+  test.for(['all', 'switch.a,switch.b', "switch.a')", 'light.a'])(
+    'the entity %s is refused',
+    async (entity, context) => {
+      await expect(rigWith(context, HomeAssistantServer, {}, { device: { entity } })).rejects.toThrow(
+        'one switch entity',
+      )
+    },
+  )
+
+  test.for([
+    ['61.5', 'W', 61.5],
+    ['0.5', 'kW', 500],
+    ['12', 'kWh', undefined],
+    ['unavailable', 'W', undefined],
+    ['', 'W', undefined],
+  ] as const)('a sensor that says "%s" %s gives %s watts', ([state, unit_of_measurement, watts]) => {
+    expect(wattsOf({ entity_id: 'sensor.a', last_changed: '', state, attributes: { unit_of_measurement } })).toBe(watts)
+  })
+})
+
+describe('NUT', () => {
+  test('after a command, an outlet is unknown until the driver has polled it', async (context) => {
+    const { rig, server } = await rigWith(context, NutPduServer, {}, { device: { verifyWithin: '5m' } })
+    server.isBetweenPolls = true
+    server.plan({ kind: 'lose-answer', count: 1 })
+    expect(await rig.device.turnOff('1', context.signal, 60_000)).toMatchObject({ error: { mayHaveLanded: true } })
+    expect(await rig.device.readAll(context.signal)).toMatchObject({ value: [{ state: 'unknown' }, { state: 'on' }] })
+    server.isBetweenPolls = false
+    expect(await rig.device.read('1', context.signal)).toMatchObject({ value: { state: 'off' } })
+  })
+
+  test('an ON for an outlet that is on is verified once a poll must have happened', async (context) => {
+    const { rig } = await rigWith(context, NutPduServer, {}, { device: { verifyWithin: '500ms' } })
+    expect(await rig.device.turnOn('1', context.signal)).toMatchObject({ value: { state: 'on' } })
+  })
+
+  test('the timer is used only where it is asked for', async (context) => {
+    const { rig } = await rigWith(context, NutPduServer, {}, { device: { timer: undefined } })
+    rig.order('cycle')
+    await rig.until('cycle-done')
+    expect(rig.world.timersArmed).toBe(0)
+  })
+})

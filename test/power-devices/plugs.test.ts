@@ -1,0 +1,155 @@
+import { describe, expect, test } from 'vitest'
+import { ShellyGen1Server, ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
+import {
+  HttpSwitchServer,
+  type SwitchAnswer,
+  type SwitchRequest,
+  type SwitchServer,
+} from '../../src/lab/servers/switches/switch-server.ts'
+import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
+import { digestAuthorization } from '../../src/power-devices/shelly/client.ts'
+import { createSite, rigWith } from './rig.ts'
+import { LOGIN } from './subjects.ts'
+
+describe.for([ShellyGen1Server, ShellyGen2Server, TasmotaServer].map((Kind) => [Kind.name, Kind] as const))(
+  '%s',
+  ([, Kind]) => {
+    test('names, states and watts are read for each outlet', async (context) => {
+      const { rig } = await rigWith<SwitchServer>(context, Kind)
+      await rig.act({ kind: 'person-switches', strip: 'strip', outlet: 1, on: false })
+      expect(await rig.device.readAll(context.signal)).toMatchObject({
+        value: [
+          { alias: 'pve1', state: 'on', watts: 60 },
+          { alias: 'nas', state: 'off', watts: 0 },
+        ],
+      })
+    })
+
+    test('a device that wanted no login and now wants one says what to set', async (context) => {
+      const { rig, server } = await rigWith<SwitchServer>(context, Kind, { login: undefined })
+      server.login = LOGIN
+      await rig.check()
+      expect(rig.failures).toMatchObject([
+        { code: 'credentials-refused', sentence: expect.stringContaining('set `password`') },
+      ])
+    })
+
+    test('no OFF leaves late, for an unknown outlet, or for a device that was swapped a moment ago', async (context) => {
+      const { rig } = await rigWith<SwitchServer>(context, Kind)
+      const off = (outlet: string, withinMs = 60_000) => rig.device.turnOff(outlet, context.signal, withinMs)
+      const refused = (code: string) => ({ error: { code, mayHaveLanded: false } })
+      expect(await off(rig.emulator.outlet, 0)).toMatchObject(refused('timeout'))
+      expect(await off('7')).toMatchObject(refused('no-such-outlet'))
+      await rig.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'B2'.repeat(20) })
+      expect(await off(rig.emulator.outlet)).toMatchObject(refused('identity-mismatch'))
+      expect(rig.switchings).toEqual([])
+    })
+
+    test('an OFF that is to last carries no timer', async (context) => {
+      const { rig } = await rigWith<SwitchServer>(context, Kind)
+      rig.order('off', { untilMs: 'release' })
+      await rig.until('outlets-off')
+      expect(rig.world.timersArmed).toBe(0)
+    })
+  },
+)
+
+describe('Shelly', () => {
+  test('the digest is that of the example in RFC 7616', () => {
+    const challenge = 'Digest realm="http-auth@example.org", nonce="7ypf/xlj9XXwfDPEoM4URrv/xwf94BcCAzFZH4GiTo0v"'
+    const request = {
+      method: 'GET',
+      uri: '/dir/index.html',
+      count: 1,
+      cnonce: 'f2/wE4q74E6zIJEtWaHKaf5wv/H5QzzpXusqGemxURZJ',
+    }
+    expect(digestAuthorization(challenge, 'Mufasa', 'Circle of Life', request)).toContain(
+      'response="753927fa0e85d155564e2e272a28d1802ca10daf4496794697cf8db5856cb6c1"',
+    )
+  })
+
+  test('a device that has asked for a digest never gets the password itself', async (context) => {
+    class Downgrading extends ShellyGen2Server {
+      heard: unknown[] | undefined
+      protected override answer(request: SwitchRequest): SwitchAnswer {
+        if (this.heard === undefined || request.url.pathname === '/shelly') return super.answer(request)
+        this.heard.push(request.headers.authorization?.split(' ')[0])
+        return { status: 401, headers: { 'www-authenticate': 'Basic realm="x"' }, body: '' }
+      }
+    }
+    const { rig, server } = await rigWith(context, Downgrading)
+    server.heard = []
+    await rig.check()
+    expect(server.heard).toEqual(['Digest', 'Digest'])
+  })
+
+  test('an ON that "auto off" would undo is reported instead of verified', async (context) => {
+    const { rig } = await rigWith(context, ShellyGen2Server, { autoOffSeconds: 3600 })
+    rig.order('cycle')
+    await rig.until('on-failed')
+    expect(rig.events.find(({ code }) => code === 'on-failed')?.sentence).toContain('disable "auto off"')
+  })
+
+  test('the 0 W of a model without a meter do not block recovery', async (context) => {
+    const { rig } = await rigWith(context, ShellyGen1Server, { hasMeter: false })
+    await rig.act({ kind: 'hang', host: 'pve1' })
+    await rig.until('host-recovered')
+    expect(rig.state.devicesNow.strip?.readings['0']?.watts).toBeUndefined()
+  })
+})
+
+describe('Tasmota', () => {
+  test.for([true, false])(
+    'a strip with its own words for ON and OFF is cycled (old firmware: %s)',
+    async (isOld, context) => {
+      const { rig } = await rigWith(context, TasmotaServer, { isOld, stateText: { on: 'AN', off: 'AUS' } })
+      rig.order('cycle')
+      await rig.until('cycle-done')
+      expect(rig.switchings).toEqual(['0 off by command', '0 on by command'])
+      expect(rig.world.timersArmed).toBe(isOld ? 0 : 1)
+    },
+  )
+
+  test('old firmware refuses a login with status 200', async (context) => {
+    const { rig, server } = await rigWith(context, TasmotaServer, { isOld: true })
+    server.login = { ...LOGIN, password: 'another' }
+    await rig.check()
+    expect(rig.failures).toMatchObject([{ code: 'credentials-refused' }])
+  })
+
+  test('one meter counts for a plug, and not for an outlet of a strip', async (context) => {
+    const site = createSite()
+    const plug = await rigWith(
+      context,
+      TasmotaServer,
+      {},
+      { site: { ...site, strip: { ...site.strip, outlets: site.strip.outlets.slice(0, 1) } } },
+    )
+    const strip = await rigWith(context, TasmotaServer, { sharesMeter: true })
+    expect([plug, strip].map(({ rig }) => rig.state.devicesNow.strip?.readings['1']?.watts)).toEqual([60, undefined])
+  })
+
+  test('outlet 0, which would be every relay, is refused', async (context) => {
+    const host = { power: [{ device: 'strip', outlet: 0 }] }
+    await expect(rigWith(context, TasmotaServer, {}, { host })).rejects.toThrow('strip has no outlet 0')
+    const { rig } = await rigWith(context, TasmotaServer)
+    expect(await rig.device.turnOff('0', context.signal, 60_000)).toMatchObject({ error: { code: 'no-such-outlet' } })
+    expect(rig.switchings).toEqual([])
+  })
+})
+
+test.for(['shelly', 'tasmota'])(
+  '%s: what another web server answers is an error that does not quote it',
+  async (driver, context) => {
+    class Stranger extends HttpSwitchServer {
+      status = 200
+      settings = (password: object) => ({ driver, address: this.address, port: this.port, password })
+      override outletName = () => '1'
+      protected answer = ({ url }: SwitchRequest) => ({ status: this.status, body: `<html>${url}` })
+    }
+    const { rig, server } = await rigWith(context, Stranger)
+    for (server.status of [302, 404, 503]) await rig.check()
+    expect(rig.failures.map(({ code }) => code)).toEqual(['malformed-answer', 'refused', 'refused', 'unreachable'])
+    expect(JSON.stringify(rig.failures)).not.toMatch(/html|c0rrect/)
+  },
+)
