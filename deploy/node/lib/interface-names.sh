@@ -9,9 +9,10 @@ network_cards() {
   for card in /sys/class/net/*; do
     if [ ! -e "$card/device" ] || [ -e "$card/device/physfn" ] || [ -e "$card/wireless" ]; then continue; fi
     # A member of a bond carries the address of the bond; ip then also shows its own, as permaddr.
-    ip -o link show dev "${card##*/}" | awk -v name="${card##*/}" '/link\/ether/ {
+    ip link show dev "${card##*/}" | awk -v name="${card##*/}" '$1 == "link/ether" {
       for (i = 1; i < NF; i++) if ($i == "link/ether" || $i == "permaddr") mac = $(i + 1)
-      print name, mac
+      # udev ignores an address that it cannot read, and the pin would then match every card.
+      if (mac ~ /^[0-9a-f:]+$/ && length(mac) == 17) print name, mac
     }'
   done
 }

@@ -85,6 +85,12 @@ describe.skipIf(noHost)('the package, installed by hand', () => {
     await node.must(
       'for card in enp1s0 enp2s0 eth0 nic0 vmbr0; do ip link add $card address 52:54:00:00:00:0$((++n)) type veth; done',
     )
+    // enp2s0 looks like a member of a bond, which carries the address of the first member.
+    node.write(
+      '/usr/local/sbin/ip',
+      '#!/bin/sh\n/sbin/ip "$@" | sed -E "s/(52:54:00:00:00):02 (brd [f:]+)/\\1:01 \\2 permaddr \\1:02/"\n',
+    )
+    await node.must('ip link property add dev enp2s0 altname ens2')
     node.configure({ PIN_INTERFACES: 'yes' })
     const output = await withCards(`${NAME} apply; ${NAME} status || true`)
     expect(output.match(/(?<=Pinned the name )\S+/g)).toEqual(['enp1s0', 'enp2s0'])
