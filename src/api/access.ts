@@ -29,6 +29,12 @@ export const PORT_RULES: Readonly<Record<SocketRoute, PortRule>> = {
   silence: { needs: 'operator' },
   endSilence: { needs: 'operator' },
   replay: { needs: 'operator' },
+  // Even the status runs a command in the guest.
+  guestWatchdog: { needs: 'operator' },
+  enableGuestWatchdog: { needs: 'operator' },
+  disableGuestWatchdog: { needs: 'operator' },
+  testGuestWatchdog: { needs: 'operator' },
+  guestWatchdogTest: { needs: 'viewer' },
   disarmNodeWatchdog: { needs: 'operator' },
   armNodeWatchdog: { needs: 'operator' },
   reload: { needs: 'operator', asks: 'a reload of the configuration' },

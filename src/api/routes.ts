@@ -3,6 +3,7 @@ import { ALERT_ROUTES } from './alerts.ts'
 import { AUDIT_ROUTES } from './audit.ts'
 import { CLUSTER_ROUTES } from './cluster.ts'
 import { event, events, eventsQuery, streamQuery } from './events.ts'
+import { GUEST_WATCHDOG_ROUTES } from './guest-watchdog.ts'
 import { order, orderAnswer, outlets } from './power.ts'
 import { REBOOT_ROUTES } from './reboots.ts'
 import type { Route } from './route.ts'
@@ -92,6 +93,7 @@ export const ROUTES = {
   ...CLUSTER_ROUTES,
   ...REBOOT_ROUTES,
   ...AUDIT_ROUTES,
+  ...GUEST_WATCHDOG_ROUTES,
   ...UPS_ROUTES,
 } as const satisfies Record<string, Route>
 

@@ -29,6 +29,7 @@ import type {
   ReloadAnswer,
   StoredEvent,
 } from '../ports/daemon.ts'
+import type { GuestWatchdogs } from '../ports/guest-watchdog.ts'
 import type { NodeWatchdogs } from '../ports/node-watchdog.ts'
 import type { PowerDevice } from '../ports/power-device.ts'
 import type { RebootsAnswer } from '../ports/reboots.ts'
@@ -237,6 +238,10 @@ export class RunningDaemon implements Daemon {
   async audit(): Promise<readonly Finding[]> {
     await this.loaded
     return this.#services.audit()
+  }
+
+  guestWatchdogs(): GuestWatchdogs | undefined {
+    return this.#services.proxmox.guestWatchdogs()
   }
 
   nodeWatchdogs(): NodeWatchdogs | undefined {

@@ -10,13 +10,17 @@ import type { UpdateServiceParts } from './updates/update-service.ts'
 import type { UpsService } from './ups/ups-service.ts'
 
 type Parts = Omit<ClusterServiceParts, 'configuration'> & Pick<UpdateServiceParts, 'order' | 'firing'>
-type Proxmox = Pick<ClusterService, 'clusters' | 'shells' | 'hostOf' | 'nodeWatchdogs' | 'reboots' | 'stop'>
+type Proxmox = Pick<
+  ClusterService,
+  'clusters' | 'shells' | 'hostOf' | 'nodeWatchdogs' | 'guestWatchdogs' | 'reboots' | 'stop'
+>
 type Ups = Pick<UpsService, 'actions' | 'control' | 'use' | 'close'>
 
 const NO_PROXMOX: Proxmox = {
   clusters: () => [],
   shells: () => [],
   hostOf: () => undefined,
+  guestWatchdogs: () => undefined,
   nodeWatchdogs: () => undefined,
   reboots: async () => failure('no-such-node', 'No Proxmox cluster is configured.'),
   stop: async () => {},
@@ -97,6 +101,7 @@ export class OptionalServices {
     if (proxmox.length > 0 || netconsole !== undefined) return true
     const { state, store } = this.#parts
     if (Object.values(state().alerts).some(({ name }) => Object.hasOwn(CLUSTER_ALERTS, name))) return true
+    if (Object.values(state().alerts).some(({ name }) => name === 'ProxmoxGuestHung')) return true
     const disarms = store.transact((rows) => rows.kept('node-watchdog'))
     return disarms.ok && disarms.value.length > 0
   }

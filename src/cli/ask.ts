@@ -1,14 +1,19 @@
 import { createInterface } from 'node:readline'
 import { visible } from '../core/visible.ts'
 
-/** Asks on standard error, so that the answer to a command stays clean. True only for a clear yes. */
-export function askYes(question: string): Promise<boolean> {
+/** True only for a clear yes. */
+export async function askYes(question: string): Promise<boolean> {
+  return /^(y|yes)$/i.test(await askLine(`${question} [y/N]`))
+}
+
+/** Asks on standard error, so that the answer to a command stays clean. Empty where the person gives up. */
+export function askLine(question: string): Promise<string> {
   const lines = createInterface({ input: process.stdin, output: process.stderr })
   return new Promise((resolve) => {
-    lines.once('close', () => resolve(false))
+    lines.once('close', () => resolve(''))
     lines.once('SIGINT', () => lines.close())
-    lines.question(`${visible(question)} [y/N] `, (answer) => {
-      resolve(/^\s*(y|yes)\s*$/i.test(answer))
+    lines.question(`${visible(question)} `, (answer) => {
+      resolve(answer.trim())
       lines.close()
     })
   })

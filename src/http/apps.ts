@@ -10,6 +10,7 @@ import type { EventStreams } from './event-stream.ts'
 import type { Metrics } from './metrics/metrics.ts'
 import { addAlertChanging, addAlertReading } from './routes/alerts.ts'
 import { addClusterReading, addPve, addRebootReading } from './routes/clusters.ts'
+import { addGuestWatchdogs } from './routes/guest-watchdogs.ts'
 import { addNodeWatchdogs } from './routes/node-watchdogs.ts'
 import { addUps, addUpsAsking } from './routes/ups.ts'
 import { eventsOf, queryOf } from './views/events.ts'
@@ -111,6 +112,7 @@ export function socketApp(parts: SocketAppParts): Hono {
   addChanging(app, daemon)
   addAlertChanging(app, daemon)
   addRebootReading(app, daemon)
+  addGuestWatchdogs(app, daemon)
   addNodeWatchdogs(app, daemon)
   addUpsAsking(app, daemon)
   return app

@@ -3,6 +3,7 @@ import type { GuestLook } from '../core/cluster/missed-starts.ts'
 import type { ApiFailure, ClusterViews, Section } from '../core/cluster/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { Mobility } from '../core/updates/sight.ts'
+import type { VmApi } from './vms.ts'
 
 /** What came of a call. The sentence is for people and holds no secret. */
 export type ApiOutcome<T> = Result<{ value: T }, CodedFailure<ApiFailure>>
@@ -76,6 +77,9 @@ export interface ClusterWatch {
 
   /** The hardware address by which Proxmox wakes a node; undefined where it has none. */
   wakeAddress(node: string, signal?: AbortSignal): Promise<ApiOutcome<string | undefined>>
+
+  /** Its VMs and their agents, until `signal` aborts. */
+  vms?(signal: AbortSignal): VmApi
 
   /** Asked at this moment: settings of a guest, and what ran on its node since then, in seconds of the node's clock. */
   lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<GuestLook>>

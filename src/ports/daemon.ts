@@ -6,6 +6,7 @@ import type { Event, Order, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { Alerting, Proof } from './alerting.ts'
 import type { ClusterWatch } from './cluster.ts'
+import type { GuestWatchdogs } from './guest-watchdog.ts'
 import type { NodeWatchdogs } from './node-watchdog.ts'
 import type { RebootsAnswer } from './reboots.ts'
 import type { UpdatesControl } from './updates.ts'
@@ -44,6 +45,7 @@ export interface Daemon {
   audit?(): Promise<readonly Finding[]>
   /** Who disarms and arms the watchdogs of nodes; answers undefined where no cluster is configured. */
   nodeWatchdogs?(): NodeWatchdogs | undefined
+  guestWatchdogs?(): GuestWatchdogs | undefined
   /** What may be asked about UPSes; answers undefined where none is configured. */
   upsControl?(): UpsControl | undefined
   /** Rolling updates; answers undefined where they are not configured. */

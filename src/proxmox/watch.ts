@@ -10,6 +10,7 @@ import type { ClusterAsk } from './asking/ask-cluster.ts'
 import { askCluster } from './asking/ask-cluster.ts'
 import { askMobility } from './asking/mobility.ts'
 import { askHistory, askJournal, askPermissions, askWakeAddress, lookAtGuest } from './asking/questions.ts'
+import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
 import { TaskLogs } from './polling/tasks-section.ts'
 import type { ProxmoxSettings } from './settings.ts'
@@ -109,6 +110,10 @@ class Watch implements ClusterWatch {
 
   wakeAddress(node: string, signal?: AbortSignal) {
     return askWakeAddress(this.#asking, node, signal)
+  }
+
+  vms(signal: AbortSignal) {
+    return createVmApi(this.#asking, signal)
   }
 
   lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal) {

@@ -416,6 +416,22 @@ export const ROWS: Readonly<Record<string, Row>> = {
       'src/proxmox/polling/tasks-section.test.ts > an endless log is read for 100,000 lines, and counts as incomplete',
     ],
   },
+  'guest agents visited in one poll': {
+    constants: ['src/engine/guests/monitor.ts MAX_VISITS'],
+    tests: [
+      'test/guests/cost.test.ts > with 500 guests a poll visits 8 agents on each node, and a hung VM does not wait for its turn',
+    ],
+  },
+  'VMs that one `audit` looks into': {
+    constants: ['src/engine/guests/facts.ts MAX_AUDITED'],
+    tests: [
+      'test/guests/cost.test.ts > an audit looks into 20 VMs of a node, and skips those that are known to be fed',
+    ],
+  },
+  'a response from a guest agent': {
+    constants: ['src/proxmox/guests/agent.ts MAX_ANSWER_BYTES'],
+    tests: ['test/guests/cost.test.ts > an answer of a guest agent beyond 64 KiB is dropped'],
+  },
   'output of a power command': {
     constants: ['src/power-devices/command/run.ts MAX_OUTPUT_BYTES'],
     tests: ['src/power-devices/command/device.test.ts > prints more than 64 KiB: even a valid answer is malformed'],

@@ -295,6 +295,7 @@ spec:
             sum by (job, instance, cluster, endpoint, code) (
               increase(
                 proxmox_watchdog_cluster_api_errors_total{
+                  section!="agent",
                   code=~"unauthorized|forbidden|tls|fingerprint-mismatch|secret-missing|wrong-cluster|malformed-answer|too-large"
                 }[30m]
               )

@@ -103,6 +103,7 @@ function proxmox(lab: Lab, tokenFile: string): string[] {
   return clusters.length === 0
     ? []
     : [
+        'guests: { watchdogPrivileges: manage }',
         'proxmox:',
         ...clusters.flatMap(({ nodes }) => {
           const nodeHosts = hosts.filter(({ name }) => nodes.some((node) => node.name === name))

@@ -10,7 +10,7 @@ const ACTION = z.discriminatedUnion('kind', [
     kind: z.enum(['hang', 'wedge', 'cut-net', 'heal', 'shutdown', 'press-power-button', 'partition', 'rejoin']),
     host: z.string(),
   }),
-  z.strictObject({ kind: z.enum(['guest-stop', 'guest-start']), guest: z.string() }),
+  z.strictObject({ kind: z.enum(['guest-stop', 'guest-start', 'guest-hang']), guest: z.string() }),
   z.strictObject({ kind: z.enum(['storage-full', 'storage-freed']), storage: z.string() }),
   z.strictObject({ kind: z.enum(['qdevice-down', 'qdevice-up', 'backup-fail', 'backup-ok']) }),
   z.strictObject({ kind: z.enum(['strip-offline', 'strip-online']), strip: z.string() }),

@@ -19,6 +19,7 @@ import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { StoredEvent } from '../../ports/daemon.ts'
+import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
 import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
@@ -27,6 +28,7 @@ import { watchCluster } from '../../proxmox/watch.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
 import { gatherAudit } from './gather-audit.ts'
+import { GuestService } from './guest-service.ts'
 import { NetconsoleService } from './netconsole-service.ts'
 import { NodeWatchdogService } from './node-watchdog-service.ts'
 
@@ -51,6 +53,7 @@ export class ClusterService {
   /** Made with the first watches: a monitor without clusters would end what an earlier process began about them. */
   #disarms: ClusterMonitor | undefined
   readonly #clues: NodeClues
+  readonly #guests: GuestService
   readonly #netconsole: NetconsoleService
   readonly #nodeWatchdogs: NodeWatchdogService
   #configuration: Configuration
@@ -64,6 +67,11 @@ export class ClusterService {
     this.#clusters = configuredClusters(configuration)
     this.#watches = new Watches(clock)
     this.#clues = new NodeClues(clock)
+    this.#guests = new GuestService({
+      ...parts,
+      configuration: () => this.#configuration,
+      hostOf: (cluster, node) => this.hostOf(cluster, node),
+    })
     this.#netconsole = new NetconsoleService({ clock, tails, log })
     this.#nodeWatchdogs = new NodeWatchdogService({ clock, store, feed, watches: () => this.#watches.all() })
   }
@@ -72,6 +80,7 @@ export class ClusterService {
     this.#watches.use(this.#clusters)
     this.#disarms = this.#newMonitor()
     this.#disarms.start()
+    await this.#guests.use(this.#watches.all())
     this.#reboots = this.#rebootWatch()
     this.#reboots.start()
     this.#nodeWatchdogs.use(this.#clusters)
@@ -86,6 +95,7 @@ export class ClusterService {
     this.#nodeWatchdogs.use(this.#clusters)
     await this.#reboots?.stop()
     await this.#disarms?.reconfigure(this.#monitoredClusters())
+    await this.#guests.use(this.#watches.all())
     await Promise.all(gone.map((watch) => watch.close()))
     this.#reboots = this.#rebootWatch()
     this.#reboots.start()
@@ -95,6 +105,7 @@ export class ClusterService {
   async stop(): Promise<void> {
     const { disarms } = this.#nodeWatchdogs
     await Promise.all([this.#reboots?.stop(), this.#disarms?.close(), this.#netconsole.close(), disarms.stop()])
+    await this.#guests.stop()
     await this.#watches.close()
   }
 
@@ -116,6 +127,10 @@ export class ClusterService {
     return this.#clusters.length === 0 ? undefined : this.#nodeWatchdogs.disarms
   }
 
+  guestWatchdogs(): GuestWatchdogs | undefined {
+    return this.#clusters.length === 0 ? undefined : this.#guests.commands
+  }
+
   /** Looks now. */
   async audit(): Promise<readonly Finding[]> {
     const { shells, disarms } = this.#nodeWatchdogs
@@ -126,6 +141,7 @@ export class ClusterService {
         watches: this.#watches.all(),
         shells,
         disarmed: disarms.rows(),
+        guestTracks: (cluster) => this.#guests.monitorOf(cluster)?.tracks.all,
         alerting: this.#parts.alerting(),
       }),
     )
@@ -171,7 +187,10 @@ export class ClusterService {
         return [{ watch, journals: features.includes('journals'), hostOf }]
       }),
       reporting: this.#reporting(),
-      newLines: (key, lines) => this.#reportFromPackage(key, lines),
+      newLines: (key, lines) => {
+        this.#reportFromPackage(key, lines)
+        this.#guests.monitorOf(key.cluster)?.takeJournal(key.node, lines)
+      },
       history: (window) => this.#history(window),
     })
   }

@@ -36,13 +36,19 @@ function isShutDownByApi({ cluster }: ProxmoxConfiguration, { hosts, ups }: Conf
   return ups?.policy.hosts.some(({ host, shutdownBy }) => names.includes(host) && shutdownBy.includes('api')) === true
 }
 
-function featuresOf({ journals, startMissed, ssh }: ProxmoxConfiguration, isPowered: boolean): ProxmoxFeature[] {
+function featuresOf(
+  { journals, startMissed, watchdogPrivileges, recover, ssh }: ProxmoxConfiguration,
+  isPowered: boolean,
+): ProxmoxFeature[] {
   return [
     'views',
     'agent',
     'updates',
     ...(journals ? (['journals'] as const) : []),
     ...(startMissed ? (['start-missed'] as const) : []),
+    ...(watchdogPrivileges === 'none' ? [] : (['guest-resets'] as const)),
+    ...(watchdogPrivileges === 'manage' ? (['guest-watchdog'] as const) : []),
+    ...(recover ? (['guest-recover'] as const) : []),
     ...(ssh === undefined ? [] : (['node-watchdog'] as const)),
     ...(isPowered ? (['power'] as const) : []),
   ]

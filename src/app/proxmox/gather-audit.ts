@@ -2,9 +2,11 @@ import type { Configuration } from '../../config/configuration.ts'
 import type { AuditedCluster, AuditInput, UpsStage } from '../../core/audit/types.ts'
 import { hostsByNode } from '../../core/cluster/feeds.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
+import type { GuestTrack } from '../../core/guests/types.ts'
 import type { DisarmRow } from '../../core/node-watchdog/types.ts'
 import type { PowerSite } from '../../core/ups/site.ts'
 import { siteOf } from '../../core/ups/site.ts'
+import { auditGuests } from '../../engine/guests/facts.ts'
 import { nodeFacts } from '../../engine/node-watchdog/facts.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -22,7 +24,11 @@ export type GatherParts = {
   readonly disarmed: readonly DisarmRow[]
   /** Of the running watchdog. */
   readonly alerting?: AlertingStatus
+  readonly guestTracks?: (cluster: string) => ReadonlyMap<string, GuestTrack> | undefined
 }
+
+/** Each agent that does not reply takes 3 s. VMs that were not reached by then are reported as unknown. */
+const GUESTS_LIMIT_MS = 30_000
 
 /** Looks at everything that the audit judges. What cannot be looked at is missing in it; nothing is changed. */
 export async function gatherAudit(parts: GatherParts): Promise<AuditInput> {
@@ -53,9 +59,11 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
   const now = parts.clock.now()
   const model = judgeCluster(watch.views(), now, settings.pollMs)
   const looks = { watch, model, nowS: now.wallMs / 1000, shell }
-  const [permissions, nodes] = await Promise.all([
+  const vms = watch.vms?.(AbortSignal.timeout(GUESTS_LIMIT_MS))
+  const [permissions, nodes, guestWatchdogs] = await Promise.all([
     watch.permissions(),
     Promise.all(model.nodes.map(({ name }) => nodeFacts(name, looks))),
+    vms && auditGuests(vms, model.guests, parts.guestTracks?.(cluster)),
   ])
   const had = permissions.ok ? permissions.value : undefined
   const hosts = hostsByNode(
@@ -66,7 +74,7 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
     parts.configuration,
     siteOf(model, (node) => hosts.get(node), had),
   )
-  return { ...base, model, nodes, permissions: had, upsStages }
+  return { ...base, model, nodes, permissions: had, upsStages, guestWatchdogs }
 }
 
 /** What each stage of the plan for power failures has stopped by its end, in this cluster. */

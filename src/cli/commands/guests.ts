@@ -3,6 +3,7 @@ import type { Guest, Guests, GuestsBrief } from '../../api/cluster.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure, Reply } from '../client.ts'
 import type { Exit } from '../exit-codes.ts'
+import { guestWatchdogCommand } from './guest-watchdog.ts'
 
 type Options = {
   readonly cluster?: string
@@ -26,6 +27,7 @@ export function guestsCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog guests --down\n  proxmox-watchdog guests --node pve2 --tag prod',
     )
+    .addCommand(guestWatchdogCommand(cli))
     .action(async (options: Options) => cli.end(await guests(cli, options)))
 }
 

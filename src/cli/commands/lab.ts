@@ -129,10 +129,12 @@ function storageCommand(cli: Cli): Command {
 
 function guestCommand(cli: Cli): Command {
   return new Command('guest')
-    .description('a guest stops or starts, as if somebody had done that in Proxmox')
+    .description('a guest stops or starts, as if somebody had done that in Proxmox; or its kernel hangs')
     .argument('<guest>', 'its name or number', inLowerCase)
-    .addArgument(new Argument('<how>').choices(['stop', 'start']))
-    .action(async (guest: string, how: 'stop' | 'start') => cli.end(await order(cli, { kind: `guest-${how}`, guest })))
+    .addArgument(new Argument('<how>').choices(['stop', 'start', 'hang']))
+    .action(async (guest: string, how: 'stop' | 'start' | 'hang') =>
+      cli.end(await order(cli, { kind: `guest-${how}`, guest })),
+    )
 }
 
 function backupCommand(cli: Cli): Command {

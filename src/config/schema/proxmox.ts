@@ -4,6 +4,7 @@ import { duration, entryName, networkAddress, port, secret } from '../values.ts'
 import { section } from './section.ts'
 
 const MINUTE_MS = 60_000
+const DAY_MS = 1440 * MINUTE_MS
 const MAX = 64
 
 const TOKEN_ID = /^[^\s@!=]+@[A-Za-z][\w.-]*![A-Za-z][\w.-]*$/
@@ -91,6 +92,40 @@ export const guests = section({
       'Once per boot, start guests that should have started with their node and did not: in start order, once their ' +
         'storage is there, only where the cluster has quorum and HA does not manage them. Needs VM.PowerMgmt.',
     ),
+  watchdogPrivileges: z
+    .enum(['none', 'read', 'manage'])
+    .default('none')
+    .describe(
+      'What `proxmox role` grants and `audit` expects for the watchdogs of VMs. `read`: read files in VMs. ' +
+        '`manage`: also add the device and run commands in VMs (docs/guest-watchdogs.md).',
+    ),
+  recover: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Reset a VM whose agent and probes have stopped answering and that has no disk or network activity, unless it ' +
+        'has the tag `no-recover`. Needs VM.PowerMgmt.',
+    ),
+  recovery: section({
+    afterMs: duration(2 * MINUTE_MS, DAY_MS)
+      .prefault('5m')
+      .describe('How long a VM must show no sign of life.'),
+    bootGraceMs: duration(MINUTE_MS, DAY_MS)
+      .prefault('10m')
+      .describe('How long after a start or reset a VM is left alone.'),
+    maxResetsPerOutage: z
+      .int()
+      .min(1)
+      .max(100)
+      .default(2)
+      .describe('Resets of one VM in one outage; then it is left to a person.'),
+    maxResetsPerDay: z.int().min(1).max(100).default(4).describe('Resets of one VM in any 24 hours.'),
+    clearAfterHealthyMs: duration(MINUTE_MS, DAY_MS)
+      .prefault('30m')
+      .describe('An outage is over once the agent has answered for this long.'),
+  })
+    .prefault({})
+    .describe('The timing and budget of `recover`.'),
 })
   .prefault({})
   .describe('What is done about the guests of the Proxmox clusters.')

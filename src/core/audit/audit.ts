@@ -1,5 +1,6 @@
 import { accessFindings } from './access-findings.ts'
 import { disarmFindings } from './disarm-findings.ts'
+import { guestFindings } from './guest-findings.ts'
 import { nodeFindings, softdogFindings } from './node-findings.ts'
 import { notificationFindings } from './notification-findings.ts'
 import { pathFindings } from './path-findings.ts'
@@ -17,6 +18,7 @@ export function audit(input: AuditInput): readonly Finding[] {
       ...cluster.nodes.flatMap((facts) => nodeFindings(cluster, facts)),
       ...softdogFindings(cluster),
       ...disarmFindings(cluster),
+      ...guestFindings(cluster),
     ]),
     ...pathFindings(input),
     ...notificationFindings(path),

@@ -40,6 +40,14 @@ export const AUDIT_CODES = {
     severity: 'info',
     why: 'Without the journal or SSH, the audit cannot check what would reset the node.',
   },
+  'guest-watchdog-unfed': {
+    severity: 'warning',
+    why: 'The timer starts only when a program in the guest opens the device. Until then a hung VM stays hung.',
+  },
+  'guest-watchdog-unseen': {
+    severity: 'info',
+    why: 'Only the guest agent can show whether the watchdog of a VM is fed.',
+  },
   'ha-disarmed': { severity: 'warning', why: 'While HA is disarmed, it recovers no guests when a node fails.' },
   'rearm-overdue': { severity: 'critical', why: 'Until HA is armed again, it recovers no guests when a node fails.' },
   'quorum-lost': {

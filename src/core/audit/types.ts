@@ -1,5 +1,6 @@
-import type { ClusterModel } from '../cluster/model-types.ts'
+import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import type { Lrm } from '../cluster/types.ts'
+import type { Diagnosis } from '../guests/diagnosis.ts'
 import type { InsideFacts } from '../node-watchdog/inside.ts'
 import type { DisarmRow } from '../node-watchdog/types.ts'
 import type { ProxmoxFeature } from './access/features.ts'
@@ -49,6 +50,8 @@ export type UpsStage = {
   readonly why?: string
 }
 
+export type AuditedGuest = Diagnosis & { readonly guest: GuestModel }
+
 export type AuditedCluster = {
   readonly cluster: string
   /** Missing where nothing of it is known. */
@@ -58,6 +61,7 @@ export type AuditedCluster = {
   readonly features: readonly ProxmoxFeature[]
   readonly permissions?: Permissions
   readonly disarmed: readonly DisarmRow[]
+  readonly guestWatchdogs?: readonly AuditedGuest[]
   readonly upsStages?: readonly UpsStage[]
 }
 

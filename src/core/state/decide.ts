@@ -79,7 +79,11 @@ function observe(draft: Draft, input: Input): void {
     case 'store':
       return observeStore(draft, input.ok, input.sentence)
     case 'noted':
-      return draft.report(input.code, input.sentence, { host: input.host, severity: input.severity })
+      return draft.report(input.code, input.sentence, {
+        host: input.host,
+        guest: input.guest,
+        severity: input.severity,
+      })
     case 'stopping':
       return prepareToStop(draft)
     // Only alerts are made of it.

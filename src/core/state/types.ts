@@ -277,6 +277,8 @@ export type Event = {
   readonly device?: string
   readonly outlet?: string
   readonly intent?: string
+  /** `CLUSTER/qemu/100`, for the labels of its notice. It is not stored. */
+  readonly guest?: string
   readonly guards?: readonly string[]
   /** For people; says what happened, why, and what comes next. Never holds a secret. */
   readonly sentence: string
@@ -333,6 +335,7 @@ export type Input =
       readonly code: EventCode
       readonly sentence: string
       readonly host?: string
+      readonly guest?: string
       /** Where it is not that of the code. */
       readonly severity?: Severity
     }

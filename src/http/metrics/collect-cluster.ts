@@ -5,6 +5,7 @@ import type { ClusterModel, NodeModel } from '../../core/cluster/model-types.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
 import type { State } from '../../core/state/types.ts'
 import type { CallStat } from '../../ports/cluster.ts'
+import type { GuestResets } from '../../ports/guest-watchdog.ts'
 import { updatesPending, viewsAgree } from '../views/cluster.ts'
 import type { SeenCluster } from '../views/cluster-models.ts'
 import { asNumber, type Put } from './table.ts'
@@ -150,4 +151,12 @@ export function collectNodeSigns(state: State, put: Put): void {
 
 function isSign(name: string): name is keyof typeof SIGNS {
   return Object.hasOwn(SIGNS, name)
+}
+
+export function collectGuestResets(resets: readonly GuestResets[], put: Put): void {
+  for (const { cluster, guest, counts } of resets) {
+    for (const [cause, count] of Object.entries(counts)) {
+      put('proxmox_watchdog_guest_resets_total', { cluster, guest, cause }, count)
+    }
+  }
 }

@@ -2,7 +2,7 @@ import type { Daemon } from '../../ports/daemon.ts'
 import { labelText, MetricText } from '../metric-text.ts'
 import { clustersNow } from '../views/cluster-models.ts'
 import { collectAlerts } from './collect-alerts.ts'
-import { collectCluster, collectNodeSigns } from './collect-cluster.ts'
+import { collectCluster, collectGuestResets, collectNodeSigns } from './collect-cluster.ts'
 import { collectHosts, collectPower, collectProbes } from './collect-hosts.ts'
 import { collectImages } from './collect-images.ts'
 import { collectUps, nutText } from './collect-ups.ts'
@@ -40,6 +40,7 @@ function textOf(daemon: Daemon, counters: EventCounters): string {
   collectProbes(state, daemon.probeStats(), put)
   collectPower(state, now, put)
   if (daemon.alerting !== undefined) collectAlerts(daemon.alerting.status(), now, put)
+  collectGuestResets(daemon.guestWatchdogs?.()?.resets() ?? [], put)
   collectNodeSigns(state, put)
   collectUps(state, now, put)
   collectWatchdog(daemon, put)

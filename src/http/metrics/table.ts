@@ -70,6 +70,11 @@ const CLUSTER_METRICS = {
     help: 'Whether the guest runs; missing if unknown, such as on an offline node.',
     labels: ['cluster', 'guest', 'name', 'node'],
   },
+  proxmox_watchdog_guest_resets_total: {
+    type: 'counter',
+    help: 'Expiries of the VM’s watchdog (cause watchdog or probable), and its resets by guests.recover (recovery).',
+    labels: ['cluster', 'guest', 'cause'],
+  },
   proxmox_watchdog_cluster_storage_active: {
     type: 'gauge',
     help: 'Whether the storage can be used on the node; missing if unknown.',

@@ -147,7 +147,7 @@ const MAX_EVERY_MS = 5_000
  * Waits until a task has ended, asking once a second and then more seldom. A question that fails is asked again: the
  * task goes on, whether or not its node can be reached just now. After `limitMs` it may still be running.
  */
-async function waitForTask(
+export async function waitForTask(
   cluster: ClusterAsk,
   upid: string,
   limitMs: number,

@@ -25,6 +25,9 @@ const sayOf = (rig: Rig, name: 'WatchdogChannelFailing' | 'WatchdogDeadLetters',
 const pin = (rig: Rig, part: Partial<Pin>) =>
   rig.change((draft) => draft.put('pins', 'strip', { ...(draft.state.pins.strip as Pin), ...part }))
 
+const guestHung = (rig: Rig, holds: boolean, sentence: string) =>
+  rig.change(undefined, { kind: 'observed', name: 'ProxmoxGuestHung', subject: 'home/qemu/100', holds, sentence })
+
 const leftDisarmed = (rig: Rig, holds: boolean, sentence: string) =>
   rig.change(undefined, { kind: 'observed', name: 'WatchdogNodeLeftDisarmed', subject: 'home/pve1', holds, sentence })
 
@@ -284,6 +287,14 @@ const EXAMPLES: readonly Example[] = [
     why: 'No channel answers.',
     end: (rig) => say(rig, 'WatchdogUplinkDown', false, ''),
     over: 'External channels can be reached again.',
+  },
+  {
+    name: 'ProxmoxGuestHung',
+    labels: { cluster: 'home', guest: 'qemu/100' },
+    begin: (rig) => guestHung(rig, true, 'web1 hangs.'),
+    why: 'web1 hangs.',
+    end: (rig) => guestHung(rig, false, ''),
+    over: 'It is no longer considered hung.',
   },
   {
     name: 'WatchdogDrillFailed',

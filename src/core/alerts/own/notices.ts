@@ -25,6 +25,10 @@ const NOTICE_OF: Partial<Record<EventCode, NoticeName>> = {
   'image-missing': 'ImageMissing',
   'image-update': 'ImageUpdateAvailable',
   'image-check-incomplete': 'ImageCheckIncomplete',
+  'guest-watchdog-expired': 'ProxmoxGuestReset',
+  'guest-reset-probable': 'ProxmoxGuestReset',
+  'guest-recovering': 'ProxmoxGuestReset',
+  'guest-recovery-failed': 'ProxmoxGuestReset',
   'power-outage-begun': 'PowerFailure',
   'power-outage-urgent': 'PowerFailure',
   'power-returning': 'PowerFailure',
@@ -87,9 +91,9 @@ function takesTurn(sight: Sight, code: EventCode): boolean {
   return true
 }
 
-function subjectOf({ code, host, device, outlet }: Event): string {
+function subjectOf({ code, host, device, outlet, guest }: Event): string {
   if (code === 'person-switched-on') return `${device}/${outlet}`
-  return host ?? ''
+  return guest ?? host ?? ''
 }
 
 /** With its reason, where the word itself has none. */
@@ -167,6 +171,7 @@ const SUMMARIES: Record<NoticeName, (subject: string, sentence: string, code: Ev
   ImageMissing: (_, sentence) => firstOf(sentence),
   ImageUpdateAvailable: (_, sentence) => firstOf(sentence),
   ImageCheckIncomplete: (_, sentence) => firstOf(sentence),
+  ProxmoxGuestReset: (_, sentence) => firstOf(sentence),
   WatchdogLate: () => 'The watchdog is late',
   PowerFailure: (_, sentence) => firstOf(sentence),
   PowerFailureStage: (_, sentence) => firstOf(sentence),

@@ -102,6 +102,7 @@ export const observedConditions: Record<ObservedName, Condition> = {
     (channel) => `Messages for ${channel === '' ? 'a channel' : channel} reached nobody`,
     'No dead letters are left.',
   ),
+  ProxmoxGuestHung: raised((guest) => `VM ${guest} hangs`, 'It is no longer considered hung.'),
   WatchdogUplinkDown: raised('The site’s uplink is down: alerts are queued', 'External channels can be reached again.'),
   WatchdogDrillFailed: raised('The drill of the alert path failed', 'The last drill succeeded.'),
   WatchdogNodeLeftDisarmed: raised((node) => `The watchdog of ${node} is still disarmed`, 'It is armed again.'),

@@ -348,6 +348,23 @@ export const OWN_ALERTS = {
     keepFiringMs: 0,
     everyTime: true,
   },
+  ProxmoxGuestReset: {
+    severity: 'warning',
+    about: 'guest',
+    kind: 'notice',
+    means: 'The watchdog of a VM expired, or a hung VM is being reset by `guests.recover`.',
+    forMs: 0,
+    keepFiringMs: 0,
+    everyTime: true,
+  },
+  ProxmoxGuestHung: {
+    severity: 'critical',
+    about: 'guest',
+    kind: 'observed',
+    means: 'A VM hangs and is not being reset, or its watchdog has paused it.',
+    forMs: 0,
+    keepFiringMs: 0,
+  },
   OutletSwitchedByPerson: {
     severity: 'warning',
     about: 'outlet',

@@ -5,6 +5,9 @@ export const PROXMOX_FEATURES = [
   'journals',
   'updates',
   'start-missed',
+  'guest-resets',
+  'guest-watchdog',
+  'guest-recover',
   'node-watchdog',
   'power',
   'ceph-flags',
@@ -60,6 +63,29 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
   'start-missed': {
     means: 'starting guests that did not start after a boot',
     needs: [{ path: '/vms', anyOf: ['VM.PowerMgmt'], below: true }],
+  },
+  'guest-resets': {
+    means: 'reading files in VMs, to see whether their watchdog is fed and has reset them',
+    needs: [
+      { path: '/vms', anyOf: ['VM.GuestAgent.FileRead', 'VM.GuestAgent.Unrestricted'], below: true, from: 9 },
+      { path: '/vms', anyOf: ['VM.Monitor'], below: true, until: 9 },
+    ],
+  },
+  'guest-watchdog': {
+    means: 'adding watchdogs to VMs, and running commands as root in VMs to set them up and test them',
+    needs: [
+      { path: '/vms', anyOf: ['VM.Config.HWType'], below: true },
+      { path: '/vms', anyOf: ['VM.GuestAgent.Unrestricted'], below: true, from: 9 },
+      { path: '/vms', anyOf: ['VM.Monitor'], below: true, until: 9 },
+    ],
+  },
+  'guest-recover': {
+    means: 'pinging guest agents and resetting hung VMs',
+    needs: [
+      { path: '/vms', anyOf: ['VM.PowerMgmt'], below: true },
+      { path: '/vms', anyOf: ['VM.GuestAgent.Audit', 'VM.GuestAgent.Unrestricted'], below: true, from: 9 },
+      { path: '/vms', anyOf: ['VM.Monitor'], below: true, until: 9 },
+    ],
   },
   'node-watchdog': {
     means: 'disarming and arming HA',

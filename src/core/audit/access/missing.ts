@@ -21,6 +21,17 @@ export function missingFor(
   )
 }
 
+/** For a feature that needs privileges only on guests: whether it has them on this one. */
+export function allowsOnGuest(
+  feature: ProxmoxFeature,
+  vmid: number,
+  permissions: Permissions,
+  major?: number,
+): boolean {
+  const granted = had(`/vms/${vmid}`, permissions)
+  return needsOf(feature, major).every(({ anyOf }) => anyOf.some((privilege) => granted.includes(privilege)))
+}
+
 function pathsOf({ path, below }: Need, permissions: Permissions): readonly string[] {
   const further = below ? Object.keys(permissions).filter((each) => each.startsWith(`${path}/`)) : []
   return [path, ...further.sort()]

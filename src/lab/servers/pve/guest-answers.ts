@@ -1,3 +1,4 @@
+import { systemOf } from '../../world/cluster/guest-system.ts'
 import { hash } from '../../world/cluster/journal.ts'
 import { bytesUntil } from '../../world/cluster/load.ts'
 import type { ServiceView } from '../../world/cluster/types.ts'
@@ -31,6 +32,7 @@ export function guestRow(call: Call, view: GuestView, services: readonly Service
 function figures(call: Call, { guest, status, asOfMs }: GuestView) {
   const runs = status === 'running'
   const uptime = runs ? call.wall.spanS(asOfMs - guest.sinceMs) : 0
+  const busyS = runs ? call.wall.spanS((systemOf(guest).frozen?.sinceMs ?? asOfMs) - guest.sinceMs) : 0
   return {
     uptime,
     cpu: runs ? busy(call, guest.id) / 4 : 0,
@@ -39,9 +41,9 @@ function figures(call: Call, { guest, status, asOfMs }: GuestView) {
     disk: 0,
     maxdisk: 0,
     netin: runs ? bytesUntil(`${guest.id}/in`, uptime) : 0,
-    netout: runs ? bytesUntil(`${guest.id}/out`, uptime) : 0,
-    diskread: runs ? bytesUntil(`${guest.id}/read`, uptime) : 0,
-    diskwrite: runs ? bytesUntil(`${guest.id}/write`, uptime) : 0,
+    netout: runs ? bytesUntil(`${guest.id}/out`, busyS) : 0,
+    diskread: runs ? bytesUntil(`${guest.id}/read`, busyS) : 0,
+    diskwrite: runs ? bytesUntil(`${guest.id}/write`, busyS) : 0,
     ...(isNine(call) ? { memhost: runs ? Math.floor(guest.memoryBytes / 2) : 0 } : {}),
   }
 }
@@ -59,7 +61,7 @@ export const guestsOn = (type: 'qemu' | 'lxc'): Answer => {
       if (guest.type !== type || view.node !== node.name || !may(call.caller, `/vms/${guest.vmid}`, 'VM.Audit')) {
         return []
       }
-      return [guestOf(call, view)]
+      return [{ ...guestOf(call, view), ...(call.parameters.full === '1' ? fromMonitor(call, view) : {}) }]
     })
   }
 }
@@ -80,7 +82,7 @@ function guestOf(call: Call, view: GuestView): Record<string, unknown> {
     ...tagsOf(guest),
     ...(guest.lock === undefined ? {} : { lock: guest.lock }),
     ...(guest.template ? { template: 1 } : {}),
-    ...(runs ? { pid: 200 + guest.vmid } : {}),
+    ...(runs ? { pid: 200 + guest.vmid + 1000 * systemOf(guest).processes } : {}),
     ...(guest.type === 'lxc' ? { type: 'lxc', swap: 0, maxswap: 536_870_912 } : {}),
   }
 }
@@ -106,17 +108,14 @@ export const guestStatus = (type: 'qemu' | 'lxc'): Answer => {
     const ha = service === undefined ? { managed: 0 } : { managed: 1, state: service.state }
     const row = { ...guestOf(call, view), ha }
     if (type === 'lxc') return row
-    const runs = view.status === 'running'
-    return {
-      ...row,
-      qmpstatus: view.status,
-      ...(guest.agent ? { agent: 1 } : {}),
-      ...(runs ? running(guest) : {}),
-    }
+    return { ...row, ...(guest.agent ? { agent: 1 } : {}), ...fromMonitor(call, view) }
   }
 }
 
-function running(guest: Guest) {
+/** What `vmstatus` asks QEMU for. Without an answer it repeats `status` as `qmpstatus` (PVE/QemuServer.pm). */
+function fromMonitor({ world }: Call, { guest, status }: GuestView) {
+  const { halted, frozen, bootedMs } = systemOf(guest)
+  if (status !== 'running' || halted === 'blocked') return { qmpstatus: status }
   const half = Math.floor(guest.memoryBytes / 2)
   const all = guest.memoryBytes
   const ballooninfo = {
@@ -126,8 +125,10 @@ function running(guest: Guest) {
     free_mem: half,
     mem_swapped_in: 0,
     mem_swapped_out: 0,
+    minor_page_faults: (frozen?.sinceMs ?? world.nowMs) - bootedMs,
   }
   return {
+    qmpstatus: halted ?? status,
     balloon: all,
     ballooninfo,
     freemem: half,
@@ -163,6 +164,9 @@ export const guestConfig = (type: 'qemu' | 'lxc'): Answer => {
       const net0 = `name=eth0,bridge=vmbr0,hwaddr=${mac(guest)},ip=${ip === undefined ? 'dhcp' : `${ip}/24`},type=veth`
       return { ...common, hostname: guest.name, arch: 'amd64', ostype: 'debian', memory: memoryMiB, net0, swap: 512 }
     }
+    const { pending, os } = systemOf(guest)
+    // Unless asked for the current ones, Proxmox shows pending values as if they were in effect.
+    const { watchdog } = pending === undefined || call.parameters.current === '1' ? guest : pending
     return {
       ...common,
       name: guest.name,
@@ -175,17 +179,26 @@ export const guestConfig = (type: 'qemu' | 'lxc'): Answer => {
       vmgenid: uuid(guest, 'vmgenid'),
       net0: `virtio=${mac(guest)},bridge=vmbr0`,
       ...(guest.agent ? { agent: '1' } : {}),
-      ...(guest.watchdog === undefined ? {} : { watchdog: guest.watchdog }),
+      ...(watchdog === undefined ? {} : { watchdog }),
+      ...(os === 'mswindows' ? { ostype: 'win11' } : {}),
     }
   }
 }
 
-/** What the guest's agent reports about its addresses, where there is one that answers. */
-export const agentInterfaces: Answer = (call) => {
+/** `assert_agent_available` of PVE/QemuServer/Agent.pm. */
+export function guestWithAgent(call: Call): Guest {
   const view = guestHere(call, 'qemu')
   const { guest } = view
   if (!guest.agent) throw new Refusal(500, 'No QEMU guest agent configured')
   if (view.status !== 'running') throw new Refusal(500, `VM ${guest.vmid} is not running`)
+  const { agent, frozen, halted } = systemOf(guest)
+  if (agent === 'stopped' || frozen || halted) throw new Refusal(500, 'QEMU guest agent is not running')
+  return guest
+}
+
+/** What the guest's agent reports about its addresses, where there is one that answers. */
+export const agentInterfaces: Answer = (call) => {
+  const guest = guestWithAgent(call)
   const address = (ip: string) => ({ 'ip-address': ip, 'ip-address-type': kind(ip), prefix: 24 })
   return {
     result: [
@@ -222,7 +235,7 @@ function digest(guest: Guest): string {
   return parts.map((part) => part.toString(16).padStart(8, '0')).join('')
 }
 
-function uuid(guest: Guest, what: string): string {
+export function uuid(guest: Guest, what: string): string {
   const hex = [0, 1, 2, 3].map((part) => hash(`${guest.id}/${what}/${part}`).toString(16).padStart(8, '0')).join('')
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5')
 }

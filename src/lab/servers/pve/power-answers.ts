@@ -9,7 +9,7 @@ import { guestHere } from './guest-answers.ts'
 import { noQuorum, Refusal } from './refusal.ts'
 import { upidOf } from './task-answers.ts'
 
-function begin(call: Call, type: string, id: string, forMs: number, endsAs = 'OK'): string {
+export function begin(call: Call, type: string, id: string, forMs: number, endsAs = 'OK'): string {
   const { world, cluster, node, caller } = call
   const user = caller.tokenId === undefined ? caller.user : `${caller.user}!${caller.tokenId}`
   const task: Task = addTask(world, cluster, { node: node.name, type, id, user, forMs, endsAs })

@@ -1,3 +1,4 @@
+import { agentExec, agentExecStatus, agentFileRead, agentOsInfo, agentPing } from './agent-answers.ts'
 import type { Answer } from './call.ts'
 import { clusterStatus, configNodes, configQdevice, nodes, options, version } from './cluster-answers.ts'
 import { agentInterfaces, containerInterfaces, guestConfig, guestStatus, guestsOn } from './guest-answers.ts'
@@ -25,6 +26,7 @@ import { allGuests, nodeConfig, nodePower, startGuest, stopGuest, wakeOnLan } fr
 import { resources } from './resource-answers.ts'
 import { clusterLog, clusterTasks, nodeTasks, taskLog, taskStatus } from './task-answers.ts'
 import { certificates, updates, versions } from './update-answers.ts'
+import { pendingConfig, resetVm, setConfig } from './vm-answers.ts'
 
 const GET: Readonly<Record<string, Answer>> = {
   '/version': version,
@@ -60,6 +62,10 @@ const GET: Readonly<Record<string, Answer>> = {
   '/nodes/{node}/qemu/{vmid}/rrddata': guestHistory('qemu'),
   '/nodes/{node}/lxc/{vmid}/rrddata': guestHistory('lxc'),
   '/nodes/{node}/qemu/{vmid}/agent/network-get-interfaces': agentInterfaces,
+  '/nodes/{node}/qemu/{vmid}/agent/get-osinfo': agentOsInfo,
+  '/nodes/{node}/qemu/{vmid}/agent/file-read': agentFileRead,
+  '/nodes/{node}/qemu/{vmid}/agent/exec-status': agentExecStatus,
+  '/nodes/{node}/qemu/{vmid}/pending': pendingConfig,
   '/nodes/{node}/lxc/{vmid}/interfaces': containerInterfaces,
   '/nodes/{node}/qemu/{vmid}/migrate': migrationCheck('qemu'),
   '/nodes/{node}/lxc/{vmid}/migrate': migrationCheck('lxc'),
@@ -92,6 +98,9 @@ const POST: Readonly<Record<string, Answer>> = {
   '/nodes/{node}/lxc/{vmid}/status/stop': stopGuest('lxc', 'stop'),
   '/nodes/{node}/qemu/{vmid}/migrate': migrateGuest('qemu'),
   '/nodes/{node}/lxc/{vmid}/migrate': migrateGuest('lxc'),
+  '/nodes/{node}/qemu/{vmid}/status/reset': resetVm,
+  '/nodes/{node}/qemu/{vmid}/agent/ping': agentPing,
+  '/nodes/{node}/qemu/{vmid}/agent/exec': agentExec,
   '/nodes/{node}/stopall': allGuests('stopall'),
   '/nodes/{node}/startall': allGuests('startall'),
   '/nodes/{node}/wakeonlan': wakeOnLan,
@@ -99,6 +108,7 @@ const POST: Readonly<Record<string, Answer>> = {
 }
 
 const PUT: Readonly<Record<string, Answer>> = {
+  '/nodes/{node}/qemu/{vmid}/config': setConfig,
   '/cluster/ceph/flags/{flag}': setCephFlag,
   '/cluster/ha/resources/{sid}': setHaResource,
 }

@@ -2,6 +2,7 @@ import { type ActResult, done, refused } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { ClusterAction } from './cluster-actions.ts'
 import { CRM_ROUND_MS } from './crm.ts'
+import { hangGuest } from './guest-system.ts'
 import { START_MS, startTrouble, takesGuests } from './guests.ts'
 import { addTask, backupLines } from './tasks.ts'
 import type { Cluster, Guest } from './types.ts'
@@ -20,6 +21,8 @@ export function actOnGuest(world: World, action: OnGuest): ActResult {
       return stopGuest(world, cluster, guest)
     case 'guest-start':
       return startGuest(world, cluster, guest)
+    case 'guest-hang':
+      return hangGuest(world, guest)
     case 'guest-lock':
       guest.lock = action.lock
       return done(`${guest.id} is locked (${action.lock})`)

@@ -10,6 +10,8 @@ type OnLinks =
 type OnGuest =
   /** It is down: its process ended, or a person shut it down from within. */
   | { readonly kind: 'guest-stop' | 'guest-start'; readonly guest: string }
+  /** Its kernel stops, while Proxmox goes on calling it running. */
+  | { readonly kind: 'guest-hang'; readonly guest: string }
   | { readonly kind: 'guest-lock'; readonly guest: string; readonly lock: string }
   | { readonly kind: 'guest-unlock'; readonly guest: string }
   | { readonly kind: 'guest-tags'; readonly guest: string; readonly tags: readonly string[] }
@@ -55,6 +57,7 @@ const KINDS: Readonly<Record<ClusterAction['kind'], true>> = {
   'qdevice-up': true,
   'guest-stop': true,
   'guest-start': true,
+  'guest-hang': true,
   'guest-lock': true,
   'guest-unlock': true,
   'guest-tags': true,

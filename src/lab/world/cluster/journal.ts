@@ -12,6 +12,7 @@ const PIDS: Readonly<Record<string, number>> = {
   pmxcfs: 74,
   'systemd-journald': 52,
   'systemd-logind': 61,
+  qmeventd: 90,
   pvedaemon: 110,
   pveproxy: 121,
   'watchdog-mux': 134,

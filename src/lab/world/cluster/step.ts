@@ -1,6 +1,7 @@
 import type { World } from '../types.ts'
 import { followCrm } from './crm.ts'
 import { followHosts } from './follow-hosts.ts'
+import { followGuestSystems } from './guest-system.ts'
 import { followGuests } from './guests.ts'
 import { followLrms } from './lrm.ts'
 import { followMembership } from './membership.ts'
@@ -28,6 +29,7 @@ export function stepCluster(world: World, cluster: Cluster): void {
     followCrm(world, cluster)
     followMigrations(world, cluster)
     followGuests(world, cluster)
+    followGuestSystems(world, cluster)
     followTasks(world, cluster)
     followReplications(world, cluster)
     if (!cluster.changed) return

@@ -1,4 +1,5 @@
 import type { Host, HostState } from '../types.ts'
+import type { GuestSystem } from './guest-system.ts'
 import type { BackupJobSpec, ProxmoxVersion, ReplicationSpec } from './spec.ts'
 
 /** What a node knows of another one by its own ears. */
@@ -66,6 +67,8 @@ export type Picture = {
 export type LrmView = { readonly state: LrmState; readonly mode: LrmMode; readonly stampMs: number }
 
 export type Node = {
+  /** Its qmeventd runs with `-v`, as the node package makes it. */
+  logsQemuEvents?: boolean
   readonly name: string
   readonly id: number
   readonly votes: number
@@ -128,7 +131,9 @@ export type Guest = {
   readonly startup: string | undefined
   readonly agent: boolean
   lock: string | undefined
-  readonly watchdog: string | undefined
+  watchdog: string | undefined
+  /** Read it through `systemOf`. */
+  system?: GuestSystem
   readonly addresses: readonly string[]
   readonly cores: number
   readonly memoryBytes: number

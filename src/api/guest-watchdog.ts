@@ -1,0 +1,86 @@
+import { z } from 'zod'
+import { GUEST_SYSTEMS, WATCHDOG_ACTIONS, WATCHDOG_VERDICTS } from '../core/guests/types.ts'
+import type { Route } from './route.ts'
+
+const word = z.string().min(1).max(200)
+
+const named = z.strictObject({
+  guest: word.describe('its name, its number, or an ID such as qemu/100'),
+  cluster: word.optional().describe('where several clusters have such a guest'),
+})
+const order = named.extend({ by: word })
+
+const action = z.enum(WATCHDOG_ACTIONS)
+const device = z.object({ model: z.string(), action }).optional()
+
+const status = z.object({
+  cluster: z.string(),
+  guest: z.string(),
+  name: z.string(),
+  node: z.string(),
+  verdict: z.enum(WATCHDOG_VERDICTS),
+  sentence: z.string(),
+  device: device.describe('the one in effect'),
+  pending: z.object({ device, sentence: z.string() }).optional().describe('what it has after its next start'),
+  inside: z
+    .object({
+      kernel: z.string(),
+      module: z.enum(['loaded', 'available', 'missing']),
+      blacklists: z.array(z.string()),
+      feeders: z.array(z.object({ timer: z.string(), program: z.string() })),
+    })
+    .optional(),
+  trouble: z.string().optional().describe('why the inside could not be inspected'),
+  system: z.enum(GUEST_SYSTEMS).optional(),
+  resets: z.object({ watchdog: z.number(), probable: z.number(), recovery: z.number() }),
+  untestable: z.string().optional().describe('why a test would be refused now'),
+})
+export type GuestWatchdogAnswer = z.infer<typeof status>
+
+const test = z.object({ state: z.enum(['running', 'passed', 'failed']), sentence: z.string() })
+
+export const GUEST_WATCHDOG_ROUTES = {
+  guestWatchdog: {
+    method: 'GET',
+    path: '/api/v1/guest-watchdog',
+    on: 'socket',
+    says: 'The watchdog of one VM, inspected now. Takes a few seconds.',
+    query: named,
+    answer: status,
+  },
+  enableGuestWatchdog: {
+    method: 'POST',
+    path: '/api/v1/guest-watchdog/enable',
+    on: 'socket',
+    says: 'Gives a VM an i6300esb watchdog. It does not restart the VM.',
+    body: order.extend({
+      action: action.optional().describe('by default the one that it has, or reset'),
+      inside: z.boolean().default(false).describe('also make the guest’s systemd feed it'),
+    }),
+    answer: status,
+  },
+  disableGuestWatchdog: {
+    method: 'POST',
+    path: '/api/v1/guest-watchdog/disable',
+    on: 'socket',
+    says: 'Removes the watchdog of a VM. It does not restart the VM.',
+    body: order,
+    answer: status,
+  },
+  testGuestWatchdog: {
+    method: 'POST',
+    path: '/api/v1/guest-watchdog/test',
+    on: 'socket',
+    says: 'Crashes the kernel of a VM to test its watchdog. Answers once that has started.',
+    body: order.extend({ confirm: word.describe('the name of the VM') }),
+    answer: test,
+  },
+  guestWatchdogTest: {
+    method: 'GET',
+    path: '/api/v1/guest-watchdog/last-test',
+    on: 'socket',
+    says: 'The progress or result of the last test of a VM’s watchdog.',
+    query: named,
+    answer: test,
+  },
+} as const satisfies Record<string, Route>

@@ -1,0 +1,94 @@
+import type { Configuration } from '../../config/configuration.ts'
+import { USUAL_POLL_MS } from '../../core/cluster/freshness.ts'
+import { judgeCluster } from '../../core/cluster/model.ts'
+import { siteHold } from '../../core/guests/recover.ts'
+import { GuestCommands } from '../../engine/guests/commands.ts'
+import { GuestMonitor } from '../../engine/guests/monitor.ts'
+import { GuestProbes, hostOfGuest } from '../../engine/guests/probes.ts'
+import type { ClusterWatch } from '../../ports/cluster.ts'
+import { icmp } from '../../probes/icmp.ts'
+import { ownAddresses } from '../configuration/surroundings.ts'
+import type { ClusterServiceParts } from './cluster-service.ts'
+
+type Parts = Pick<ClusterServiceParts, 'clock' | 'store' | 'feed' | 'state' | 'log'> & {
+  readonly configuration: () => Configuration
+  readonly hostOf: (cluster: string, node: string) => string | undefined
+}
+
+type Running = { readonly monitor: GuestMonitor; readonly stop: () => Promise<void> }
+
+/** Watches the VMs of each cluster for hangs and resets. A reload keeps the evidence of clusters that it leaves alone. */
+export class GuestService {
+  readonly commands = new GuestCommands(() => this.#monitors())
+  readonly #parts: Parts
+  readonly #running = new Map<ClusterWatch, Running>()
+  readonly #probes: GuestProbes
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+    this.#probes = new GuestProbes({ icmp, ownAddresses, state: parts.state, hosts: () => parts.configuration().hosts })
+  }
+
+  async use(watches: readonly ClusterWatch[]): Promise<void> {
+    for (const [watch, { stop }] of this.#running) {
+      if (watches.includes(watch)) continue
+      await stop()
+      this.#running.delete(watch)
+    }
+    for (const watch of watches) if (!this.#running.has(watch)) this.#start(watch)
+    for (const { name, subject, raised } of Object.values(this.#parts.state().alerts)) {
+      if (name !== 'ProxmoxGuestHung' || !raised?.holds || this.monitorOf(subject.split('/')[0] ?? '')) continue
+      this.#parts.feed({
+        kind: 'observed',
+        name,
+        subject,
+        holds: false,
+        sentence: 'Its cluster is no longer monitored.',
+      })
+    }
+  }
+
+  monitorOf(cluster: string): GuestMonitor | undefined {
+    return this.#monitors().find(({ parts }) => parts.watch.cluster === cluster)
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([...this.#running.values()].map(({ stop }) => stop()))
+    await Promise.all([this.commands.testsEnded(), this.#probes.close()])
+  }
+
+  #monitors(): readonly GuestMonitor[] {
+    return [...this.#running.values()].map(({ monitor }) => monitor)
+  }
+
+  #start(watch: ClusterWatch): void {
+    const { clock, state, configuration, hostOf } = this.#parts
+    const { cluster, pollMs = USUAL_POLL_MS } = watch
+    const stopping = new AbortController()
+    const { signal } = stopping
+    const vms = watch.vms?.(signal)
+    if (vms === undefined) return
+    const monitor: GuestMonitor = new GuestMonitor({
+      ...this.#parts,
+      watch,
+      vms,
+      signal,
+      ownAddresses,
+      intervalMs: 2 * pollMs,
+      model: () => judgeCluster(watch.views(), clock.now(), pollMs),
+      alerts: () => state().alerts,
+      recovery: () => configuration().proxmox.find((each) => each.cluster === cluster && each.recover)?.recovery,
+      probe: (guest, known) => this.#probes.probe(guest, known, signal),
+      siteHold: (guest) => {
+        const own = hostOfGuest(configuration().hosts, guest, monitor.tracks.of(guest.id).record.run.answeredAt ?? [])
+        return siteHold(state(), hostOf(cluster, guest.node) ?? guest.node, own?.name, clock.now())
+      },
+    })
+    const ended = monitor.run()
+    const stop = () => {
+      stopping.abort()
+      return ended
+    }
+    this.#running.set(watch, { monitor, stop })
+  }
+}

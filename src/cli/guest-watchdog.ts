@@ -1,0 +1,74 @@
+import { setTimeout } from 'node:timers/promises'
+import type { GuestWatchdogAnswer } from '../api/guest-watchdog.ts'
+import type { GuestSystem, WatchdogAction } from '../core/guests/types.ts'
+import { askLine } from './ask.ts'
+import { type Cli, fail } from './cli.ts'
+import { type Client, clientOf } from './client.ts'
+import type { Exit } from './exit-codes.ts'
+import { who } from './orders.ts'
+import { renderGuestWatchdog, renderSetup } from './render/guest-watchdog.ts'
+import { canvasOf } from './text/canvas.ts'
+
+export type Verb = 'status' | 'enable' | 'disable' | 'test'
+
+type Options = {
+  readonly cluster?: string
+  readonly json?: boolean
+  readonly os?: GuestSystem
+  readonly action?: WatchdogAction
+  readonly inside?: boolean
+  readonly confirm?: string
+}
+
+/** Several commands may run in the guest, for up to a minute each. */
+const TIMEOUT_MS = 240_000
+const FOLLOW_MS = 500
+
+export async function runGuestWatchdog(cli: Cli, verb: Verb, guest: string, options: Options): Promise<Exit> {
+  const found = await clientOf(cli)
+  if (!found.ok) return fail(cli, found)
+  const { client } = found
+  const { cluster, action, inside } = options
+  const body = { guest, cluster, action, inside, by: who(cli.env) }
+  const reply = await (verb === 'enable' || verb === 'disable'
+    ? client.call(`${verb}GuestWatchdog`, { body, timeoutMs: TIMEOUT_MS })
+    : client.call('guestWatchdog', { query: { guest, cluster }, timeoutMs: TIMEOUT_MS }))
+  if (!reply.ok) return fail(cli, reply)
+  if (verb === 'test') return test(cli, client, reply.value, options)
+  if (options.json === true) {
+    cli.terminal.out(JSON.stringify(reply.value, null, 2))
+    return 'ok'
+  }
+  cli.terminal.out(renderGuestWatchdog(reply.value, canvasOf(cli.terminal)))
+  if (inside === true) cli.terminal.out('\nThe guest is set up to feed its watchdog.')
+  // Unwrapped, so that it can be pasted.
+  else if (verb !== 'disable') cli.terminal.raw(renderSetup(reply.value, options.os))
+  return 'ok'
+}
+
+async function test(cli: Cli, client: Client, status: GuestWatchdogAnswer, options: Options): Promise<Exit> {
+  const { terminal } = cli
+  const { guest, cluster, name, node, untestable } = status
+  if (untestable !== undefined) return fail(cli, { exit: 'no', sentence: `${name} cannot be tested. ${untestable}` })
+  terminal.err(
+    `This crashes the kernel of ${name} (${guest}) on ${node}. Its disks are synced first, but whatever its programs ` +
+      'have not saved is lost, and it is down until its watchdog has reset it and it has booted.',
+  )
+  if (options.confirm === undefined && !terminal.canAsk) {
+    const sentence = `There is no terminal to confirm on: pass --confirm ${name} to proceed. Nothing was done.`
+    return fail(cli, { exit: 'usage', sentence })
+  }
+  const confirm = options.confirm ?? (await askLine(`Type ${name} to continue:`))
+  if (confirm !== name) return fail(cli, { exit: 'no', sentence: 'That is not its name. Nothing was done.' })
+  const body = { guest, cluster, confirm, by: who(cli.env) }
+  let reply = await client.call('testGuestWatchdog', { body, timeoutMs: TIMEOUT_MS })
+  if (!reply.ok) return fail(cli, reply)
+  terminal.err(reply.value.sentence)
+  while (reply.ok && reply.value.state === 'running') {
+    await setTimeout(FOLLOW_MS)
+    reply = await client.call('guestWatchdogTest', { query: { guest, cluster } })
+  }
+  if (!reply.ok) return fail(cli, { exit: 'unknownOutcome', sentence: `The result is unknown. ${reply.sentence}` })
+  terminal.out(options.json === true ? JSON.stringify(reply.value, null, 2) : reply.value.sentence)
+  return reply.value.state === 'passed' ? 'ok' : 'no'
+}

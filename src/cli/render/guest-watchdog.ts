@@ -1,0 +1,54 @@
+import type { GuestWatchdogAnswer } from '../../api/guest-watchdog.ts'
+import { setupLines } from '../../core/guests/setup.ts'
+import type { GuestSystem } from '../../core/guests/types.ts'
+import { wrap } from '../../core/layout.ts'
+import { list } from '../../core/phrase.ts'
+import type { Canvas } from '../text/canvas.ts'
+import { tame } from '../text/paint.ts'
+
+const HEADLINES = {
+  fed: ['green', 'its watchdog is fed'],
+  unfed: ['red', 'nothing feeds its watchdog'],
+  paused: ['red', 'paused by its watchdog'],
+  unknown: ['yellow', 'unknown whether its watchdog is fed'],
+  pending: ['yellow', 'its watchdog needs a restart of the VM'],
+  'not-running': ['yellow', 'not running'],
+  none: ['yellow', 'no watchdog'],
+} as const
+
+export function renderGuestWatchdog(status: GuestWatchdogAnswer, { paint, columns }: Canvas): string {
+  const { name, guest, node, verdict, sentence, pending, resets } = status
+  const [colour, headline] = HEADLINES[verdict]
+  const rows = Object.entries({
+    state: sentence,
+    device: deviceText(status.device),
+    pending: pending && `${pending.device ? deviceText(pending.device) : 'removal'}. ${pending.sentence}`,
+    inside: insideText(status),
+    resets: `${resets.watchdog} by its watchdog, ${resets.probable} probable, ${resets.recovery} by recovery`,
+  })
+  const lines = rows.flatMap(([label, text]) =>
+    text === undefined ? [] : [wrap(`  ${label.padEnd(9)}${tame(text)}`, columns, ' '.repeat(11))],
+  )
+  return [`${paint('bold', tame(`${name} (${guest}) on ${node}`))}: ${paint(colour, headline)}`, ...lines].join('\n')
+}
+
+function deviceText(device: GuestWatchdogAnswer['device']): string {
+  return device === undefined ? 'none' : `${device.model}, action ${device.action}`
+}
+
+function insideText({ inside, trouble, sentence }: GuestWatchdogAnswer): string | undefined {
+  if (inside === undefined) return trouble === undefined || sentence.includes(trouble) ? undefined : trouble
+  const blacklisted = inside.blacklists.length === 0 ? 'not blacklisted' : `blacklisted in ${list(inside.blacklists)}`
+  return `kernel ${inside.kernel}, module i6300esb ${inside.module}, ${blacklisted}`
+}
+
+/** What is left to do, ending with a line break. Empty if nothing is, unless the lines for a system were asked for. */
+export function renderSetup({ verdict, system, guest, inside }: GuestWatchdogAnswer, asked?: GuestSystem): string {
+  const enable = `proxmox-watchdog guests watchdog enable ${tame(guest)}`
+  if (asked === undefined && verdict === 'none') return `\nTo add one: ${enable}\n`
+  if (asked === undefined && (verdict === 'fed' || verdict === 'paused')) return ''
+  const chosen = asked ?? system
+  const where = chosen === undefined ? 'Linux with systemd; see --os for others' : chosen
+  const byAgent = inside === undefined || inside.module === 'missing' ? '' : `\nOr run: ${enable} --inside\n`
+  return `\nTo set up the guest (${where}), paste this as its administrator:\n\n${setupLines(chosen)}\n${byAgent}`
+}

@@ -1,0 +1,27 @@
+import { guestName } from '../cluster/guest-duty.ts'
+import { list } from '../phrase.ts'
+import { finding } from './finding.ts'
+import type { AuditedCluster, Finding } from './types.ts'
+
+const MAX_NAMED = 5
+
+/** VMs whose watchdog device does not protect them, or is not known to. */
+export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster): Finding[] {
+  const found = guestWatchdogs
+    .filter(({ verdict }) => verdict === 'unfed' || verdict === 'pending')
+    .map(({ guest, sentence }) =>
+      finding(
+        'guest-watchdog-unfed',
+        `${guestName(guest)} has a watchdog that nothing feeds. ${sentence}`,
+        `Run proxmox-watchdog guests watchdog status ${guest.vmid}, which shows what to do.`,
+        { cluster, node: guest.node },
+      ),
+    )
+  const unseen = guestWatchdogs.filter(({ verdict }) => verdict === 'unknown').map(({ guest }) => guestName(guest))
+  if (unseen.length === 0) return found
+  const names =
+    unseen.length > MAX_NAMED ? [...unseen.slice(0, MAX_NAMED), `${unseen.length - MAX_NAMED} more`] : unseen
+  const sentence = `It is unknown whether anything feeds the watchdog of ${list(names)}.`
+  const remedy = 'Run proxmox-watchdog guests watchdog status GUEST to see why.'
+  return [...found, finding('guest-watchdog-unseen', sentence, remedy, { cluster })]
+}

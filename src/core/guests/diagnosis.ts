@@ -1,0 +1,89 @@
+import { guestName } from '../cluster/guest-duty.ts'
+import type { GuestModel } from '../cluster/model-types.ts'
+import { list } from '../phrase.ts'
+import type {
+  GuestBoot,
+  GuestInspection,
+  VmSample,
+  WatchdogDevice,
+  WatchdogSettings,
+  WatchdogVerdict,
+} from './types.ts'
+
+/** Everything that could be read about one VM's watchdog. */
+export type WatchdogFacts = {
+  readonly settings: WatchdogSettings
+  readonly sample: VmSample
+  readonly boot?: GuestBoot
+  readonly inspection?: GuestInspection
+  /** Why `boot` or `inspection` is missing. */
+  readonly trouble?: string
+}
+
+export type Diagnosis = { readonly verdict: WatchdogVerdict; readonly sentence: string }
+
+/** Whether the watchdog would expire if the guest hung now. */
+export function diagnose(facts: WatchdogFacts): Diagnosis {
+  const { settings, sample, boot, trouble = '' } = facts
+  if (sample.state === 'watchdog') return { verdict: 'paused', sentence: pausedAdvice(sample.vmid) }
+  if (settings.current === undefined) {
+    if (settings.next === undefined) return { verdict: 'none', sentence: 'It has no watchdog device.' }
+    return { verdict: 'pending', sentence: 'It gets its watchdog device when Proxmox next starts it.' }
+  }
+  if (sample.state !== 'running') return { verdict: 'not-running', sentence: `Its status is ${sample.state}.` }
+  if (settings.isWindows) return { verdict: 'unfed', sentence: 'Windows comes without a driver for the device.' }
+  if (settings.current.model !== 'i6300esb') {
+    return { verdict: 'unknown', sentence: `Only an i6300esb can be checked, not an ${settings.current.model}.` }
+  }
+  if (boot === undefined) return { verdict: 'unknown', sentence: `The inside cannot be checked. ${trouble}`.trim() }
+  if (boot.timer === undefined) return { verdict: 'unfed', sentence: whyNoDriver(facts.inspection) }
+  return feeding(boot.timer, facts.inspection?.feeders ?? [])
+}
+
+export function pausedAdvice(vmid: number): string {
+  return `Its watchdog expired and paused it. To restart it, run on its node: qm reset ${vmid} && qm resume ${vmid}`
+}
+
+function whyNoDriver(inspection: GuestInspection | undefined): string {
+  if (inspection?.module === 'missing') {
+    const cloud = inspection.kernel.includes('-cloud-') ? ' Debian’s cloud kernels are built without it.' : ''
+    return `Kernel ${inspection.kernel} has no i6300esb module.${cloud}`
+  }
+  if (inspection?.module === 'loaded') return 'The i6300esb module is loaded, but has found no device.'
+  const files = inspection?.blacklists ?? []
+  return `The i6300esb module is not loaded${files.length === 0 ? '' : `: it is blacklisted in ${list(files)}`}.`
+}
+
+function feeding(timer: NonNullable<GuestBoot['timer']>, feeders: GuestInspection['feeders']): Diagnosis {
+  if (timer.active) {
+    const program = feeders.find((each) => each.timer === timer.name)?.program ?? 'A program'
+    const who = program === 'systemd' ? 'systemd (RuntimeWatchdogSec)' : program
+    return { verdict: 'fed', sentence: `${who} feeds /dev/${timer.name}, with a timeout of ${timer.timeoutS} s.` }
+  }
+  const [other] = feeders
+  const instead = other === undefined ? '' : ` ${other.program} feeds /dev/${other.timer}, which is another device.`
+  return { verdict: 'unfed', sentence: `No program has opened /dev/${timer.name}.${instead}` }
+}
+
+export function isSameDevice(a: WatchdogDevice | undefined, b: WatchdogDevice | undefined): boolean {
+  return a?.model === b?.model && a?.action === b?.action
+}
+
+/** When a pending change takes effect, and what that costs. Undefined if nothing is pending. */
+export function restartAdvice(guest: GuestModel, { current, next }: WatchdogSettings): string | undefined {
+  if (isSameDevice(current, next)) return undefined
+  return (
+    `The change takes effect when Proxmox next starts the VM: run qm reboot ${guest.vmid} on ${guest.node}. ` +
+    `${guestName(guest)} is then down for one shutdown and one boot. ` +
+    'A reboot from inside, a reset or a live migration is not enough.'
+  )
+}
+
+/** Why a VM must not be hung on purpose. */
+export function whyNotTest(facts: WatchdogFacts): string | undefined {
+  const { verdict, sentence } = diagnose(facts)
+  if (verdict !== 'fed') return sentence
+  const action = facts.settings.current?.action
+  if (action !== 'reset') return `Its watchdog’s action is ${action}, so it would not come back.`
+  return facts.inspection === undefined ? `The agent cannot run commands. ${facts.trouble}` : undefined
+}

@@ -1,0 +1,147 @@
+import { guestName, isManagedByHa } from '../cluster/guest-duty.ts'
+import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
+import { cephTrouble, holdsGuests } from '../cluster/storage-trouble.ts'
+import { count, list, spell } from '../phrase.ts'
+import { blockerOf } from '../power/requests.ts'
+import { metaOf } from '../state/initial.ts'
+import type { State } from '../state/types.ts'
+import { type At, elapsedMs } from '../time.ts'
+import { anyOnBattery, liveOutage } from '../ups/battery/supply.ts'
+import { isHung, isSuspect, stillMs } from './signs.ts'
+import { type GuestRecoveryPolicy, type GuestTrack, NEW_TRACK } from './types.ts'
+
+const DAY_MS = 86_400_000
+const OPT_OUT_TAGS = ['no-recover', 'maintenance']
+
+/** Why a hung VM is not reset. The codes are stable: docs/guest-watchdogs.md. */
+export type Hold = { readonly code: string; readonly sentence: string }
+
+export type RecoveryScene = {
+  readonly guest: GuestModel
+  readonly model: ClusterModel
+  /** Of all VMs of the cluster, by ID. */
+  readonly tracks: ReadonlyMap<string, GuestTrack>
+  readonly policy: GuestRecoveryPolicy
+  /** From `siteHold`. */
+  readonly site: Hold | undefined
+  readonly now: At
+}
+
+export type RecoveryDecision =
+  | { readonly do: 'nothing'; readonly track: GuestTrack }
+  | { readonly do: 'hold'; readonly track: GuestTrack; readonly hold: Hold }
+  /** `track` has the reset charged to its budget, and must be stored before the reset is sent. */
+  | { readonly do: 'reset'; readonly track: GuestTrack }
+
+export function isExcluded({ tags }: GuestModel): boolean {
+  return tags.some((tag) => OPT_OUT_TAGS.includes(tag.toLowerCase()))
+}
+
+export function decideRecovery(scene: RecoveryScene): RecoveryDecision {
+  const { guest, policy, now } = scene
+  const before = scene.tracks.get(guest.id) ?? NEW_TRACK
+  if (!isSuspect(before, now) || isExcluded(guest)) {
+    return { do: 'nothing', track: before }
+  }
+  const excuse = outsideHold(guest, scene.model, before.signs.sample?.lock) ?? severalHang(scene)
+  const track = excuse === undefined ? before : { ...before, signs: { ...before.signs, excusedAt: now } }
+  if (!isHung(track, policy, now)) return { do: 'nothing', track }
+  const hold = excuse ?? ownHold(track, scene) ?? scene.site
+  return hold === undefined ? { do: 'reset', track: charged(track, now) } : { do: 'hold', track, hold }
+}
+
+/** What outside a VM could make it stand still, or keep it from booting again. */
+export function outsideHold(guest: GuestModel, model: ClusterModel, lock = guest.lock): Hold | undefined {
+  if (!model.trusted || guest.running !== true || model.sections.tasks?.fresh !== true) {
+    return {
+      code: 'cluster-unknown',
+      sentence: 'There is no current view of it and its tasks from a node with quorum.',
+    }
+  }
+  if (lock !== undefined) return { code: 'locked', sentence: `It is locked (${lock}).` }
+  if (guest.task !== undefined) return { code: 'task', sentence: `A ${guest.task.type} task is running.` }
+  if (isManagedByHa(guest) && guest.ha?.state !== 'started') {
+    return { code: 'ha-busy', sentence: `Its HA state is ${guest.ha?.state ?? 'unknown'}.` }
+  }
+  const node = model.nodes.find(({ name }) => name === guest.node)
+  if (node?.inMaintenance === true) return { code: 'maintenance', sentence: `${guest.node} is in maintenance.` }
+  const trouble = storageTroubleOf(guest, model)
+  return trouble === undefined ? undefined : { code: 'storage', sentence: trouble }
+}
+
+function storageTroubleOf({ node, needs = [] }: GuestModel, { storages, ceph }: ClusterModel): string | undefined {
+  const here = storages.filter((each) => each.node === node)
+  const needed = needs.length > 0 ? needs : here.filter(holdsGuests).map(({ storage }) => storage)
+  if (needed.length === 0) return `The storages of ${node} are unknown.`
+  const inactive = needed.find((name) => !here.some(({ storage, active }) => storage === name && active === true))
+  if (inactive !== undefined) return `Storage ${inactive} is not active on ${node}.`
+  return ceph === undefined ? undefined : cephTrouble(ceph.value)
+}
+
+/** Another VM counts from its first missed ping, and without one if it has been waiting for its turn all this time. */
+function severalHang({ guest, model, tracks, policy, now }: RecoveryScene): Hold | undefined {
+  const ownMs = Math.max(policy.afterMs, stillMs(tracks.get(guest.id) ?? NEW_TRACK, now))
+  const others = model.guests.filter(({ id, running }) => {
+    const track = tracks.get(id)
+    if (id === guest.id || running !== true || track === undefined) return false
+    const { sample, misses = 0 } = track.signs
+    if (sample?.state === 'io-error' || sample?.state === 'unresponsive') return true
+    return isSuspect(track, now) && (misses > 0 || stillMs(track, now) >= ownMs - policy.afterMs / 4)
+  })
+  if (others.length === 0) return undefined
+  const names = [...others.slice(0, 3).map(guestName), ...(others.length > 3 ? [`${others.length - 3} more`] : [])]
+  return { code: 'several-hang', sentence: `${list(names)} stopped responding too, which points to the storage.` }
+}
+
+function ownHold({ record, signs }: GuestTrack, { policy, now }: RecoveryScene): Hold | undefined {
+  const within = (at: At | undefined, ms: number) => at !== undefined && elapsedMs(at, now) < ms
+  if (signs.probesDead !== true) {
+    const sentence = 'No probe confirms the hang: it has never answered one, or the probes do not work.'
+    return { code: 'probes-unknown', sentence }
+  }
+  if (record.outageResets >= policy.maxResetsPerOutage) {
+    return { code: 'outage-budget', sentence: `${count(record.outageResets, 'reset')} did not help.` }
+  }
+  const today = record.resets.filter((at) => within(at, DAY_MS)).length
+  if (today >= policy.maxResetsPerDay) {
+    return { code: 'daily-budget', sentence: `It was reset ${count(today, 'time')} in the last 24 hours.` }
+  }
+  const wasReset = [record.resets.at(-1), record.last?.at].some((at) => within(at, policy.bootGraceMs))
+  if (wasReset || (signs.sample?.uptimeS ?? 0) * 1000 < policy.bootGraceMs) {
+    return { code: 'boot-grace', sentence: `It was started or reset less than ${spell(policy.bootGraceMs)} ago.` }
+  }
+  if (!within(signs.excusedAt, policy.afterMs)) return undefined
+  return {
+    code: 'settling',
+    sentence: `What held it up has only just ended: it gets ${spell(policy.afterMs)} to recover.`,
+  }
+}
+
+function charged({ record, signs }: GuestTrack, now: At): GuestTrack {
+  const resets = [...record.resets.filter((at) => elapsedMs(at, now) < DAY_MS), now]
+  return {
+    record: { ...record, resets, outageResets: record.outageResets + 1 },
+    signs: { ...signs, stillSince: now, misses: 0, probesDead: false },
+  }
+}
+
+/** Whether a record still limits resets, and must be kept even if its VM is no longer listed. */
+export function hasSpentBudget({ record }: GuestTrack, now: At): boolean {
+  return record.resets.some((at) => elapsedMs(at, now) < DAY_MS)
+}
+
+/** What holds back the recovery of hosts holds back that of guests. `node` and `own` are names under `hosts`. */
+export function siteHold(state: State, node: string, own: string | undefined, now: At): Hold | undefined {
+  const blocker = blockerOf(state, node, 'recovery') ?? blockerOf(state, own ?? node, 'recovery')
+  if (blocker !== undefined)
+    return { code: 'paused', sentence: `Recovery is paused by ${blocker.by}: ${blocker.reason}.` }
+  if (state.policy.ups !== undefined && (anyOnBattery(state, now) || liveOutage(state)?.dryRun === false)) {
+    return { code: 'power-failure', sentence: 'A power failure is in progress.' }
+  }
+  if (state.policy.hosts.some(({ name, levels }) => name === own && levels.length > 0)) {
+    return { code: 'has-power-device', sentence: `It is recovered as host ${own}, by its power device.` }
+  }
+  const forced = metaOf(state).forcedDryRun
+  if (forced === undefined && state.policy.mode !== 'dry-run') return undefined
+  return { code: 'dry-run', sentence: forced ?? 'The mode is dry-run; otherwise it would be reset now.' }
+}

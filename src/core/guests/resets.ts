@@ -1,0 +1,162 @@
+import { isAbout } from '../cluster/tasks.ts'
+import type { Task } from '../cluster/types.ts'
+import { count } from '../phrase.ts'
+import { parseLine } from '../reboots/journal-line.ts'
+import { type At, elapsedMs } from '../time.ts'
+import type { GuestBoot, GuestEvent, GuestTrack, VmSample, WatchdogAction, WatchdogDevice, Witness } from './types.ts'
+
+/** A track after new evidence. `witness` is set if that showed an expiry which had not been counted. */
+export type Noticed = GuestTrack & { readonly witness?: Witness }
+
+/** How long the journal and the agent get to explain a restart before it counts as a probable reset. */
+export const SETTLE_MS = 180_000
+/** How late the journal may show an expiry that another witness has reported. */
+const JOURNAL_LAG_MS = 3_600_000
+const MAX_LINES = 20
+
+export type QemuEvent = { readonly vmid: number; readonly event: string; readonly line: string }
+
+/** `qmeventd -v` logs `100: got QMP event: WATCHDOG` (qmeventd.c of qemu-server 9.2.6). */
+export function qemuEventsIn(lines: readonly string[]): readonly QemuEvent[] {
+  return lines.flatMap((line) => {
+    const parsed = line.includes('got QMP event') ? parseLine(line) : undefined
+    if (parsed?.identifier !== 'qmeventd') return []
+    const [, vmid, event] = /^(\d{3,9}): got QMP event: (WATCHDOG|RESET)$/.exec(parsed.message) ?? []
+    return event === undefined ? [] : [{ vmid: Number(vmid), event, line }]
+  })
+}
+
+export function takeQemuEvent({ record, signs }: GuestTrack, { event, line }: QemuEvent, now: At): Noticed {
+  if (event === 'RESET') return { record, signs: { ...signs, loggedResetAt: now } }
+  if (record.lines.includes(line)) return { record, signs }
+  const noted = { ...record, lines: [...record.lines, line].slice(-MAX_LINES) }
+  const unlogged = unloggedOf({ record, signs }, now)
+  if (record.last === undefined || unlogged === 0) return counted({ record: noted, signs }, 'journal', now)
+  return { record: { ...noted, last: { ...record.last, unlogged: unlogged - 1 } }, signs }
+}
+
+/** Nothing is compared across QEMU processes: a VM that was restored, rolled back or migrated was not reset. */
+export function followProcess(track: GuestTrack, sample: VmSample): GuestTrack {
+  const { record, signs } = track
+  // After a reboot of the node the pid may well be the same.
+  if (record.run.process === sample.process && sample.uptimeS >= (signs.sample?.uptimeS ?? 0)) return track
+  return { record: { ...record, run: { process: sample.process } }, signs: {} }
+}
+
+export function takeRunState(track: GuestTrack, { state }: VmSample, now: At): Noticed {
+  const { record, signs } = track
+  const paused = state === 'watchdog'
+  if (state === 'unresponsive') return track
+  if (paused === (record.run.paused === true)) return isSettled(track, now) ? accountedFor(track, 'status') : track
+  const changed = { record: { ...record, run: { ...record.run, paused } }, signs }
+  return paused ? witnessed(changed, 'status', now) : changed
+}
+
+/** The counter keeps its last value while the guest hangs, and starts over once the new kernel reports. */
+export function takeFaults(track: GuestTrack, { faults }: VmSample, now: At): GuestTrack {
+  const before = track.signs.faults
+  if (faults === undefined || faults === before?.count) return track
+  const next = { record: track.record, signs: { ...track.signs, faults: { count: faults, changedAt: now } } }
+  if (before === undefined) return next
+  if (faults > before.count) return isSettled(track, now) ? accountedFor(next, 'balloon') : next
+  if (isAwaited(track, 'balloon')) return accountedFor(next, 'balloon')
+  return { ...next, signs: { ...next.signs, restart: track.signs.restart ?? { from: before.changedAt, at: now } } }
+}
+
+/** `bootstatus` stays set for the whole boot, so it counts only for a boot that is known to be new. */
+export function takeBoot({ record, signs }: GuestTrack, boot: GuestBoot, now: At): Noticed {
+  // The agent may start before the driver is loaded: the boot is judged once it is.
+  if (boot.timer === undefined) {
+    const restart = signs.restart && elapsedMs(signs.restart.at, now) < SETTLE_MS ? signs.restart : undefined
+    return { record, signs: { ...signs, boot, restart } }
+  }
+  const known = record.run.bootId
+  const isNew = known === undefined ? signs.restart !== undefined : known !== boot.id
+  const next = {
+    record: { ...record, run: { ...record.run, bootId: boot.id } },
+    signs: { ...signs, boot, restart: undefined },
+  }
+  if (!isNew || !boot.timer.causedBoot) return accountedFor(next, 'agent')
+  const noticed = witnessed(next, 'agent', now)
+  return signs.restart === undefined ? noticed : { ...noticed, ...accountedFor(noticed, 'balloon') }
+}
+
+const RESTARTING_TASK = /^(?:qm(?:reset|reboot|start|stop|shutdown|rollback|restore|resume)|qmigrate|ha\w+)$/
+
+/** Decides on a restart that the agent did not explain. `device` is the one in effect, `tasks` are those since. */
+export function judgeRestart(
+  { record, signs }: GuestTrack,
+  device: WatchdogDevice | undefined,
+  tasks: readonly Task[],
+  now: At,
+): Noticed {
+  const { restart, loggedResetAt, sample } = signs
+  const next = { record, signs: { ...signs, restart: undefined } }
+  if (restart === undefined || sample === undefined || device?.action !== 'reset') return next
+  // Where qmeventd logged the reset, it has logged an expiry too if there was one.
+  if (loggedResetAt !== undefined && elapsedMs(loggedResetAt, restart.from) < SETTLE_MS) return next
+  if (tasks.some((task) => isAbout(task, sample.vmid) && RESTARTING_TASK.test(task.type))) return next
+  return witnessed(next, 'balloon', now)
+}
+
+/** Each witness sees an expiry once. Its first sighting after another witness's is therefore the same expiry. */
+function witnessed(track: GuestTrack, witness: Witness, now: At): Noticed {
+  return isAwaited(track, witness) ? accountedFor(track, witness) : counted(track, witness, now)
+}
+
+function isAwaited({ record }: GuestTrack, witness: Witness): boolean {
+  return record.last?.seenBy.includes(witness) === false
+}
+
+function isSettled({ record }: GuestTrack, now: At): boolean {
+  return record.last !== undefined && elapsedMs(record.last.at, now) >= SETTLE_MS
+}
+
+function accountedFor({ record, signs }: GuestTrack, witness: Witness): GuestTrack {
+  const { last } = record
+  if (last === undefined || last.seenBy.includes(witness)) return { record, signs }
+  return { record: { ...record, last: { ...last, seenBy: [...last.seenBy, witness] } }, signs }
+}
+
+function unloggedOf({ record: { last } }: GuestTrack, now: At): number {
+  return last !== undefined && elapsedMs(last.at, now) < JOURNAL_LAG_MS ? last.unlogged : 0
+}
+
+function counted(track: GuestTrack, witness: Witness, now: At): Noticed {
+  const { record, signs } = track
+  const cause = witness === 'balloon' ? 'probable' : 'watchdog'
+  const last = { at: now, seenBy: [witness], unlogged: witness === 'journal' ? 0 : unloggedOf(track, now) + 1 }
+  return {
+    record: { ...record, last, counts: { ...record.counts, [cause]: record.counts[cause] + 1 } },
+    signs,
+    witness,
+  }
+}
+
+const OUTCOMES: Readonly<Record<WatchdogAction, string>> = {
+  reset: 'was reset by its watchdog',
+  poweroff: 'was powered off by its watchdog',
+  pause: 'was paused by its watchdog',
+  shutdown: 'was asked to shut down by its watchdog',
+  debug: 'let its watchdog expire, which is set to do nothing',
+  none: 'let its watchdog expire, which is set to do nothing',
+}
+
+const EVIDENCE: Readonly<Record<Witness, string>> = {
+  journal: 'qmeventd logged the expiry',
+  agent: 'its kernel reports that the watchdog caused this boot',
+  status: 'QEMU reports the status "watchdog"',
+  balloon: 'it restarted without a Proxmox task, but a reboot from inside looks the same',
+}
+
+/** `name`: `web1 (qemu/100) on pve1`. */
+export function expiryEvent(name: string, action: WatchdogAction, witness: Witness, track: GuestTrack): GuestEvent {
+  const { watchdog, probable } = track.record.counts
+  const total = `Its watchdog has expired ${count(watchdog + probable, 'time')} so far`
+  const rest = `${EVIDENCE[witness]}. ${total}${probable === 0 ? '' : ` (${probable} probable)`}.`
+  if (witness === 'balloon') {
+    return { code: 'guest-reset-probable', sentence: `${name} was probably reset by its watchdog: ${rest}` }
+  }
+  const outcome = OUTCOMES[witness === 'status' ? 'pause' : action]
+  return { code: 'guest-watchdog-expired', sentence: `${name} ${outcome}: ${rest}` }
+}

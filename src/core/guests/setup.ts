@@ -1,0 +1,58 @@
+import { GUEST_SYSTEMS, type GuestSystem } from './types.ts'
+
+/** From the `id` that the agent reports, which on Linux is `ID` of os-release(5). */
+export function systemOf(id: string): GuestSystem | undefined {
+  if (/^(?:almalinux|rocky|rhel|centos|fedora)$/.test(id)) return 'alma'
+  return id === 'mswindows' ? 'windows' : GUEST_SYSTEMS.find((each) => each === id)
+}
+
+/**
+ * Makes systemd feed the i6300esb, now and after each boot. It takes a unit rather than two settings, since
+ * modules-load.d obeys blacklists, and since another watchdog may take the name /dev/watchdog0 first. Without the
+ * device, or if another program already feeds it, the unit does nothing.
+ */
+export const FEED_SCRIPT = String.raw`cat >/usr/local/sbin/feed-i6300esb <<'EOF'
+#!/bin/sh -e
+modprobe i6300esb
+for timer in /sys/class/watchdog/*; do
+  grep -qs i6300ESB "$timer/identity" || continue
+  grep -qx inactive "$timer/state" || continue
+  mkdir -p /run/systemd/system.conf.d
+  printf '[Manager]\nRuntimeWatchdogSec=60\nWatchdogDevice=/dev/%s\n' \
+    "$(basename "$timer")" >/run/systemd/system.conf.d/zz-i6300esb.conf
+  systemctl daemon-reexec
+done
+EOF
+chmod 755 /usr/local/sbin/feed-i6300esb
+cat >/etc/systemd/system/feed-i6300esb.service <<'EOF'
+[Unit]
+Description=Let systemd feed the i6300esb watchdog
+[Service]
+Type=oneshot
+ExecStart=/usr/local/sbin/feed-i6300esb
+[Install]
+WantedBy=multi-user.target
+EOF
+systemctl enable feed-i6300esb.service
+/usr/local/sbin/feed-i6300esb`
+
+const GET_MODULE = {
+  debian: `# The cloud kernel lacks the module. If this installs a kernel, remove
+# the linux-image-*cloud* packages afterwards and reboot.
+modinfo -n i6300esb || apt-get install -y linux-image-amd64 </dev/null`,
+  ubuntu: `# If this installs a kernel, reboot into it afterwards.
+modinfo -n i6300esb || apt-get install -y linux-image-generic </dev/null`,
+  alma: 'modinfo -n i6300esb || dnf install -y "kernel-modules-$(uname -r)" </dev/null',
+}
+
+const WINDOWS = String.raw`# Windows has no driver for this watchdog: use guests.recover instead.
+# In PowerShell: start the agent, answer pings, restart after a stop error.
+Set-Service QEMU-GA -StartupType Automatic -Status Running
+Enable-NetFirewallRule -Name FPS-ICMP4-ERQ-In
+Set-ItemProperty HKLM:\SYSTEM\CurrentControlSet\Control\CrashControl AutoReboot 1`
+
+/** What to paste into the guest, as its administrator. Without a system: what works on any Linux with systemd. */
+export function setupLines(system: GuestSystem | undefined): string {
+  if (system === undefined) return FEED_SCRIPT
+  return system === 'windows' ? WINDOWS : `${GET_MODULE[system]}\n${FEED_SCRIPT}`
+}

@@ -1,0 +1,102 @@
+import { type At, elapsedMs } from '../time.ts'
+import { followProcess, type Noticed, takeFaults, takeRunState } from './resets.ts'
+import type { GuestRecoveryPolicy, GuestTrack, VmSample } from './types.ts'
+
+const MINUTE_MS = 60_000
+/** The agent logs every call in the guest, so a VM that shows life is left alone for this long. */
+const ROUTINE_MS = 5 * MINUTE_MS
+const MIN_MISSES = 3
+
+/** `maxGapMs`: a sample older than this, and all that was concluded from it, says nothing about now. */
+export function takeSample(before: GuestTrack, sample: VmSample, now: At, maxGapMs: number): Noticed {
+  const followed = followProcess(before, sample)
+  const { sampledAt } = followed.signs
+  const track = sampledAt !== undefined && elapsedMs(sampledAt, now) > maxGapMs ? { ...followed, signs: {} } : followed
+  const { record, signs } = takeFaults(takeActivity(track, sample, now), sample, now)
+  return takeRunState({ record, signs: { ...signs, sample, sampledAt: now } }, sample, now)
+}
+
+function takeActivity(track: GuestTrack, { state, activityBytes }: VmSample, now: At): GuestTrack {
+  const { record, signs } = track
+  if (state !== 'running') return { record, signs: { ...signs, stillSince: undefined, misses: 0 } }
+  if (signs.stillSince === undefined) return { record, signs: { ...signs, stillSince: now } }
+  return activityBytes === signs.sample?.activityBytes ? track : alive(track, now)
+}
+
+function alive({ record, signs }: GuestTrack, now: At): GuestTrack {
+  return { record, signs: { ...signs, aliveAt: now, stillSince: now, misses: 0, probesDead: false } }
+}
+
+/** `answered` is undefined if the question never reached the guest, which is no evidence of a hang. */
+export function takePing(
+  { record, signs }: GuestTrack,
+  answered: boolean | undefined,
+  policy: GuestRecoveryPolicy,
+  now: At,
+): GuestTrack {
+  if (answered !== true) {
+    const misses = answered === false ? (signs.misses ?? 0) + 1 : 0
+    return { record, signs: { ...signs, misses, healthySince: undefined } }
+  }
+  const healthySince = signs.healthySince ?? now
+  const outageResets = elapsedMs(healthySince, now) >= policy.clearAfterHealthyMs ? 0 : record.outageResets
+  const run = { ...record.run, agentAnswered: true }
+  return alive({ record: { ...record, outageResets, run }, signs: { ...signs, healthySince } }, now)
+}
+
+/** The addresses that answered probes, and those that did not. One that could not be probed is in neither. */
+export type ProbeReplies = { readonly answered: readonly string[]; readonly dead: readonly string[] }
+
+/** No reply counts only from addresses that used to reply: a firewall is not a hang. */
+export function takeProbes({ record, signs }: GuestTrack, { answered, dead }: ProbeReplies, now: At): GuestTrack {
+  if (answered.length > 0) {
+    return alive({ record: { ...record, run: { ...record.run, answeredAt: answered } }, signs }, now)
+  }
+  const probesDead = record.run.answeredAt?.every((address) => dead.includes(address)) === true
+  return { record, signs: { ...signs, probesDead } }
+}
+
+export function stillMs({ signs }: GuestTrack, now: At): number {
+  return signs.stillSince === undefined ? 0 : elapsedMs(signs.stillSince, now)
+}
+
+/** A VM whose agent used to answer has shown no life for a minute. It may only be idle. */
+export function isSuspect(track: GuestTrack, now: At): boolean {
+  return track.record.run.agentAnswered === true && stillMs(track, now) >= MINUTE_MS
+}
+
+export function isHung(track: GuestTrack, { afterMs }: GuestRecoveryPolicy, now: At): boolean {
+  return isSuspect(track, now) && stillMs(track, now) >= afterMs && (track.signs.misses ?? 0) >= MIN_MISSES
+}
+
+type Visitable = { readonly track: GuestTrack }
+
+/**
+ * Whose agents to call in this poll. Three queues take turns, so that none starves the others: VMs that have missed a
+ * ping or restarted, VMs that stand still, and the routine. In each, the one that has waited longest goes first.
+ */
+export function dueVisits<T extends Visitable>(
+  all: readonly T[],
+  recovers: boolean,
+  max: number,
+  now: At,
+): readonly T[] {
+  const waitedMs = ({ track: { signs } }: T) => (signs.visitedAt ? elapsedMs(signs.visitedAt, now) : Number.MAX_VALUE)
+  const queueOf = (each: T) => {
+    const { restart, sample, misses = 0 } = each.track.signs
+    if (sample?.state !== 'running') return 'none'
+    if (restart !== undefined) return 'urgent'
+    if (recovers && isSuspect(each.track, now)) return misses > 0 ? 'urgent' : 'still'
+    // The first call after a start usually comes before the agent is up.
+    return waitedMs(each) >= (sample.uptimeS * 1000 < ROUTINE_MS ? MINUTE_MS : ROUTINE_MS) ? 'routine' : 'none'
+  }
+  const { urgent, still, routine } = Object.groupBy(
+    all.toSorted((a, b) => waitedMs(b) - waitedMs(a)),
+    queueOf,
+  )
+  const turns = Array.from({ length: max }, (_, turn) => [urgent?.[turn], still?.[turn], routine?.[turn]])
+  return turns
+    .flat()
+    .filter((each) => each !== undefined)
+    .slice(0, max)
+}

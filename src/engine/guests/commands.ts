@@ -1,0 +1,165 @@
+import { guestName } from '../../core/cluster/guest-duty.ts'
+import type { GuestModel } from '../../core/cluster/model-types.ts'
+import { diagnose, isSameDevice, restartAdvice } from '../../core/guests/diagnosis.ts'
+import { systemOf } from '../../core/guests/setup.ts'
+import type { WatchdogAction, WatchdogDevice } from '../../core/guests/types.ts'
+import { list } from '../../core/phrase.ts'
+import { type CodedFailure, failure } from '../../core/result.ts'
+import type {
+  GuestAnswer,
+  GuestName,
+  GuestOrder,
+  GuestResets,
+  GuestWatchdogStatus,
+  GuestWatchdogs,
+  GuestWatchdogTest,
+} from '../../ports/guest-watchdog.ts'
+import type { VmFailure } from '../../ports/vms.ts'
+import { readFacts } from './facts.ts'
+import { HangTest, whyUntestable } from './hang-test.ts'
+import type { GuestMonitor } from './monitor.ts'
+import { placed } from './tracks.ts'
+
+type Target = { readonly monitor: GuestMonitor; readonly guest: GuestModel }
+type Status = Promise<GuestAnswer<GuestWatchdogStatus>>
+
+/** What operators may ask about the watchdogs of VMs, in any cluster. */
+export class GuestCommands implements GuestWatchdogs {
+  readonly #monitors: () => readonly GuestMonitor[]
+  readonly #tests = new Map<string, HangTest>()
+
+  constructor(monitors: () => readonly GuestMonitor[]) {
+    this.#monitors = monitors
+  }
+
+  resets(): readonly GuestResets[] {
+    return this.#monitors().flatMap(({ parts, tracks }) =>
+      [...tracks.all].map(([guest, { record }]) => ({ cluster: parts.watch.cluster, guest, counts: record.counts })),
+    )
+  }
+
+  async status(name: GuestName): Status {
+    const found = this.#find(name)
+    return found.ok ? statusOf(found.value) : found
+  }
+
+  async enable(order: GuestOrder & { readonly action?: WatchdogAction; readonly inside: boolean }): Status {
+    const found = this.#find(order)
+    if (!found.ok) return found
+    const { monitor, guest } = found.value
+    const status = await change(found.value, order.by, (before) => ({
+      model: 'i6300esb',
+      action: order.action ?? before?.action ?? 'reset',
+    }))
+    if (!status.ok || !order.inside || status.value.verdict === 'fed') return status
+    const notInside = (why: string) =>
+      failure('refused', `The device is configured, but the inside is not set up. ${why}`)
+    if (status.value.inside === undefined) return notInside(status.value.trouble ?? 'That needs a running Linux guest.')
+    const outcome = await monitor.parts.vms.setUpFeeding(guest)
+    if (!outcome.ok) return notInside(outcome.sentence)
+    const sentence = `${order.by} installed feed-i6300esb.service in ${placed(guest)}.`
+    monitor.tracks.report(guest, { code: 'guest-watchdog-changed', sentence })
+    return statusOf(found.value)
+  }
+
+  async disable(order: GuestOrder): Status {
+    const found = this.#find(order)
+    return found.ok ? change(found.value, order.by, () => undefined) : found
+  }
+
+  async test(order: GuestOrder & { readonly confirm: string }): Promise<GuestAnswer<GuestWatchdogTest>> {
+    const found = this.#find(order)
+    if (!found.ok) return found
+    const { monitor, guest } = found.value
+    if (order.confirm !== guest.name) {
+      return failure('refused', `The confirmation is not the name of ${guestName(guest)}. Nothing was done.`)
+    }
+    const key = monitor.tracks.keyOf(guest.id)
+    if (this.#tests.get(key)?.progress.state === 'running') {
+      return failure('refused', `${guestName(guest)} is already being tested.`)
+    }
+    const test = new HangTest(monitor, guest)
+    this.#tests.set(key, test)
+    return test.start(order.by)
+  }
+
+  lastTest(name: GuestName): GuestAnswer<GuestWatchdogTest> {
+    const found = this.#find(name)
+    if (!found.ok) return found
+    const { monitor, guest } = found.value
+    const test = this.#tests.get(monitor.tracks.keyOf(guest.id))
+    if (test !== undefined) return { ok: true, value: test.progress }
+    return failure('no-such-target', `${guestName(guest)} has not been tested since the watchdog started.`)
+  }
+
+  async testsEnded(): Promise<void> {
+    await Promise.all([...this.#tests.values()].map(({ ended }) => ended))
+  }
+
+  #find({ guest: given, cluster }: GuestName): GuestAnswer<Target> {
+    const same = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
+    const monitors = this.#monitors().filter(({ parts }) => cluster === undefined || same(parts.watch.cluster, cluster))
+    if (monitors.length === 0) return failure('no-such-target', `No cluster is called ${cluster}.`)
+    const all = monitors.flatMap((monitor) => monitor.parts.model().guests.map((guest) => ({ monitor, guest })))
+    if (all.length === 0) return failure('unavailable', 'No guests are known yet. Check proxmox-watchdog cluster.')
+    const matches = all.filter(({ guest }) => [guest.id, `${guest.vmid}`, guest.name].some((each) => same(each, given)))
+    const [target] = matches
+    if (target === undefined)
+      return failure('no-such-target', `No guest is called ${given}. See proxmox-watchdog guests.`)
+    if (matches.length > 1) {
+      const names = matches.slice(0, 5).map(({ guest, monitor }) => `${guest.id} in ${monitor.parts.watch.cluster}`)
+      return failure('no-such-target', `${given} matches ${list(names)}. Give its ID, and --cluster if needed.`)
+    }
+    if (target.guest.type === 'qemu') return { ok: true, value: target }
+    return failure('refused', `${guestName(target.guest)} is a container. Only VMs have a watchdog of their own.`)
+  }
+}
+
+async function statusOf({ monitor, guest }: Target): Status {
+  const { vms, watch } = monitor.parts
+  const [facts, systemId] = await Promise.all([readFacts(vms, guest, 'inspect'), vms.systemId(guest)])
+  if (!facts.ok) return notDone(facts)
+  const { settings, inspection, trouble } = facts.value
+  monitor.noteDevice(guest.id, (settings.current ?? settings.next) !== undefined)
+  const restart = restartAdvice(guest, settings)
+  const value: GuestWatchdogStatus = {
+    cluster: watch.cluster,
+    guest: guest.id,
+    name: guest.name,
+    node: guest.node,
+    ...diagnose(facts.value),
+    device: settings.current,
+    pending: restart === undefined ? undefined : { device: settings.next, sentence: restart },
+    inside: inspection,
+    trouble,
+    system: settings.isWindows ? 'windows' : systemOf(systemId.ok ? systemId.value : ''),
+    resets: monitor.tracks.of(guest.id).record.counts,
+    untestable: whyUntestable(monitor, guest, facts.value),
+  }
+  return { ok: true, value }
+}
+
+/** Answers with the status as it is read back. */
+async function change(
+  target: Target,
+  by: string,
+  wanted: (before?: WatchdogDevice) => WatchdogDevice | undefined,
+): Status {
+  const { monitor, guest } = target
+  const settings = await monitor.parts.vms.settings(guest)
+  if (!settings.ok) return notDone(settings)
+  const device = wanted(settings.value.next ?? settings.value.current)
+  if (isSameDevice(device, settings.value.next)) return statusOf(target)
+  const outcome = await monitor.parts.vms.setWatchdog(guest, device)
+  if (!outcome.ok) return notDone(outcome)
+  const what = device === undefined ? 'disabled the watchdog' : `enabled the watchdog (action ${device.action})`
+  monitor.tracks.report(guest, { code: 'guest-watchdog-changed', sentence: `${by} ${what} of ${placed(guest)}.` })
+  return statusOf(target)
+}
+
+function notDone({ code, sentence }: CodedFailure<VmFailure>): GuestAnswer<never> {
+  if (code !== 'forbidden') return failure(code === 'server-error' ? 'refused' : 'unavailable', sentence)
+  const remedy =
+    'Set guests.watchdogPrivileges to manage, and run the commands that proxmox-watchdog proxmox role prints.'
+  return failure('refused', `${sentence} ${remedy}`)
+}

@@ -1,0 +1,44 @@
+import type { AuditedGuest } from '../../core/audit/types.ts'
+import type { GuestModel } from '../../core/cluster/model-types.ts'
+import { diagnose, type WatchdogFacts } from '../../core/guests/diagnosis.ts'
+import type { GuestTrack } from '../../core/guests/types.ts'
+import type { Vm, VmApi, VmOutcome } from '../../ports/vms.ts'
+
+/** Looks at one VM's watchdog, as far as privileges allow. Only `inspect` runs a command in the guest. */
+export async function readFacts(vms: VmApi, vm: Vm, depth: 'read' | 'inspect'): Promise<VmOutcome<WatchdogFacts>> {
+  const [settings, sample] = await Promise.all([vms.settings(vm), vms.sample(vm)])
+  if (!settings.ok) return settings
+  if (!sample.ok) return sample
+  const outside = { settings: settings.value, sample: sample.value }
+  if (sample.value.state !== 'running' || settings.value.isWindows) return { ok: true, value: outside }
+  const boot = await vms.boot(vm)
+  if (!boot.ok) return { ok: true, value: { ...outside, trouble: boot.sentence } }
+  const inspected = depth === 'inspect' ? await vms.inspect(vm) : undefined
+  const inside = inspected?.ok ? { inspection: inspected.value } : { trouble: inspected?.sentence }
+  return { ok: true, value: { ...outside, boot: boot.value, ...inside } }
+}
+
+/** VMs of one node that an audit looks into. */
+const MAX_AUDITED = 20
+
+/** The running VMs with a watchdog, except those that the monitor has seen feeding it. Known cases go first. */
+export async function auditGuests(
+  vms: VmApi,
+  guests: readonly GuestModel[],
+  tracks?: ReadonlyMap<string, GuestTrack>,
+): Promise<readonly AuditedGuest[]> {
+  const bootOf = ({ id }: GuestModel) => tracks?.get(id)?.signs.boot
+  const doubtful = guests
+    .filter((guest) => guest.running === true && (guest.watchdog !== undefined || bootOf(guest) !== undefined))
+    .filter((guest) => bootOf(guest)?.timer?.active !== true)
+    .sort((a, b) => Number(bootOf(a) === undefined) - Number(bootOf(b) === undefined))
+  const auditNode = async (here: readonly GuestModel[]) => {
+    const audited: AuditedGuest[] = []
+    for (const guest of here) {
+      const facts = audited.length < MAX_AUDITED ? await readFacts(vms, guest, 'read') : undefined
+      audited.push({ guest, ...(facts?.ok ? diagnose(facts.value) : { verdict: 'unknown', sentence: '' }) })
+    }
+    return audited
+  }
+  return (await Promise.all([...Map.groupBy(doubtful, ({ node }) => node).values()].map(auditNode))).flat()
+}

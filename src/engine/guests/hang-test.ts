@@ -1,0 +1,107 @@
+import type { GuestModel } from '../../core/cluster/model-types.ts'
+import { type WatchdogFacts, whyNotTest } from '../../core/guests/diagnosis.ts'
+import { outsideHold } from '../../core/guests/recover.ts'
+import { takeBoot } from '../../core/guests/resets.ts'
+import type { GuestBoot } from '../../core/guests/types.ts'
+import { spell } from '../../core/phrase.ts'
+import { failure } from '../../core/result.ts'
+import { elapsedMs } from '../../core/time.ts'
+import type { GuestAnswer, GuestWatchdogTest } from '../../ports/guest-watchdog.ts'
+import type { VmFailure } from '../../ports/vms.ts'
+import { readFacts } from './facts.ts'
+import type { GuestMonitor } from './monitor.ts'
+import { placed } from './tracks.ts'
+
+/** After the watchdog's timeout and this, the panicked kernel reboots by itself: a failed test leaves nothing hung. */
+const FALLBACK_S = 120
+const BOOT_MS = 300_000
+const POLL_MS = 2_000
+/** After any other failure the command may have run. */
+const NOT_RUN: readonly VmFailure[] = ['forbidden', 'unauthorized', 'rejected', 'agent-error', 'agent-no-reply']
+/** Every machine with Docker has it. */
+const DOCKER_BRIDGE = '172.17.0.1'
+
+export function whyUntestable({ parts }: GuestMonitor, { id }: GuestModel, facts: WatchdogFacts): string | undefined {
+  const model = parts.model()
+  const guest = model.guests.find((each) => each.id === id)
+  if (guest === undefined) return 'It no longer exists.'
+  if (parts.ownAddresses().some((address) => address !== DOCKER_BRIDGE && guest.addresses.includes(address))) {
+    return 'proxmox-watchdog itself runs in this VM.'
+  }
+  // Whoever tests a VM may well be watching its console.
+  const task = /^(?:vnc|spice|term)proxy$/.test(guest.task?.type ?? '') ? undefined : guest.task
+  return whyNotTest(facts) ?? outsideHold({ ...guest, task }, model, facts.sample.lock)?.sentence
+}
+
+/** Hangs one guest's kernel, and proves that its watchdog brings it back and is fed again. */
+export class HangTest {
+  progress: GuestWatchdogTest = { state: 'running', sentence: 'The guest is being checked.' }
+  ended: Promise<void> = Promise.resolve()
+  readonly #monitor: GuestMonitor
+  readonly #guest: GuestModel
+
+  constructor(monitor: GuestMonitor, guest: GuestModel) {
+    this.#monitor = monitor
+    this.#guest = guest
+  }
+
+  async start(by: string): Promise<GuestAnswer<GuestWatchdogTest>> {
+    const { parts, tracks } = this.#monitor
+    const guest = this.#guest
+    await parts.watch.refresh(['resources', 'tasks', 'storage'])
+    const facts = await readFacts(parts.vms, guest, 'inspect')
+    if (!facts.ok) return this.#refuse(facts.sentence)
+    const { boot, sample } = facts.value
+    const why = whyUntestable(this.#monitor, guest, facts.value)
+    if (why !== undefined || boot?.timer === undefined) return this.#refuse(why)
+    tracks.sampled(guest, sample)
+    tracks.update(guest, (track, now) => takeBoot(track, boot, now))
+    tracks.save()
+    const { timeoutS } = boot.timer
+    const sentence = `${by} is hanging ${placed(guest)} as a test. Its watchdog should reset it in ${timeoutS} s.`
+    tracks.report(guest, { code: 'guest-test-started', sentence })
+    const hung = await parts.vms.hang(guest, timeoutS + FALLBACK_S)
+    if (!hung.ok && NOT_RUN.includes(hung.code)) {
+      this.#end('failed', `was not hung. ${hung.sentence}`)
+      return failure('refused', this.progress.sentence)
+    }
+    this.progress = { state: 'running', sentence }
+    this.ended = this.#follow(boot, (timeoutS + FALLBACK_S) * 1000 + BOOT_MS)
+    return { ok: true, value: this.progress }
+  }
+
+  async #follow(before: GuestBoot, limitMs: number): Promise<void> {
+    const { clock, vms, signal } = this.#monitor.parts
+    const began = clock.now()
+    let boot: GuestBoot | undefined
+    while (elapsedMs(began, clock.now()) < limitMs) {
+      await clock.sleep(POLL_MS, signal)
+      const read = await vms.boot(this.#guest, boot)
+      if (signal.aborted) return this.#end('failed', 'could not be followed: the watchdog was stopped or reloaded.')
+      boot = read.ok ? read.value : undefined
+      if (!read.ok || read.value.id === before.id) continue
+      this.#monitor.tracks.update(this.#guest, (track, now) => takeBoot(track, read.value, now))
+      if (boot?.timer?.causedBoot === false) return this.#end('failed', 'is back, but its watchdog did not reset it.')
+      if (boot?.timer?.active !== true) continue
+      const took = spell(elapsedMs(began, clock.now()))
+      return this.#end('passed', `was reset by its watchdog, was back after ${took}, and feeds it again.`)
+    }
+    this.#end('failed', overdue(before, boot, limitMs))
+  }
+
+  #refuse(why = ''): GuestAnswer<never> {
+    this.progress = { state: 'failed', sentence: `${placed(this.#guest)} was not hung. ${why}` }
+    return failure('refused', this.progress.sentence)
+  }
+
+  #end(state: 'passed' | 'failed', what: string): void {
+    const sentence = `Test ${state}: ${placed(this.#guest)} ${what}`
+    this.progress = { state, sentence }
+    this.#monitor.tracks.report(this.#guest, { code: `guest-test-${state}`, sentence })
+  }
+}
+
+function overdue(before: GuestBoot, boot: GuestBoot | undefined, limitMs: number): string {
+  if (boot === undefined) return `is not back after ${spell(limitMs)}. Check its console.`
+  return boot.id === before.id ? 'did not hang.' : 'is back, but nothing feeds its watchdog after the boot.'
+}

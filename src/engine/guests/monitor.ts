@@ -1,0 +1,174 @@
+import { majorOf } from '../../core/audit/access/features.ts'
+import { allowsOnGuest } from '../../core/audit/access/missing.ts'
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import { hasSpentBudget } from '../../core/guests/recover.ts'
+import { judgeRestart, qemuEventsIn, SETTLE_MS, takeBoot, takeQemuEvent } from '../../core/guests/resets.ts'
+import { dueVisits } from '../../core/guests/signs.ts'
+import { type At, elapsedMs } from '../../core/time.ts'
+import type { GuestParts } from './parts.ts'
+import { GuestRecovery } from './recovery.ts'
+import { GuestTracks } from './tracks.ts'
+
+/** VMs of one node whose agents are called in one poll. */
+const MAX_VISITS = 8
+/** Privileges may be granted later. */
+const PERMISSIONS_MS = 600_000
+
+/**
+ * Watches the VMs of one cluster. A poll is one call for each node that has a VM worth watching, and a visit to a few
+ * agents there.
+ */
+export class GuestMonitor {
+  readonly parts: GuestParts
+  readonly tracks: GuestTracks
+  readonly #recovery: GuestRecovery
+  /** VMs that a command found with a device. The model may take an hour to learn of it. */
+  readonly #withDevice = new Set<string>()
+  readonly #unreadNodes = new Set<string>()
+  #access: { readonly at: At; readonly mayRead: (vmid: number) => boolean } | undefined
+
+  constructor(parts: GuestParts) {
+    this.parts = parts
+    this.tracks = new GuestTracks(parts)
+    this.#recovery = new GuestRecovery(parts, this.tracks)
+  }
+
+  /** Polls until the signal of its parts aborts. */
+  async run(): Promise<void> {
+    const { clock, intervalMs, signal, log } = this.parts
+    await clock.sleep(intervalMs, signal)
+    while (!signal.aborted) {
+      await this.poll().catch((error) => log('error', `Internal error while watching guests: ${error?.stack ?? error}`))
+      await clock.sleep(intervalMs, signal)
+    }
+  }
+
+  async poll(): Promise<void> {
+    const model = this.parts.model()
+    this.#forgetRemoved(model)
+    const watched = model.guests.filter((guest) => guest.running !== undefined && this.#isWatched(guest))
+    if (watched.length > 0) await this.#readPermissions(model)
+    const byNode = Map.groupBy(watched, ({ node }) => node)
+    await Promise.all([...byNode].map(([node, guests]) => this.#pollNode(node, guests)))
+    if (!this.parts.signal.aborted) await this.#recovery.step()
+    this.tracks.save()
+  }
+
+  takeJournal(node: string, lines: readonly string[]): void {
+    const events = qemuEventsIn(lines)
+    if (events.length === 0) return
+    const { guests } = this.parts.model()
+    for (const event of events) {
+      const id = `qemu/${event.vmid}`
+      const guest = { id, name: '', ...guests.find((each) => each.id === id), node }
+      this.tracks.update(guest, (track, now) => takeQemuEvent(track, event, now))
+    }
+    this.tracks.save()
+  }
+
+  noteDevice(id: string, hasDevice: boolean): void {
+    if (hasDevice) this.#withDevice.add(id)
+    else this.#withDevice.delete(id)
+  }
+
+  #hasDevice({ id, watchdog }: GuestModel): boolean {
+    return watchdog !== undefined || this.#withDevice.has(id)
+  }
+
+  #isWatched(guest: GuestModel): boolean {
+    if (guest.type !== 'qemu' || guest.template) return false
+    const isPaused = this.tracks.of(guest.id).record.run.paused === true
+    return isPaused || this.#hasDevice(guest) || this.parts.recovery() !== undefined
+  }
+
+  #forgetRemoved({ guests, trusted, sections, at }: ClusterModel): void {
+    if (!trusted || sections.resources?.fresh !== true) return
+    const listed = new Set(guests.map(({ id }) => id))
+    for (const [id, track] of this.tracks.all) {
+      if (listed.has(id) || hasSpentBudget(track, at)) continue
+      this.tracks.forget(id)
+      this.noteDevice(id, false)
+    }
+  }
+
+  /** Reading files in guests is optional, so it is not attempted without the privilege. */
+  async #readPermissions({ nodes, at }: ClusterModel): Promise<void> {
+    if (this.#access !== undefined && elapsedMs(this.#access.at, at) < PERMISSIONS_MS) return
+    const read = await this.parts.watch.permissions(this.parts.signal)
+    const major = majorOf(nodes.map(({ version }) => version))
+    if (read.ok) this.#access = { at, mayRead: (vmid) => allowsOnGuest('guest-resets', vmid, read.value, major) }
+  }
+
+  async #pollNode(node: string, guests: readonly GuestModel[]): Promise<void> {
+    const { clock, intervalMs, signal, recovery } = this.parts
+    const sampled = await this.#sample(node, guests)
+    const began = clock.now()
+    const visitable = sampled
+      .map((guest) => ({ guest, track: this.tracks.of(guest.id) }))
+      .filter(({ guest, track }) => guest.agent === true || track.signs.restart !== undefined)
+    // One at a time: pvedaemon has only three workers.
+    for (const { guest } of dueVisits(visitable, recovery() !== undefined, MAX_VISITS, began)) {
+      if (signal.aborted || elapsedMs(began, clock.now()) > intervalMs) return
+      await this.#visit(guest)
+    }
+  }
+
+  /** Returns the guests that are still on the node. */
+  async #sample(node: string, guests: readonly GuestModel[]): Promise<readonly GuestModel[]> {
+    const outcome = await this.parts.vms.samples(node)
+    if (!outcome.ok) {
+      const isNews = !this.#unreadNodes.has(node) && outcome.code !== 'aborted'
+      if (isNews) this.parts.log('warn', `Cannot watch the VMs of ${node} for hangs and resets: ${outcome.sentence}`)
+      this.#unreadNodes.add(node)
+      return []
+    }
+    this.#unreadNodes.delete(node)
+    const samples = new Map(outcome.value.map((sample) => [sample.vmid, sample]))
+    for (const guest of guests) {
+      const sample = samples.get(guest.vmid)
+      if (sample !== undefined) this.tracks.sampled(guest, sample)
+    }
+    return guests.filter(({ vmid }) => samples.has(vmid))
+  }
+
+  async #visit(guest: GuestModel): Promise<void> {
+    this.tracks.update(guest, ({ record, signs }, now) => ({ record, signs: { ...signs, visitedAt: now } }))
+    if (guest.agent === true) {
+      const answered = await this.#recovery.checkLife(guest)
+      if (answered !== false && this.#hasDevice(guest)) await this.#readBoot(guest)
+    }
+    await this.#settleRestart(guest)
+  }
+
+  async #readBoot(guest: GuestModel): Promise<void> {
+    if (this.#access?.mayRead(guest.vmid) !== true) return
+    const { vms } = this.parts
+    const { signs, record } = this.tracks.of(guest.id)
+    const boot = await vms.boot(guest, signs.boot)
+    if (!boot.ok) return
+    // A rollback since the last sample may have brought back an old boot, with its bootstatus.
+    if (boot.value.timer?.causedBoot === true && boot.value.id !== record.run.bootId) {
+      const sample = await vms.sample(guest)
+      if (!sample.ok) return
+      this.tracks.sampled(guest, sample.value)
+    }
+    this.tracks.update(guest, (track, now) => takeBoot(track, boot.value, now))
+  }
+
+  async #settleRestart(guest: GuestModel): Promise<void> {
+    const { clock, vms, watch, signal } = this.parts
+    const { restart } = this.tracks.of(guest.id).signs
+    if (restart === undefined || elapsedMs(restart.at, clock.now()) < SETTLE_MS) return
+    const settings = await vms.settings(guest)
+    const look = await watch.lookAtGuest(
+      guest.id,
+      guest.node,
+      Math.floor((restart.from.wallMs - SETTLE_MS) / 1000),
+      signal,
+    )
+    const tasks = look.ok ? look.value.tasks : undefined
+    if (!settings.ok || tasks === undefined) return
+    const device = settings.value.isWindows ? undefined : settings.value.current
+    this.tracks.update(guest, (track, now) => judgeRestart(track, device, tasks, now))
+  }
+}

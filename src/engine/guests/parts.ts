@@ -1,0 +1,30 @@
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import type { Hold } from '../../core/guests/recover.ts'
+import type { ProbeReplies } from '../../core/guests/signs.ts'
+import type { GuestRecoveryPolicy } from '../../core/guests/types.ts'
+import type { Input, State } from '../../core/state/types.ts'
+import type { AlertStore } from '../../ports/alert-store.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { VmApi } from '../../ports/vms.ts'
+
+/** What the watch over one cluster's VMs needs. */
+export type GuestParts = {
+  readonly clock: Clock
+  readonly watch: Pick<ClusterWatch, 'cluster' | 'refresh' | 'lookAtGuest' | 'permissions'>
+  readonly vms: VmApi
+  readonly model: () => ClusterModel
+  readonly intervalMs: number
+  readonly store: Pick<AlertStore, 'transact'>
+  readonly feed: (input: Input) => void
+  readonly alerts: () => State['alerts']
+  readonly log: (level: 'warn' | 'error', sentence: string) => void
+  /** Undefined while `guests.recover` is off. A reload may change it at any time. */
+  readonly recovery: () => GuestRecoveryPolicy | undefined
+  readonly siteHold: (guest: GuestModel) => Hold | undefined
+  /** `known`: addresses that used to answer, which the agent of a hung guest no longer reports. */
+  readonly probe: (guest: GuestModel, known: readonly string[]) => Promise<ProbeReplies>
+  readonly ownAddresses: () => readonly string[]
+  /** Ends everything, including the calls of `vms`. */
+  readonly signal: AbortSignal
+}

@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest'
+import type { Says } from '../../core/evidence/types.ts'
+import type { State } from '../../core/state/types.ts'
+import type { ProbeDriver, ProbeTarget } from '../../ports/probe.ts'
+import { GuestProbes } from './probes.ts'
+
+const SAYS: Record<string, Says> = { old: 'silence', new: 'life', docker: 'life', v6: 'probe-broken' }
+const round = async (targets: ProbeTarget[]) => targets.map(({ id, address }) => ({ id, says: SAYS[address] }))
+const icmp = { schema: { parse: () => ({}) }, create: async () => ({ round }) } as unknown as ProbeDriver
+
+function probe(name: string, addresses: string[], known: string[], verdict = 'unknown') {
+  const state = () => ({ hostsNow: { web: { verdict } } }) as unknown as State
+  const probes = new GuestProbes({
+    icmp,
+    state,
+    hosts: () => [{ name: 'web', address: 'listed' }],
+    ownAddresses: () => ['docker'],
+  })
+  return probes.probe({ name, addresses }, known, new AbortController().signal)
+}
+
+test('a guest is pinged at its present and former addresses, but not at ours', async () => {
+  expect(await probe('db', ['new', 'docker', 'v6'], ['old'])).toEqual({ answered: ['new'], dead: ['old'] })
+})
+
+test.each([
+  ['up', ['listed'], []],
+  ['wedged', ['listed'], []],
+  ['unknown', [], []],
+  ['down', [], ['listed']],
+])(
+  'a guest that is listed under hosts, by name or address, has the verdict %s of that entry',
+  async (verdict, answered, dead) => {
+    expect(await probe('Web', ['new'], [], verdict)).toEqual({ answered, dead })
+    expect(await probe('other', [], ['listed'], verdict)).toEqual({ answered, dead })
+  },
+)

@@ -1,0 +1,59 @@
+import type { GuestModel } from '../../core/cluster/model-types.ts'
+import type { ProbeReplies } from '../../core/guests/signs.ts'
+import type { State } from '../../core/state/types.ts'
+import type { Probe, ProbeDriver } from '../../ports/probe.ts'
+
+type Host = { readonly name: string; readonly address: string }
+type Guest = Pick<GuestModel, 'name' | 'addresses'>
+
+type Parts = {
+  readonly icmp: ProbeDriver
+  readonly hosts: () => readonly Host[]
+  readonly state: () => Pick<State, 'hostsNow'>
+  readonly ownAddresses: () => readonly string[]
+}
+
+const MAX_ADDRESSES = 4
+const DEADLINE_MS = 8_000
+
+/** The entry under `hosts` that has the guest's name, or else one of its addresses. */
+export function hostOfGuest(hosts: readonly Host[], guest: Guest, known: readonly string[]): Host | undefined {
+  return (
+    hosts.find(({ name }) => name.toLowerCase() === guest.name.toLowerCase()) ??
+    hosts.find(({ address }) => guest.addresses.includes(address) || known.includes(address))
+  )
+}
+
+/** A guest's own probes: those of its entry under `hosts`, or else pings to its addresses. */
+export class GuestProbes {
+  readonly #parts: Parts
+  #icmp: Promise<Probe> | undefined
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  async probe(guest: Guest, known: readonly string[], signal: AbortSignal): Promise<ProbeReplies> {
+    const { icmp, hosts, state, ownAddresses } = this.#parts
+    const host = hostOfGuest(hosts(), guest, known)
+    if (host !== undefined) {
+      const verdict = state().hostsNow[host.name]?.verdict
+      const lives = verdict === 'up' || verdict === 'wedged'
+      return { answered: lives ? [host.address] : [], dead: verdict === 'down' ? [host.address] : [] }
+    }
+    // An address that this machine has too, such as that of a Docker bridge, would always answer.
+    const own = ownAddresses()
+    const addresses = [...new Set([...known, ...guest.addresses])].filter((address) => !own.includes(address))
+    if (addresses.length === 0) return { answered: [], dead: [] }
+    this.#icmp ??= icmp.create()
+    const settings = icmp.schema.parse({})
+    const targets = addresses.slice(0, MAX_ADDRESSES).map((address) => ({ id: address, address, settings }))
+    const answers = await (await this.#icmp).round(targets, DEADLINE_MS, signal)
+    const saying = (what: string) => answers.filter(({ says }) => says === what).map(({ id }) => id)
+    return { answered: saying('life').sort(), dead: saying('silence') }
+  }
+
+  async close(): Promise<void> {
+    await (await this.#icmp)?.close()
+  }
+}

@@ -1,0 +1,163 @@
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
+import { isRunning, taskOnGuest } from '../../core/cluster/tasks.ts'
+import { pausedAdvice } from '../../core/guests/diagnosis.ts'
+import { decideRecovery, type Hold, isExcluded, type RecoveryDecision } from '../../core/guests/recover.ts'
+import { isSuspect, stillMs, takePing, takeProbes } from '../../core/guests/signs.ts'
+import type { GuestTrack } from '../../core/guests/types.ts'
+import { count, spell } from '../../core/phrase.ts'
+import { type At, elapsedMs } from '../../core/time.ts'
+import type { GuestParts } from './parts.ts'
+import { type GuestTracks, placed } from './tracks.ts'
+
+/** A last look that takes longer than this is no longer about now. */
+const LAST_LOOK_MS = 30_000
+const TASKS_SINCE_S = 3_600
+
+/** Resets hung VMs where the core decides so, and raises the alert for those that stay hung. */
+export class GuestRecovery {
+  readonly #parts: GuestParts
+  readonly #tracks: GuestTracks
+  /** The last reason that was reported for each hung VM. */
+  readonly #reported = new Map<string, { readonly code: string; readonly at: At }>()
+
+  constructor(parts: GuestParts, tracks: GuestTracks) {
+    this.#parts = parts
+    this.#tracks = tracks
+  }
+
+  /** Pings the agent and probes the guest. Returns whether the agent answered, if it could be asked. */
+  async checkLife(guest: GuestModel): Promise<boolean | undefined> {
+    const { vms, probe, recovery } = this.#parts
+    const policy = recovery()
+    if (policy === undefined) return undefined
+    const known = this.#tracks.of(guest.id).record.run.answeredAt ?? []
+    const [ping, replies] = await Promise.all([vms.ping(guest), probe(guest, known)])
+    const answered = ping.ok || ping.code === 'agent-no-reply' ? ping.ok : undefined
+    this.#tracks.update(guest, (track, now) => takeProbes(takePing(track, answered, policy, now), replies, now))
+    return answered
+  }
+
+  async step(): Promise<void> {
+    const model = this.#parts.model()
+    for (const guest of model.guests) {
+      const track = this.#tracks.of(guest.id)
+      if (track.record.run.paused === true) {
+        this.#raise(guest, 'watchdog', `${placed(guest)} hangs. ${pausedAdvice(guest.vmid)}`)
+      } else if (isSuspect(track, model.at)) {
+        const decision = this.#decide(guest, model)
+        if (decision.do === 'reset') await this.#resetAfterLastLook(guest)
+        else this.#leave(guest, decision)
+      }
+    }
+    this.#resolve(model)
+  }
+
+  #decide(guest: GuestModel, model: ClusterModel): RecoveryDecision {
+    const { recovery, siteHold, clock } = this.#parts
+    const policy = recovery()
+    if (policy === undefined) return { do: 'nothing', track: this.#tracks.of(guest.id) }
+    return decideRecovery({ guest, model, policy, tracks: this.#tracks.all, site: siteHold(guest), now: clock.now() })
+  }
+
+  #leave(guest: GuestModel, decision: RecoveryDecision): void {
+    this.#tracks.update(guest, () => decision.track)
+    if (decision.do === 'hold') this.#hold(guest, decision.hold)
+  }
+
+  /** Reads everything again and decides again. Nothing is awaited between that decision and the reset. */
+  async #resetAfterLastLook(guest: GuestModel): Promise<void> {
+    const { watch, vms, clock, signal } = this.#parts
+    const unsure = (sentence: string) => this.#hold(guest, { code: 'last-look', sentence })
+    await watch.refresh(['status', 'resources', 'tasks', 'storage', 'ha'])
+    const began = clock.now()
+    await this.checkLife(guest)
+    const look = await watch.lookAtGuest(guest.id, guest.node, Math.floor(began.wallMs / 1000) - TASKS_SINCE_S, signal)
+    const sample = await vms.sample(guest)
+    if (signal.aborted) return
+    if (!look.ok) return unsure(look.sentence)
+    if (!sample.ok) return unsure(sample.sentence)
+    const { config, tasks } = look.value
+    if (tasks === undefined) return unsure(`The tasks of ${guest.node} cannot be read.`)
+    if (elapsedMs(began, clock.now()) > LAST_LOOK_MS) return unsure(`${guest.node} answers too slowly.`)
+    this.#tracks.sampled(guest, sample.value)
+    const model = this.#parts.model()
+    const listed = model.guests.find(({ id, node }) => id === guest.id && node === guest.node)
+    if (listed === undefined) return
+    const task = listed.task ?? taskOnGuest(tasks.filter(isRunning), guest.vmid, guest.node)
+    const decision = this.#decide({ ...listed, task, needs: config.storages }, model)
+    return decision.do === 'reset' ? this.#reset(guest, decision.track) : this.#leave(guest, decision)
+  }
+
+  /** It is sent once. One that fails or times out may still have landed, and stays charged to the budget. */
+  async #reset(guest: GuestModel, charged: GuestTrack): Promise<void> {
+    const before = this.#tracks.of(guest.id)
+    const signs = this.#signsOf(guest)
+    if (!this.#store(guest, before, charged)) {
+      return this.#hold(guest, { code: 'store-unavailable', sentence: 'The reset could not be recorded on disk.' })
+    }
+    const today = `That makes ${count(charged.record.resets.length, 'reset')} in 24 hours.`
+    const sentence = `${placed(guest)} hangs and is being reset: ${signs}, and it no longer answers probes. ${today}`
+    this.#tracks.report(guest, { code: 'guest-recovering', sentence })
+    const outcome = await this.#parts.vms.reset(guest)
+    if (outcome.ok) {
+      this.#tracks.update(guest, ({ record, signs }) => ({
+        record: { ...record, counts: { ...record.counts, recovery: record.counts.recovery + 1 } },
+        signs,
+      }))
+      return
+    }
+    const failed = `The reset of ${placed(guest)} failed or was not confirmed. ${outcome.sentence}`
+    this.#tracks.report(guest, { code: 'guest-recovery-failed', sentence: failed })
+  }
+
+  #store(guest: GuestModel, before: GuestTrack, charged: GuestTrack): boolean {
+    if (!this.#tracks.save()) return false
+    this.#tracks.update(guest, () => charged)
+    if (this.#tracks.save()) return true
+    this.#tracks.update(guest, () => before)
+    return false
+  }
+
+  #signsOf({ id }: GuestModel): string {
+    const still = spell(stillMs(this.#tracks.of(id), this.#parts.clock.now()))
+    return `its agent is not responding, it has had no disk or network activity for ${still}`
+  }
+
+  #hold(guest: GuestModel, { code, sentence }: Hold): void {
+    this.#raise(guest, code, `${placed(guest)} hangs: ${this.#signsOf(guest)}. Not reset (${code}): ${sentence}`)
+  }
+
+  #raise(guest: GuestModel, code: string, sentence: string): void {
+    if (this.#reported.get(guest.id)?.code === code) return
+    this.#reported.set(guest.id, { code, at: this.#parts.clock.now() })
+    this.#tracks.report(guest, { code: 'guest-hung', sentence })
+    this.#observe(guest.id, true, sentence)
+  }
+
+  /** Also the alerts of an earlier process, which stay until there is evidence against them. */
+  #resolve(model: ClusterModel): void {
+    const prefix = this.#tracks.keyOf('')
+    const open = Object.values(this.#parts.alerts())
+      .filter(({ name, subject, raised }) => name === 'ProxmoxGuestHung' && raised?.holds && subject.startsWith(prefix))
+      .map(({ subject }) => subject.slice(prefix.length))
+    for (const id of new Set([...open, ...this.#reported.keys()])) {
+      if (!this.#isOver(id, model)) continue
+      this.#reported.delete(id)
+      this.#observe(id, false, '')
+    }
+  }
+
+  #isOver(id: string, { guests, sections }: ClusterModel): boolean {
+    const guest = guests.find((each) => each.id === id)
+    if (guest === undefined) return sections.resources?.fresh === true
+    const { record, signs } = this.#tracks.of(id)
+    if (record.run.paused === true) return false
+    if (this.#parts.recovery() === undefined || isExcluded(guest) || signs.sample?.state === 'stopped') return true
+    const since = this.#reported.get(id)?.at
+    return signs.aliveAt !== undefined && (since === undefined || elapsedMs(since, signs.aliveAt) > 0)
+  }
+
+  #observe(id: string, holds: boolean, sentence: string): void {
+    this.#parts.feed({ kind: 'observed', name: 'ProxmoxGuestHung', subject: this.#tracks.keyOf(id), holds, sentence })
+  }
+}

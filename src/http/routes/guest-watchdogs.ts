@@ -1,0 +1,30 @@
+import type { Hono } from 'hono'
+import type { z } from 'zod'
+import { ROUTES } from '../../api/routes.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import type { GuestAnswer, GuestWatchdogs } from '../../ports/guest-watchdog.ts'
+import { bodyOf, errorAnswer, parse } from '../answers.ts'
+
+type Asked<T> = { readonly method: string; readonly path: string } & (
+  | { readonly query: z.ZodType<T> }
+  | { readonly body: z.ZodType<T> }
+)
+type Answered = GuestAnswer<object> | Promise<GuestAnswer<object>>
+
+/** The watchdogs of VMs, for whoever may open the socket. */
+export function addGuestWatchdogs(app: Hono, daemon: Daemon): void {
+  const add = <T>(route: Asked<T>, answer: (watchdogs: GuestWatchdogs, asked: T) => Answered) =>
+    app.on(route.method, route.path, async (context) => {
+      const asked = 'body' in route ? await bodyOf(context, route.body) : parse(route.query, context.req.query())
+      if (!asked.ok) return errorAnswer(context, 'bad-request', asked.sentence)
+      const watchdogs = daemon.guestWatchdogs?.()
+      if (watchdogs === undefined) return errorAnswer(context, 'no-such-cluster', 'No Proxmox cluster is configured.')
+      const outcome = await answer(watchdogs, asked.value)
+      return outcome.ok ? context.json(outcome.value) : errorAnswer(context, outcome.code, outcome.sentence)
+    })
+  add(ROUTES.guestWatchdog, (watchdogs, name) => watchdogs.status(name))
+  add(ROUTES.enableGuestWatchdog, (watchdogs, order) => watchdogs.enable(order))
+  add(ROUTES.disableGuestWatchdog, (watchdogs, order) => watchdogs.disable(order))
+  add(ROUTES.testGuestWatchdog, (watchdogs, order) => watchdogs.test(order))
+  add(ROUTES.guestWatchdogTest, (watchdogs, name) => watchdogs.lastTest(name))
+}

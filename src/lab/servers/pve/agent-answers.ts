@@ -1,0 +1,96 @@
+import { hangGuest, hasDriver, systemOf, WATCHDOG_TIMEOUT_S } from '../../world/cluster/guest-system.ts'
+import type { Guest, World } from '../../world/index.ts'
+import type { Answer, Call } from './call.ts'
+import { guestWithAgent, uuid } from './guest-answers.ts'
+import { Refusal } from './refusal.ts'
+
+// PVE/API2/Qemu/Agent.pm of qemu-server 9.2.6, with the errors of qemu-ga 7.2.
+
+export const agentPing: Answer = (call) => {
+  guestWithAgent(call)
+  return { result: {} }
+}
+
+export const agentOsInfo: Answer = (call) => ({ result: { id: systemOf(guestWithAgent(call)).os } })
+
+export const agentFileRead: Answer = (call) => {
+  const { file = '' } = call.parameters
+  const value = filesOf(allowing(call, 'guest-file-open')).get(file)
+  if (value === undefined) throw agentError(`failed to open file '${file}' (mode: 'r'): No such file or directory`)
+  return { content: `${value}\n`, 'bytes-read': value.length + 1 }
+}
+
+function filesOf(guest: Guest): ReadonlyMap<string, string> {
+  const { os, boots, feeder, bootedByWatchdog } = systemOf(guest)
+  if (os === 'mswindows') return new Map()
+  const timer = Object.entries({
+    dev: '246:0',
+    identity: 'i6300ESB timer',
+    state: feeder === undefined ? 'inactive' : 'active',
+    timeout: `${WATCHDOG_TIMEOUT_S}`,
+    bootstatus: bootedByWatchdog ? '32' : '0',
+  }).map(([name, value]) => [`/sys/class/watchdog/watchdog0/${name}`, value] as const)
+  return new Map([
+    ['/proc/sys/kernel/random/boot_id', uuid(guest, `boot/${boots}`)],
+    ...(hasDriver(guest) ? timer : []),
+  ])
+}
+
+export const agentExec: Answer = (call) => {
+  const guest = allowing(call, 'guest-exec')
+  const { command, 'input-data': script = '' } = call.parameters
+  const { os, commands } = systemOf(guest)
+  if (command !== '/bin/sh' || os === 'mswindows') {
+    throw agentError('Failed to execute child process (No such file or directory)')
+  }
+  const pid = Math.max(1000, ...Object.keys(commands).map(Number)) + 1
+  commands[pid] = run(call.world, guest, script)
+  return { pid }
+}
+
+/** The agent forgets a command once it has reported its end. */
+export const agentExecStatus: Answer = (call) => {
+  const { commands } = systemOf(allowing(call, 'guest-exec-status'))
+  const { pid = '' } = call.parameters
+  const ended = commands[pid]
+  if (ended === undefined) throw agentError("Invalid parameter 'pid'")
+  delete commands[pid]
+  const { exitcode, text } = ended
+  return { exited: 1, exitcode, ...(text === '' ? {} : { [exitcode === 0 ? 'out-data' : 'err-data']: text }) }
+}
+
+/** The lab has no shell: it knows a script by what that touches. The scripts themselves are tested in QEMU. */
+function run(world: World, guest: Guest, script: string) {
+  const system = systemOf(guest)
+  if (script.includes('echo c >/proc/sysrq-trigger')) {
+    hangGuest(world, guest, Number(/echo (\d+) >\/proc\/sys\/kernel\/panic/.exec(script)?.[1] ?? 0))
+    return { exitcode: 0, text: '' }
+  }
+  if (script.includes('RuntimeWatchdogSec=')) {
+    if (system.module === 'missing') return { exitcode: 1, text: 'modprobe: FATAL: Module i6300esb not found\n' }
+    system.module = 'loads'
+    system.feeder ??= 'systemd'
+    return { exitcode: 0, text: '' }
+  }
+  if (script.includes('/modprobe.d/')) return { exitcode: 0, text: inspection(guest) }
+  return { exitcode: 127, text: 'sh: not found\n' }
+}
+
+function inspection(guest: Guest): string {
+  const { module, feeder } = systemOf(guest)
+  if (module === 'missing') return 'kernel 6.1.0-50-cloud-amd64\nmodule missing\n'
+  const lines = ['kernel 6.1.0-50-amd64', `module ${hasDriver(guest) ? 'loaded' : 'available'}`]
+  if (module === 'blacklisted') lines.push('blacklist /etc/modprobe.d/blacklist-watchdog.conf')
+  if (hasDriver(guest) && feeder !== undefined) lines.push(`feeder watchdog ${feeder}`)
+  return `${lines.join('\n')}\n`
+}
+
+function allowing(call: Call, command: string): Guest {
+  const guest = guestWithAgent(call)
+  if (systemOf(guest).agent === 'restricted') throw agentError(`Command ${command} has been disabled`)
+  return guest
+}
+
+function agentError(description: string): Refusal {
+  return new Refusal(500, `Agent error: ${description}`)
+}

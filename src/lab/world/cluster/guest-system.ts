@@ -1,0 +1,122 @@
+import { type ActResult, done, refused } from '../actions.ts'
+import type { World } from '../types.ts'
+import { say } from './journal.ts'
+import { stepAt } from './touch.ts'
+import type { Cluster, Guest } from './types.ts'
+
+const BOOT_MS = 20_000
+export const WATCHDOG_TIMEOUT_S = 30
+
+/** What is installed in a VM. */
+export type GuestSoftware = {
+  /** As the agent reports it: `debian`, `ubuntu`, `almalinux`, `mswindows`. */
+  os: string
+  module: 'loads' | 'blacklisted' | 'missing'
+  feeder: 'systemd' | 'watchdog' | undefined
+  /** `restricted`: it refuses to read files and to run commands. */
+  agent: 'running' | 'restricted' | 'stopped'
+}
+
+/** A VM's QEMU process and the kernel in it. */
+export type GuestSystem = GuestSoftware & {
+  /** The start and the node that the process belongs to. */
+  startedMs: number
+  node: string
+  processes: number
+  boots: number
+  bootedMs: number
+  bootedByWatchdog: boolean
+  /** From a hang until the next boot has finished, nothing in it moves. */
+  frozen?: { readonly sinceMs: number; expiresMs?: number; rebootsMs?: number; upMs?: number }
+  /** QEMU's run state, where it is not `running`. `blocked`: its monitor does not answer. */
+  halted?: 'watchdog' | 'paused' | 'io-error' | 'blocked'
+  /** The `watchdog` setting from the next start on. */
+  pending?: { readonly watchdog: string | undefined }
+  /** Output of the commands that the agent has started, by pid, until it is fetched. */
+  readonly commands: Record<string, { readonly exitcode: number; readonly text: string }>
+}
+
+/** Made when it is first needed, and brought up to date with starts and migrations. */
+export function systemOf(guest: Guest): GuestSystem {
+  guest.system ??= {
+    os: 'debian',
+    module: 'loads',
+    feeder: guest.watchdog === undefined ? undefined : 'systemd',
+    agent: 'running',
+    startedMs: guest.sinceMs,
+    node: guest.node,
+    processes: 0,
+    boots: 0,
+    bootedMs: guest.sinceMs,
+    bootedByWatchdog: false,
+    commands: {},
+  }
+  const { system } = guest
+  const restarted = system.startedMs !== guest.sinceMs
+  if (restarted || system.node !== guest.node) system.processes += 1
+  system.node = guest.node
+  if (!restarted) return system
+  if (system.pending !== undefined) guest.watchdog = system.pending.watchdog
+  const boot = { boots: system.boots + 1, startedMs: guest.sinceMs, bootedMs: guest.sinceMs, bootedByWatchdog: false }
+  return Object.assign(system, boot, { frozen: undefined, halted: undefined, pending: undefined })
+}
+
+export function hasDriver(guest: Guest): boolean {
+  const { module, os } = systemOf(guest)
+  return module === 'loads' && os !== 'mswindows' && guest.watchdog?.includes('ib700') === false
+}
+
+/** `panicS`: the kernel's own `panic` setting; 0 hangs for ever. */
+export function hangGuest(world: World, guest: Guest, panicS = 0): ActResult {
+  if (guest.type !== 'qemu' || !guest.running) return refused('not-possible-now', `${guest.id} is not a running VM`)
+  const system = systemOf(guest)
+  const isArmed = hasDriver(guest) && system.feeder !== undefined
+  system.frozen ??= {
+    sinceMs: world.nowMs,
+    expiresMs: isArmed ? world.nowMs + WATCHDOG_TIMEOUT_S * 1000 : undefined,
+    rebootsMs: panicS > 0 ? world.nowMs + panicS * 1000 : undefined,
+  }
+  return done(`${guest.id} hangs${isArmed ? `; its watchdog expires in ${WATCHDOG_TIMEOUT_S} s` : ''}`)
+}
+
+/** The process stays, with its pid and uptime. QEMU sends RESET more than once. */
+export function resetGuest(world: World, cluster: Cluster, guest: Guest, byWatchdog = false): void {
+  const system = systemOf(guest)
+  system.frozen = { sinceMs: system.frozen?.sinceMs ?? world.nowMs, upMs: world.nowMs + BOOT_MS }
+  system.bootedByWatchdog = byWatchdog
+  for (const event of ['RESET', 'RESET']) logEvent(world, cluster, guest, event)
+  stepAt(world, cluster, world.nowMs + BOOT_MS)
+}
+
+export function followGuestSystems(world: World, cluster: Cluster): void {
+  const isDue = (atMs: number | undefined) => {
+    if (atMs !== undefined && atMs > world.nowMs) stepAt(world, cluster, atMs)
+    return atMs !== undefined && atMs <= world.nowMs
+  }
+  for (const guest of cluster.guests) {
+    const system = guest.system && systemOf(guest)
+    const frozen = system?.frozen
+    if (system === undefined || frozen === undefined || system.halted !== undefined) continue
+    if (isDue(frozen.expiresMs)) {
+      frozen.expiresMs = undefined
+      expire(world, cluster, guest)
+    } else if (isDue(frozen.rebootsMs)) resetGuest(world, cluster, guest)
+    else if (isDue(frozen.upMs))
+      Object.assign(system, { frozen: undefined, boots: system.boots + 1, bootedMs: world.nowMs })
+  }
+}
+
+/** A hung guest ignores `shutdown`. Proxmox records no task for any action. */
+function expire(world: World, cluster: Cluster, guest: Guest): void {
+  logEvent(world, cluster, guest, 'WATCHDOG')
+  cluster.changed = true
+  const action = /action=(\w+)/.exec(guest.watchdog ?? '')?.[1] ?? 'reset'
+  if (action === 'reset') resetGuest(world, cluster, guest, true)
+  if (action === 'pause') systemOf(guest).halted = 'watchdog'
+  if (action === 'poweroff') Object.assign(guest, { running: false, sinceMs: world.nowMs })
+}
+
+function logEvent(world: World, cluster: Cluster, guest: Guest, event: string): void {
+  const node = cluster.nodes.find(({ name }) => name === guest.node)
+  if (node?.logsQemuEvents === true) say(world, cluster, node, 'qmeventd', `${guest.vmid}: got QMP event: ${event}`)
+}

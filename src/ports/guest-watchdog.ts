@@ -1,0 +1,42 @@
+import type { Diagnosis } from '../core/guests/diagnosis.ts'
+import type { GuestInspection, GuestRecord, GuestSystem, WatchdogAction, WatchdogDevice } from '../core/guests/types.ts'
+import type { CodedFailure, Result } from '../core/result.ts'
+
+/** `guest` is a name, a number or an ID such as `qemu/100`. `cluster` is needed only if that is ambiguous. */
+export type GuestName = { readonly guest: string; readonly cluster?: string }
+export type GuestOrder = GuestName & { readonly by: string }
+
+export type GuestAnswer<T> = Result<{ value: T }, CodedFailure<'no-such-target' | 'refused' | 'unavailable'>>
+
+export type GuestWatchdogStatus = Diagnosis & {
+  readonly cluster: string
+  readonly guest: string
+  readonly name: string
+  readonly node: string
+  readonly device?: WatchdogDevice
+  readonly pending?: { readonly device?: WatchdogDevice; readonly sentence: string }
+  readonly inside?: GuestInspection
+  readonly trouble?: string
+  readonly system?: GuestSystem
+  readonly resets: GuestRecord['counts']
+  /** Why `test` would be refused now. */
+  readonly untestable?: string
+}
+
+export type GuestWatchdogTest = { readonly state: 'running' | 'passed' | 'failed'; readonly sentence: string }
+
+export type GuestResets = { readonly cluster: string; readonly guest: string; readonly counts: GuestRecord['counts'] }
+
+/** The watchdogs of VMs. Nothing here throws. */
+export interface GuestWatchdogs {
+  resets(): readonly GuestResets[]
+  /** Looks now, which takes seconds. */
+  status(name: GuestName): Promise<GuestAnswer<GuestWatchdogStatus>>
+  enable(
+    order: GuestOrder & { readonly action?: WatchdogAction; readonly inside: boolean },
+  ): Promise<GuestAnswer<GuestWatchdogStatus>>
+  disable(order: GuestOrder): Promise<GuestAnswer<GuestWatchdogStatus>>
+  /** Answers once the guest is hung. `confirm` must be its name. */
+  test(order: GuestOrder & { readonly confirm: string }): Promise<GuestAnswer<GuestWatchdogTest>>
+  lastTest(name: GuestName): GuestAnswer<GuestWatchdogTest>
+}

@@ -1,0 +1,129 @@
+import { expect, test, vi } from 'vitest'
+import { needsOf } from '../../src/core/audit/access/features.ts'
+import { failure } from '../../src/core/result.ts'
+import type { GuestSoftware } from '../../src/lab/world/cluster/guest-system.ts'
+import { type GuestSite, openGuestSite, RECOVERY, type SiteSpec, WATCHDOG, WEB } from './site.ts'
+
+const ORDER = { guest: 'web', by: 'anna' }
+const GUARDED = { web: { watchdog: WATCHDOG } }
+const saying = (words: string) => ({ sentence: expect.stringContaining(words) })
+
+async function restartVm(site: GuestSite) {
+  await site.lab.act({ kind: 'guest-stop', guest: WEB })
+  await site.lab.act({ kind: 'guest-start', guest: WEB })
+  await site.pass(0.5)
+}
+
+async function tested({ commands }: GuestSite) {
+  expect(await commands.test({ ...ORDER, confirm: 'web' })).toMatchObject({ ok: true })
+  await commands.testsEnded()
+  return commands.lastTest(ORDER)
+}
+
+test.for(['7.4', '8.4', '9.2'] as const)(
+  'the privileges of `proxmox role` suffice for everything on %s',
+  async (version) => {
+    const features = ['views', 'guest-resets', 'guest-watchdog', 'guest-recover'] as const
+    const privileges = features.flatMap((each) => needsOf(each, Number(version[0]))).map(({ anyOf }) => anyOf[0]!)
+    const site = await openGuestSite({ version, privileges, recovery: RECOVERY })
+    const { commands } = site
+    site.system().module = 'blacklisted'
+    expect(await commands.enable({ ...ORDER, inside: true })).toMatchObject({
+      value: { verdict: 'pending', pending: { device: { action: 'reset' }, ...saying('qm reboot 100 on pve1') } },
+    })
+    await restartVm(site)
+    expect(await commands.status(ORDER)).toMatchObject({ value: { verdict: 'fed', pending: undefined } })
+    expect(await tested(site)).toMatchObject({ value: { state: 'passed', ...saying('back after 50 s') } })
+    await site.pass(1)
+    expect(await commands.disable(ORDER)).toMatchObject({ value: { verdict: 'fed', pending: { device: undefined } } })
+    await restartVm(site)
+    await site.hang()
+    await site.pass(4)
+    const resets = { watchdog: 1, probable: 0, recovery: 1 }
+    expect(await commands.status(ORDER)).toMatchObject({ value: { verdict: 'none', resets } })
+  },
+)
+
+test('status says who feeds the watchdog, or why nobody does', async () => {
+  const site = await openGuestSite(GUARDED)
+  const healthy = { ...site.system() }
+  const cases: [Partial<GuestSoftware>, string, string, string | undefined][] = [
+    [{}, 'fed', 'systemd (RuntimeWatchdogSec) feeds /dev/watchdog0', 'debian'],
+    [{ feeder: 'watchdog' }, 'fed', 'watchdog feeds', 'debian'],
+    [{ feeder: undefined }, 'unfed', 'No program has opened', 'debian'],
+    [{ module: 'missing' }, 'unfed', 'cloud kernels', 'debian'],
+    [{ os: 'ubuntu', module: 'blacklisted' }, 'unfed', '/etc/modprobe.d/blacklist-watchdog.conf', 'ubuntu'],
+    [{ os: 'almalinux', agent: 'restricted' }, 'unknown', 'has been disabled', 'alma'],
+    [{ os: 'mswindows' }, 'unfed', 'without a driver', 'windows'],
+    [{ agent: 'stopped' }, 'unknown', 'not responding', undefined],
+  ]
+  for (const [software, verdict, words, system] of cases) {
+    Object.assign(site.system(), healthy, software)
+    expect(await site.commands.status(ORDER)).toMatchObject({ value: { verdict, system, ...saying(words) } })
+  }
+})
+
+test('a stopped VM gets its device at once, and enabling it again keeps its action', async () => {
+  const { commands, calls } = await openGuestSite({ web: { running: false } })
+  const status = { value: { device: { action: 'poweroff' }, pending: undefined } }
+  expect(await commands.enable({ ...ORDER, action: 'poweroff', inside: false })).toMatchObject(status)
+  expect(await commands.enable({ ...ORDER, inside: false })).toMatchObject(status)
+  expect(await commands.enable({ ...ORDER, inside: true })).toMatchObject(saying('needs a running Linux guest'))
+  expect(calls(/^PUT/)).toHaveLength(1)
+})
+
+test('enable names what is wrong with the guest or the token', async () => {
+  const others = [
+    { vmid: 101, name: 'twin', node: 'pve1' },
+    { vmid: 102, name: 'twin', node: 'pve1', type: 'lxc' as const },
+  ]
+  const { commands } = await openGuestSite({ others, privileges: ['Sys.Audit', 'VM.Audit', 'VM.Config.Options'] })
+  const refusals = {
+    '../1': 'No guest is called',
+    twin: 'qemu/101 in main and lxc/102',
+    102: 'container',
+    WEB: 'VM.Config.HWType',
+  }
+  for (const [guest, words] of Object.entries(refusals)) {
+    expect(await commands.enable({ ...ORDER, guest, inside: false })).toMatchObject({ ok: false, ...saying(words) })
+  }
+})
+
+test.for<[string, SiteSpec, string?]>([
+  ['is not the name', GUARDED, 'yes'],
+  ['no watchdog device', {}],
+  ['action is pause', { web: { watchdog: 'action=pause' } }],
+  ['no guest agent', { web: { watchdog: WATCHDOG, agent: false } }],
+  ['locked (backup)', { web: { watchdog: WATCHDOG, lock: 'backup' } }],
+  ['VM.GuestAgent.Unrestricted', { ...GUARDED, privileges: ['Sys.Audit', 'VM.Audit', 'VM.GuestAgent.FileRead'] }],
+  [
+    'itself runs in this VM',
+    { web: { watchdog: WATCHDOG, addresses: ['192.0.2.1'] }, parts: { ownAddresses: () => ['192.0.2.1'] } },
+  ],
+])('a test hangs nothing and says "%s"', async ([words, spec, confirm = 'web']) => {
+  const site = await openGuestSite(spec)
+  expect(await site.commands.test({ ...ORDER, confirm })).toMatchObject({ ok: false, ...saying(words) })
+  expect(site.system().frozen).toBeUndefined()
+})
+
+test.for<[string, string, (site: GuestSite) => unknown]>([
+  ['failed', 'its watchdog did not reset it', (site) => Object.assign(site.system().frozen!, { expiresMs: undefined })],
+  [
+    'failed',
+    'nothing feeds its watchdog after the boot',
+    (site) => Object.assign(site.system(), { feeder: undefined }),
+  ],
+  ['failed', 'Check its console', (site) => Object.assign(site.system(), { agent: 'stopped' })],
+  ['passed', 'feeds it again', () => {}],
+])('a test is followed to its end even if the reply to the hang is lost: %s, %s', async ([state, words, happen]) => {
+  const site = await openGuestSite(GUARDED)
+  const { hang } = site.parts.vms
+  site.parts.clock.sleep = () => site.advance(20_000)
+  vi.spyOn(site.parts.vms, 'hang').mockImplementation(async (...asked) => {
+    await hang(...asked)
+    happen(site)
+    expect(await site.commands.test({ ...ORDER, confirm: 'web' })).toMatchObject(saying('already being tested'))
+    return failure('timeout', 'No reply.')
+  })
+  expect(await tested(site)).toMatchObject({ value: { state, ...saying(words) } })
+})

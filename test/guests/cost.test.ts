@@ -1,0 +1,59 @@
+import { expect, test, vi } from 'vitest'
+import { auditGuests } from '../../src/engine/guests/facts.ts'
+import { openGuestSite, RECOVERY, WATCHDOG } from './site.ts'
+
+const many = (length: number, nodes: readonly string[]) =>
+  Array.from({ length }, (_, index) => {
+    return {
+      vmid: 101 + index,
+      name: `vm${index}`,
+      node: nodes[(index + 1) % nodes.length]!,
+      agent: true,
+      watchdog: WATCHDOG,
+    }
+  })
+
+test('with 500 guests a poll visits 8 agents on each node, and a hung VM does not wait for its turn', async () => {
+  const nodes = ['pve1', 'pve2']
+  const site = await openGuestSite({ nodes, others: many(499, nodes), recovery: RECOVERY })
+  const [samples, ping] = [vi.spyOn(site.parts.vms, 'samples'), vi.spyOn(site.parts.vms, 'ping')]
+  await site.pass(1)
+  expect([samples.mock.calls.length, new Set(ping.mock.calls.map(([vm]) => vm.vmid)).size]).toEqual([4, 32])
+  expect(site.calls(/agent\/(?:ping|file-read|exec)/).length).toBeLessThanOrEqual(32 * 6)
+  await site.hang()
+  await site.pass(3)
+  expect(site.counts().recovery).toBe(1)
+  // One more for the last look.
+  expect(ping).toHaveBeenCalledTimes(8 * 16 + 1)
+})
+
+test('every agent gets its turn, and healthy guests cause no writes after that', async () => {
+  const site = await openGuestSite({ others: many(19, ['pve1']), recovery: RECOVERY })
+  await site.pass(1.5)
+  expect(new Set(site.calls(/ping$/).map(({ path }) => path)).size).toBe(20)
+  const { commits } = site.store
+  await site.pass(5)
+  expect([site.calls(/ping$/).length, site.store.commits]).toEqual([40, commits])
+})
+
+test('without a watchdog device and without recovery nothing is asked', async () => {
+  const site = await openGuestSite()
+  await site.pass(1)
+  expect(site.calls(/qemu$|ping|file-read|permissions/)).toEqual([])
+})
+
+test('an audit looks into 20 VMs of a node, and skips those that are known to be fed', async () => {
+  const site = await openGuestSite({ others: many(21, ['pve1']) })
+  site.system('qemu/121').feeder = undefined
+  const verdicts = async () =>
+    (await auditGuests(site.parts.vms, site.parts.model().guests, site.tracks().all)).map(({ verdict }) => verdict)
+  expect(await verdicts()).toEqual([...Array(20).fill('fed'), 'unknown'])
+  await site.pass(1.5)
+  expect(await verdicts()).toEqual(['unfed'])
+})
+
+test('an answer of a guest agent beyond 64 KiB is dropped', async () => {
+  const site = await openGuestSite()
+  site.system().os = 'x'.repeat(64 * 1024)
+  expect(await site.parts.vms.systemId(site.guest())).toMatchObject({ ok: false, code: 'too-large' })
+})

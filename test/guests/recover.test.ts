@@ -1,0 +1,195 @@
+import { expect, test, vi } from 'vitest'
+import { siteHold } from '../../src/core/guests/recover.ts'
+import type { PowerRequest } from '../../src/core/power/types.ts'
+import { failure } from '../../src/core/result.ts'
+import type { State } from '../../src/core/state/types.ts'
+import { addTask } from '../../src/lab/world/cluster/tasks.ts'
+import { NOON } from '../faces/clock.ts'
+import { calm } from '../faces/situation.ts'
+import { type GuestSite, openGuestSite, RECOVERY, type SiteSpec, WEB } from './site.ts'
+
+const DB = 'qemu/101'
+/** Minutes within which a hung VM is reset if nothing speaks against it. */
+const ENOUGH = 3
+
+type Happening = (site: GuestSite) => unknown
+
+async function hung(spec: SiteSpec = {}, before?: Happening) {
+  const others = [{ vmid: 101, name: 'db', node: 'pve1', agent: true }]
+  const site = await openGuestSite({ recovery: RECOVERY, others, ...spec })
+  await before?.(site)
+  await site.pass(0.5)
+  await site.hang()
+  return site
+}
+
+const resets = (site: GuestSite) => site.calls(/reset$/).length
+const lock: Happening = ({ lab }) => lab.act({ kind: 'guest-lock', guest: WEB, lock: 'snapshot' })
+const task = (type: string, id: string) => (site: GuestSite) =>
+  addTask(site.lab.world, site.cluster, { node: 'pve1', type, id, forMs: 3_600_000 })
+const halt = (halted: string, id?: string) => (site: GuestSite) => Object.assign(site.system(id), { halted })
+const handsOff =
+  (target: string, purpose: PowerRequest['purpose']) =>
+  ({ core }: GuestSite) => {
+    const request = { id: 'r', target, purpose, by: 'anna', reason: 'work', goal: 'hands-off', blocks: ['recovery'] }
+    core.state = { ...core.state, claims: { r: request as unknown as PowerRequest } }
+  }
+
+test('a hung VM is reset once, after its time, with the budget on disk first', async () => {
+  const site = await hung()
+  const { reset } = site.parts.vms
+  let stored: unknown
+  site.parts.vms.reset = (vm) => {
+    stored = site.store.transact((rows) => new Map(rows.kept('guest')).get(`main/${WEB}`))
+    return reset(vm)
+  }
+  await site.pass(1.5)
+  expect(resets(site)).toBe(0)
+  await site.pass(ENOUGH - 1.5)
+  expect(stored).toMatchObject({ value: { outageResets: 1 } })
+  await site.pass(4)
+  expect(site.calls(/reset$/)).toMatchObject([{ path: '/nodes/pve1/qemu/100/status/reset', status: 200 }])
+  expect(site.counts()).toEqual({ watchdog: 0, probable: 0, recovery: 1 })
+  expect(site.said('guest-recovering')).toEqual([expect.stringContaining('1 reset in 24 hours')])
+})
+
+test.for<[string, string, Happening]>([
+  ['its storage is inactive', 'storage', ({ lab }) => lab.act({ kind: 'hang', host: 'nas' })],
+  ['it is locked', 'locked', lock],
+  ['it is being backed up', 'locked', ({ lab }) => lab.act({ kind: 'backup-start', guest: WEB, forMs: 3_600_000 })],
+  ['a backup job runs on its node', 'task', task('vzdump', '')],
+  ['a task runs on it', 'task', task('qmmove', '100')],
+  ['another guest hangs too', 'several-hang', (site) => site.hang(DB)],
+  ['another guest begins to hang a minute later', 'several-hang', (site) => site.pass(1).then(() => site.hang(DB))],
+  ['another guest has an I/O error', 'several-hang', halt('io-error', DB)],
+  ['recovery is paused', 'paused', handsOff('*', 'operator')],
+  ['its node is being updated', 'paused', handsOff('pve1', 'update')],
+  [
+    'the mode is dry-run',
+    'dry-run',
+    ({ core }) => Object.assign(core, { state: { ...core.state, policy: { ...core.state.policy, mode: 'dry-run' } } }),
+  ],
+  ['the disk is full', 'store-unavailable', ({ store }) => Object.assign(store, { full: true })],
+  [
+    'its probes are broken',
+    'probes-unknown',
+    ({ parts }) => vi.spyOn(parts, 'probe').mockResolvedValue({ answered: [], dead: [] }),
+  ],
+  [
+    'its tasks cannot be read',
+    'last-look',
+    ({ parts }) => vi.spyOn(parts.watch, 'lookAtGuest').mockResolvedValue(failure('timeout', 'No reply.')),
+  ],
+])('a hung VM is reported and never reset while %s', async ([, code, happen]) => {
+  const site = await hung()
+  await happen(site)
+  await site.pass(ENOUGH)
+  expect(resets(site)).toBe(0)
+  expect(site.said('guest-hung')[0]).toContain(`Not reset (${code})`)
+  expect(site.isHungAlertFiring()).toBe(true)
+})
+
+test.for<[string, SiteSpec, Happening?]>([
+  ['guests.recover is off', { recovery: undefined }],
+  ['it has no agent', { web: { agent: false } }],
+  ['its agent has never answered', {}, (site) => Object.assign(site.system(), { agent: 'stopped' })],
+  ['it has never answered a probe', { parts: { probe: async ({ id }) => ({ answered: [], dead: [id] }) } }],
+  ['it still answers probes', { parts: { probe: async ({ id }) => ({ answered: [id], dead: [] }) } }],
+  ['it is tagged no-recover', { web: { tags: ['no-recover'] } }],
+  ['it has only just been started', {}, (site) => Object.assign(site.guest(), { sinceMs: site.lab.nowMs() })],
+])('a VM that stands still is never reset if %s', async ([, spec, before]) => {
+  const site = await hung(spec, before)
+  await site.pass(ENOUGH)
+  expect(resets(site)).toBe(0)
+})
+
+test.for<[string, Happening]>([
+  ['its status is paused', halt('paused')],
+  ['its status is io-error', halt('io-error')],
+  ['QEMU itself does not answer', halt('blocked')],
+  ['its disk is still active', (site) => Object.assign(site.system(), { frozen: { sinceMs: site.lab.nowMs() } })],
+  ['its agent still answers', ({ parts }) => vi.spyOn(parts.vms, 'ping').mockResolvedValue({ ok: true, value: {} })],
+  [
+    'the pings do not reach its node',
+    ({ parts }) => vi.spyOn(parts.vms, 'ping').mockResolvedValue(failure('timeout', '')),
+  ],
+  ['the watchdog keeps being suspended', (site) => site.advance(600_000)],
+])('a VM does not count as hung while %s', async ([, happen]) => {
+  const site = await hung()
+  await site.pass(ENOUGH, () => happen(site))
+  expect([resets(site), site.isHungAlertFiring()]).toEqual([0, false])
+})
+
+test('a hung VM is never reset without quorum', async () => {
+  const site = await hung({ nodes: ['pve1', 'pve2'] })
+  await site.pass(1)
+  await site.lab.act({ kind: 'partition', host: 'pve2' })
+  await site.pass(ENOUGH)
+  expect(resets(site)).toBe(0)
+})
+
+test.for<[string, Happening]>([
+  ['is locked', lock],
+  ['gets a task', task('qmsnapshot', '100')],
+  ['comes back', (site) => Object.assign(site.system(), { frozen: undefined })],
+  ['is paused', halt('paused')],
+])('a VM that %s during the last look is not reset', async ([, happen]) => {
+  const site = await hung()
+  const { watch } = site.parts
+  const look = watch.lookAtGuest.bind(watch)
+  const looked = vi.spyOn(watch, 'lookAtGuest').mockImplementation(async (...asked) => {
+    await happen(site)
+    return look(...asked)
+  })
+  await site.pass(ENOUGH)
+  expect([looked.mock.calls.length, resets(site)]).toEqual([1, 0])
+})
+
+test('when the others come back, a VM that still hangs gets its full time again', async () => {
+  const site = await hung()
+  await site.hang(DB)
+  await site.pass(ENOUGH)
+  site.system(DB).frozen = undefined
+  await site.pass(1.5)
+  expect([resets(site), site.isHungAlertFiring()]).toEqual([0, true])
+  await site.pass(1.5)
+  expect([resets(site), site.isHungAlertFiring()]).toEqual([1, false])
+})
+
+test('the boot grace and both budgets hold across restarts of the watchdog', async () => {
+  const site = await hung()
+  const keepsHanging = async (minutes: number) => {
+    site.restartWatchdog()
+    await site.pass(minutes, site.hang)
+    return [resets(site), /Not reset \((.*?)\)/.exec(site.said('guest-hung').at(-1) ?? '')?.[1]]
+  }
+  expect(await keepsHanging(2.5)).toEqual([1, undefined])
+  expect(await keepsHanging(3)).toEqual([1, 'boot-grace'])
+  expect(await keepsHanging(2.5)).toEqual([2, 'boot-grace'])
+  expect(await keepsHanging(5)).toEqual([2, 'outage-budget'])
+  site.restartWatchdog()
+  await site.pass(0.5)
+  expect(site.isHungAlertFiring()).toBe(true)
+
+  site.system().frozen = undefined
+  await site.pass(10.5)
+  expect(await keepsHanging(8)).toEqual([3, 'daily-budget'])
+  await site.advance(86_400_000)
+  expect((await keepsHanging(ENOUGH))[0]).toBe(4)
+})
+
+test('a reset that Proxmox refuses is reported, charged, and not repeated at once', async () => {
+  const site = await hung({ privileges: ['Sys.Audit', 'VM.Audit', 'Datastore.Audit', 'VM.GuestAgent.Audit'] })
+  await site.pass(5)
+  expect(site.said('guest-recovery-failed')).toEqual([expect.stringContaining('VM.PowerMgmt')])
+  expect(site.tracks().of(WEB).record).toMatchObject({ outageResets: 1, counts: { recovery: 0 } })
+})
+
+test('no guest is reset in a power failure, or where it is recovered as a host', () => {
+  const state = calm()
+  const policy = { ...state.policy, ups: { units: [] } }
+  const failing = { ...state, policy, powerOutages: { 1: { phase: 'returning', dryRun: false } } } as unknown as State
+  expect(siteHold(state, 'pve1', undefined, NOON)).toBeUndefined()
+  expect(siteHold(failing, 'pve1', undefined, NOON)?.code).toBe('power-failure')
+  expect(siteHold(state, 'pve1', 'pve2', NOON)?.code).toBe('has-power-device')
+})

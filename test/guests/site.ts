@@ -1,0 +1,172 @@
+import { once } from 'node:events'
+import { expect, onTestFinished } from 'vitest'
+import { judgeCluster } from '../../src/core/cluster/model.ts'
+import { siteHold } from '../../src/core/guests/recover.ts'
+import type { GuestRecoveryPolicy } from '../../src/core/guests/types.ts'
+import type { Input } from '../../src/core/state/types.ts'
+import { GuestCommands } from '../../src/engine/guests/commands.ts'
+import { GuestMonitor } from '../../src/engine/guests/monitor.ts'
+import type { GuestParts } from '../../src/engine/guests/parts.ts'
+import { MemoryAlertStore } from '../../src/engine/testing/alert-store.ts'
+import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
+import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
+import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
+import { systemOf } from '../../src/lab/world/cluster/guest-system.ts'
+import type { GuestSpec } from '../../src/lab/world/cluster/spec.ts'
+import { homeLab, type ProxmoxVersion } from '../../src/lab/world/index.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import { watchCluster } from '../../src/proxmox/watch.ts'
+import { Rig } from '../own-alerts/rig.ts'
+
+const NETWORK = await claimNetwork()
+const INTERVAL_MS = 30_000
+
+export const WEB = 'qemu/100'
+export const WATCHDOG = 'model=i6300esb,action=reset'
+export const RECOVERY: GuestRecoveryPolicy = {
+  afterMs: 120_000,
+  bootGraceMs: 240_000,
+  maxResetsPerOutage: 2,
+  maxResetsPerDay: 3,
+  clearAfterHealthyMs: 60_000,
+}
+
+export type SiteSpec = {
+  /** In addition to an agent. */
+  readonly web?: Partial<GuestSpec>
+  readonly others?: readonly GuestSpec[]
+  readonly nodes?: readonly string[]
+  readonly version?: ProxmoxVersion
+  readonly privileges?: readonly string[]
+  readonly recovery?: GuestRecoveryPolicy
+  /** The nodes have the package. */
+  readonly qmeventd?: boolean
+  readonly parts?: Partial<GuestParts>
+}
+
+export type GuestSite = Awaited<ReturnType<typeof openGuestSite>>
+
+/** The guest monitor and the real API client on the lab's Proxmox. Time passes only when the test says so. */
+export async function openGuestSite(spec: SiteSpec = {}) {
+  const core = new Rig()
+  const { lab, watch } = await startCluster(spec, core)
+  const cluster = lab.world.clusters[0]!
+  for (const node of cluster.nodes) node.logsQemuEvents = spec.qmeventd
+  const guest = (id = WEB) => cluster.guests.find((each) => each.id === id)!
+  const inputs: Input[] = []
+  const store = new MemoryAlertStore()
+  const { signal } = new AbortController()
+  const advance = async (ms: number) => {
+    core.pass(ms)
+    lab.catchUp()
+  }
+  const parts: GuestParts = {
+    clock: { pace: 1, now: () => core.now, sleep: advance },
+    watch,
+    vms: watch.vms!(signal),
+    model: () => judgeCluster(watch.views(), core.now),
+    intervalMs: INTERVAL_MS,
+    store,
+    feed: (input) => {
+      inputs.push(input)
+      core.change(undefined, input)
+    },
+    alerts: () => core.state.alerts,
+    log: () => {},
+    recovery: () => spec.recovery,
+    siteHold: ({ node }) => siteHold(core.state, node, undefined, core.now),
+    probe: async ({ id }) => (systemOf(guest(id)).frozen ? { answered: [], dead: [id] } : { answered: [id], dead: [] }),
+    ownAddresses: () => [],
+    signal,
+    ...spec.parts,
+  }
+  await expect.poll(() => parts.model().guests.length, { interval: 5 }).toBeGreaterThan(0)
+  while (parts.model().guests.some(({ agent }) => agent === undefined)) await watch.refresh(['resources', 'guests'])
+  await watch.refresh(['version', 'tasks', 'storage', 'ha'])
+  let monitor = new GuestMonitor(parts)
+  const readJournal = async () => {
+    const read = await watch.journal('pve1', {})
+    if (read.ok) monitor.takeJournal('pve1', read.value.lines)
+  }
+  return {
+    lab,
+    core,
+    store,
+    parts,
+    cluster,
+    guest,
+    advance,
+    readJournal,
+    commands: new GuestCommands(() => [monitor]),
+    system: (id = WEB) => systemOf(guest(id)),
+    hang: (id = WEB) => lab.act({ kind: 'guest-hang', guest: id }),
+    tracks: () => monitor.tracks,
+    counts: () => monitor.tracks.of(WEB).record.counts,
+    /** The sentences of the events with that code. */
+    said: (code: string) =>
+      inputs.flatMap((each) => (each.kind === 'noted' && each.code === code ? [each.sentence] : [])),
+    isHungAlertFiring: () => core.state.alerts[`ProxmoxGuestHung/main/${WEB}`]?.state === 'firing',
+    calls: (pattern: RegExp) =>
+      lab
+        .proxmox()
+        .calls()
+        .filter(({ verb, path }) => pattern.test(`${verb} ${path}`)),
+    restartWatchdog() {
+      monitor = new GuestMonitor(parts)
+    },
+    /** Two polls a minute. */
+    async pass(minutes: number, beforeEach?: () => unknown) {
+      for (let poll = 0; poll < 2 * minutes; poll += 1) {
+        await advance(INTERVAL_MS)
+        await beforeEach?.()
+        // As seldom as the views stay fresh.
+        if (poll % 3 === 0) await watch.refresh(['status', 'resources', 'tasks', 'storage'])
+        await monitor.poll()
+      }
+    },
+  }
+}
+
+async function startCluster(spec: SiteSpec, core: Rig) {
+  const { nodes = ['pve1'], web, others = [], version, privileges = ALL_PRIVILEGES } = spec
+  const { id, secret } = LAB_API_TOKEN
+  const cluster = {
+    name: 'main',
+    version,
+    nodes: nodes.map((host) => ({ host })),
+    storages: [{ name: 'nas', type: 'nfs', content: 'images', shared: true, servedBy: 'nas' }],
+    guests: [{ vmid: 100, name: 'web', node: 'pve1', agent: true, ...web }, ...others],
+  }
+  const lab = await startLab({
+    spec: { ...homeLab(), clusters: [cluster] },
+    network: NETWORK,
+    ports: FREE_PORTS,
+    realMs: () => core.now.monoMs,
+    proxmox: { wallStartMs: () => core.now.wallMs, tokens: { [id]: { secret, grants: { '/': privileges } } } },
+  })
+  // The watch neither polls nor times out by itself.
+  const clock: Clock = {
+    pace: 1,
+    now: () => core.now,
+    sleep: async (ms, signal) => void (ms <= 0 || signal?.aborted || (await once(signal!, 'abort'))),
+  }
+  const hosts = lab.state().hosts.filter(({ name }) => nodes.includes(name))
+  const endpoints = hosts.map(({ address, httpsPort }) => ({ url: `https://${address}:${httpsPort}` }))
+  const auth = { kind: 'token', id, secret: { reveal: () => secret } } as const
+  const settings = {
+    cluster: 'main',
+    endpoints,
+    auth,
+    tls: { verify: false },
+    pollMs: 15_000,
+    timeoutMs: 10_000,
+  } as const
+  const watch = watchCluster(settings, { clock, random: () => 0 })
+  onTestFinished(async () => {
+    await watch.close()
+    await lab.stop()
+  })
+  await watch.refresh(['status'])
+  await watch.refresh(['resources'])
+  return { lab, watch }
+}

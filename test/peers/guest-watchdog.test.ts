@@ -1,0 +1,206 @@
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { judgeCluster } from '../../src/core/cluster/model.ts'
+import { config, guest, lab, NOW, storage } from '../../src/core/cluster/testing/lab.ts'
+import { FEED_SCRIPT, setupLines } from '../../src/core/guests/setup.ts'
+import { failure } from '../../src/core/result.ts'
+import { GuestCommands } from '../../src/engine/guests/commands.ts'
+import { GuestMonitor } from '../../src/engine/guests/monitor.ts'
+import { MemoryAlertStore } from '../../src/engine/testing/alert-store.ts'
+import type { ClusterAsk } from '../../src/proxmox/asking/ask-cluster.ts'
+import { GuestAgent } from '../../src/proxmox/guests/agent.ts'
+import { hangScript, INSPECT_SCRIPT } from '../../src/proxmox/guests/linux.ts'
+import { createVmApi } from '../../src/proxmox/guests/vm-api.ts'
+import { missingPeers, peer } from './find-peer.ts'
+import { bootLinux, type Initramfs, makeInitramfs, missingQemu, rootOf, startQemu } from './qemu.ts'
+import { agentFiles, bridge, QemuSocket } from './qemu-vm.ts'
+
+const missing = missingQemu ?? (process.arch === 'x64' ? undefined : 'the guest agent of this machine is not for x86')
+if (missing !== undefined) console.warn(`skipped: watchdogs in QEMU: ${missing}`)
+
+const ORDER = { guest: 'web', by: 'anna' }
+const SLOW = { timeout: 900_000 }
+const VIRTIO = [
+  'virtio',
+  'virtio_ring',
+  'virtio_pci',
+  'virtio_pci_modern_dev',
+  'virtio_pci_legacy_dev',
+  'virtio_console',
+]
+
+function newFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'watchdog-qemu-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  return folder
+}
+
+/** The monitor and the commands, for a cluster whose only VM is the real one. */
+function watching(cluster: ClusterAsk, qmp: QemuSocket, watchdog: string) {
+  const stopping = new AbortController()
+  onTestFinished(() => stopping.abort())
+  const { signal } = stopping
+  const views = lab({
+    guests: [guest(100, 'pve1', { name: 'web' })],
+    configs: { 'qemu/100': config({ watchdog }) },
+    storages: [storage('pve1', 'local')],
+  })
+  const unavailable = async () => failure('not-supported', '')
+  const expiries: string[] = []
+  const monitor = new GuestMonitor({
+    clock: cluster.clock,
+    watch: { cluster: 'home', refresh: async () => {}, lookAtGuest: unavailable, permissions: unavailable },
+    vms: createVmApi(cluster, signal),
+    model: () => judgeCluster(views, NOW),
+    intervalMs: 30_000,
+    store: new MemoryAlertStore(),
+    feed: (input) => input.kind === 'noted' && input.code === 'guest-watchdog-expired' && expiries.push(input.sentence),
+    alerts: () => ({}),
+    log: () => {},
+    recovery: () => undefined,
+    siteHold: () => undefined,
+    probe: () => expect.unreachable(),
+    ownAddresses: () => [],
+    signal,
+  })
+  const logged = (event: string, index: number) =>
+    `Nov 20 18:47:14.${index} pve1 qmeventd[9]: 100: got QMP event: ${event}`
+  const inside = new GuestAgent(cluster, { node: 'pve1', vmid: 100 }, signal)
+  return {
+    monitor,
+    expiries,
+    commands: new GuestCommands(() => [monitor]),
+    logEvents: () => monitor.takeJournal('pve1', qmp.events.map(logged)),
+    run: async (script: string) => expect(await inside.run(script)).toMatchObject({ ok: true }),
+  }
+}
+
+/** Maps the device in slot 4, sets both of its stages to 50 ticks of 1 ms, and starts it (hw/watchdog/wdt_i6300esb.c). */
+const ARM = [
+  ...['outl 0xcf8 0x80002010', 'outl 0xcfc 0xfeb00000', 'outl 0xcf8 0x80002004', 'outw 0xcfc 2'],
+  ...[0, 4].flatMap((timer) => ['writew 0xfeb0000c 0x80', 'writew 0xfeb0000c 0x86', `writel 0xfeb0000${timer} 50`]),
+  ...['outl 0xcf8 0x80002068', 'outb 0xcfc 2'],
+]
+
+test.skipIf(missing).for([
+  ['reset', 'RESET', 'was reset by its watchdog: qmeventd logged'],
+  ['pause', 'STOP', 'was paused by its watchdog: QEMU reports'],
+] as const)('the expiry of QEMU’s i6300esb with action %s is reported once', async ([action, event, words]) => {
+  const folder = newFolder()
+  const [qmp, qtest] = [new QemuSocket(join(folder, 'qmp')), new QemuSocket(join(folder, 'qtest'))]
+  // Firmware that only halts, and so leaves the PCI bus to the test.
+  writeFileSync(join(folder, 'bios'), Buffer.alloc(65_536, 0xf4))
+  const sockets = ['-qmp', `unix:${qmp.path}`, '-qtest', `unix:${qtest.path}`]
+  const device = ['-device', 'i6300esb,addr=4', '-watchdog-action', action]
+  onTestFinished(startQemu(['-bios', join(folder, 'bios'), ...device, ...sockets]).stop)
+  await qmp.execute('qmp_capabilities')
+  const { monitor, expiries, logEvents } = watching(bridge({ qmp }), qmp, `action=${action}`)
+
+  await qmp.execute('system_reset')
+  await expect.poll(() => qmp.events).toContain('RESET')
+  await monitor.poll()
+  logEvents()
+  expect(expiries).toEqual([])
+
+  await qtest.write(ARM.join('\n'))
+  await expect.poll(() => qmp.events.join()).toContain(`WATCHDOG,${event}`)
+  await monitor.poll()
+  logEvents()
+  expect(expiries).toEqual([expect.stringContaining(words)])
+})
+
+async function bootGuest({ init, modules = [], files }: Initramfs, args: readonly string[] = []) {
+  const folder = newFolder()
+  const [qmp, agent] = [new QemuSocket(join(folder, 'qmp')), new QemuSocket(join(folder, 'agent'))]
+  const initramfs = makeInitramfs(folder, {
+    init: `modprobe -a virtio_pci virtio_console softdog\n${init}`,
+    modules: [...VIRTIO, 'watchdog', 'softdog', 'i6300esb', ...modules],
+    files: { ...agentFiles(), ...files },
+  })
+  const machine = bootLinux(initramfs, [
+    ...['-device', 'i6300esb', '-qmp', `unix:${qmp.path}`, '-chardev', `socket,id=agent,path=${agent.path}`],
+    ...['-device', 'virtio-serial', '-device', 'virtserialport,id=port,chardev=agent', ...args],
+  ])
+  onTestFinished(machine.stop)
+  onTestFailed(() => console.log(machine.output(), qmp.events))
+  await qmp.execute('qmp_capabilities')
+  // QEMU reports when the agent opens its port. A call that the panic swallows fails at the reset, not by a timeout.
+  const agentRuns = () => qmp.events.lastIndexOf('VSERPORT_CHANGE') > qmp.events.lastIndexOf('RESET')
+  qmp.onEvent = (event) => event === 'RESET' && agent.failWaiting()
+  await expect.poll(agentRuns, SLOW).toBe(true)
+  const vm = watching(bridge({ qmp, agent, agentRuns }), qmp, 'i6300esb')
+  const passesTest = async () => {
+    expect(await vm.commands.test({ ...ORDER, confirm: 'web' })).toMatchObject({ ok: true })
+    await vm.commands.testsEnded()
+    expect(vm.commands.lastTest(ORDER)).toMatchObject({ value: { state: 'passed' } })
+    expect(machine.output()).toContain('Kernel panic - not syncing: sysrq triggered crash')
+    expect(qmp.events).toContain('WATCHDOG')
+    vm.logEvents()
+    expect(vm.expiries).toEqual([expect.stringContaining('the watchdog caused this boot')])
+  }
+  const says = async (verdict: string, words: string) =>
+    expect(await vm.commands.status(ORDER)).toMatchObject({
+      value: { verdict, sentence: expect.stringContaining(words) },
+    })
+  return { ...vm, says, passesTest }
+}
+
+test.skipIf(missing)('Debian’s kernel is inspected, hung by `test`, reset, and counted once', SLOW, async () => {
+  const feed = 'modprobe i6300esb && /sbin/watchdog -T 15 -t 1 /dev/watchdog1'
+  const blacklists = ['/etc/modprobe.d/blacklist-watchdog.conf', '/lib/modprobe.d/blacklist_linux_6.1.conf']
+  const files = Object.fromEntries(blacklists.map((path) => [path, 'blacklist i6300esb\n']))
+  const vm = await bootGuest({
+    init: `${feed}\n/agent/run`,
+    files: { ...files, '/etc/modprobe.d/off.conf': '#blacklist i6300esb\n' },
+  })
+  await vm.says('fed', 'watchdog feeds /dev/watchdog1, with a timeout of 15 s')
+  await vm.passesTest()
+
+  await vm.run('kill $(pidof watchdog); while pidof watchdog; do sleep 0.1; done; /sbin/watchdog -T 600 /dev/watchdog')
+  await vm.says('unfed', 'feeds /dev/watchdog0, which is another device')
+  await vm.run('rmmod i6300esb')
+  await vm.says('unfed', `blacklisted in ${blacklists.join(' and ')}.`)
+  await vm.run('sed -i /i6300esb/d /lib/modules/*/modules.dep')
+  await vm.says('unfed', 'has no i6300esb module')
+})
+
+const withoutSystemd = process.env.GUEST_SYSTEMD !== '1' || missing || missingPeers('systemctl')
+
+test.skipIf(withoutSystemd)('`enable --inside` makes a real systemd feed it, also after a reset', SLOW, async () => {
+  const folder = newFolder()
+  const root = join(folder, 'root')
+  execFileSync('cp', ['-a', rootOf('systemctl'), root])
+  const init = `modprobe -a 9pnet_virtio 9p
+mkdir /new && mount -t 9p -o trans=virtio,msize=262144,cache=loose root /new
+cp -a /agent /new/; cp -a /lib/modules /new/usr/lib/; cp /bin/busybox /new/usr/sbin/modprobe
+cp /agent.service /new/etc/systemd/system/
+ln -sf ../agent.service /new/etc/systemd/system/multi-user.target.wants/
+ln -sf /dev/null /new/etc/systemd/system/serial-getty@ttyS0.service
+exec switch_root /new /lib/systemd/systemd`
+  const vm = await bootGuest(
+    {
+      init,
+      modules: ['9p', '9pnet', '9pnet_virtio', 'fscache', 'netfs'],
+      files: { '/agent.service': '[Service]\nExecStart=/agent/run\n' },
+    },
+    ['-virtfs', `local,path=${root},mount_tag=root,security_model=none`],
+  )
+  await vm.says('unfed', 'module is not loaded')
+  expect(await vm.commands.enable({ ...ORDER, inside: true })).toMatchObject({ value: { verdict: 'fed' } })
+  await vm.says('fed', 'systemd (RuntimeWatchdogSec) feeds /dev/watchdog1, with a timeout of 60 s')
+  await vm.passesTest()
+})
+
+test('shellcheck accepts every script that runs in a guest', (context) => {
+  const shellcheck = peer('shellcheck')
+  if ('missing' in shellcheck) return context.skip(shellcheck.missing)
+  const installed = FEED_SCRIPT.split(/'?EOF'?\n/)[1]
+  const pasted = (['debian', 'ubuntu', 'alma'] as const).map(setupLines)
+  expect(installed).toContain('modprobe')
+  for (const input of [INSPECT_SCRIPT, hangScript(150), installed, ...pasted]) {
+    expect(execFileSync(shellcheck.path, ['-s', 'sh', '-'], { input, encoding: 'utf8' })).toBe('')
+  }
+})
