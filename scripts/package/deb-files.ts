@@ -24,6 +24,7 @@ export type PackageFacts = {
 }
 
 const HOME = 'usr/lib/proxmox-watchdog'
+const ANSIBLE = 'usr/share/proxmox-watchdog/ansible'
 const DOC = 'usr/share/doc/proxmox-watchdog'
 
 /** All that the package lays on the disk. */
@@ -50,6 +51,18 @@ export function debFiles(facts: PackageFacts): PackageFile[] {
       path: 'usr/lib/systemd/system/proxmox-watchdog.service',
       content: unit(read('deploy/systemd/proxmox-watchdog.service')),
     },
+    ...folder(join(root, 'deploy/ansible'), ANSIBLE, /(?<!\.pyc)$/).map((file) => ({
+      ...file,
+      mode: file.content.toString().startsWith('#!') ? 0o755 : 0o644,
+    })),
+    { path: 'usr/bin/patch-guests', link: '../share/proxmox-watchdog/ansible/patch-guests' },
+    ...['proxmox-watchdog-patching.service', 'proxmox-watchdog-patching.timer'].map((name) => ({
+      path: `usr/lib/systemd/system/${name}`,
+      content: read(`deploy/systemd/${name}`)
+        .toString()
+        .replace('/opt/proxmox-watchdog/deploy/ansible/', '/usr/bin/')
+        .replace('/opt/proxmox-watchdog/', `/${DOC}/`),
+    })),
     { path: 'usr/lib/sysusers.d/proxmox-watchdog.conf', content: read('deploy/debian/sysusers.conf') },
     { path: 'usr/share/lintian/overrides/proxmox-watchdog', content: read('deploy/debian/lintian-overrides') },
     { path: 'etc/proxmox-watchdog/config.example.yaml', content: read('deploy/debian/config.example.yaml') },

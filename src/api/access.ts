@@ -18,6 +18,10 @@ export const PORT_RULES: Readonly<Record<SocketRoute, PortRule>> = {
   export: { needs: 'socket' },
   // Its few places are kept for the command line; the page has a stream of its own.
   stream: { needs: 'socket' },
+  // Ansible runs beside the watchdog.
+  inventory: { needs: 'socket' },
+  reportPatching: { needs: 'socket' },
+  restorePoint: { needs: 'socket' },
   // These contact nodes or show lines of their journals, which is more than a wall display needs.
   audit: { needs: 'viewer' },
   reboots: { needs: 'viewer' },
@@ -37,6 +41,11 @@ export const PORT_RULES: Readonly<Record<SocketRoute, PortRule>> = {
   guestWatchdogTest: { needs: 'viewer' },
   disarmNodeWatchdog: { needs: 'operator' },
   armNodeWatchdog: { needs: 'operator' },
+  runUpdate: { needs: 'operator' },
+  pauseUpdate: { needs: 'operator' },
+  resumeUpdate: { needs: 'operator' },
+  abortUpdate: { needs: 'operator' },
+  planUpdate: { needs: 'operator', asks: 'a plan of an update' },
   reload: { needs: 'operator', asks: 'a reload of the configuration' },
   testChannels: { needs: 'operator', asks: 'a test message' },
   drill: { needs: 'operator', asks: 'a drill' },

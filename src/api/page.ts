@@ -1,8 +1,10 @@
 import type { Alert } from './alerts.ts'
 import type { Cluster } from './cluster.ts'
 import type { Event } from './events.ts'
+import type { PatchRunAnswer } from './patching.ts'
 import type { OrderRequest, Outlet } from './power.ts'
 import type { Host } from './status.ts'
+import type { UpdateRunAnswer } from './updates.ts'
 import type { UpsUnit } from './ups.ts'
 
 /**
@@ -63,6 +65,19 @@ export type Sections = {
   readonly powerFailure: (Remark & { readonly since: Moment; readonly next?: Sentence }) | null
   /** Null where no UPS is configured. `plan`: a sentence for each stage. */
   readonly ups: { readonly units: readonly UnitRow[]; readonly plan: readonly string[] } | null
+  /** Null where host updates are not configured. `hosts`: those that can be updated. */
+  readonly updates: {
+    readonly schedule: string
+    readonly hosts: readonly string[]
+    readonly windowClosed: boolean
+    readonly run?: UpdateRunRow
+  } | null
+  /** Null until Ansible has reported a run. */
+  readonly patching: {
+    readonly state: PatchRunAnswer['state']
+    readonly started: Moment
+    readonly sentences: readonly string[]
+  } | null
   /** Pauses, maintenance, outlets held off and disarmed node watchdogs. `end`: the action that ends it. */
   readonly requests: readonly { readonly id: string; readonly sentence: string; readonly end?: Action }[]
   readonly silences: readonly SilenceRow[]
@@ -157,6 +172,23 @@ export type GuestRow = {
   readonly node: string
 }
 
+export type UpdateRunRow = {
+  readonly state: UpdateRunAnswer['state']
+  /** Its start, and afterwards its end. */
+  readonly since: Moment
+  readonly progress: string
+  readonly doneRatio: number
+  readonly sentences: readonly string[]
+  /** Empty once it has ended. `since`: of the host that is being updated, when its step began. */
+  readonly hosts: readonly {
+    readonly name: string
+    readonly text: string
+    readonly tone: Tone
+    readonly since?: Moment
+    readonly details: string
+  }[]
+}
+
 export type UnitRow = Omit<UpsUnit, 'since'> & { readonly tone: Tone; readonly since?: Moment }
 
 export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary'> & {
@@ -244,9 +276,19 @@ export type PowerPlan = {
 type Unsigned<T> = T extends unknown ? Omit<T, 'by'> : never
 type NodeName = { readonly node: string; readonly cluster?: string }
 
+type UpdateOptions = { readonly only?: readonly string[]; readonly securityOnly?: boolean; readonly now?: boolean }
+
+export type UpdateAction =
+  | (UpdateOptions & { readonly order: 'plan-update' })
+  | (UpdateOptions & { readonly order: 'run-update' })
+  | { readonly order: 'pause-update' }
+  | { readonly order: 'resume-update'; readonly now?: boolean }
+  | { readonly order: 'abort-update'; readonly force?: boolean }
+
 /** Something that a person may do. All but the orders have the fields of their route's path and body. */
 export type Action =
   | Unsigned<OrderRequest>
+  | UpdateAction
   | { readonly order: 'acknowledge'; readonly id: number; readonly comment?: string }
   | {
       readonly order: 'silence'

@@ -4,10 +4,12 @@ import { AUDIT_ROUTES } from './audit.ts'
 import { CLUSTER_ROUTES } from './cluster.ts'
 import { event, events, eventsQuery, streamQuery } from './events.ts'
 import { GUEST_WATCHDOG_ROUTES } from './guest-watchdog.ts'
+import { PATCHING_ROUTES } from './patching.ts'
 import { order, orderAnswer, outlets } from './power.ts'
 import { REBOOT_ROUTES } from './reboots.ts'
 import type { Route } from './route.ts'
 import { health, hostReport, status } from './status.ts'
+import { UPDATE_ROUTES } from './updates.ts'
 import { UPS_ROUTES } from './ups.ts'
 
 const reloadAnswer = z.object({ ok: z.boolean(), sentence: z.string() })
@@ -94,6 +96,8 @@ export const ROUTES = {
   ...REBOOT_ROUTES,
   ...AUDIT_ROUTES,
   ...GUEST_WATCHDOG_ROUTES,
+  ...UPDATE_ROUTES,
+  ...PATCHING_ROUTES,
   ...UPS_ROUTES,
 } as const satisfies Record<string, Route>
 

@@ -31,6 +31,7 @@ import type {
 } from '../ports/daemon.ts'
 import type { GuestWatchdogs } from '../ports/guest-watchdog.ts'
 import type { NodeWatchdogs } from '../ports/node-watchdog.ts'
+import type { Patching, PatchRuns } from '../ports/patching.ts'
 import type { PowerDevice } from '../ports/power-device.ts'
 import type { RebootsAnswer } from '../ports/reboots.ts'
 import type { UpdatesControl } from '../ports/updates.ts'
@@ -242,6 +243,15 @@ export class RunningDaemon implements Daemon {
 
   guestWatchdogs(): GuestWatchdogs | undefined {
     return this.#services.proxmox.guestWatchdogs()
+  }
+
+  async patching(): Promise<Patching> {
+    await this.loaded
+    return this.#services.patching()
+  }
+
+  patchRuns(): PatchRuns {
+    return this.#services.patchRuns()
   }
 
   nodeWatchdogs(): NodeWatchdogs | undefined {

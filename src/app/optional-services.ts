@@ -3,7 +3,10 @@ import { CLUSTER_ALERTS } from '../core/alerts/own/cluster-table.ts'
 import type { Finding } from '../core/audit/types.ts'
 import { failure } from '../core/result.ts'
 import { liveRun } from '../core/updates/live.ts'
+import type { PatchingService } from '../engine/patching/patching-service.ts'
 import type { UpdateLoop } from '../engine/updates/update-loop.ts'
+import type { Patching, PatchRuns } from '../ports/patching.ts'
+import { ownAddresses } from './configuration/surroundings.ts'
 import type { ImageService } from './images/image-service.ts'
 import type { ClusterService, ClusterServiceParts } from './proxmox/cluster-service.ts'
 import type { UpdateServiceParts } from './updates/update-service.ts'
@@ -42,6 +45,7 @@ export class OptionalServices {
   #configuration: Configuration
   images: ImageService | undefined
   updates: UpdateLoop | undefined
+  #patching: PatchingService | undefined
   #proxmox: ClusterService | undefined
   #ups = NO_UPS
 
@@ -69,6 +73,8 @@ export class OptionalServices {
       this.#ups === NO_UPS && configuration.ups !== undefined ? this.#createUps() : this.#ups,
     ])
     const updates = this.updates ?? (await this.#createUpdates(configuration))
+    const patched = this.#parts.store.transact((rows) => rows.kept('patching'))
+    if (patched.ok && patched.value.length > 0) await this.patching()
     return async () => {
       const running = this.#proxmox
       this.#configuration = configuration
@@ -89,9 +95,26 @@ export class OptionalServices {
     return service.audit()
   }
 
+  /** It has no configuration: it is loaded when Ansible first calls, or where earlier runs are stored. */
+  async patching(): Promise<Patching> {
+    const { PatchingService } = await import('../engine/patching/patching-service.ts')
+    this.#patching ??= new PatchingService({
+      ...this.#parts,
+      ownAddresses,
+      watches: () => this.proxmox.clusters(),
+      hostOf: (cluster, node) => this.proxmox.hostOf(cluster, node),
+    })
+    return this.#patching
+  }
+
+  patchRuns(): PatchRuns {
+    return this.#patching?.log.runs ?? []
+  }
+
   async stop(): Promise<void> {
     await this.images?.use(undefined)
     await this.updates?.close()
+    this.#patching?.close()
     await this.ups.close()
     await this.proxmox.stop()
   }

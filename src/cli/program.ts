@@ -17,12 +17,14 @@ import { healthCommand } from './commands/health.ts'
 import { historyCommand } from './commands/history.ts'
 import { imagesCommand } from './commands/images.ts'
 import { initCommand } from './commands/init.ts'
+import { inventoryCommand } from './commands/inventory.ts'
 import { labCommand } from './commands/lab.ts'
 import { lockoutCommand } from './commands/lockout.ts'
 import { maintenanceCommand } from './commands/maintenance.ts'
 import { nodeWatchdogCommand } from './commands/node-watchdog.ts'
 import { nodesCommand } from './commands/nodes.ts'
 import { outletsCommand } from './commands/outlets.ts'
+import { patchingCommand } from './commands/patching.ts'
 import { pauseCommand } from './commands/pause.ts'
 import { planCommand } from './commands/plan.ts'
 import { proxmoxCommand } from './commands/proxmox.ts'
@@ -32,6 +34,7 @@ import { startCommand } from './commands/start.ts'
 import { stateCommand } from './commands/state.ts'
 import { statusCommand } from './commands/status.ts'
 import { uninstallCheckCommand } from './commands/uninstall-check.ts'
+import { updatesCommand } from './commands/updates.ts'
 import { upsCommand } from './commands/ups.ts'
 import { whyCommand } from './commands/why.ts'
 
@@ -50,6 +53,9 @@ const COMMANDS: readonly ((cli: Cli) => Command)[] = [
   nodesCommand,
   nodeWatchdogCommand,
   upsCommand,
+  updatesCommand,
+  patchingCommand,
+  inventoryCommand,
   eventsCommand,
   alertsCommand,
   outletsCommand,

@@ -12,6 +12,8 @@ import { addAlertChanging, addAlertReading } from './routes/alerts.ts'
 import { addClusterReading, addPve, addRebootReading } from './routes/clusters.ts'
 import { addGuestWatchdogs } from './routes/guest-watchdogs.ts'
 import { addNodeWatchdogs } from './routes/node-watchdogs.ts'
+import { addPatching, addPatchingReading } from './routes/patching.ts'
+import { addUpdateOrders, addUpdateReading } from './routes/updates.ts'
 import { addUps, addUpsAsking } from './routes/ups.ts'
 import { eventsOf, queryOf } from './views/events.ts'
 import { hostReportOf } from './views/hosts.ts'
@@ -32,6 +34,8 @@ function readApp({ daemon, metrics, onFault }: AppParts): Hono {
   addReading(app, daemon)
   addAlertReading(app, daemon)
   addClusterReading(app, daemon)
+  addUpdateReading(app, daemon)
+  addPatchingReading(app, daemon)
   addUps(app, daemon)
   addPve(app, daemon)
   return app
@@ -114,6 +118,8 @@ export function socketApp(parts: SocketAppParts): Hono {
   addRebootReading(app, daemon)
   addGuestWatchdogs(app, daemon)
   addNodeWatchdogs(app, daemon)
+  addUpdateOrders(app, daemon)
+  addPatching(app, daemon)
   addUpsAsking(app, daemon)
   return app
 }

@@ -1,6 +1,7 @@
 import type { ClusterAction } from '../core/cluster/actions.ts'
 import type { GuestLook } from '../core/cluster/missed-starts.ts'
 import type { ApiFailure, ClusterViews, Section } from '../core/cluster/types.ts'
+import type { GuestSnapshot, StoredBackup } from '../core/patching/restore-point.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { Mobility } from '../core/updates/sight.ts'
 import type { VmApi } from './vms.ts'
@@ -39,6 +40,18 @@ export type TaskEnd = { readonly upid: string; readonly exitStatus: string; read
 
 /** With the end of its task where the action is waited for: starting and stopping a guest. */
 export type ActOutcome = ApiOutcome<TaskEnd | undefined>
+
+export type GuestPlace = { readonly type: 'qemu' | 'lxc'; readonly vmid: number; readonly node: string }
+
+/** The snapshots and backups of one guest. A change answers when its task has ended. */
+export interface RestorePoints {
+  snapshots(): Promise<ApiOutcome<readonly GuestSnapshot[]>>
+  backups(): Promise<ApiOutcome<readonly StoredBackup[]>>
+  take(snapshot: string, description: string): Promise<ApiOutcome<TaskEnd>>
+  remove(snapshot: string): Promise<ApiOutcome<TaskEnd>>
+  /** Starts the guest afterwards. */
+  rollBack(snapshot: string): Promise<ApiOutcome<TaskEnd>>
+}
 
 export type CallStat = {
   readonly endpoint: string
@@ -86,6 +99,7 @@ export interface ClusterWatch {
 
   /** Asked at this moment: what keeps a guest from being migrated. */
   mobility(guest: string, node: string, signal?: AbortSignal): Promise<ApiOutcome<Mobility>>
+  restorePoints?(guest: GuestPlace, signal?: AbortSignal): RestorePoints
 
   /** Carries out an action through the API. One of several calls stops at the first that fails. */
   act(action: ClusterAction, signal?: AbortSignal): Promise<ActOutcome>

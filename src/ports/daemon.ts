@@ -8,6 +8,7 @@ import type { Alerting, Proof } from './alerting.ts'
 import type { ClusterWatch } from './cluster.ts'
 import type { GuestWatchdogs } from './guest-watchdog.ts'
 import type { NodeWatchdogs } from './node-watchdog.ts'
+import type { Patching, PatchRuns } from './patching.ts'
 import type { RebootsAnswer } from './reboots.ts'
 import type { UpdatesControl } from './updates.ts'
 import type { UpsControl } from './ups.ts'
@@ -43,6 +44,9 @@ export interface Daemon {
   reboots?(node: string, boot?: number): Promise<RebootsAnswer>
   /** What would reset a node, what the next loss costs, and what alerting depends on. Looks now; never rejects. */
   audit?(): Promise<readonly Finding[]>
+  /** What Ansible asks for while it patches guests; loaded by the first call. */
+  patching?(): Promise<Patching>
+  patchRuns?(): PatchRuns
   /** Who disarms and arms the watchdogs of nodes; answers undefined where no cluster is configured. */
   nodeWatchdogs?(): NodeWatchdogs | undefined
   guestWatchdogs?(): GuestWatchdogs | undefined

@@ -2,7 +2,15 @@ import type { ClusterAction } from '../core/cluster/actions.ts'
 import type { ClusterViews, Section } from '../core/cluster/types.ts'
 import { failure } from '../core/result.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { ApiOutcome, CallStat, ClusterWatch, EndpointState, HistoryQuery, JournalQuery } from '../ports/cluster.ts'
+import type {
+  ApiOutcome,
+  CallStat,
+  ClusterWatch,
+  EndpointState,
+  GuestPlace,
+  HistoryQuery,
+  JournalQuery,
+} from '../ports/cluster.ts'
 import { type CallOutcome, Endpoint } from './api/endpoint.ts'
 import { Slots } from './api/slots.ts'
 import { act } from './asking/actions.ts'
@@ -10,6 +18,7 @@ import type { ClusterAsk } from './asking/ask-cluster.ts'
 import { askCluster } from './asking/ask-cluster.ts'
 import { askMobility } from './asking/mobility.ts'
 import { askHistory, askJournal, askPermissions, askWakeAddress, lookAtGuest } from './asking/questions.ts'
+import { restorePoints } from './asking/restore-points.ts'
 import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
 import { TaskLogs } from './polling/tasks-section.ts'
@@ -114,6 +123,10 @@ class Watch implements ClusterWatch {
 
   vms(signal: AbortSignal) {
     return createVmApi(this.#asking, signal)
+  }
+
+  restorePoints(guest: GuestPlace, signal?: AbortSignal) {
+    return restorePoints(this.#asking, guest, signal)
   }
 
   lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal) {

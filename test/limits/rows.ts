@@ -410,6 +410,22 @@ export const ROWS: Readonly<Record<string, Row>> = {
       'src/core/cluster/conditions/upkeep-rules.test.ts > a response that was too large raises PveApiUnreadable',
     ],
   },
+  'runs of guest patching kept': {
+    constants: ['src/engine/patching/run-log.ts MAX_PATCH_RUNS'],
+    tests: ['src/engine/patching/run-log.test.ts > only the newest runs are kept'],
+  },
+  'guests in one run of patching': {
+    constants: ['src/engine/patching/run-log.ts MAX_PATCHED_GUESTS'],
+    tests: [
+      'src/engine/patching/run-log.test.ts > a report of too many guests is refused, and the summary of many stays short',
+    ],
+  },
+  'time without a report from Ansible': {
+    constants: ['src/engine/patching/run-log.ts MAX_QUIET_MS'],
+    tests: [
+      'src/engine/patching/run-log.test.ts > a run that stops reporting is given up with one summary, also after a restart',
+    ],
+  },
   'lines read from a task log': {
     constants: ['src/proxmox/polling/tasks-section.ts MAX_LINES'],
     tests: [

@@ -111,6 +111,14 @@ describe.skipIf(reason)('the Debian package', () => {
     expect(completed).toEqual({ code: 0, output: 'cycle\n' })
   })
 
+  test('has the playbooks and a timer that is off until enabled; a run without Ansible is reported', async () => {
+    const { output } = await debian.root(`test -x /usr/share/proxmox-watchdog/ansible/inventory/watchdog.sh
+      systemctl is-enabled proxmox-watchdog-patching.timer || systemctl -q enable proxmox-watchdog-patching.timer
+      systemctl show -P TimersCalendar proxmox-watchdog-patching.timer
+      systemctl start proxmox-watchdog-patching.service || proxmox-watchdog patching`)
+    expect(output).toMatch(/^disabled\n.*Sun \*-\*-\* 03:00:00.*Ansible is not installed/s)
+  })
+
   test('removed, it says what it leaves behind; purged, it leaves only what others made', async () => {
     const removed = await debian.root(
       'dpkg --remove proxmox-watchdog; ls /var/lib/proxmox-watchdog /etc/proxmox-watchdog',

@@ -53,7 +53,7 @@ describe.skipIf(why !== '')(`installed by npm${why}`, () => {
     const { stdout } = await run(program, ['start'])
     expect(stdout).toMatch(/pve3 answers again after .* \(1 power cycle\)/)
     const shipped = readdirSync(join(prefix, 'lib/node_modules/proxmox-watchdog')).sort()
-    expect(shipped).toEqual(['LICENSE', 'README.md', 'bin', 'dist', 'node_modules', 'package.json'])
+    expect(shipped).toEqual(['LICENSE', 'README.md', 'bin', 'deploy', 'dist', 'node_modules', 'package.json'])
   })
 
   test('from the folder of a clone, for the whole machine, it runs', async () => {

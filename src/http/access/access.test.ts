@@ -123,7 +123,8 @@ describe('acting', () => {
   it('every change needs an operator, even from this machine and with the page open to everybody', async () => {
     served.configure({ read: 'everybody' })
     const viewer = script('viewer')
-    for (const path of pathsOf((route) => route.method === 'POST' && route !== ROUTES.backup)) {
+    const socketOnly: unknown[] = [ROUTES.backup, ROUTES.reportPatching, ROUTES.restorePoint]
+    for (const path of pathsOf((route) => route.method === 'POST' && !socketOnly.includes(route))) {
       expect([await local().status(path, RESUME), await viewer.status(path, RESUME)], path).toEqual([401, 403])
     }
     expect(await (await loggedIn('viewer')).status(ORDERS, RESUME)).toBe(403)
@@ -161,6 +162,7 @@ describe('acting', () => {
     expect(await operator.status('/api/v1/ups/fsd', { ups: 5 })).toBe(400)
     expect(await operator.status(ORDERS, ' '.repeat(65_537))).toBe(413)
     expect(await operator.status('/api/v1/backup', { file: join(served.directory, 'copy') })).toBe(405)
+    expect(await operator.status(ROUTES.restorePoint.path, { action: 'release', vmid: 100 })).toBe(405)
     expect(await operator.status('/api/v1/export')).toBe(404)
     expect([served.daemon.orders, served.recorded]).toEqual([[], []])
   })

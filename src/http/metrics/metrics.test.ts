@@ -6,6 +6,7 @@ import { FakeAlerting } from '../../../test/faces/fake-alerting.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { type Serving, serving } from '../../../test/faces/serving.ts'
 import { calm, cycling, POLICY, stripNow } from '../../../test/faces/situation.ts'
+import { UpdatingDaemon } from '../../../test/faces/updating-daemon.ts'
 import { onBattery, UPS } from '../../../test/faces/ups-situation.ts'
 import { missingPeers, peer } from '../../../test/peers/find-peer.ts'
 import { runChild } from '../../process/run-child.ts'
@@ -60,7 +61,10 @@ function signs() {
 function everything() {
   const images = [{ image: 'nas.lan/app:1', places: [], state: 'exists' }]
   Object.assign(served.daemon, { images: () => ({ checkedMs: 0, report: { images, unread: [] } }) })
-  const state = onBattery(cycling())
+  const updating = new UpdatingDaemon()
+  const { updateRuns, policy } = updating.night.order('run').installs('pve2').sim.state
+  Object.assign(served.daemon, { patchRuns: () => updating.patchRuns() })
+  const state = { ...onBattery(cycling()), updateRuns }
   const round = state.roundNow.now
   served.daemon.current = {
     ...state,
@@ -84,6 +88,7 @@ function everything() {
     policy: {
       ...POLICY,
       ups: UPS,
+      updates: policy.updates,
       devices: [...POLICY.devices, { name: 'bmc', driver: 'fence', slowestCommandMs: 1, outlets: [] }],
     },
   }

@@ -5,6 +5,7 @@ import { collectAlerts } from './collect-alerts.ts'
 import { collectCluster, collectGuestResets, collectNodeSigns } from './collect-cluster.ts'
 import { collectHosts, collectPower, collectProbes } from './collect-hosts.ts'
 import { collectImages } from './collect-images.ts'
+import { collectPatching, collectUpdates } from './collect-updates.ts'
 import { collectUps, nutText } from './collect-ups.ts'
 import { collectWatchdog, EventCounters } from './collect-watchdog.ts'
 import { spared } from './spared.ts'
@@ -43,6 +44,8 @@ function textOf(daemon: Daemon, counters: EventCounters): string {
   collectGuestResets(daemon.guestWatchdogs?.()?.resets() ?? [], put)
   collectNodeSigns(state, put)
   collectUps(state, now, put)
+  collectUpdates(state, put)
+  collectPatching(daemon.patchRuns?.() ?? [], put)
   collectWatchdog(daemon, put)
   collectImages(daemon.images?.(), put)
   counters.collect(state, put)

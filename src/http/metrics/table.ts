@@ -525,6 +525,31 @@ export const METRICS = {
     help: 'When an expected sender last gave a sign of life.',
     labels: ['heartbeat'],
   },
+  proxmox_watchdog_update_state: {
+    type: 'gauge',
+    help: 'The state of the live or last rolling update: running, waiting, paused, stopped, aborting, aborted or finished.',
+    labels: ['state'],
+  },
+  proxmox_watchdog_update_step_start_timestamp_seconds: {
+    type: 'gauge',
+    help: 'When a host of the live rolling update reached its current step.',
+    labels: ['host', 'step'],
+  },
+  proxmox_watchdog_update_last_success_timestamp_seconds: {
+    type: 'gauge',
+    help: 'When a host was last updated or found up to date, among the runs that are kept.',
+    labels: ['host'],
+  },
+  proxmox_watchdog_patching_guests: {
+    type: 'gauge',
+    help: 'Guests of the current or last run of patching: waiting, running, updated, unchanged, failed, rolled-back or unknown.',
+    labels: ['state'],
+  },
+  proxmox_watchdog_patching_last_success_timestamp_seconds: {
+    type: 'gauge',
+    help: 'When guest patching last succeeded; 0 if none of the runs that are kept did.',
+    labels: none,
+  },
   proxmox_watchdog_image_state: {
     type: 'gauge',
     help: 'What the last check found of a container image: exists, missing or unknown.',

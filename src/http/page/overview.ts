@@ -17,6 +17,7 @@ import { STATUS_EVENTS, statusOf } from '../views/status.ts'
 import { headlineOf, siteHeadlines, undeliveredOf } from './headline.ts'
 import { powerFailureOf, upsSection } from './power-failure.ts'
 import { alertRows, byTone, clusterRow, deviceRows, guestRows, hostRows, momentOf } from './rows.ts'
+import { patchingSection, updatesSection } from './updates.ts'
 
 /** The newest; the others are counted. */
 export const MAX_PAGE_ALERTS = 200
@@ -43,6 +44,7 @@ export function overviews(daemon: Daemon): () => Promise<Overview> {
     return {
       ...site,
       ...alerting,
+      patching: patchingSection(daemon, now),
       ...headlineOf(headlines, alerting.alerts, alerting.firing),
       watchdog: { ...watchdog, channels },
       requests: [...requests, ...disarmed.map((row) => disarmRequest(row, now))],
@@ -70,6 +72,7 @@ function siteOf(daemon: Daemon, now: At) {
     },
     powerFailure,
     ups: upsSection(state, now),
+    updates: updatesSection(daemon, now),
     // What the plan for power failures asks for is in its banner.
     requests: status.requests
       .filter(({ purpose }) => purpose !== 'ups')

@@ -5,6 +5,7 @@ import { armRequest, disarmRequest } from '../../api/audit.ts'
 import type { Preview } from '../../api/page.ts'
 import { order } from '../../api/power.ts'
 import { ROUTES, type RouteName } from '../../api/routes.ts'
+import { UPDATE_REQUESTS } from '../../api/updates.ts'
 import { upsForceRequest } from '../../api/ups.ts'
 import { line } from '../../api/values.ts'
 import { disarmWarning, forcedShutdownWarning } from '../../api/words/actions.ts'
@@ -19,6 +20,7 @@ import { type Parsed, parse } from '../answers.ts'
 import { named } from '../views/cluster.ts'
 import { modeOf } from '../views/status.ts'
 import { type Foreseen, foreseeOrder } from './preview-order.ts'
+import { foreseeUpdate } from './updates.ts'
 
 const id = z.int().min(1)
 const node = line(255)
@@ -27,6 +29,11 @@ const by = z.string()
 /** By the schemas of the calls themselves: what is previewed is not rejected for its form afterwards. */
 const action = z.discriminatedUnion('order', [
   ...order.options,
+  UPDATE_REQUESTS.run.extend({ order: z.literal('plan-update') }),
+  UPDATE_REQUESTS.run.extend({ order: z.literal('run-update') }),
+  UPDATE_REQUESTS.pause.extend({ order: z.literal('pause-update') }),
+  UPDATE_REQUESTS.resume.extend({ order: z.literal('resume-update') }),
+  UPDATE_REQUESTS.abort.extend({ order: z.literal('abort-update') }),
   acknowledgement.extend({ order: z.literal('acknowledge'), id }),
   silenceRequest.extend({ order: z.literal('silence') }),
   silenceEnd.extend({ order: z.literal('end-silence'), id }),
@@ -69,6 +76,16 @@ async function foresee(daemon: Daemon, asked: Asked): Promise<[RouteName, Forese
       return ['disarmNodeWatchdog', await disarm(daemon, asked)]
     case 'arm':
       return ['armNodeWatchdog', arm(daemon, asked)]
+    case 'plan-update':
+      return ['planUpdate', foreseeUpdate(daemon, asked)]
+    case 'run-update':
+      return ['runUpdate', foreseeUpdate(daemon, asked)]
+    case 'pause-update':
+      return ['pauseUpdate', foreseeUpdate(daemon, asked)]
+    case 'resume-update':
+      return ['resumeUpdate', foreseeUpdate(daemon, asked)]
+    case 'abort-update':
+      return ['abortUpdate', foreseeUpdate(daemon, asked)]
     case 'rehearse':
       return ['rehearseUps', rehearse(daemon)]
     case 'force-shutdown':

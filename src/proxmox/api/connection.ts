@@ -8,7 +8,7 @@ import type { CodedFailure, Failure, Result } from '../../core/result.ts'
 import { loadPin, type Pin, type Pinning } from '../../tls/pinning.ts'
 
 export type Exchange = {
-  readonly method: 'GET' | 'POST' | 'PUT'
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
   readonly target: string
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string

@@ -17,7 +17,7 @@ type Login = {
 
 /** What shows one endpoint who asks. */
 export interface Identity {
-  headers(method: 'GET' | 'POST' | 'PUT', login: Login): Promise<HeadersOutcome>
+  headers(method: 'GET' | 'POST' | 'PUT' | 'DELETE', login: Login): Promise<HeadersOutcome>
   /** After a 401 that came for these headers: whether a second try may go better. */
   refused(headers: Headers): boolean
   /** `text` from outside, without what must stay secret: a server may repeat what it was sent. */
@@ -92,7 +92,7 @@ export class TicketSession implements Identity {
     this.#auth = auth
   }
 
-  async headers(method: 'GET' | 'POST' | 'PUT', login: Login): Promise<HeadersOutcome> {
+  async headers(method: 'GET' | 'POST' | 'PUT' | 'DELETE', login: Login): Promise<HeadersOutcome> {
     const held = this.#ticket
     const fresh = held !== undefined && login.clock.now().monoMs - held.sinceMs < RENEW_MS
     const ticket = fresh ? held : await this.#renewed(login)

@@ -13,7 +13,7 @@ const MAX_WORDS = 300
  */
 export function refusalOf(
   answer: RawAnswer,
-  method: 'GET' | 'POST' | 'PUT',
+  method: 'GET' | 'POST' | 'PUT' | 'DELETE',
   veiled: (text: string) => string,
 ): Refusal {
   const { status } = answer
@@ -40,7 +40,7 @@ function forbidden(words: string): Refusal {
   return { code: 'forbidden', sentence: `does not permit the call: it needs ${needed.join(' or ')} on ${path}` }
 }
 
-function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PUT'): Refusal {
+function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PUT' | 'DELETE'): Refusal {
   if (/no quorum|not quorate|cluster not ready/i.test(words)) {
     return refusal('no-quorum', 'has no quorum', words)
   }

@@ -121,7 +121,7 @@ async function orderStop(
 }
 
 /** `node` is asked first. */
-async function write(
+export async function write(
   cluster: ClusterAsk,
   node: string | undefined,
   request: ApiRequest,

@@ -43,6 +43,16 @@ export function namesOf(action: Action): readonly [verb: string, title: string] 
       return ['Disarm', `Disarm the watchdog of ${action.node}`]
     case 'arm':
       return ['Arm', `Arm the watchdog of ${action.node}`]
+    case 'plan-update':
+      return ['Plan', 'Plan an update of the hosts']
+    case 'run-update':
+      return ['Start update', 'Update the hosts']
+    case 'pause-update':
+      return ['Pause update', 'Pause the update']
+    case 'resume-update':
+      return ['Resume update', 'Resume the update']
+    case 'abort-update':
+      return ['Abort update', 'Abort the update']
     case 'rehearse':
       return ['Rehearse', 'Rehearse the power plan']
     case 'force-shutdown':
@@ -53,6 +63,7 @@ export function namesOf(action: Action): readonly [verb: string, title: string] 
 const hostsOf = (target: string) => (target === '*' ? 'every host' : target)
 
 export function isDangerous(action: Action): boolean {
+  if (action.order === 'abort-update') return action.force === true
   return action.order === 'switch'
     ? action.goal !== 'on'
     : action.order === 'disarm' || action.order === 'force-shutdown'

@@ -76,6 +76,36 @@ export function ActionOptions({ action, set, refusal }: Props) {
       return (
         <Choice label="Duration" value={action.forMs} options={DURATIONS} set={(forMs) => set({ ...action, forMs })} />
       )
+    case 'plan-update':
+    case 'run-update': {
+      const hosts = live.value.overview?.updates?.hosts.map((name) => [name, name] as const) ?? []
+      return (
+        <>
+          <Choice
+            label="Hosts"
+            value={action.only?.[0] ?? ''}
+            options={[['', 'every host'], ...hosts]}
+            set={(name) => set({ ...action, only: name ? [name] : undefined })}
+          />
+          <Checkbox
+            label="Security updates only"
+            value={action.securityOnly === true}
+            set={(yes) => set({ ...action, securityOnly: yes || undefined })}
+          />
+          <OutsideWindow value={action.now} set={(now) => set({ ...action, now })} />
+        </>
+      )
+    }
+    case 'resume-update':
+      return <OutsideWindow value={action.now} set={(now) => set({ ...action, now })} />
+    case 'abort-update':
+      return (
+        <Checkbox
+          label="End at once and undo nothing"
+          value={action.force === true}
+          set={(force) => set({ ...action, force })}
+        />
+      )
     case 'drill': {
       const channels = live.value.overview?.watchdog.channels.map((name) => [name, name] as const) ?? []
       return (
@@ -121,4 +151,9 @@ export function ActionOptions({ action, set, refusal }: Props) {
     default:
       return null
   }
+}
+
+function OutsideWindow({ value = false, set }: { value?: boolean; set: (now: boolean) => void }) {
+  if (!value && live.value.overview?.updates?.windowClosed !== true) return null
+  return <Checkbox label="Do not wait for the window" value={value} set={set} />
 }

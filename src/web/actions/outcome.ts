@@ -1,13 +1,16 @@
 import type { DrillLeg } from '../../api/alerts.ts'
 import type { Remark } from '../../api/page.ts'
+import type { UpdatePlan } from '../../api/updates.ts'
 import type { RehearsedPart } from '../../api/ups.ts'
+import { plannedGuests, plannedTitle, planVerdict } from '../../api/words/updates.ts'
 import type { Reply } from '../data/call.ts'
 
-/** What the changing calls answer: an order, a drill, a rehearsal. */
+/** What the changing calls answer: an order, a drill, a rehearsal, a plan. */
 export type Answer =
   | { readonly ok: boolean; readonly sentence: string }
   | { readonly legs: readonly DrillLeg[] }
   | { readonly parts: readonly RehearsedPart[] }
+  | UpdatePlan
 
 const REHEARSED = { ok: 'ok', hint: 'warning', failed: 'critical' } as const
 
@@ -24,9 +27,25 @@ export function outcomeOf(reply: Reply<Answer>): readonly Remark[] {
       : [{ tone: 'critical', sentence: `Refused: ${reply.sentence}` }]
   }
   const answer = reply.value
+  if ('objections' in answer) return planRemarks(answer)
   if ('legs' in answer) return legRemarks(answer.legs)
   if ('parts' in answer) return partRemarks(answer.parts)
   return [{ tone: answer.ok ? 'ok' : 'critical', sentence: answer.sentence }]
+}
+
+function planRemarks(plan: UpdatePlan): readonly Remark[] {
+  const objections = [plan, ...plan.hosts].flatMap((each) => each.objections)
+  return [
+    planVerdict(plan),
+    ...objections.map(({ sentence }): Remark => ({ tone: 'critical', sentence })),
+    ...plan.hosts.flatMap((host): Remark[] => [
+      {
+        tone: host.objections.length === 0 && host.packages !== undefined ? 'ok' : 'warning',
+        sentence: [`${plannedTitle(host)}.`, ...plannedGuests(host), host.ifRebootHangs ?? ''].join(' '),
+      },
+      ...host.warnings.map((sentence): Remark => ({ tone: 'warning', sentence })),
+    ]),
+  ]
 }
 
 /** Failures first: one of them must not hide below a screenful of successes. */

@@ -9,6 +9,7 @@ import { GuestsDown } from './guests-down.tsx'
 import { Hosts } from './hosts.tsx'
 import { PowerStrips } from './power-strip.tsx'
 import { Recovery } from './recovery.tsx'
+import { isUpdating, PatchingCard, UpdatesCard } from './updates.tsx'
 import { UpsCard } from './ups.tsx'
 
 /** In a storm, more than these would push the hosts out of sight. */
@@ -20,6 +21,9 @@ const MAX_HOSTS_ON_TOP = 40
 /** Everything that needs no click, failures first. */
 export function OverviewScreen({ overview }: { overview: Overview }) {
   const { troubles, alerts, firing, guestsDown, hosts, devices, clusters, ups, events, mode, requests } = overview
+  const { updates, patching } = overview
+  const updatesCard = updates && <UpdatesCard {...updates} />
+  const updating = isUpdating(updates?.run)
   const failures = (
     <>
       {troubles.length > 0 && (
@@ -47,6 +51,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
       <div class="wall">
         <div class="stack">
           {failures}
+          {updating && updatesCard}
           {(mode.state !== 'armed' || requests.length > 0) && recovery}
         </div>
         {hostList}
@@ -68,10 +73,12 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
       </div>
       <div class="stack">
         {recovery}
+        {updatesCard}
         {clusterCards}
         {upsCard}
       </div>
       <div class="stack">
+        {patching && <PatchingCard {...patching} />}
         <Card title="Last events" aside={more('events', 'All events')}>
           <EventList events={events.slice(0, MAX_EVENTS)} />
         </Card>

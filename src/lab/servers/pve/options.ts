@@ -22,6 +22,7 @@ export const ALL_PRIVILEGES = [
   'VM.Monitor',
   'VM.PowerMgmt',
   'VM.Replicate',
+  'VM.Snapshot',
 ] as const
 
 /** LAB ONLY: printed here for everybody, it opens nothing else. */

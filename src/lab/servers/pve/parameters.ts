@@ -30,6 +30,7 @@ const SINCE_9: Readonly<Record<string, readonly string[]>> = {
 
 const FORMATS: Readonly<Record<string, RegExp>> = {
   'pve-node': /^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$/,
+  'pve-configid': /^[a-z][a-z0-9_-]+$/i,
   'pve-storage-id': /^[a-z][a-z0-9\-_.]*[a-z0-9]$/i,
   'pve-vmid-list': /^\d+([,; ]+\d+)*$/,
   'pve-task-status-type-list': /^(ok|error|warning|unknown)([,; ]+(ok|error|warning|unknown))*$/,

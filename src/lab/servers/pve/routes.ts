@@ -24,6 +24,7 @@ import {
 import { type Method, SCHEMA } from './parameters.ts'
 import { allGuests, nodeConfig, nodePower, startGuest, stopGuest, wakeOnLan } from './power-answers.ts'
 import { resources } from './resource-answers.ts'
+import { deleteSnapshot, listSnapshots, rollBack, storageContent, takeSnapshot } from './snapshot-answers.ts'
 import { clusterLog, clusterTasks, nodeTasks, taskLog, taskStatus } from './task-answers.ts'
 import { certificates, updates, versions } from './update-answers.ts'
 import { pendingConfig, resetVm, setConfig } from './vm-answers.ts'
@@ -69,6 +70,9 @@ const GET: Readonly<Record<string, Answer>> = {
   '/nodes/{node}/lxc/{vmid}/interfaces': containerInterfaces,
   '/nodes/{node}/qemu/{vmid}/migrate': migrationCheck('qemu'),
   '/nodes/{node}/lxc/{vmid}/migrate': migrationCheck('lxc'),
+  '/nodes/{node}/qemu/{vmid}/snapshot': listSnapshots('qemu'),
+  '/nodes/{node}/lxc/{vmid}/snapshot': listSnapshots('lxc'),
+  '/nodes/{node}/storage/{storage}/content': storageContent,
   '/nodes/{node}/tasks': nodeTasks,
   '/nodes/{node}/tasks/{upid}/status': taskStatus,
   '/nodes/{node}/tasks/{upid}/log': taskLog,
@@ -103,6 +107,10 @@ const POST: Readonly<Record<string, Answer>> = {
   '/nodes/{node}/qemu/{vmid}/agent/exec': agentExec,
   '/nodes/{node}/stopall': allGuests('stopall'),
   '/nodes/{node}/startall': allGuests('startall'),
+  '/nodes/{node}/qemu/{vmid}/snapshot': takeSnapshot('qemu'),
+  '/nodes/{node}/lxc/{vmid}/snapshot': takeSnapshot('lxc'),
+  '/nodes/{node}/qemu/{vmid}/snapshot/{snapname}/rollback': rollBack('qemu'),
+  '/nodes/{node}/lxc/{vmid}/snapshot/{snapname}/rollback': rollBack('lxc'),
   '/nodes/{node}/wakeonlan': wakeOnLan,
   '/nodes/{node}/replication/{id}/schedule_now': replicateNow,
 }
@@ -111,6 +119,11 @@ const PUT: Readonly<Record<string, Answer>> = {
   '/nodes/{node}/qemu/{vmid}/config': setConfig,
   '/cluster/ceph/flags/{flag}': setCephFlag,
   '/cluster/ha/resources/{sid}': setHaResource,
+}
+
+const DELETE: Readonly<Record<string, Answer>> = {
+  '/nodes/{node}/qemu/{vmid}/snapshot/{snapname}': deleteSnapshot('qemu'),
+  '/nodes/{node}/lxc/{vmid}/snapshot/{snapname}': deleteSnapshot('lxc'),
 }
 
 export type Route = {
@@ -123,7 +136,7 @@ export type Route = {
 
 /** Which route a path is, with its parts decoded. `/access/...` is not among them. */
 export function routeOf(verb: string | undefined, path: string): Route | undefined {
-  const answers = { GET, POST, PUT }[verb ?? ''] ?? {}
+  const answers = { GET, POST, PUT, DELETE }[verb ?? ''] ?? {}
   const parts = path.split('/')
   for (const [template, answer] of Object.entries(answers)) {
     const inPath = match(template.split('/'), parts)

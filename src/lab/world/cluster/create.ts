@@ -172,6 +172,8 @@ function createGuest(world: World, spec: GuestSpec, disk: string, bornMs: number
     lock: spec.lock,
     watchdog: spec.watchdog,
     addresses: spec.addresses ?? [],
+    snapshots: [],
+    backups: spec.backups ?? [],
     cores: spec.cores ?? 1,
     memoryBytes: (spec.memoryMiB ?? 512) * 1024 ** 2,
     storage: spec.storage ?? disk,

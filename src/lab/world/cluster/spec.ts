@@ -19,6 +19,7 @@ export type GuestSpec = {
   /** `model=i6300esb,action=reset`. */
   readonly watchdog?: string
   readonly addresses?: readonly string[]
+  readonly backups?: readonly BackupSpec[]
   /** Default 1 and 512 MiB. */
   readonly cores?: number
   readonly memoryMiB?: number
@@ -31,6 +32,9 @@ export type GuestSpec = {
   /** What HA is asked for; missing: not managed by HA. */
   readonly ha?: 'started' | 'stopped' | 'ignored' | 'disabled'
 }
+
+/** On a Proxmox Backup Server; `ageMs` at the start of the lab. */
+export type BackupSpec = { readonly storage: string; readonly ageMs: number; readonly verification?: 'ok' | 'failed' }
 
 export type StorageSpec = {
   readonly name: string

@@ -1,6 +1,6 @@
 import type { Host, HostState } from '../types.ts'
 import type { GuestSystem } from './guest-system.ts'
-import type { BackupJobSpec, ProxmoxVersion, ReplicationSpec } from './spec.ts'
+import type { BackupJobSpec, BackupSpec, ProxmoxVersion, ReplicationSpec } from './spec.ts'
 
 /** What a node knows of another one by its own ears. */
 export type Peer = {
@@ -135,6 +135,8 @@ export type Guest = {
   /** Read it through `systemOf`. */
   system?: GuestSystem
   readonly addresses: readonly string[]
+  snapshots: { readonly name: string; readonly description: string; readonly atMs: number }[]
+  readonly backups: readonly BackupSpec[]
   readonly cores: number
   readonly memoryBytes: number
   readonly storage: string

@@ -1,0 +1,9 @@
+---
+- name: Update Docker VMs
+  hosts: docker_vms
+  # One at a time; the first guest that fails ends the run.
+  serial: 1
+  gather_facts: false
+  become: true
+  roles:
+    - patch_guest

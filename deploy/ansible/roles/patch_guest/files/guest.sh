@@ -1,0 +1,159 @@
+#!/bin/sh
+# Runs in the guest, as root. The last line of output is JSON after a success, and a sentence after a failure.
+#
+#   survey    refreshes the package lists and says what is due
+#   prepare   the same; also downloads, and checks that the guest is fit to be upgraded
+#   upgrade   notes what runs, and installs in a unit that outlives the connection
+#   check     waits until all of that runs again and SERVICE_CHECK succeeds
+set -u
+export LC_ALL=C DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 APT_LISTCHANGES_FRONTEND=none NEEDRESTART_MODE=a
+exec </dev/null
+
+unit=guest-patching
+state=/var/lib/guest-patching
+# Stays until a check has passed: a second run must not take a broken guest as the norm.
+expected=$state/expected
+log=/var/log/guest-patching.log
+
+die() {
+  printf '%s\n' "$*"
+  exit 1
+}
+
+errors() {
+  grep -E '^(E: |dpkg: error)' | head -n 3 | tr '\n' ' '
+}
+
+# fetch ARGUMENT...: apt-get where it may be ended at any moment.
+fetch() {
+  said=$(timeout -k 10 "$DEADLINE" apt-get -qy -o Acquire::http::Timeout=30 -o Acquire::Retries=2 \
+    -o APT::Update::Error-Mode=any -o DPkg::Lock::Timeout=120 "$@" 2>&1)
+  case $? in
+    0) ;;
+    124 | 137) die "The package mirror did not deliver within $DEADLINE s. Nothing was installed." ;;
+    *) die "apt-get $1 failed, and nothing was installed: $(printf '%s\n' "$said" | errors)" ;;
+  esac
+}
+
+need_space() {
+  for folder in /usr /var; do
+    free=$(df -Pm "$folder" | awk 'NR == 2 { print $4 }')
+    [ "$free" -ge "$MIN_FREE_MIB" ] || die "$folder has $free MiB free, and min_free_mib is $MIN_FREE_MIB. Nothing was installed."
+  done
+}
+
+# Debian writes the flag file only where unattended-upgrades is installed. A kernel counts if it came after the boot:
+# comparing versions would reboot a guest with a pinned kernel every week.
+reboot_state() {
+  if [ -e /run/reboot-required ]; then
+    echo due
+  elif ! systemd-detect-virt --quiet --container; then
+    booted=$(awk '$1 == "btime" { print $2 }' /proc/stat)
+    [ -z "$(find /boot -maxdepth 1 -name 'vmlinu[xz]-*' -newerct "@$booted")" ] || echo due
+  fi
+}
+
+# Only what is meant to come back after a reboot: enabled services, and containers with a restart policy.
+running() {
+  systemctl list-units --type=service --state=running --plain --no-legend | awk '{ print $1 }' |
+    xargs -r -d '\n' systemctl show --property=Id,UnitFileState -- |
+    awk -v RS= '/UnitFileState=enabled(\n|$)/ { for (i = 1; i <= NF; i++) if (sub(/^Id=/, "", $i)) print $i }'
+  command -v docker >/dev/null || return 0
+  format='{{.Name}} {{.State.Status}} {{.HostConfig.RestartPolicy.Name}} {{with index .State "Health"}}{{.Status}}{{end}}'
+  timeout 60 docker ps --quiet 2>/dev/null | timeout 60 xargs -r docker inspect --format "$format" |
+    awk '$2 == "running" && $3 ~ /^(always|unless-stopped)$/ && $4 ~ /^(healthy)?$/ { print "container " substr($1, 2) }'
+}
+
+# Prints nothing where it passes.
+own_check() {
+  said=$(timeout -k 5 60 sh -c "$SERVICE_CHECK" 2>&1) ||
+    printf 'service_check ended with status %s%s' "$?" "${said:+: $(printf '%s\n' "$said" | tail -n 1)}"
+}
+
+survey() {
+  if ! command -v apt-get >/dev/null || [ ! -d /run/systemd/system ]; then
+    die 'Only guests with apt and systemd can be patched. Give this one the tag no-patch.'
+  fi
+  ! systemctl is-active --quiet "$unit" || die "An earlier upgrade is still running as $unit.service: see $log."
+  need_space
+  fetch update
+  half_done=$(dpkg-query -W -f '${db:Status-Abbrev} ${Package}\n' | awk '/^.[HUFWt]/ { printf " %s", $2 }')
+  plan=$(apt-get --simulate --with-new-pkgs upgrade 2>&1) || [ -n "$half_done" ] ||
+    die "apt cannot plan the upgrade: $(printf '%s\n' "$plan" | errors)"
+  packages=$(printf '%s\n' "$plan" | grep -c '^Inst ')
+  held=$(printf '%s\n' "$plan" | sed -n 's/.* and \([0-9]*\) not upgraded.*/\1/p')
+  unfinished=false
+  [ -z "$half_done" ] && [ ! -e "$expected" ] || unfinished=true
+  reboot=$(reboot_state)
+
+  if [ "$1" = prepare ] && [ "$packages" -gt 0 ] && [ -z "$half_done" ]; then
+    fetch upgrade --with-new-pkgs --download-only
+    need_space
+  fi
+  # After a failed run, this upgrade may be the repair.
+  if [ "$unfinished" = false ]; then
+    trouble=$(own_check)
+    [ -z "$trouble" ] || die "Before anything was installed, $trouble"
+  fi
+  printf '%s\n' "$plan" | sed -n 's/^Inst //p'
+  [ -z "$half_done" ] || echo "Half installed:$half_done"
+  [ ! -e "$expected" ] || echo 'The check of an earlier run.'
+  [ -z "$reboot" ] || echo 'A reboot.'
+  printf '{"packages": %d, "held": %d, "unfinished": %s, "reboot": "%s"}\n' "$packages" "${held:-0}" "$unfinished" "$reboot"
+}
+
+# A changed configuration file is kept. `upgrade`, unlike `dist-upgrade`, never removes a package.
+install_packages() {
+  exec >"$log" 2>&1
+  # A package that still fails here may have a fixed version below.
+  dpkg --force-confdef --force-confold --configure -a
+  apt-get -qy -o Acquire::http::Timeout=30 -o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0 -o APT::Keep-Downloaded-Packages=false \
+    -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold --with-new-pkgs --fix-broken --no-remove upgrade
+  echo $? >"/run/$unit.status"
+}
+
+upgrade() {
+  # Ansible deletes its copy of this script when the task ends.
+  { mkdir -p "$state" && cp "$0" "$state/guest.sh"; } || die "$state cannot be written."
+  [ -e "$expected" ] || running >"$expected" || die "$expected cannot be written."
+  rm -f "/run/$unit.status"
+  systemd-run --quiet --collect --unit "$unit" --property KillMode=process sh "$state/guest.sh" install || exit
+  end=$(($(date +%s) + DEADLINE))
+  until [ -s "/run/$unit.status" ]; do
+    # dpkg is left running: killing it does more harm than waiting.
+    [ "$(date +%s)" -le "$end" ] || die "The upgrade has not ended after $DEADLINE s: see $unit.service and $log."
+    sleep 1
+  done
+  [ "$(cat "/run/$unit.status")" = 0 ] || die "The upgrade failed (see $log): $(errors <"$log")"
+  printf '{"reboot": "%s"}\n' "$(reboot_state)"
+}
+
+# Twice in a row, since a service that crashes at its start runs for a moment.
+check() {
+  end=$(($(date +%s) + DEADLINE))
+  passed=false
+  while :; do
+    missing=$(running | grep -vxFf - "$expected" | paste -sd, | sed 's/,/, /g')
+    trouble=${missing:+No longer running: $missing (listed in $expected).}
+    [ -n "$trouble" ] || trouble=$(own_check)
+    if [ -n "$trouble" ]; then
+      [ "$(date +%s)" -lt "$end" ] || die "$trouble"
+      passed=false
+    elif "$passed"; then
+      break
+    else
+      passed=true
+    fi
+    sleep 2
+  done
+  rm -rf "$state"
+  echo '{}'
+}
+
+case ${1:-} in
+  survey | prepare) survey "$1" ;;
+  upgrade) upgrade ;;
+  install) install_packages ;;
+  check) check ;;
+  *) die 'Usage: guest.sh survey|prepare|upgrade|check' ;;
+esac

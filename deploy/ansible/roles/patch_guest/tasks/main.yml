@@ -1,0 +1,31 @@
+---
+- name: Look for updates
+  ansible.builtin.script: guest.sh {{ 'survey' if ansible_check_mode else 'prepare' }}
+  environment:
+    DEADLINE: "{{ download_timeout_seconds | int }}"
+    MIN_FREE_MIB: "{{ min_free_mib | int }}"
+    SERVICE_CHECK: "{{ service_check }}"
+  check_mode: false
+  changed_when: false
+  register: patch_guest_survey
+
+# The callback plugin passes each patch_guest_report on to the watchdog.
+- name: Note what is due
+  ansible.builtin.set_fact:
+    patch_guest_due: "{{ patch_guest_survey.stdout_lines | last | from_json }}"
+    patch_guest_report: "{{ patch_guest_survey.stdout_lines | last | from_json }}"
+
+- name: Show what is due
+  ansible.builtin.debug:
+    msg: "{{ patch_guest_survey.stdout_lines[:-1] or 'Nothing.' }}"
+
+- name: Patch the guest
+  ansible.builtin.include_tasks: patch.yml
+  when:
+    - not ansible_check_mode
+    - patch_guest_due.packages > 0 or patch_guest_due.unfinished or (patch_guest_due.reboot == 'due' and auto_reboot | bool)
+
+- name: Remove the snapshots
+  watchdog_restore_point:
+    do: release
+  when: not ansible_check_mode

@@ -1,0 +1,83 @@
+---
+- name: Take a snapshot, or find a verified backup
+  watchdog_restore_point:
+    do: protect
+    backup_max_age_hours: "{{ backup_max_age_hours }}"
+  register: patch_guest_point
+
+- name: Note the way back
+  ansible.builtin.set_fact:
+    patch_guest_report:
+      wayBack: "{{ patch_guest_point.wayBack }}"
+
+# Ansible skips `rescue` for an unreachable host, so each lost connection is turned into a failure.
+- name: Change the guest
+  block:
+    - name: Upgrade the packages
+      ansible.builtin.script: guest.sh upgrade
+      environment:
+        DEADLINE: "{{ upgrade_timeout_seconds | int }}"
+      ignore_unreachable: true
+      register: patch_guest_upgrade
+
+    - name: Stop if the upgrade lost its connection
+      ansible.builtin.fail:
+        msg: "{{ patch_guest_upgrade.msg }}"
+      when: patch_guest_upgrade is unreachable
+
+    - name: Run your own tasks
+      ansible.builtin.include_tasks: "{{ after_upgrade_tasks }}"
+      when: after_upgrade_tasks | length > 0
+
+    - name: Reboot
+      ansible.builtin.reboot:
+        reboot_timeout: "{{ reboot_timeout_seconds | int }}"
+        # A container may share the boot ID of its host, but not the start time of its first process.
+        boot_time_command: sh -c "cat /proc/sys/kernel/random/boot_id; cut -d' ' -f22 /proc/1/stat"
+      when:
+        - (patch_guest_upgrade.stdout_lines | last | from_json).reboot == 'due'
+        - auto_reboot | bool
+        - not patch_guest_point.runsWatchdog
+      ignore_unreachable: true
+      register: patch_guest_reboot
+
+    - name: Check the services
+      ansible.builtin.script: guest.sh check
+      environment:
+        DEADLINE: "{{ service_check_timeout_seconds | int }}"
+        SERVICE_CHECK: "{{ service_check }}"
+      changed_when: false
+      ignore_unreachable: true
+      register: patch_guest_check
+
+    - name: Stop if the check could not connect
+      ansible.builtin.fail:
+        msg: "{{ patch_guest_check.msg }}"
+      when: patch_guest_check is unreachable
+
+  rescue:
+    - name: Roll back
+      watchdog_restore_point:
+        do: roll-back
+        snapshot: "{{ patch_guest_point.snapshot }}"
+      when: patch_guest_point.rollsBack
+      ignore_errors: true
+      register: patch_guest_rollback
+
+    - name: Note the rollback
+      ansible.builtin.set_fact:
+        patch_guest_report:
+          state: "{{ 'failed' if patch_guest_rollback.failed else 'rolled-back' }}"
+          wayBack: >-
+            {{ patch_guest_point.wayBack ~ ' The automatic rollback failed: ' ~ patch_guest_rollback.msg if patch_guest_rollback.failed else '' }}
+      when: patch_guest_point.rollsBack
+
+    - name: Stop the run
+      ansible.builtin.fail:
+        msg: "{{ patch_guest_report.wayBack or patch_guest_rollback.msg }}"
+
+- name: Note the result
+  ansible.builtin.set_fact:
+    patch_guest_report:
+      reboot: "{{ 'done' if patch_guest_reboot.rebooted | default(false) else (patch_guest_upgrade.stdout_lines | last | from_json).reboot }}"
+      wayBack: ""

@@ -1,0 +1,90 @@
+import { z } from 'zod'
+import { PATCH_STATES } from '../core/patching/run.ts'
+import type { Route } from './route.ts'
+import { forMs, line, past } from './values.ts'
+
+const patchedGuest = z.strictObject({
+  name: line(255),
+  state: z.enum(PATCH_STATES),
+  step: line(200).optional().describe('the task that runs, or the one that failed'),
+  error: line(600).optional(),
+  packages: z.int().min(0).optional().describe('how many were due'),
+  held: z.int().min(0).optional().describe('packages that apt held back'),
+  reboot: z.enum(['done', 'due']).optional(),
+  wayBack: line(600).optional().describe('how to undo the change'),
+})
+
+export const patchReport = z.strictObject({
+  run: z.string().regex(/^[\w-]{1,64}$/, 'letters, digits, _ and - are expected, at most 64'),
+  playbook: line(255).optional(),
+  guests: z.array(patchedGuest).default([]).describe('those that have changed'),
+  ended: z.boolean().optional(),
+  error: line(600).optional().describe('why the run ended before its playbook did'),
+})
+
+export const patchRun = z.object({
+  id: z.string(),
+  playbook: z.string().optional(),
+  state: z.enum(['running', 'succeeded', 'failed']),
+  started: past,
+  reported: past.describe('the last report; of a finished run, its end'),
+  sentence: z.string(),
+  guests: z.array(patchedGuest),
+})
+export type PatchRunAnswer = z.infer<typeof patchRun>
+
+const guest = { cluster: line(255).optional(), vmid: z.int().min(100) }
+
+export const restorePointRequest = z.discriminatedUnion('action', [
+  z.strictObject({ action: z.literal('protect'), ...guest, maxBackupAgeMs: forMs }),
+  z.strictObject({ action: z.literal('roll-back'), ...guest, snapshot: line(40) }),
+  z.strictObject({ action: z.literal('release'), ...guest }),
+])
+
+const outcome = z.object({ ok: z.boolean(), sentence: z.string() })
+
+export const PATCHING_ROUTES = {
+  inventory: {
+    method: 'GET',
+    path: '/api/v1/inventory',
+    on: 'socket',
+    says: 'The guests as Ansible hosts, in the order in which they are patched.',
+    answer: z.object({
+      hosts: z.array(
+        z.object({ name: z.string(), groups: z.array(z.string()), vars: z.record(z.string(), z.unknown()) }),
+      ),
+    }),
+  },
+  patching: {
+    method: 'GET',
+    path: '/api/v1/patching',
+    on: 'both',
+    says: 'The last runs of guest patching, newest first.',
+    answer: z.object({ runs: z.array(patchRun) }),
+  },
+  reportPatching: {
+    method: 'POST',
+    path: '/api/v1/patching/reports',
+    on: 'socket',
+    says: 'Takes the progress of an Ansible run. The end of a run sends its summary, once.',
+    body: patchReport,
+    answer: outcome,
+    noWith: 409,
+  },
+  restorePoint: {
+    method: 'POST',
+    path: '/api/v1/patching/restore-points',
+    on: 'socket',
+    says:
+      'Takes a snapshot of a guest or finds a verified backup (`protect`), rolls the guest back, or removes those ' +
+      'snapshots (`release`). Answers when the Proxmox task has ended.',
+    body: restorePointRequest,
+    answer: outcome.extend({
+      snapshot: z.string().optional(),
+      wayBack: z.string().optional(),
+      rollsBack: z.boolean().optional().describe('it may be rolled back automatically'),
+      runsWatchdog: z.boolean().optional(),
+    }),
+    noWith: 409,
+  },
+} as const satisfies Record<string, Route>

@@ -1,0 +1,157 @@
+import { z } from 'zod'
+import { HOST_STEPS } from '../core/updates/types.ts'
+import type { Route } from './route.ts'
+import { by, future, line, past } from './values.ts'
+
+export const RUN_STATES = ['running', 'waiting', 'paused', 'stopped', 'aborting', 'aborted', 'finished'] as const
+
+const sentences = z.array(z.string()).readonly()
+const objections = z
+  .array(
+    z.object({
+      code: z.string(),
+      sentence: z.string(),
+      lasting: z.boolean().optional().describe('a run does not wait for it to pass'),
+    }),
+  )
+  .readonly()
+
+const placement = z.object({
+  guest: z.string(),
+  name: z.string(),
+  way: z.enum(['ha', 'migrate', 'shut-down', 'with-host', 'stay', 'blocked']),
+  target: z.string().optional(),
+  sentence: z.string(),
+})
+
+const hostUpdate = z.object({
+  host: z.string(),
+  step: z.enum(HOST_STEPS),
+  since: past.describe('when the step began'),
+  tookMs: z.number().optional().describe('once it is finished'),
+  result: z
+    .enum(['not-updated', 'incomplete', 'updated', 'up-to-date'])
+    .describe('`incomplete`: it may have been changed, and is not verified'),
+  packages: z.number().optional(),
+  rebootReasons: sentences,
+  guests: z.array(placement.extend({ step: z.enum(['leaving', 'away', 'back', 'left']) })),
+  notes: sentences,
+})
+export type HostUpdateAnswer = z.infer<typeof hostUpdate>
+
+const updateRun = z.object({
+  id: z.string(),
+  by: z.string(),
+  state: z
+    .enum(RUN_STATES)
+    .describe('`waiting` continues by itself; `paused` (by a person) and `stopped` (by a failure) need `resume`'),
+  code: z.string().optional().describe('why it is waiting, paused or stopped'),
+  sentence: z.string().describe('what it is doing, or how it ended'),
+  securityOnly: z.boolean(),
+  started: past,
+  ended: past.optional(),
+  leftMs: z.number().optional().describe('estimated from the hosts that are done'),
+  leftovers: sentences.describe('what a live run has changed and not undone yet'),
+  hosts: z.array(hostUpdate).describe('in their order'),
+})
+export type UpdateRunAnswer = z.infer<typeof updateRun>
+
+const updates = z.object({
+  schedule: z
+    .object({
+      hosts: z.array(z.string()).readonly(),
+      automatic: z.boolean(),
+      windows: sentences,
+      opens: future.optional().describe('missing while a run may begin'),
+    })
+    .optional()
+    .describe('missing where updates are not configured'),
+  run: updateRun.optional().describe('the live run, or else the last one'),
+})
+export type Updates = z.infer<typeof updates>
+
+const updatePlan = z.object({
+  securityOnly: z.boolean(),
+  startsInMs: z.number(),
+  takesMs: z.number().describe('a rough estimate'),
+  objections,
+  hosts: z
+    .array(
+      z.object({
+        host: z.string(),
+        canary: z.boolean(),
+        runsWatchdog: z.boolean(),
+        packages: z
+          .array(z.object({ name: z.string(), from: z.string().optional(), to: z.string() }))
+          .readonly()
+          .optional()
+          .describe('missing where the host could not be checked'),
+        rebootReasons: sentences,
+        ifRebootHangs: z.string().optional(),
+        guests: z.array(placement).readonly(),
+        steps: z.array(z.object({ atMs: z.number(), step: z.enum(HOST_STEPS), what: z.string() })).readonly(),
+        takesMs: z.number(),
+        objections,
+        warnings: sentences,
+      }),
+    )
+    .readonly(),
+})
+export type UpdatePlan = z.infer<typeof updatePlan>
+
+const now = z.boolean().optional().describe('do not wait for a window')
+
+export const updateOptions = z.strictObject({
+  only: z.array(line(255)).min(1).max(1000).optional().describe('default: every host'),
+  securityOnly: z.boolean().optional().describe('default: as configured'),
+  now,
+})
+
+export const UPDATE_REQUESTS = {
+  run: updateOptions.extend({ by }),
+  pause: z.strictObject({ by }),
+  resume: z.strictObject({ by, now }),
+  abort: z.strictObject({ by, force: z.boolean().optional().describe('end at once, and undo nothing') }),
+}
+
+const answer = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
+
+const ordering = (order: keyof typeof UPDATE_REQUESTS, says: string) =>
+  ({
+    method: 'POST',
+    path: `/api/v1/updates/${order}`,
+    on: 'socket',
+    says,
+    body: UPDATE_REQUESTS[order],
+    answer,
+    noWith: 409,
+  }) as const
+
+export const UPDATE_ROUTES = {
+  updates: {
+    method: 'GET',
+    path: '/api/v1/updates',
+    on: 'both',
+    says: 'Rolling updates of hosts: the schedule, and the live or last run.',
+    answer: updates,
+  },
+  updateHistory: {
+    method: 'GET',
+    path: '/api/v1/updates/history',
+    on: 'both',
+    says: 'The last rolling updates, newest first.',
+    answer: z.object({ runs: z.array(updateRun) }),
+  },
+  planUpdate: {
+    method: 'POST',
+    path: '/api/v1/updates/plan',
+    on: 'socket',
+    says: 'What a rolling update would do, and what speaks against it. Runs `apt-get update` on the hosts, which may take minutes.',
+    body: updateOptions,
+    answer: updatePlan,
+  },
+  runUpdate: ordering('run', 'Starts a rolling update.'),
+  pauseUpdate: ordering('pause', 'Pauses the update. A migration, upgrade or reboot that has begun will finish.'),
+  resumeUpdate: ordering('resume', 'Continues an update that is paused or has stopped.'),
+  abortUpdate: ordering('abort', 'Puts the current host back into service and ends the update.'),
+} as const satisfies Record<string, Route>

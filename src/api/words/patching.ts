@@ -1,0 +1,20 @@
+import type { PatchRunAnswer } from '../patching.ts'
+import { count } from './format.ts'
+
+type Guest = PatchRunAnswer['guests'][number]
+
+export function patchStateOf({ state }: Guest, run: PatchRunAnswer): string {
+  if (state === 'waiting' && run.state !== 'running') return 'not touched'
+  return state.replace('-', ' ')
+}
+
+export function patchDetailOf({ step, packages = 0, held = 0, reboot }: Guest): string {
+  return [
+    step,
+    packages > 0 ? count(packages, 'package') : undefined,
+    held > 0 ? `${held} held back` : undefined,
+    reboot && { done: 'rebooted', due: 'reboot due' }[reboot],
+  ]
+    .filter((part) => part !== undefined)
+    .join(', ')
+}

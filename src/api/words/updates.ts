@@ -1,0 +1,119 @@
+import { count, list } from '../../core/phrase.ts'
+import type { Remark, Tone } from '../page.ts'
+import type { HostUpdateAnswer, UpdatePlan, UpdateRunAnswer, Updates } from '../updates.ts'
+import { span } from './format.ts'
+
+export const NOT_CONFIGURED = 'Host updates are not configured: add `updates: {}` to the configuration.'
+
+export const RUN_TONES: Record<UpdateRunAnswer['state'], Tone> = {
+  running: 'ok',
+  waiting: 'unknown',
+  paused: 'warning',
+  stopped: 'critical',
+  aborting: 'warning',
+  aborted: 'warning',
+  finished: 'ok',
+}
+
+export function scheduleSentence({ automatic, windows, opens }: NonNullable<Updates['schedule']>): string {
+  const how = automatic ? 'Updates start automatically' : 'Updates are started by hand'
+  if (windows.length === 0) return `${how}.`
+  const when = opens === undefined ? 'A window is open now.' : `The next window opens in ${roughly(opens.inMs)}.`
+  return `${how}, and run ${list(windows)}. ${when}`
+}
+
+/** Without seconds, which an estimate does not have. */
+function roughly(ms: number): string {
+  return span(Math.max(1, Math.round(ms / 60_000)) * 60_000).replace(/(?<=[dhm])0[hms]$/, '')
+}
+
+export function isDone({ step, result }: Pick<HostUpdateAnswer, 'step' | 'result'>): boolean {
+  return step === 'finished' && (result === 'updated' || result === 'up-to-date')
+}
+
+/** `1 of 3 hosts done, about 20m left` */
+export function progressOf({ hosts, leftMs }: UpdateRunAnswer): string {
+  const left = leftMs === undefined ? '' : `, about ${roughly(leftMs)} left`
+  return `${hosts.filter(isDone).length} of ${count(hosts.length, 'host')} done${left}`
+}
+
+export function isAtWork({ step }: HostUpdateAnswer, { ended }: UpdateRunAnswer): boolean {
+  return ended === undefined && step !== 'pending' && step !== 'finished'
+}
+
+/** Its step while the run is at it, and afterwards its result. */
+export function hostState(
+  host: HostUpdateAnswer,
+  run: UpdateRunAnswer,
+): { readonly text: string; readonly tone: Tone } {
+  const { step, result } = host
+  if (run.ended === undefined && step !== 'finished') {
+    const tone = step === 'pending' ? 'unknown' : run.state === 'stopped' ? 'critical' : 'warning'
+    return { text: step === 'draining' ? 'moving guests' : step.replaceAll('-', ' '), tone }
+  }
+  const tones = { updated: 'ok', 'up-to-date': 'ok', incomplete: 'critical', 'not-updated': 'unknown' } as const
+  return { text: result.replaceAll('-', ' '), tone: tones[result] }
+}
+
+export function hostDetails({ packages = 0, rebootReasons, guests }: HostUpdateAnswer): string {
+  const away = guests.filter(({ step }) => step === 'away' || step === 'left').length
+  return [...workOf(packages, rebootReasons), ...(away > 0 ? [`${count(away, 'guest')} away`] : [])].join(', ')
+}
+
+function workOf(packages: number, rebootReasons: readonly string[]): string[] {
+  return [
+    ...(packages > 0 ? [count(packages, 'package')] : []),
+    ...(rebootReasons.length > 0 ? [`reboot (${list(rebootReasons)})`] : []),
+  ]
+}
+
+export function leftoverLines({ leftovers }: UpdateRunAnswer): string[] {
+  return leftovers.length === 0 ? [] : [`Not undone yet: ${leftovers.join('; ')}.`]
+}
+
+export function startSentence(hosts: string): string {
+  return `${hosts} will be updated, one host at a time. Guests may be migrated or shut down, and hosts rebooted.`
+}
+
+export function abortSentence(force: boolean): string {
+  return force
+    ? 'The update will end at once and undo nothing: HA maintenance, moved guests and a running upgrade are left to you.'
+    : 'The current host will be put back into service, and no other will be updated. Installed packages stay.'
+}
+
+export function objectionCount({ objections, hosts }: UpdatePlan): number {
+  return hosts.reduce((sum, host) => sum + host.objections.length, objections.length)
+}
+
+export function planVerdict(plan: UpdatePlan): Remark {
+  const { hosts, startsInMs, takesMs, securityOnly } = plan
+  const against = objectionCount(plan)
+  if (against > 0)
+    return { tone: 'critical', sentence: `${count(against, 'thing speaks', 'things speak')} against an update now.` }
+  const due = hosts.filter(({ steps }) => steps.length > 0).length
+  if (due === 0) return { tone: 'ok', sentence: `No ${securityOnly ? 'security ' : ''}updates are due.` }
+  const when = startsInMs > 0 ? `when the window opens in ${roughly(startsInMs)}` : 'at once'
+  const what = `${securityOnly ? 'A security' : 'An'} update of ${count(due, 'host')}`
+  return {
+    tone: 'ok',
+    sentence: `${what} would start ${when} and take about ${roughly(takesMs)}. Nothing speaks against it.`,
+  }
+}
+
+type PlannedHost = UpdatePlan['hosts'][number]
+
+/** `pve1 (canary): 12 packages, reboot (kernel 6.14), about 9m` */
+export function plannedTitle({ host, canary, runsWatchdog, packages, rebootReasons, takesMs }: PlannedHost): string {
+  const name = `${host}${runsWatchdog ? ' (runs the watchdog)' : canary ? ' (canary)' : ''}`
+  if (packages === undefined) return `${name}: could not be checked`
+  const work = workOf(packages.length, rebootReasons)
+  if (work.length === 0) return `${name}: up to date`
+  return `${name}: ${work.join(', ')}${rebootReasons.length === 0 ? ', no reboot' : ''}${takesMs > 0 ? `, about ${roughly(takesMs)}` : ''}`
+}
+
+/** What happens to its guests, but for those that an objection already speaks of. */
+export function plannedGuests({ guests, objections }: PlannedHost): string[] {
+  return guests
+    .map(({ sentence }) => sentence)
+    .filter((each) => !objections.some(({ sentence }) => sentence.includes(each)))
+}

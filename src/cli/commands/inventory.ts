@@ -1,0 +1,39 @@
+import { Command, Option } from 'commander'
+import { type Cli, fail } from '../cli.ts'
+import type { Exit } from '../exit-codes.ts'
+
+/** Every node is asked, also one that is not responding. */
+const TIMEOUT_MS = 120_000
+
+export function inventoryCommand(cli: Cli): Command {
+  return new Command('inventory')
+    .description('the guests as a dynamic inventory for Ansible, grouped by node, tag and kind')
+    .option('--list', 'all groups and hosts (the default)')
+    .addOption(new Option('--host <name>', 'the variables of one host').conflicts('list'))
+    .action(async ({ host }: { host?: string }) => cli.end(await inventory(cli, host)))
+}
+
+/** In the format of ansible-core's inventory plugin `script`; with `_meta` it does not ask for each host. */
+async function inventory(cli: Cli, only: string | undefined): Promise<Exit> {
+  const { clientOf } = await import('../client.ts')
+  // Ansible would connect to real machines that have the names of a lab's guests.
+  const found = await clientOf(cli, cli.globals().lab !== undefined)
+  if (!found.ok) return fail(cli, found)
+  const reply = await found.client.call('inventory', { timeoutMs: TIMEOUT_MS })
+  if (!reply.ok) return fail(cli, reply)
+  const { hosts } = reply.value
+  // The playbooks' groups exist even where they are empty.
+  const groups: Record<string, { hosts: string[] }> = { lxc_containers: { hosts: [] }, docker_vms: { hosts: [] } }
+  for (const host of hosts) {
+    for (const group of host.groups) {
+      groups[group] ??= { hosts: [] }
+      groups[group].hosts.push(host.name)
+    }
+  }
+  const hostvars = Object.fromEntries(hosts.map(({ name, vars }) => [name, vars]))
+  const list = { all: { vars: { watchdog_socket: found.client.path } }, ...groups, _meta: { hostvars } }
+  const shown = only === undefined ? list : hosts.find(({ name }) => name === only)?.vars
+  if (shown === undefined) return fail(cli, { exit: 'no', sentence: `The inventory has no host called ${only}.` })
+  cli.terminal.out(JSON.stringify(shown, null, 2))
+  return 'ok'
+}

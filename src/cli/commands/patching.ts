@@ -1,0 +1,49 @@
+import { Command } from 'commander'
+import { type Cli, fail } from '../cli.ts'
+import type { Exit } from '../exit-codes.ts'
+
+type Options = { readonly json?: boolean }
+
+export function patchingCommand(cli: Cli): Command {
+  const command = new Command('patching').description('the runs of Ansible that patch the guests')
+  command
+    .command('status', { isDefault: true })
+    .description('the current or last run, guest by guest')
+    .option('--json', 'as JSON')
+    .action(async (options: Options) => cli.end(await show(cli, 'status', options)))
+  command
+    .command('history')
+    .description('the last runs')
+    .option('--json', 'as JSON')
+    .action(async (options: Options) => cli.end(await show(cli, 'history', options)))
+  command
+    .command('failed')
+    .description('record a run as failed unless it has ended; patch-guests does this when Ansible dies')
+    .argument('<run>', 'its ID')
+    .argument('<reason>', 'one sentence for the summary')
+    .action(async (run: string, reason: string) => cli.end(await failed(cli, run, reason)))
+  return command
+}
+
+async function show(cli: Cli, what: 'status' | 'history', { json }: Options): Promise<Exit> {
+  const { clientOf } = await import('../client.ts')
+  const found = await clientOf(cli)
+  const reply = found.ok ? await found.client.call('patching') : found
+  if (!reply.ok) return fail(cli, reply)
+  const runs = what === 'status' ? reply.value.runs.slice(0, 1) : reply.value.runs
+  const { renderPatchRun, renderPatchRuns } = await import('../render/patching.ts')
+  const { canvasOf } = await import('../text/canvas.ts')
+  const canvas = canvasOf(cli.terminal)
+  if (json === true) cli.terminal.out(JSON.stringify({ runs }, null, 2))
+  else cli.terminal.out(what === 'status' ? renderPatchRun(runs[0], canvas) : renderPatchRuns(runs, canvas))
+  return 'ok'
+}
+
+async function failed(cli: Cli, run: string, error: string): Promise<Exit> {
+  const { clientOf } = await import('../client.ts')
+  const found = await clientOf(cli, false)
+  const reply = found.ok ? await found.client.call('reportPatching', { body: { run, ended: true, error } }) : found
+  if (!reply.ok) return fail(cli, reply)
+  cli.terminal.out(reply.value.sentence)
+  return 'ok'
+}

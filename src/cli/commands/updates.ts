@@ -1,0 +1,58 @@
+import { Command } from 'commander'
+import { type Cli, fail } from '../cli.ts'
+import type { UpdateFlags } from '../updates.ts'
+
+const NOW = ['--now', 'do not wait for a window'] as const
+const NO_WAIT = ['--no-wait', 'return once the request is accepted'] as const
+const YES = ['-y, --yes', 'do not ask'] as const
+
+const HELP = `
+The watchdog carries an update on by itself: Ctrl-C only stops following it. run and resume exit with 1 if the update stops, is paused or is aborted. For guests, see \`patching\`.
+
+Examples:
+  proxmox-watchdog updates plan
+  proxmox-watchdog updates run --only pve2 --security-only --now`
+
+export function updatesCommand(cli: Cli): Command {
+  const group = new Command('updates')
+    .description('update the Proxmox hosts one at a time, without downtime')
+    .addHelpText('after', HELP)
+  const add = (name: keyof typeof import('../updates.ts'), description: string) =>
+    group
+      .command(name, { isDefault: name === 'status' })
+      .description(description)
+      .action(async (flags: UpdateFlags) => {
+        const only = flags.only?.flatMap((each) => each.split(/[\s,]+/)).filter(Boolean)
+        // An empty variable in a script must never mean every host.
+        if (only?.length === 0)
+          return cli.end(fail(cli, { exit: 'usage', sentence: '--only needs at least one host.' }))
+        const [{ clientOf }, commands] = await Promise.all([import('../client.ts'), import('../updates.ts')])
+        const found = await clientOf(cli)
+        cli.end(found.ok ? await commands[name](cli, found.client, { ...flags, only }) : fail(cli, found))
+      })
+  const choosing = (command: Command) =>
+    command
+      .option('--only <hosts...>', 'only these hosts, separated by spaces or commas')
+      .option('--security-only', 'only packages from security repositories')
+      .option(...NOW)
+  add('status', 'the current or last update: which host, which step, how long, what is left')
+    .option('-w, --watch', 'redraw every second')
+    .option('--json', 'as JSON')
+  choosing(
+    add('plan', 'what an update would do, host by host and guest by guest; exits with 1 if anything speaks against it'),
+  )
+    .option('--packages', 'list every package with its versions')
+    .option('--json', 'as JSON')
+  choosing(add('run', 'start an update and follow it'))
+    .option(...YES)
+    .option(...NO_WAIT)
+  add('pause', 'take no further step; a migration, upgrade or reboot that has begun will finish')
+  add('resume', 'continue an update that is paused or has stopped, and follow it')
+    .option(...NOW)
+    .option(...NO_WAIT)
+  add('abort', 'put the current host back into service and end the update')
+    .option('--force', 'end at once, and list what is left to undo by hand')
+    .option(...YES)
+  add('history', 'the last updates').option('--json', 'as JSON')
+  return group
+}

@@ -1,0 +1,103 @@
+import type { UpdatePlan, UpdateRunAnswer, Updates } from '../../api/updates.ts'
+import { localTime, span } from '../../api/words/format.ts'
+import {
+  hostDetails,
+  hostState,
+  isAtWork,
+  leftoverLines,
+  NOT_CONFIGURED,
+  plannedGuests,
+  plannedTitle,
+  planVerdict,
+  progressOf,
+  RUN_TONES,
+  scheduleSentence,
+} from '../../api/words/updates.ts'
+import type { Canvas } from '../text/canvas.ts'
+import { type Style, tame } from '../text/paint.ts'
+import { table, wrap } from '../text/table.ts'
+
+const STYLES = { ok: 'green', unknown: 'dim', warning: 'yellow', critical: 'red' } as const
+const NONE = 'No update has run yet. `proxmox-watchdog updates plan` shows what one would do.'
+const CONTINUE = 'Continue with `proxmox-watchdog updates resume`, or end it with `proxmox-watchdog updates abort`.'
+const MAX_PACKAGES_NAMED = 8
+
+export function renderUpdates({ schedule, run }: Updates, canvas: Canvas): string {
+  const when = schedule === undefined ? NOT_CONFIGURED : tame(scheduleSentence(schedule))
+  if (run !== undefined) return `${renderUpdateRun(run, canvas)}\n\n${when}`
+  return schedule === undefined ? when : `${NONE}\n${when}`
+}
+
+export function renderUpdateRun(run: UpdateRunAnswer, canvas: Canvas): string {
+  const { paint } = canvas
+  const { state, securityOnly, started, by, sentence, hosts } = run
+  const title = paint('bold', securityOnly ? 'Security update' : 'Update')
+  const rows = hosts.map((host) => {
+    const { text, tone } = hostState(host, run)
+    const ms = isAtWork(host, run) ? host.since.agoMs : host.tookMs
+    return [host.host, { text, style: STYLES[tone] }, ms === undefined ? '' : span(ms), hostDetails(host)]
+  })
+  const columns = [
+    { title: 'HOST' },
+    { title: 'STATE' },
+    { title: 'TIME', right: true },
+    { title: 'DETAILS', prose: true },
+  ] as const
+  const remarks = [
+    ...hosts.flatMap(({ notes }) => notes).filter((note) => !sentence.includes(note)),
+    ...(state === 'paused' || state === 'stopped' ? [...leftoverLines(run), CONTINUE] : []),
+  ]
+  return [
+    `${title} ${paint(STYLES[RUN_TONES[state]], state)}: ${progressOf(run)}. Started ${span(started.agoMs)} ago by ${tame(by)}.`,
+    tame(sentence),
+    '',
+    ...table(columns, rows, canvas),
+    ...(remarks.length === 0 ? [] : ['', ...remarks.map(tame)]),
+  ].join('\n')
+}
+
+export function renderUpdateHistory(runs: readonly UpdateRunAnswer[], canvas: Canvas): string {
+  if (runs.length === 0) return NONE
+  const columns = [
+    { title: 'STARTED' },
+    { title: 'BY', spare: 1 },
+    { title: 'STATE' },
+    { title: 'TOOK', right: true, spare: 2 },
+    { title: 'REPORT', prose: true },
+  ] as const
+  const rows = runs.map(({ started, ended, by, state, sentence }) => [
+    localTime(started.at),
+    by,
+    { text: state, style: STYLES[RUN_TONES[state]] },
+    ended === undefined ? '' : span(started.agoMs - ended.agoMs),
+    sentence,
+  ])
+  return table(columns, rows, canvas).join('\n')
+}
+
+export function renderUpdatePlan(plan: UpdatePlan, allPackages: boolean, { paint, columns }: Canvas): string {
+  const line = (text: string, style?: Style) => paint(style, wrap(`  ${tame(text)}`, columns, '    '))
+  const against = (objections: UpdatePlan['objections']) =>
+    objections.map(({ sentence, lasting }) =>
+      line(`${lasting === true ? 'Stops the run' : 'Delays the run'}: ${sentence}`, 'red'),
+    )
+  const verdict = planVerdict(plan)
+  const hosts = plan.hosts.flatMap((host) => [
+    '',
+    paint('bold', tame(plannedTitle(host))),
+    ...against(host.objections),
+    ...host.warnings.map((sentence) => line(`Warning: ${sentence}`, 'yellow')),
+    ...packageLines(host.packages ?? [], allPackages).map((text) => line(text, 'dim')),
+    ...plannedGuests(host).map((sentence) => line(sentence)),
+    ...host.steps.map(({ atMs, what }) => line(`${`+${span(atMs)}`.padEnd(8)} ${what}`)),
+    ...(host.ifRebootHangs === undefined ? [] : [line(host.ifRebootHangs)]),
+  ])
+  return [paint(STYLES[verdict.tone], verdict.sentence), ...against(plan.objections), ...hosts].join('\n')
+}
+
+function packageLines(packages: NonNullable<UpdatePlan['hosts'][number]['packages']>, all: boolean): string[] {
+  if (all || packages.length === 0) return packages.map(({ name, from = 'new', to }) => `${name} ${from} -> ${to}`)
+  const names = packages.slice(0, MAX_PACKAGES_NAMED).map(({ name }) => name)
+  const more = packages.length - names.length
+  return [`Packages: ${names.join(', ')}${more > 0 ? ` and ${more} more (--packages)` : ''}`]
+}

@@ -1,0 +1,99 @@
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { expect, onTestFinished, test } from 'vitest'
+import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
+import { serving } from '../../test/faces/serving.ts'
+import { UpdatingDaemon } from '../../test/faces/updating-daemon.ts'
+import { updatesCommand } from './commands/updates.ts'
+import { NOWHERE } from './reference.ts'
+
+async function open<D extends FakeDaemon>(daemon: D) {
+  const served = await serving(daemon)
+  onTestFinished(() => served.close())
+  const updates = async (...args: string[]) => {
+    const ended = { exit: '', text: '' }
+    const print = (text: string) => {
+      ended.text += `${text}\n`
+    }
+    await updatesCommand({
+      terminal: { ...NOWHERE.terminal, out: print, err: print, columns: () => 0, rows: () => 0 },
+      env: { SUDO_USER: 'anna' },
+      globals: () => ({ stateDirectory: served.directory }),
+      end: (exit) => Object.assign(ended, { exit }),
+    }).parseAsync(args, { from: 'user' })
+    return ended
+  }
+  return { daemon, served, updates }
+}
+
+const says = (exit: string, words: RegExp) => ({ exit, text: expect.stringMatching(words) })
+
+test('without the section every updates command says how to add it', async () => {
+  const { updates } = await open(new FakeDaemon())
+  expect(await updates()).toEqual(says('ok', /add `updates: {}`/))
+  for (const name of ['plan', 'run', 'pause', 'resume', 'abort'])
+    expect(await updates(name)).toEqual(says('no', /add `updates: {}`/))
+})
+
+test('updates plan goes host by host and guest by guest, and fails where something speaks against it', async () => {
+  const { daemon, updates } = await open(new UpdatingDaemon({ updates: { canary: { host: 'pve2' } } }))
+  expect(await updates('plan')).toEqual(says('ok', /^An update of 3 hosts.*pve2 \(canary\).*gpu.*reboot pve2.*pve1: /s))
+  expect(JSON.parse((await updates('plan', '--json')).text)).toEqual(daemon.night.plan())
+  daemon.night.alerts = ['Disk\u001b[2JFull']
+  const against = await updates('plan', '--only', 'pve3', '--packages')
+  expect(against).toEqual(says('no', /^1 thing speaks against.*Disk.* -> /s))
+  expect(against.text).not.toContain('\u001b')
+})
+
+test('updates run starts nothing unconfirmed, nor for an empty or unknown list of hosts', async () => {
+  const { daemon, updates } = await open(new UpdatingDaemon())
+  expect(await updates('run')).toEqual(says('usage', /pve1, pve2 and pve3 will be updated.*--yes/s))
+  expect(await updates('run', '--yes', '--only', '')).toEqual(says('usage', /^--only needs/))
+  expect(await updates('run', '--yes', '--only', 'pve1,pve9')).toEqual(says('no', /Not a host to update: pve9/))
+  expect(daemon.state().updateRuns).toEqual({})
+})
+
+test('updates run follows until the update stops, and resume until it ends', async () => {
+  const { daemon, updates } = await open(new UpdatingDaemon())
+  const { night } = daemon
+  night.inside('pve1').onReboot = 'ignores'
+  const running = updates('run', '--yes', '--only', 'pve1')
+  await expect.poll(() => night.run?.by).toBe('cli:anna')
+  night.stops('not-rebooted')
+  expect(await running).toEqual(says('no', /\d\d:\d\d .*reboot pve1.*Update stopped.*HA maintenance.*updates resume/is))
+  night.inside('pve1').onReboot = 'reboots'
+  const resuming = updates('resume')
+  await expect.poll(() => night.run.paused).toBeUndefined()
+  night.finishes()
+  expect(await resuming).toEqual(says('ok', /Update finished: 1 of 1 host done/))
+})
+
+test('status, metrics and history show host, step and time, and never count an interrupted host as done', async () => {
+  const { daemon, served, updates } = await open(new UpdatingDaemon({ updates: { windows: ['saturday 02:00-05:00'] } }))
+  daemon.opensInMs = 7_200_000
+  expect(await updates('status')).toEqual(says('ok', /No update has run yet.*saturday 02:00-05:00.*opens in 2h\./s))
+  await updates('run', '--yes', '--now', '--no-wait')
+  daemon.night.installs('pve2')
+  expect(await updates()).toEqual(says('ok', /1 of 3 hosts done, about \d+m left.*pve2 +upgrading +\d.*pve3 +pending/s))
+  await updates('pause')
+  const metrics = await (await fetch(`${served.url}/metrics`)).text()
+  expect(metrics).toContain('_update_state{state="paused"} 1')
+  expect(metrics).toContain('_update_step_start_timestamp_seconds{host="pve2",step="upgrading"}')
+  expect(metrics.match(/(?<=update_last_success_timestamp_seconds){.*}/g)).toEqual(['{host="pve1"}'])
+  expect(metrics).toContain('_patching_guests{state="updated"} 1')
+  expect(await updates('abort', '--force')).toEqual(says('usage', /undo nothing/))
+  expect(await updates('abort', '--force', '--yes')).toEqual(says('ok', /Left for you to undo/))
+  expect(await updates()).toEqual(says('ok', /aborted: 1 of 3.*pve2 +incomplete.*pve3 +not updated/s))
+  expect(await updates('history')).toEqual(says('ok', /cli:anna +aborted/))
+})
+
+test('rolling-update.sh starts an update with the options that it is given', async () => {
+  const { daemon, served } = await open(new UpdatingDaemon())
+  const root = join(import.meta.dirname, '../..')
+  const args = ['--state-directory', served.directory, '--security-only', '--no-wait', '--only', 'pve2', 'pve3']
+  await promisify(execFile)(join(root, 'deploy/ansible/rolling-update.sh'), args, {
+    env: { PATH: `${root}/bin:${process.env.PATH}` },
+  })
+  expect(daemon.night.run).toMatchObject({ securityOnly: true, hosts: [{ host: 'pve2' }, { host: 'pve3' }] })
+})

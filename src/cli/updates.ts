@@ -1,0 +1,125 @@
+import { MAX_EVENTS } from '../api/events.ts'
+import { clockTime } from '../api/words/format.ts'
+import { abortSentence, NOT_CONFIGURED, objectionCount, startSentence } from '../api/words/updates.ts'
+import { list } from '../core/phrase.ts'
+import { type Cli, fail } from './cli.ts'
+import type { Client, Reply } from './client.ts'
+import { confirm } from './confirm.ts'
+import type { Exit } from './exit-codes.ts'
+import { interruption, redraw, pause as sleep } from './interruption.ts'
+import { spelled } from './names.ts'
+import { who } from './orders.ts'
+import { renderUpdateHistory, renderUpdatePlan, renderUpdateRun, renderUpdates } from './render/updates.ts'
+import { type Canvas, canvasOf } from './text/canvas.ts'
+import { tame } from './text/paint.ts'
+
+type Switch = 'securityOnly' | 'now' | 'force' | 'yes' | 'wait' | 'watch' | 'packages' | 'json'
+export type UpdateFlags = { readonly only?: readonly string[] } & { readonly [Name in Switch]?: boolean }
+
+const PLAN_TIMEOUT_MS = 900_000
+const EVERY_MS = 1_000
+/** The watchdog is away while its own host reboots; a script must not wait for ever for one that stays away. */
+const MAX_AWAY_MS = 1_800_000
+
+export async function status(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
+  if (flags.watch !== true) return show(cli, await client.call('updates'), flags, renderUpdates)
+  await redraw(cli, async (canvas) => {
+    const reply = await client.call('updates')
+    if (!reply.ok) return reply.sentence
+    return flags.json === true ? JSON.stringify(reply.value) : renderUpdates(reply.value, canvas)
+  })
+  return 'ok'
+}
+
+export async function history(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
+  return show(cli, await client.call('updateHistory'), flags, ({ runs }, canvas) => renderUpdateHistory(runs, canvas))
+}
+
+export async function plan(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
+  if (cli.terminal.interactive) cli.terminal.err('Running apt-get update on the hosts...')
+  const reply = await client.call('planUpdate', { body: await optionsOf(client, flags), timeoutMs: PLAN_TIMEOUT_MS })
+  const exit = show(cli, reply, flags, (value, canvas) => renderUpdatePlan(value, flags.packages === true, canvas))
+  return reply.ok && objectionCount(reply.value) > 0 ? 'no' : exit
+}
+
+export async function run(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
+  const known = await client.call('updates')
+  if (!known.ok) return fail(cli, known)
+  if (known.value.schedule === undefined) return fail(cli, { exit: 'no', sentence: NOT_CONFIGURED })
+  const options = await optionsOf(client, flags)
+  const agreed = await confirm(cli, startSentence(list(options.only ?? known.value.schedule.hosts)), flags.yes === true)
+  return agreed.ok ? order(cli, client, 'run', options, flags.wait) : fail(cli, agreed)
+}
+
+export function pause(cli: Cli, client: Client): Promise<Exit> {
+  return order(cli, client, 'pause', {})
+}
+
+export function resume(cli: Cli, client: Client, { now, wait }: UpdateFlags): Promise<Exit> {
+  return order(cli, client, 'resume', { now }, wait)
+}
+
+export async function abort(cli: Cli, client: Client, { force, yes }: UpdateFlags): Promise<Exit> {
+  const agreed = force === true ? await confirm(cli, abortSentence(true), yes === true) : undefined
+  return agreed?.ok === false ? fail(cli, agreed) : order(cli, client, 'abort', { force })
+}
+
+function show<T>(cli: Cli, reply: Reply<T>, { json }: UpdateFlags, render: (value: T, canvas: Canvas) => string): Exit {
+  if (!reply.ok) return fail(cli, reply)
+  cli.terminal.out(json === true ? JSON.stringify(reply.value, null, 2) : render(reply.value, canvasOf(cli.terminal)))
+  return 'ok'
+}
+
+async function optionsOf(client: Client, { only, securityOnly, now }: UpdateFlags) {
+  return { only: only && (await Promise.all(only.map((name) => spelled(client, 'host', name)))), securityOnly, now }
+}
+
+async function order(
+  cli: Cli,
+  client: Client,
+  what: 'run' | 'pause' | 'resume' | 'abort',
+  body: object,
+  follows = false,
+): Promise<Exit> {
+  const before = follows ? await client.call('events', { query: { limit: 1 } }) : undefined
+  if (before?.ok === false) return fail(cli, before)
+  const reply = await client.call(`${what}Update`, { body: { ...body, by: who(cli.env) } })
+  if (!reply.ok) return fail(cli, reply)
+  if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${reply.value.sentence}` })
+  cli.terminal.out(reply.value.sentence)
+  return before === undefined ? 'ok' : follow(cli, client, before.value.events.at(-1)?.id ?? 0)
+}
+
+/** Prints each step until the run ends or needs a person. */
+async function follow(cli: Cli, client: Client, afterId: number): Promise<Exit> {
+  const stop = interruption()
+  const print = (at: string, sentence: string) => cli.terminal.out(`${clockTime(at)}  ${tame(sentence)}`)
+  let after = afterId
+  let waitsFor: string | undefined
+  let awaySinceMs: number | undefined
+  for (; !stop.aborted; await sleep(EVERY_MS, stop)) {
+    // In this order, so that the events include all that led to the state.
+    const reply = await client.call('updates')
+    const news = await client.call('events', { query: { after, limit: MAX_EVENTS } })
+    const live = reply.ok ? reply.value.run : undefined
+    if (live === undefined || !news.ok) {
+      if (awaySinceMs === undefined)
+        cli.terminal.err('The watchdog is not responding. It continues the update when it is back.')
+      awaySinceMs ??= performance.now()
+      if (performance.now() - awaySinceMs > MAX_AWAY_MS) break
+      continue
+    }
+    awaySinceMs = undefined
+    const { events } = news.value
+    after = events.at(-1)?.id ?? after
+    for (const { at, sentence } of events.filter(({ code }) => code === 'update-progress')) print(at, sentence)
+    if (!['running', 'waiting', 'aborting'].includes(live.state)) {
+      cli.terminal.out(`\n${renderUpdateRun(live, canvasOf(cli.terminal))}`)
+      return live.state === 'finished' ? 'ok' : 'no'
+    }
+    if (live.code !== undefined && live.code !== waitsFor) print(new Date().toISOString(), live.sentence)
+    waitsFor = live.code
+  }
+  const sentence = 'Stopped following; the update is not aborted. `proxmox-watchdog updates status` shows its progress.'
+  return fail(cli, { exit: stop.aborted ? 'interrupted' : 'unknownOutcome', sentence })
+}

@@ -1,0 +1,81 @@
+import { isUs } from '../cluster/feeds.ts'
+import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
+
+export type InventoryHost = {
+  readonly name: string
+  readonly groups: readonly string[]
+  readonly vars: Readonly<Record<string, string | number | readonly string[]>>
+}
+
+/** Docker gives its bridges the first address of these networks, on every machine alike. */
+const DOCKER_BRIDGE = /^172\.(?:1[7-9]|2\d|3[01])\.0\.1$/
+
+/** The guests as Ansible hosts, in the order of patching: canaries first, the guest that runs the watchdog last. */
+export function inventoryOf(
+  clusters: readonly Pick<ClusterModel, 'cluster' | 'guests'>[],
+  ownAddresses: readonly string[],
+): InventoryHost[] {
+  const all = clusters.flatMap(({ cluster, guests }) =>
+    guests.filter(({ template }) => !template).map((guest) => ({ cluster, guest, groups: groupsOf(cluster, guest) })),
+  )
+  // A pattern cannot tell a host from a group of the same name, and `localhost` is the machine that runs Ansible.
+  const reserved = ['', 'all', 'ungrouped', 'localhost', ...all.flatMap(({ groups }) => groups)]
+  const names = tally([...reserved, ...all.map(({ guest }) => plain(guest.name))])
+  const addresses = tally(all.flatMap(({ guest }) => (guest.running === false ? [] : guest.addresses)))
+  const rank = (guest: GuestModel) => (runsWatchdog(guest, ownAddresses) ? 2 : hasTag(guest, 'canary') ? 0 : 1)
+  return all
+    .toSorted((a, b) => rank(a.guest) - rank(b.guest) || a.guest.vmid - b.guest.vmid)
+    .map(({ cluster, guest, groups }) => {
+      const name = plain(guest.name)
+      // An address of two guests could lead to the one that has no snapshot.
+      const own = guest.addresses.filter(
+        (each) => (addresses.get(each) ?? 0) <= Number(guest.running !== false) && !DOCKER_BRIDGE.test(each),
+      )
+      const address = own.find((each) => !each.includes(':')) ?? own[0]
+      return {
+        name: names.get(name) === 1 ? name : `${name || guest.type}_${plain(cluster)}_${guest.vmid}`,
+        groups,
+        vars: {
+          ...(address === undefined ? {} : { ansible_host: address }),
+          proxmox_cluster: cluster,
+          proxmox_node: plain(guest.node),
+          proxmox_vmid: guest.vmid,
+          proxmox_kind: guest.type,
+          proxmox_tags: guest.tags.map(plain),
+        },
+      }
+    })
+}
+
+export function runsWatchdog(guest: GuestModel, ownAddresses: readonly string[]): boolean {
+  return isUs(
+    guest,
+    ownAddresses.filter((address) => !DOCKER_BRIDGE.test(address)),
+  )
+}
+
+export function hasTag({ tags }: GuestModel, tag: 'canary' | 'docker' | 'no-patch' | 'auto-rollback'): boolean {
+  return tags.some((each) => each.toLowerCase() === tag)
+}
+
+function groupsOf(cluster: string, guest: GuestModel): string[] {
+  const { type, node, tags, running } = guest
+  const groups = [`cluster_${cluster}`, `node_${node}`, `kind_${type}`, ...tags.map((tag) => `tag_${tag}`)]
+  if (running !== undefined) groups.push(running ? 'running' : 'stopped')
+  if (running === true && !hasTag(guest, 'no-patch')) {
+    if (type === 'lxc') groups.push('lxc_containers')
+    else if (hasTag(guest, 'docker')) groups.push('docker_vms')
+  }
+  return [...new Set(groups.map((group) => group.toLowerCase().replaceAll(/\W/g, '_')))]
+}
+
+/** Ansible evaluates templates in an inventory's values. Proxmox allows no other characters than these, either. */
+function plain(text: string): string {
+  return text.replaceAll(/^-|[^\w.+-]/g, '_')
+}
+
+function tally(values: readonly string[]): Map<string, number> {
+  const counts = new Map<string, number>()
+  for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1)
+  return counts
+}

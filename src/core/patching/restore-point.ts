@@ -1,0 +1,81 @@
+import type { GuestModel } from '../cluster/model-types.ts'
+import { spell } from '../phrase.ts'
+import type { Result } from '../result.ts'
+import { metaOf } from '../state/initial.ts'
+import type { State } from '../state/types.ts'
+import type { At } from '../time.ts'
+import { anyOnBattery, liveOutage } from '../ups/battery/supply.ts'
+
+export type GuestSnapshot = { readonly name: string; readonly description: string }
+/** Only Proxmox Backup Server verifies backups. */
+export type StoredBackup = { readonly volume: string; readonly createdS: number; readonly verified: boolean }
+
+export const SNAPSHOT_DESCRIPTION = 'Taken by proxmox-watchdog before patching; removed after a successful run.'
+
+/** `patching-20260301-030000`, in UTC: such names sort by age. */
+export function snapshotName(isoTime: string): string {
+  return `patching-${isoTime.slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')}`
+}
+
+/** Oldest first. An owner keeps one of them for good by editing its description. */
+export function ownSnapshots(snapshots: readonly GuestSnapshot[]): string[] {
+  return snapshots
+    .filter(
+      ({ name, description }) => /^patching-\d{8}-\d{6}$/.test(name) && description.trim() === SNAPSHOT_DESCRIPTION,
+    )
+    .map(({ name }) => name)
+    .sort()
+}
+
+/** Why no guest on `host` may be changed now. */
+export function patchingHeld(state: State, host: string | undefined, now: At): string | undefined {
+  if (state.policy.mode === 'dry-run' || metaOf(state).forcedDryRun !== undefined) {
+    return 'The watchdog is in dry-run mode and changes no guest; --check shows what would be patched.'
+  }
+  if (state.policy.ups !== undefined && (anyOnBattery(state, now) || liveOutage(state) !== undefined)) {
+    return 'A power failure is in progress.'
+  }
+  const requests = Object.values(state.claims)
+  // Guests migrate during a host update, also to and from other hosts.
+  const update = requests.find(({ purpose }) => purpose === 'update')
+  if (update !== undefined) return `Host ${update.target} is being updated.`
+  const hold = requests.find(
+    ({ goal, target, blocks }) =>
+      goal === 'hands-off' && (target === '*' || target === host) && blocks.includes('update'),
+  )
+  if (hold === undefined) return undefined
+  const what = hold.purpose === 'maintenance' ? `${hold.target} was put in maintenance` : 'The watchdog was paused'
+  return `${what} by ${hold.by}: ${hold.reason}.`
+}
+
+/** The newest backup that is both verified and fresh, or what is wrong with those that exist. */
+export function usableBackup(backups: readonly StoredBackup[], maxAgeMs: number, now: At): Result<{ volume: string }> {
+  if (backups.length === 0) {
+    return {
+      ok: false,
+      sentence: 'No backup is visible (the API token needs VM.Backup and Datastore.AllocateSpace to see them).',
+    }
+  }
+  const [newest] = backups.filter(({ verified }) => verified).sort((a, b) => b.createdS - a.createdS)
+  if (newest === undefined)
+    return { ok: false, sentence: 'None of its backups is verified by a Proxmox Backup Server.' }
+  const ageMs = now.wallMs - newest.createdS * 1000
+  if (ageMs <= maxAgeMs) return { ok: true, volume: newest.volume }
+  return {
+    ok: false,
+    sentence: `Its newest verified backup is ${spell(ageMs)} old, and the limit is ${spell(maxAgeMs)}.`,
+  }
+}
+
+/** For a root shell on the guest's node. */
+export function rollbackCommand({ type, vmid }: GuestModel, snapshot: string): string {
+  return `${type === 'lxc' ? 'pct' : 'qm'} rollback ${vmid} ${snapshot} --start 1`
+}
+
+/** For a root shell on the guest's node. Without `--storage`, pct restores to `local`. */
+export function restoreCommand({ type, vmid, needs }: GuestModel, volume: string): string {
+  const archive = /^[\w./:-]+$/.test(volume) ? volume : `'${volume.replaceAll("'", "'\\''")}'`
+  if (type === 'qemu') return `qm stop ${vmid} && qmrestore ${archive} ${vmid} --force 1 && qm start ${vmid}`
+  const storage = needs?.length === 1 ? needs[0] : 'STORAGE'
+  return `pct stop ${vmid} && pct restore ${vmid} ${archive} --force 1 --storage ${storage} && pct start ${vmid}`
+}

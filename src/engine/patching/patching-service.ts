@@ -1,0 +1,176 @@
+import { judgeCluster } from '../../core/cluster/model.ts'
+import type { GuestModel } from '../../core/cluster/model-types.ts'
+import { hasTag, inventoryOf, runsWatchdog } from '../../core/patching/inventory.ts'
+import {
+  ownSnapshots,
+  patchingHeld,
+  restoreCommand,
+  rollbackCommand,
+  SNAPSHOT_DESCRIPTION,
+  snapshotName,
+  usableBackup,
+} from '../../core/patching/restore-point.ts'
+import type { PatchReport } from '../../core/patching/run.ts'
+import { count } from '../../core/phrase.ts'
+import type { Failure, Result } from '../../core/result.ts'
+import type { State } from '../../core/state/types.ts'
+import type { ApiOutcome, ClusterWatch, RestorePoints, TaskEnd } from '../../ports/cluster.ts'
+import type { GuestAnswer, GuestRequest, Patching } from '../../ports/patching.ts'
+import { RunLog, type RunLogParts } from './run-log.ts'
+
+export type PatchingParts = RunLogParts & {
+  readonly state: () => State
+  readonly watches: () => readonly ClusterWatch[]
+  readonly hostOf: (cluster: string, node: string) => string | undefined
+  readonly ownAddresses: () => readonly string[]
+}
+
+/** `own`: the snapshots that patching has left on it, oldest first. */
+type Found = {
+  readonly cluster: string
+  readonly guest: GuestModel
+  readonly points: RestorePoints
+  readonly own: readonly string[]
+}
+
+const refuse = (sentence: string): Failure => ({ ok: false, sentence })
+
+/** Ansible's way to Proxmox: with the watchdog's token, endpoints and pinned certificates, and under its guards. */
+export class PatchingService implements Patching {
+  readonly log: RunLog
+  readonly #parts: PatchingParts
+  readonly #closed = new AbortController()
+
+  constructor(parts: PatchingParts) {
+    this.#parts = parts
+    this.log = new RunLog(parts)
+  }
+
+  /** Looks now: a guest may just have been tagged, or started after a rollback. */
+  async inventory(): ReturnType<Patching['inventory']> {
+    await Promise.all(this.#parts.watches().map((watch) => watch.refresh(['resources'])))
+    const models = this.#parts.watches().map((watch) => this.#modelOf(watch))
+    if (models.length === 0) return refuse('No Proxmox cluster is configured: add `proxmox:` to the configuration.')
+    const blind = models.find(({ trusted, sections }) => !trusted || sections.resources?.fresh !== true)
+    if (blind !== undefined) return noView(blind.cluster)
+    return { ok: true, hosts: inventoryOf(models, this.#parts.ownAddresses()) }
+  }
+
+  report(report: PatchReport) {
+    return this.log.report(report)
+  }
+
+  async act(request: GuestRequest): Promise<GuestAnswer> {
+    const found = await this.#find(request)
+    if (!found.ok) return found
+    if (request.action === 'release' && found.own.length === 0) return { ok: true, sentence: 'No snapshot is left.' }
+    const { state, hostOf, clock } = this.#parts
+    const { name, node, lock } = found.guest
+    const held = patchingHeld(state(), hostOf(found.cluster, node), clock.now())
+    if (held !== undefined) return refuse(held)
+    if (lock !== undefined) return refuse(`${name} is locked (${lock}): wait until that task has ended.`)
+    switch (request.action) {
+      case 'protect':
+        return this.#protect(found, request.maxBackupAgeMs)
+      case 'roll-back':
+        return this.#rollBack(found, request.snapshot)
+      case 'release':
+        return remove(found.points, found.own)
+    }
+  }
+
+  close(): void {
+    this.#closed.abort()
+    this.log.close()
+  }
+
+  #modelOf(watch: ClusterWatch) {
+    return judgeCluster(watch.views(), this.#parts.clock.now(), watch.pollMs)
+  }
+
+  /** Looks now: the guest may have migrated, or been locked, since the inventory was read. */
+  async #find({ cluster, vmid }: GuestRequest): Promise<Result<Found>> {
+    const matches = []
+    for (const watch of this.#parts.watches()) {
+      if (cluster !== undefined && watch.cluster !== cluster) continue
+      await watch.refresh(['resources'])
+      const model = this.#modelOf(watch)
+      if (!model.trusted) return noView(watch.cluster)
+      const guest = model.guests.find((each) => each.vmid === vmid)
+      const points = guest && watch.restorePoints?.(guest, this.#closed.signal)
+      if (guest !== undefined && points !== undefined) matches.push({ cluster: watch.cluster, guest, points })
+    }
+    const [match] = matches
+    if (match === undefined)
+      return refuse(`There is no guest ${vmid}: check proxmox_vmid and proxmox_cluster in the inventory.`)
+    if (matches.length > 1)
+      return refuse(`Several clusters have a guest ${vmid}: set proxmox_cluster in the inventory.`)
+    const snapshots = await match.points.snapshots()
+    return snapshots.ok ? { ok: true, ...match, own: ownSnapshots(snapshots.value) } : refuse(snapshots.sentence)
+  }
+
+  async #protect({ guest, points, own }: Found, maxBackupAgeMs: number): Promise<GuestAnswer> {
+    const { clock, ownAddresses } = this.#parts
+    if (guest.running !== true)
+      return refuse(`${guest.name} is not running, so another machine answers at its address.`)
+    const isSelf = runsWatchdog(guest, ownAddresses())
+    const snapshot = snapshotName(new Date(clock.now().wallMs).toISOString())
+    const taken = await points.take(snapshot, SNAPSHOT_DESCRIPTION)
+    const trouble = troubleOf(taken)
+    if (trouble === undefined) {
+      // Failed runs must not pile snapshots up. The oldest stays: it is from before the first of them.
+      await remove(points, own.slice(1))
+      const older = own.length === 0 ? '' : ` Snapshot ${own[0]} is from before the first failed run.`
+      return {
+        ok: true,
+        sentence: `Snapshot ${snapshot} was taken.`,
+        snapshot,
+        wayBack: `To roll back, run \`${rollbackCommand(guest, snapshot)}\` on ${guest.node}.${older}`,
+        rollsBack: hasTag(guest, 'auto-rollback') && !isSelf,
+        runsWatchdog: isSelf,
+      }
+    }
+    // A backup stands in only where snapshots are impossible. Any other failure may be a full or failing storage.
+    const isImpossible = taken.ok ? trouble.includes('snapshot feature is not available') : taken.code === 'forbidden'
+    const noSnapshot = `No snapshot of ${guest.name} could be taken: ${trouble}`
+    if (!isImpossible) return refuse(noSnapshot)
+    const backups = await points.backups()
+    const backup = backups.ok ? usableBackup(backups.value, maxBackupAgeMs, clock.now()) : backups
+    if (!backup.ok) return refuse(`${noSnapshot} ${backup.sentence}`)
+    return {
+      ok: true,
+      sentence: `Backup ${backup.volume} is fresh and verified.`,
+      wayBack: `To restore its backup, run \`${restoreCommand(guest, backup.volume)}\` on ${guest.node}.`,
+      rollsBack: false,
+      runsWatchdog: isSelf,
+    }
+  }
+
+  async #rollBack({ guest, points, own }: Found, snapshot: string): Promise<GuestAnswer> {
+    const { name } = guest
+    if (!hasTag(guest, 'auto-rollback')) return refuse(`${name} does not have the tag auto-rollback.`)
+    if (runsWatchdog(guest, this.#parts.ownAddresses())) return refuse(`${name} runs the watchdog itself.`)
+    if (own.at(-1) !== snapshot) return refuse(`${snapshot} is not the last snapshot taken before patching ${name}.`)
+    const sentence = `${name} (${guest.id}) is being rolled back to snapshot ${snapshot}, because patching it failed.`
+    this.#parts.feed({ kind: 'noted', code: 'patching-rollback', sentence })
+    const trouble = troubleOf(await points.rollBack(snapshot))
+    return trouble === undefined ? { ok: true, sentence: `${name} was rolled back.` } : refuse(trouble)
+  }
+}
+
+async function remove(points: RestorePoints, snapshots: readonly string[]): Promise<GuestAnswer> {
+  for (const snapshot of snapshots) {
+    const trouble = troubleOf(await points.remove(snapshot))
+    if (trouble !== undefined) return refuse(`Snapshot ${snapshot} could not be removed: ${trouble}`)
+  }
+  return { ok: true, sentence: `${count(snapshots.length, 'snapshot')} removed.` }
+}
+
+function troubleOf(outcome: ApiOutcome<TaskEnd>): string | undefined {
+  if (!outcome.ok) return outcome.sentence
+  return outcome.value.ok ? undefined : `${outcome.value.exitStatus}.`
+}
+
+function noView(cluster: string): Failure {
+  return refuse(`No node of cluster ${cluster} reports quorum and its guests now: see \`proxmox-watchdog cluster\`.`)
+}

@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest'
+import type { Input } from '../../core/state/types.ts'
+import { MemoryAlertStore } from '../testing/alert-store.ts'
+import { ManualClock } from '../testing/manual-clock.ts'
+import { MAX_PATCH_RUNS, MAX_PATCHED_GUESTS, MAX_QUIET_MS, RunLog } from './run-log.ts'
+
+function bench() {
+  const fed: Input[] = []
+  const parts = { clock: new ManualClock(), store: new MemoryAlertStore(), feed: (input: Input) => fed.push(input) }
+  return { fed, parts, log: new RunLog(parts) }
+}
+
+test('a run that stops reporting is given up with one summary, also after a restart', async () => {
+  const { fed, parts, log } = bench()
+  log.report({ run: 'a', guests: [{ name: 'web', state: 'running', wayBack: 'Run this.' }] })
+  await parts.clock.pass(MAX_QUIET_MS - 1)
+  log.close()
+  const restarted = new RunLog(parts)
+  expect(fed).toEqual([])
+  await parts.clock.pass(1)
+  expect(restarted.runs).toMatchObject([{ state: 'failed', guests: [{ state: 'unknown' }] }])
+  await parts.clock.pass(MAX_QUIET_MS)
+  expect(fed).toMatchObject([{ code: 'patching-failed', sentence: expect.stringContaining('unknown. Run this.') }])
+})
+
+test('only the newest runs are kept', async () => {
+  const { parts, log } = bench()
+  for (let run = 0; run <= MAX_PATCH_RUNS; run += 1) {
+    log.report({ run: `${run}`, guests: [], ended: true })
+    await parts.clock.pass(1)
+  }
+  expect(new RunLog(parts).runs.map(({ id }) => id).join()).toBe('10,9,8,7,6,5,4,3,2,1')
+})
+
+test('a report of too many guests is refused, and the summary of many stays short', () => {
+  const { log } = bench()
+  const guests = Array.from({ length: MAX_PATCHED_GUESTS + 1 }, (_, index) => ({
+    name: `g${index}`,
+    state: 'failed' as const,
+  }))
+  expect(log.report({ run: 'a', guests }).ok).toBe(false)
+  expect(log.report({ run: 'a', guests: guests.slice(1), ended: true }).sentence).toContain('g13 and 987 more.')
+})

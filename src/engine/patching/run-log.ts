@@ -1,0 +1,78 @@
+import { type PatchReport, type PatchRun, summaryOf, withReport } from '../../core/patching/run.ts'
+import { spell } from '../../core/phrase.ts'
+import type { Result } from '../../core/result.ts'
+import type { Input } from '../../core/state/types.ts'
+import { elapsedMs } from '../../core/time.ts'
+import type { AlertStore } from '../../ports/alert-store.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { PatchRuns } from '../../ports/patching.ts'
+
+export const MAX_PATCH_RUNS = 10
+export const MAX_PATCHED_GUESTS = 1_000
+/** Longer than any one task of the playbooks may take. */
+export const MAX_QUIET_MS = 3 * 3_600_000
+
+export type RunLogParts = {
+  readonly clock: Clock
+  readonly store: Pick<AlertStore, 'transact'>
+  readonly feed: (input: Input) => void
+}
+
+/** The last runs of Ansible. Each ends with one summary, also where Ansible never reports its end. */
+export class RunLog {
+  readonly #parts: RunLogParts
+  #runs: PatchRuns
+  #timer = new AbortController()
+
+  constructor(parts: RunLogParts) {
+    this.#parts = parts
+    const kept = parts.store.transact((rows) => rows.kept('patching'))
+    const runs = kept.ok ? kept.value.map(([, run]) => run as PatchRun) : []
+    this.#runs = runs.sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs)
+    void this.#watch()
+  }
+
+  get runs(): PatchRuns {
+    return this.#runs
+  }
+
+  report(report: PatchReport): Result<{ sentence: string }> {
+    const { clock, store, feed } = this.#parts
+    const before = this.#runs.find(({ id }) => id === report.run)
+    if (before !== undefined && before.state !== 'running') return { ok: true, sentence: summaryOf(before) }
+    const run = withReport(before, report, clock.now())
+    if (run.guests.length > MAX_PATCHED_GUESTS) {
+      return { ok: false, sentence: `A run can have at most ${MAX_PATCHED_GUESTS} guests: split it with --limit.` }
+    }
+    const runs = before === undefined ? [run, ...this.#runs] : this.#runs.map((each) => (each === before ? run : each))
+    this.#runs = runs.slice(0, MAX_PATCH_RUNS)
+    const sentence = summaryOf(run)
+    // The summary is committed first: a crash in between repeats it, and never loses it.
+    if (run.state !== 'running') feed({ kind: 'noted', code: `patching-${run.state}`, sentence })
+    // On a disk that cannot be written, which has an alert of its own, the run is still followed in memory.
+    store.transact((rows) => {
+      rows.keep('patching', run.id, run)
+      for (const { id } of runs.slice(MAX_PATCH_RUNS)) rows.forget('patching', id)
+    })
+    void this.#watch()
+    return { ok: true, sentence }
+  }
+
+  close(): void {
+    this.#timer.abort()
+  }
+
+  async #watch(): Promise<void> {
+    const { clock } = this.#parts
+    this.#timer.abort()
+    this.#timer = new AbortController()
+    const { signal } = this.#timer
+    const leftMs = ({ reportedAt }: PatchRun) => MAX_QUIET_MS - elapsedMs(reportedAt, clock.now())
+    const [next] = this.#runs.filter(({ state }) => state === 'running').sort((a, b) => leftMs(a) - leftMs(b))
+    if (next === undefined) return
+    await clock.sleep(Math.max(0, leftMs(next)), signal)
+    if (signal.aborted) return
+    const error = `Ansible has reported nothing for ${spell(MAX_QUIET_MS)}: it hangs, or was killed.`
+    this.report({ run: next.id, guests: [], ended: true, error })
+  }
+}

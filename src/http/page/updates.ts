@@ -1,0 +1,121 @@
+import type { Sections, UpdateAction } from '../../api/page.ts'
+import { patchDetailOf } from '../../api/words/patching.ts'
+import {
+  abortSentence,
+  hostDetails,
+  hostState,
+  isAtWork,
+  isDone,
+  leftoverLines,
+  NOT_CONFIGURED,
+  progressOf,
+  scheduleSentence,
+  startSentence,
+} from '../../api/words/updates.ts'
+import { summaryOf } from '../../core/patching/run.ts'
+import type { At } from '../../core/time.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { named } from '../views/cluster.ts'
+import { pastOf } from '../views/moments.ts'
+import { modeOf } from '../views/status.ts'
+import { updatesOf } from '../views/updates.ts'
+import type { Foreseen } from './preview-order.ts'
+import { momentOf } from './rows.ts'
+
+export function updatesSection(daemon: Daemon, now: At): Sections['updates'] {
+  const { schedule, run } = updatesOf(daemon, now)
+  const isLive = run !== undefined && run.ended === undefined
+  if (schedule === undefined && !isLive) return null
+  return {
+    schedule: schedule === undefined ? NOT_CONFIGURED : scheduleSentence(schedule),
+    hosts: schedule?.hosts ?? [],
+    windowClosed: schedule?.opens !== undefined,
+    run: run && {
+      state: run.state,
+      since: momentOf(run.ended ?? run.started, now),
+      progress: progressOf(run),
+      doneRatio: run.hosts.filter(isDone).length / run.hosts.length,
+      sentences: [run.sentence, ...(run.state === 'paused' || run.state === 'stopped' ? leftoverLines(run) : [])],
+      hosts: (isLive ? run.hosts : []).map((host) => ({
+        name: host.host,
+        ...hostState(host, run),
+        since: isAtWork(host, run) ? momentOf(host.since, now) : undefined,
+        details: hostDetails(host),
+      })),
+    },
+  }
+}
+
+export function patchingSection(daemon: Daemon, now: At): Sections['patching'] {
+  const [run] = daemon.patchRuns?.() ?? []
+  if (run === undefined) return null
+  const current = run.guests.find(({ state }) => state === 'running')
+  return {
+    state: run.state,
+    started: momentOf(pastOf(run.startedAt, now), now),
+    sentences: [summaryOf(run), ...(current === undefined ? [] : [`${current.name}: ${patchDetailOf(current)}`])],
+  }
+}
+
+const refuse = (code: string, sentence: string): Foreseen => ({ will: [], refused: { code, sentence } })
+
+/** From the state alone: a preview is asked for often and must not run apt. The plan, an action of its own, does. */
+export function foreseeUpdate(daemon: Daemon, action: UpdateAction): Foreseen {
+  const { run: last } = updatesOf(daemon, daemon.now())
+  const run = last?.ended === undefined ? last : undefined
+  if (action.order === 'plan-update' || action.order === 'run-update') {
+    return run === undefined
+      ? foreseeStart(daemon, action)
+      : refuse('update-in-progress', 'An update is already in progress.')
+  }
+  if (run === undefined) return refuse('no-update', 'No update is in progress.')
+  switch (action.order) {
+    case 'pause-update':
+      return {
+        will: ['The update will take no further step. A migration, upgrade or reboot that has begun will finish.'],
+        against: leftoverLines(run),
+        facts: run.id,
+      }
+    case 'resume-update':
+      return {
+        will: [
+          `The update will continue${action.now === true ? ', also outside its windows' : ''}: ${progressOf(run)}.`,
+        ],
+        against: run.state === 'stopped' ? [run.sentence] : [],
+        facts: [run.id, run.state, run.code],
+      }
+    case 'abort-update':
+      if (action.force !== true) return { will: [abortSentence(false)], facts: run.id }
+      return {
+        will: [abortSentence(true)],
+        against: leftoverLines(run),
+        typeToConfirm: 'abort',
+        facts: [run.id, run.leftovers],
+      }
+  }
+}
+
+function foreseeStart(daemon: Daemon, action: UpdateAction & { order: 'plan-update' | 'run-update' }): Foreseen {
+  const state = daemon.state()
+  const policy = state.policy.updates
+  if (policy === undefined) return refuse('not-configured', NOT_CONFIGURED)
+  const { only = policy.hosts, securityOnly = policy.securityOnly } = action
+  if (action.order === 'plan-update') {
+    return { will: [`\`apt-get update\` and the checks will run on ${named(only)}. Nothing is installed.`] }
+  }
+  if (modeOf(state) !== 'act') return refuse('dry-run', 'The watchdog is in dry-run mode and updates nothing.')
+  const waits = action.now !== true && (daemon.updates?.()?.windowOpensInMs() ?? 0) > 0
+  return {
+    will: [
+      startSentence(named(only)),
+      `It will install ${securityOnly ? 'security updates only' : 'all updates'}, starting ${waits ? 'when the next window opens' : 'now'}.`,
+      'Every host is checked before the first is touched. Plan shows the result of those checks beforehand.',
+    ],
+    against: [
+      ...(policy.unmovableGuests === 'shut-down' ? ['Guests that cannot be migrated are shut down for a reboot.'] : []),
+      ...(policy.onHungReboot === 'cycle' ? ['A host whose reboot hangs is power-cycled.'] : []),
+    ],
+    typeToConfirm: 'update',
+    facts: [policy, waits],
+  }
+}

@@ -1,0 +1,99 @@
+import type { HostUpdateAnswer, UpdateRunAnswer, Updates } from '../../api/updates.ts'
+import type { State } from '../../core/state/types.ts'
+import { type At, elapsedMs, later } from '../../core/time.ts'
+import { currentHost, hasStopped, leftovers } from '../../core/updates/live.ts'
+import type { HostUpdate, UpdateRun } from '../../core/updates/types.ts'
+import type { Daemon } from '../../ports/daemon.ts'
+import { futureOf, maybe, pastOf } from './moments.ts'
+
+export function updatesOf(daemon: Daemon, now: At): Updates {
+  const state = daemon.state()
+  const opensInMs = daemon.updates?.()?.windowOpensInMs() ?? 0
+  return {
+    schedule: maybe(state.policy.updates, ({ hosts, automatic, windows }) => ({
+      hosts,
+      automatic,
+      windows: windows.map(({ text }) => text),
+      opens: opensInMs > 0 ? futureOf(later(now, opensInMs), now) : undefined,
+    })),
+    run: maybe(newestRuns(state)[0], (run) => updateRunOf(state, run, now)),
+  }
+}
+
+/** The live run comes first, whatever the clock has done. */
+export function newestRuns(state: State): UpdateRun[] {
+  const endMs = ({ ended }: UpdateRun) => ended?.at.wallMs ?? Number.MAX_SAFE_INTEGER
+  return Object.values(state.updateRuns).sort((a, b) => endMs(b) - endMs(a))
+}
+
+export function runStateOf(run: UpdateRun): UpdateRunAnswer['state'] {
+  if (run.ended !== undefined) return run.abortedBy === undefined ? 'finished' : 'aborted'
+  if (run.paused !== undefined) return hasStopped(run) ? 'stopped' : 'paused'
+  if (run.abortedBy !== undefined) return 'aborting'
+  // Within a host it waits all the time, for a migration, dpkg or a boot: that is its work.
+  return run.waiting !== undefined && currentHost(run)?.startedAt === undefined ? 'waiting' : 'running'
+}
+
+export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateRunAnswer {
+  const { id, by, securityOnly, ended } = run
+  const state = runStateOf(run)
+  const held = ended === undefined ? (run.paused ?? run.waiting) : undefined
+  return {
+    id,
+    by,
+    state,
+    code: held?.code,
+    sentence: (ended ?? held)?.sentence ?? doing(run),
+    securityOnly,
+    started: pastOf(run.startedAt, now),
+    ended: maybe(ended, ({ at }) => pastOf(at, now)),
+    leftMs: state === 'running' ? leftMsOf(run, policy.updates?.canary?.host, now) : undefined,
+    leftovers: ended === undefined ? leftovers(run) : [],
+    hosts: run.hosts.map((host) => hostUpdateOf(host, now)),
+  }
+}
+
+function doing(run: UpdateRun): string {
+  const { lastAction, surveyed } = run
+  if (!surveyed) return 'Checking every host before the first is touched.'
+  const host = currentHost(run)
+  if (lastAction === undefined || host?.startedAt === undefined) return `Checking ${host?.host ?? 'the cluster'}.`
+  return `${lastAction.result === undefined ? 'Current' : 'Last'} action: ${lastAction.what.replace(/\.$/, '')}.`
+}
+
+/** The canary is no measure: its time includes the pause. */
+function leftMsOf({ hosts }: UpdateRun, canary: string | undefined, now: At): number | undefined {
+  const times = hosts.flatMap((host) => (host.result === 'updated' && host.host !== canary ? (tookMs(host) ?? []) : []))
+  if (times.length === 0) return undefined
+  const meanMs = times.reduce((sum, ms) => sum + ms) / times.length
+  const left = hosts
+    .filter(({ step, work }) => step !== 'finished' && (work?.packages !== 0 || work.rebootReasons.length > 0))
+    .reduce((sum, { startedAt = now }) => sum + Math.max(0, meanMs - elapsedMs(startedAt, now)), 0)
+  return left > 0 ? Math.round(left) : undefined
+}
+
+function tookMs({ startedAt, finishedAt }: HostUpdate): number | undefined {
+  return startedAt && finishedAt && elapsedMs(startedAt, finishedAt)
+}
+
+function hostUpdateOf(update: HostUpdate, now: At): HostUpdateAnswer {
+  const { host, step, since, result, work, guests, notes } = update
+  return {
+    host,
+    step,
+    since: pastOf(since, now),
+    tookMs: tookMs(update),
+    result,
+    packages: work?.packages,
+    rebootReasons: work?.rebootReasons ?? [],
+    guests: guests.map(({ guest, name, way, target, sentence, step }) => ({
+      guest,
+      name,
+      way,
+      target,
+      sentence,
+      step,
+    })),
+    notes,
+  }
+}

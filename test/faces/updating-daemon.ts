@@ -1,0 +1,50 @@
+import { type PatchRun, withReport } from '../../src/core/patching/run.ts'
+import type { UpdatesControl } from '../../src/ports/updates.ts'
+import { realCore } from '../sim/core.ts'
+import type { SiteOptions } from '../sim/updates/site.ts'
+import { UpdateNight } from '../sim/updates/update-night.ts'
+import { FakeDaemon } from './fake-daemon.ts'
+
+/** The real core on a simulated cluster, for the faces of updates. Time passes only when the test moves `night` on. */
+export class UpdatingDaemon extends FakeDaemon {
+  readonly night: UpdateNight
+  opensInMs = 0
+
+  constructor(options?: SiteOptions) {
+    super()
+    this.night = new UpdateNight(realCore, options)
+  }
+
+  override state() {
+    return this.night.sim.state
+  }
+
+  override now() {
+    return this.night.sim.now()
+  }
+
+  override events(query: Parameters<FakeDaemon['events']>[0]) {
+    for (const event of this.night.sim.events.slice(this.history.length)) this.report(event.code, event.sentence, event)
+    return super.events(query)
+  }
+
+  updates(): UpdatesControl {
+    const { sim } = this.night
+    return {
+      order: async (order) => {
+        sim.deliver({ kind: 'update-order', order })
+        return sim.answers.at(-1)!
+      },
+      plan: async (options) => ({ ok: true, forecast: this.night.plan(options) }),
+      windowOpensInMs: () => this.opensInMs,
+    }
+  }
+
+  patchRuns(): PatchRun[] {
+    const guests = [
+      { name: 'dns', state: 'updated' },
+      { name: 'web', state: 'running', step: 'Reboot', packages: 3 },
+    ] as const
+    return [withReport(undefined, { run: 'r1', guests }, this.now())]
+  }
+}

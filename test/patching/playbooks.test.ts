@@ -1,0 +1,226 @@
+import { spawn } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { fileURLToPath } from 'node:url'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { stringify } from 'yaml'
+import { cannotBootHost, DebianHost, makeKey } from '../peers/debian-host.ts'
+import { missingPeers, peer } from '../peers/find-peer.ts'
+import { PackageRepository } from '../peers/package-repository.ts'
+import { openPatchingSite, type PatchingSite } from './site.ts'
+
+const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url))
+const ANSIBLE = join(CHECKOUT, 'deploy/ansible')
+const SLOW_MS = 400_000
+
+const reason = cannotBootHost() ?? missingPeers('ansible-playbook', 'ansible-lint')
+if (reason !== undefined) console.warn(`skipped: the playbooks: ${reason}`)
+
+/** Each start of Ansible costs seconds. */
+const deep = test.runIf(process.env.PATCHING_FAULTS === '1')
+
+const app = (version: string, command: string, postinst = '') => ({
+  name: 'app',
+  version,
+  files: {
+    '/etc/app.conf': `version ${version}\n`,
+    '/usr/lib/systemd/system/app.service': `[Service]\nExecStart=${command}\n[Install]\nWantedBy=multi-user.target\n`,
+  },
+  postinst: `systemctl -q enable app; systemctl restart app; ${postinst}`,
+})
+
+// One story: each test goes on where the one before it has left the guests.
+describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', { timeout: SLOW_MS }, () => {
+  let lab: PatchingSite
+  let repository: PackageRepository
+  let dns: DebianHost
+  let apps: DebianHost
+  const file = (name: string) => join(lab.site.directory, name)
+  const versionOn = (host: DebianHost) => host.must('dpkg-query -W app | cut -f2')
+
+  async function run(program: string, ...args: string[]) {
+    const found = peer('ansible-playbook')
+    const env = {
+      PATH: ['path' in found ? dirname(found.path) : '', join(CHECKOUT, 'bin'), process.env.PATH].join(':'),
+      HOME: lab.site.directory,
+      LC_ALL: 'C.UTF-8',
+      PROXMOX_WATCHDOG_CONFIG: lab.site.configurationFile,
+      PATCHING_SETTINGS: file('patching.yml'),
+    }
+    const child = spawn(program, args, { cwd: ANSIBLE, env, stdio: ['ignore', 'pipe', 'pipe'] })
+    const [code, out, err] = await Promise.all([
+      new Promise((resolve) => child.once('exit', resolve).once('error', resolve)),
+      text(child.stdout),
+      text(child.stderr),
+    ])
+    return { code, output: out + err, summary: out.trim().split('\n').at(-1) }
+  }
+
+  function patch(vars: object = {}, ...args: string[]) {
+    const at = ({ address, port }: DebianHost) => ({ ansible_host: address, ansible_port: port })
+    const all = {
+      hosts: { dns: { ...at(dns), auto_reboot: true }, apps: { ...at(apps), ansible_user: 'owner' } },
+      vars: {
+        ansible_ssh_private_key_file: file('key'),
+        ansible_ssh_common_args: `-F /dev/null -o IdentitiesOnly=yes -o UserKnownHostsFile=${file('known_hosts')}`,
+        min_free_mib: 1,
+        ...vars,
+      },
+    }
+    writeFileSync(file('patching.yml'), stringify({ all }))
+    return run('./patch-guests', ...args)
+  }
+
+  beforeAll(async () => {
+    lab = await openPatchingSite([
+      { vmid: 101, name: 'dns', type: 'lxc', tags: ['canary'] },
+      { vmid: 102, name: 'apps', tags: ['docker', 'auto-rollback'] },
+    ])
+    repository = new PackageRepository()
+    repository.publish(app('1', 'sleep infinity'))
+    const keyFile = makeKey(file('key'))
+    dns = await DebianHost.boot({ name: 'dns', keyFile, repository })
+    apps = await DebianHost.boot({ name: 'apps', keyFile, repository })
+    for (const host of [dns, apps]) await host.must('dpkg -i /srv/packages/app_1.deb; echo mine >/etc/app.conf')
+  }, SLOW_MS)
+
+  afterAll(async () => {
+    await Promise.all([dns?.stop(), apps?.stop(), lab?.close()])
+    repository?.remove()
+  }, SLOW_MS)
+
+  test('ansible-lint accepts them with its strictest profile', async () => {
+    const { code, output } = await run(
+      'ansible-lint',
+      '--offline',
+      '--strict',
+      '--profile=production',
+      '--project-dir=.',
+      'playbooks/weekly-updates.yml',
+    )
+    expect(code, output).toBe(0)
+  })
+
+  test('an update that breaks a service of the canary stops the run and prints the rollback command', async () => {
+    repository.publish(app('2', 'false'))
+    const { code, output, summary } = await patch({ service_check_timeout_seconds: 0 })
+    expect(summary, output).toContain('dns failed at "Check the services": No longer running: app.service')
+    const command = `pct rollback 101 ${lab.snapshots(101)[0]?.name} --start 1`
+    expect(summary).toContain(`\`${command}\` on pve1. Not touched: apps.`)
+    expect(code).toBe(2)
+    expect(lab.tasks()).toEqual(['vzsnapshot 101'])
+    expect(await versionOn(apps)).toBe('1')
+    await expect.poll(() => lab.summaries()).toMatchObject([{ text: expect.stringContaining(command) }])
+  })
+
+  test('a guest tagged auto-rollback is rolled back, and the run still fails', async () => {
+    const { code, output, summary } = await patch({ service_check_timeout_seconds: 0 }, 'update-docker-vms.yml')
+    expect(summary, output).toContain('It was rolled back to its snapshot.')
+    expect(code).toBe(2)
+    expect(lab.tasks().slice(1)).toEqual(['qmsnapshot 102', 'qmrollback 102'])
+    await expect
+      .poll(async () => JSON.stringify(await lab.client.call('inventory')), { interval: 500 })
+      .toContain('docker_vms')
+  })
+
+  test('the weekly run patches one guest at a time, reboots where allowed, removes snapshots and sends one summary', async () => {
+    repository.publish(app('3', 'sleep infinity', 'touch /run/reboot-required'))
+    const { code, output, summary } = await patch({ service_check: `test "$(cat '/etc/app.conf')" = mine` })
+    expect(summary, output).toMatch(
+      /finished: 2 guests checked in .*\. Updated: dns, apps\. Rebooted: dns\. Reboot due: apps\.$/,
+    )
+    expect(code).toBe(0)
+    expect(output).not.toContain('WARNING')
+    expect([await versionOn(dns), await versionOn(apps), dns.boots, apps.boots]).toEqual(['3', '3', 2, 1])
+    expect(lab.tasks().slice(3).join()).toBe(
+      'vzsnapshot 101,vzdelsnapshot 101,vzdelsnapshot 101,qmsnapshot 102,qmdelsnapshot 102,qmdelsnapshot 102',
+    )
+    await expect.poll(() => lab.summaries().at(-1)?.text).toContain(summary)
+    expect(lab.summaries()).toHaveLength(3)
+    expect((await run('proxmox-watchdog', 'patching')).output).toMatch(
+      /dns +updated +1 package, rebooted\napps +updated +1 package, reboot due/,
+    )
+  })
+
+  test('a changed host key is refused', async () => {
+    const known = readFileSync(file('known_hosts'))
+    writeFileSync(file('known_hosts'), `[${dns.address}]:${dns.port} ${readFileSync(file('key.pub'))}`)
+    const { output, summary } = await patch({ ansible_control_path: 'none' })
+    writeFileSync(file('known_hosts'), known)
+    expect(summary, output).toMatch(/Its SSH host key has changed\..* Not touched: apps\./)
+  })
+
+  deep('a guest that refuses the key stops the run', async () => {
+    const { output, summary } = await patch({
+      ansible_control_path: 'none',
+      ansible_ssh_private_key_file: makeKey(file('other')),
+    })
+    expect(summary, output).toContain('It refuses the SSH key.')
+  })
+
+  deep('a guest with nothing to install gets no snapshot', async () => {
+    const before = lab.tasks()
+    const { code, output } = await patch()
+    expect(code, output).toBe(0)
+    expect(lab.tasks()).toEqual(before)
+    expect(lab.daemon().patchRuns()[0]?.guests).toMatchObject([
+      { state: 'unchanged' },
+      { state: 'unchanged', reboot: 'due' },
+    ])
+  })
+
+  deep('--check lists what is due, and neither installs nor reports', async () => {
+    repository.publish(app('4', 'sleep infinity', 'touch /run/reboot-required'))
+    const before = [lab.tasks(), lab.daemon().patchRuns(), '3']
+    expect(await patch({}, '--check')).toMatchObject({ code: 0, output: expect.stringContaining('app [3] (4 ') })
+    expect([lab.tasks(), lab.daemon().patchRuns(), await versionOn(dns)]).toEqual(before)
+  })
+
+  deep('nothing is installed without a restore point', async () => {
+    await lab.restart('dry-run')
+    const { output, summary } = await patch()
+    await lab.restart()
+    expect(summary, output).toContain('dry-run mode')
+    expect(await versionOn(dns)).toBe('3')
+  })
+
+  deep('a playbook that cannot be parsed is reported', async () => {
+    writeFileSync(file('own.yml'), '- hosts: [')
+    expect((await patch({}, file('own.yml'))).code).toBe(4)
+    await expect
+      .poll(() => lab.summaries().at(-1)?.text)
+      .toContain('before its first guest. ansible-playbook ended with status 4')
+  })
+
+  deep('a task of the owner that fails stops the run, and no_log keeps its output out of the summary', async () => {
+    writeFileSync(file('tasks.yml'), stringify([{ name: 'Migrate', raw: 'echo hunter2; false', no_log: true }]))
+    const { output, summary } = await patch({ after_upgrade_tasks: file('tasks.yml') })
+    expect(summary, output).toContain('dns failed at "Migrate": Its output is hidden by no_log. To roll back')
+  })
+
+  deep('a guest that does not come back from its reboot stops the run', async () => {
+    dns.hangsOnReboot = true
+    const { output, summary } = await patch({ reboot_timeout_seconds: 3 })
+    expect(summary, output).toMatch(/dns failed at "Reboot": Timed out.*pct rollback 101/)
+  })
+
+  deep('a tagged guest that an update takes off the network is rolled back', async () => {
+    repository.publish(app('5', 'sleep infinity', 'systemctl poweroff; sleep 60'))
+    const { output, summary } = await patch({}, '--limit', 'apps')
+    expect(summary, output).toMatch(/apps failed at "Upgrade the packages".*It was rolled back/)
+  })
+
+  deep('the example inventories can be read', async () => {
+    const { output } = await run(
+      'ansible-inventory',
+      '--graph',
+      '-i',
+      'inventory/static.example.yml',
+      '-i',
+      'inventory/settings.example.yml',
+    )
+    expect(output).toMatch(/@docker_vms:\n.*apps1/)
+    expect(output).not.toContain('WARNING')
+  })
+})
