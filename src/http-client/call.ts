@@ -72,9 +72,13 @@ function run(call: HttpCall, url: URL, pin: Pin | undefined, resolve: (end: Http
   const finish = (end: HttpAnswer | HttpFailure) => {
     clearTimeout(clock)
     call.signal?.removeEventListener('abort', abort)
+    // Not from within Node's own handler: a reset beneath TLS closes at once, Node 24 then frees its HTTP parser twice,
+    // and a later call crashes the process.
+    queueMicrotask(() => {
+      if (!end.ok && sent && tcp?.readyState === 'open') tcp.resetAndDestroy()
+      outgoing?.destroy()
+    })
     resolve(end)
-    if (!end.ok && sent && tcp?.readyState === 'open') tcp.resetAndDestroy()
-    outgoing?.destroy()
   }
   const abort = () => finish(failed('aborted', 'the call was cancelled', sent))
   const clock = setTimeout(
