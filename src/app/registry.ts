@@ -16,9 +16,11 @@ import { telegramDriver } from '../notify/telegram/driver.ts'
 import { webhookDriver } from '../notify/webhook/driver.ts'
 import { commandDriver } from '../power-devices/command/driver.ts'
 import { fenceDriver } from '../power-devices/fence/driver.ts'
+import { ipmiDriver } from '../power-devices/fence/ipmi/driver.ts'
 import { homeAssistantDriver } from '../power-devices/home-assistant/driver.ts'
 import { kasaDriver } from '../power-devices/kasa/driver.ts'
 import { nutDriver } from '../power-devices/nut/driver.ts'
+import { redfishDriver } from '../power-devices/redfish/driver.ts'
 import { shellyDriver } from '../power-devices/shelly/driver.ts'
 import { tasmotaDriver } from '../power-devices/tasmota/driver.ts'
 import { http } from '../probes/http.ts'
@@ -35,6 +37,8 @@ export const REGISTRIES: Registries = {
     tasmota: tasmotaDriver,
     'home-assistant': homeAssistantDriver,
     nut: nutDriver,
+    redfish: redfishDriver,
+    ipmi: ipmiDriver,
     fence: fenceDriver,
     command: commandDriver,
   },

@@ -10,6 +10,7 @@ type Listed = FoundDevice & { readonly driver: string }
 export type NetworkFound = Result<{ devices: readonly Listed[]; troubles: readonly string[] }, CliFailure>
 
 const MDNS = { address: '224.0.0.251', port: 5353 }
+const SSDP = { address: '239.255.255.250', port: 1900 }
 
 /** Lets every driver, or `only` one, search all networks at once. A search that fails does not stop the others. */
 export async function discoverNetwork(networks: readonly SearchedNetwork[], only?: string): Promise<NetworkFound> {
@@ -39,7 +40,7 @@ export function localNetworks(waitMs: number): SearchedNetwork[] {
     (addresses ?? [])
       .filter(({ family, internal }) => family === 'IPv4' && !internal)
       .map(({ address, netmask }) => {
-        return { bindAddress: address, broadcastAddress: broadcastOf(address, netmask), mdns: MDNS, waitMs }
+        return { bindAddress: address, broadcastAddress: broadcastOf(address, netmask), mdns: MDNS, ssdp: SSDP, waitMs }
       }),
   )
 }

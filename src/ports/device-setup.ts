@@ -32,6 +32,8 @@ export type SearchedNetwork = {
   readonly broadcastAddress: string
   /** Where mDNS questions go. */
   readonly mdns: { readonly address: string; readonly port: number }
+  /** Where SSDP searches go; none is made without it. */
+  readonly ssdp?: { readonly address: string; readonly port: number }
   readonly waitMs: number
 }
 

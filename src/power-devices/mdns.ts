@@ -1,7 +1,7 @@
-import { createSocket } from 'node:dgram'
 import type { FoundDevice, SearchedNetwork } from '../ports/device-setup.ts'
 import type { Outcome } from '../ports/power-device.ts'
-import { deviceText, failed } from './verified-device.ts'
+import { searchByUdp } from './udp-search.ts'
+import { deviceText } from './verified-device.ts'
 
 /** One instance of a DNS-SD service. Its texts are safe to print. */
 export type Announcement = {
@@ -14,40 +14,28 @@ export type Announcement = {
 const TYPE = { a: 1, ptr: 12, txt: 16, srv: 33 }
 const HEADER_BYTES = 12
 const MAX_NAME_PARTS = 128
-const MAX_FOUND = 1024
-/** Datagrams get lost: the question is asked at these fractions of the wait. */
-const ROUNDS = [0, 1 / 3]
 
 /**
  * Asks for the instances of `service`, such as `_http._tcp.local`, and lists those that `recognise` knows. The question
  * does not come from port 5353, so responders answer by unicast (RFC 6762, 6.7) and a local Avahi is not in the way.
  */
-export async function searchMdns(
+export function searchMdns(
   { bindAddress, mdns, waitMs }: SearchedNetwork,
   service: string,
   recognise: (announcement: Announcement) => Omit<FoundDevice, 'address' | 'port'> | undefined,
 ): Promise<Outcome<readonly FoundDevice[]>> {
-  const found = new Map<string, FoundDevice>()
-  const over = Promise.withResolvers<NodeJS.ErrnoException | undefined>()
-  const socket = createSocket('udp4').on('error', over.resolve)
-  socket.on('message', (datagram, from) => {
-    for (const announcement of readAnnouncements(datagram, service, from.address)) {
-      const { address, port } = announcement
-      const device = recognise(announcement)
-      if (device !== undefined && found.size < MAX_FOUND) found.set(address, { address, port, ...device })
-    }
+  return searchByUdp({
+    what: 'mDNS services',
+    bindAddress,
+    address: mdns.address,
+    waitMs,
+    questions: [{ port: mdns.port, datagram: question(service) }],
+    read: (datagram, from) =>
+      readAnnouncements(datagram, service, from.address).flatMap((announcement) => {
+        const device = recognise(announcement)
+        return device === undefined ? [] : [{ address: announcement.address, port: announcement.port, ...device }]
+      }),
   })
-  const ask = () => socket.send(question(service), mdns.port, mdns.address, (error) => error && over.resolve(error))
-  const timers = [setTimeout(over.resolve, waitMs, undefined)]
-  socket.bind({ port: 0, address: bindAddress }, () => {
-    socket.setMulticastInterface(bindAddress)
-    timers.push(...ROUNDS.map((part) => setTimeout(ask, part * waitMs)))
-  })
-  const error = await over.promise
-  for (const timer of timers) clearTimeout(timer)
-  socket.close()
-  if (error !== undefined) return failed('unreachable', `asking by mDNS from ${bindAddress} failed: ${error.code}`)
-  return { ok: true, value: [...found.values()] }
 }
 
 function question(service: string): Buffer {

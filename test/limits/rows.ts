@@ -383,6 +383,14 @@ export const ROWS: Readonly<Record<string, Row>> = {
     constants: ['src/config/schema/hosts.ts MAX_SUPPLIES', 'src/config/schema/probes.ts MAX_PROBES'],
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],
   },
+  'refused logins in a row at a BMC or a TPAP device': {
+    constants: ['MAX_QUICK_LOGINS', 'FIRST_PAUSE_MS', 'MAX_PAUSE_MS'].map(
+      (name) => `src/power-devices/login-pause.ts ${name}`,
+    ),
+    tests: [
+      'src/power-devices/login-pause.test.ts > refused logins are spaced out, until the credentials change or one is accepted',
+    ],
+  },
   'outlets listed for a power device': {
     constants: ['src/config/schema/power-devices.ts MAX_OUTLETS'],
     tests: ['test/limits/files.test.ts > one entry too many in %s is refused with the list and its limit'],

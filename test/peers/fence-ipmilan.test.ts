@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Outcome } from '../../src/ports/power-device.ts'
 import { fenceDriver, schema } from '../../src/power-devices/fence/driver.ts'
-import { missingPeers, peer } from './find-peer.ts'
+import { missingPeers, peerPath } from './find-peer.ts'
 import { type Bmc, freeUdpPort, startBmc } from './ipmi-sim.ts'
 
 const reason = missingPeers('fence_ipmilan', 'ipmitool', 'ipmi_sim')
@@ -22,7 +22,7 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
     dir = mkdtempSync(join(tmpdir(), 'bmc-'))
     writeFileSync(join(dir, 'password'), PASSWORD)
     writeFileSync(join(dir, 'wrong-password'), 'wrong-9001')
-    bmc = await startBmc(pathOf('ipmi_sim'), dir, PASSWORD)
+    bmc = await startBmc(peerPath('ipmi_sim'), dir, PASSWORD)
   })
   afterAll(async () => {
     await bmc?.stop()
@@ -31,7 +31,7 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
 
   function device(options: Record<string, unknown> = {}) {
     const settings = schema.parse({
-      agent: pathOf('fence_ipmilan'),
+      agent: peerPath('fence_ipmilan'),
       options: {
         ip: '127.0.0.1',
         ipport: bmc.port,
@@ -40,7 +40,7 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
         lanplus: true,
         // Without it each call looks for a cipher suite first, which takes about ten seconds.
         cipher: 3,
-        ipmitool_path: pathOf('ipmitool'),
+        ipmitool_path: peerPath('ipmitool'),
         ...options,
       },
     })
@@ -101,9 +101,3 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
     expect(bmc.power()).toBe('on')
   })
 })
-
-function pathOf(name: string): string {
-  const found = peer(name)
-  if ('missing' in found) throw new Error(found.missing)
-  return found.path
-}

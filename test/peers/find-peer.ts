@@ -31,6 +31,13 @@ export function missingPeers(...names: readonly string[]): string | undefined {
   return reasons.length === 0 ? undefined : reasons.join('; ')
 }
 
+/** For a test that is skipped without the program. */
+export function peerPath(name: string): string {
+  const found = peer(name)
+  if ('missing' in found) throw new Error(found.missing)
+  return found.path
+}
+
 function readPeers(): PeersFile | undefined {
   try {
     return JSON.parse(readFileSync(PEERS_FILE, 'utf8'))

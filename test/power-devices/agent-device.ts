@@ -1,6 +1,8 @@
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
+import { IpmiServer } from '../../src/lab/servers/bmc/ipmi.ts'
 import { SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
+import { peerPath } from '../peers/find-peer.ts'
 
 export const AGENT = join(import.meta.dirname, 'agent.sh')
 
@@ -45,5 +47,16 @@ export class ProgramDevice extends AgentDevice {
 
   override outletName(index: number): string {
     return String(index)
+  }
+}
+
+/** The lab's BMC, reached by the real ipmitool. */
+export class IpmiDevice extends IpmiServer {
+  override settings(password: object): Record<string, unknown> {
+    return {
+      ...super.settings(password),
+      agent: join(import.meta.dirname, 'ipmi-agent.sh'),
+      ipmitool: peerPath('ipmitool'),
+    }
   }
 }

@@ -80,7 +80,12 @@ export class Rig {
   }
 
   /** Resolves when the device is pinned and pve1 is known to be up. */
-  static async open(context: TestContext, subject: Pick<Subject, 'open'>, options: RigOptions = {}): Promise<Rig> {
+  static async open(
+    context: TestContext,
+    subject: Pick<Subject, 'open' | 'missing'>,
+    options: RigOptions = {},
+  ): Promise<Rig> {
+    if (subject.missing !== undefined) context.skip(subject.missing)
     const site = options.site ?? createSite()
     const emulator = await subject.open(site, ADDRESS)
     context.onTestFinished(() => emulator.stop())

@@ -13,7 +13,7 @@ import { ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
 import { act } from '../../src/lab/world/index.ts'
 import { ADDRESS, createSite } from './rig.ts'
-import { LOGIN } from './subjects.ts'
+import { LOGIN, SUBJECTS } from './subjects.ts'
 
 const KINDS = {
   shelly: { Server: ShellyGen2Server, variable: 'SHELLY_PASSWORD', second: '1' },
@@ -31,7 +31,11 @@ async function open(context: TestContext, driver: Driver, site = createSite()) {
   const server = await new KINDS[driver].Server(site, LOGIN).listen(ADDRESS, 0)
   context.onTestFinished(() => server.stop())
   vi.stubEnv(KINDS[driver].variable, LOGIN.password)
-  const target = [ADDRESS, '--driver', driver, '--port', `${server.port}`, '--set', 'timeout=60s']
+  return commands(driver, server.port, driver === 'nut' ? ['--username', LOGIN.username] : [])
+}
+
+function commands(driver: string, port: number, login: readonly string[]) {
+  const target = [ADDRESS, '--driver', driver, '--port', `${port}`, '--set', 'timeout=60s']
   const run = async (command: typeof initCommand, args: string[]) => {
     const ended = { exit: '', out: '', err: '' }
     const to = (key: keyof typeof ended) => (text: string) => {
@@ -45,7 +49,6 @@ async function open(context: TestContext, driver: Driver, site = createSite()) {
       err: to('err'),
     }
     const cli: Cli = { terminal, env: {}, globals: () => ({}), end: to('exit') }
-    const login = driver === 'nut' ? ['--username', LOGIN.username] : []
     await command(cli)
       .exitOverride()
       .parseAsync([...target, ...login, ...args], { from: 'user' })
@@ -121,3 +124,20 @@ test('a list of entities of more than 32 MiB is refused', async (context) => {
   const { discover } = await open(context, 'home-assistant', site)
   expect(await discover()).toMatchObject({ exit: 'unavailable', err: expect.stringContaining('larger than 33554432') })
 })
+
+test.for(SUBJECTS.filter(({ driver }) => ['redfish', 'ipmi'].includes(driver)))(
+  '$driver: the file that init writes reaches the BMC',
+  async (subject, context) => {
+    if (subject.missing !== undefined) context.skip(subject.missing)
+    const { settings, stop } = await subject.open(createSite(), ADDRESS)
+    context.onTestFinished(stop)
+    vi.stubEnv('BMC_PASSWORD', LOGIN.password)
+    const paths = ['agent', 'ipmitool'].flatMap((key) => (key in settings ? ['--set', `${key}=${settings[key]}`] : []))
+    const { init } = commands(subject.driver, Number(settings.port), paths)
+    expect((await init()).err).toContain('--username')
+    const { hosts, powerDevices } = load((await init('--username', LOGIN.username, '--host', 'pve1=127.0.0.2')).out)
+    expect(hosts).toMatchObject([{ name: 'pve1', levels: [[{ device: 'bmc' }]] }])
+    const device = await registered(REGISTRIES.drivers, subject.driver).create('bmc', powerDevices[0]?.settings)
+    expect(await device.read('', context.signal)).toMatchObject({ value: { state: 'on' } })
+  },
+)

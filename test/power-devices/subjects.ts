@@ -1,11 +1,13 @@
 import { randomBytes } from 'node:crypto'
+import { RedfishServer } from '../../src/lab/servers/bmc/redfish.ts'
 import { type StripOptions, StripServer } from '../../src/lab/servers/kasa/strip-server.ts'
 import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
 import { NutPduServer } from '../../src/lab/servers/switches/nut-pdu.ts'
 import { ShellyGen1Server, ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import type { Login, SwitchMishap, SwitchServer, SwitchSite } from '../../src/lab/servers/switches/switch-server.ts'
 import { TasmotaServer } from '../../src/lab/servers/switches/tasmota.ts'
-import { AgentDevice, ProgramDevice } from './agent-device.ts'
+import { missingPeers } from '../peers/find-peer.ts'
+import { AgentDevice, IpmiDevice, ProgramDevice } from './agent-device.ts'
 
 export const LOGIN: Login = { username: 'admin', password: 'c0rrect&horse=+%' }
 export const SECRET = { env: 'CONTRACT_PASSWORD' }
@@ -30,6 +32,8 @@ export type Subject = {
   readonly driver: string
   /** `timer`: it can turn on by itself. `identity`: it says who it is. `hub`: it is reached through one. */
   readonly has: readonly ('timer' | 'identity' | 'hub')[]
+  /** Why it cannot be tested on this machine. */
+  readonly missing?: string
   open(site: SwitchSite, address: string): Promise<Emulator>
 }
 
@@ -121,6 +125,14 @@ export const SUBJECTS: readonly Subject[] = [
     driver: 'nut',
     has: ['timer', 'identity', 'hub'],
     open: served((...at) => new NutPduServer(...at)),
+  },
+  { title: 'Redfish', driver: 'redfish', has: ['identity'], open: served((...at) => new RedfishServer(...at)) },
+  {
+    title: 'IPMI',
+    driver: 'ipmi',
+    has: ['identity'],
+    missing: missingPeers('ipmitool'),
+    open: served((...at) => new IpmiDevice(...at)),
   },
   { title: 'fence agent', driver: 'fence', has: [], open: served((...at) => new AgentDevice(...at)) },
   { title: 'own program', driver: 'command', has: ['identity'], open: served((...at) => new ProgramDevice(...at)) },

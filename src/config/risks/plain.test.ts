@@ -43,6 +43,10 @@ describe('a secret that others can read on the way', () => {
       `${HOSTS}hooks: { token: ${SECRET} }\nrelay: { peer: 'http://10.0.0.9:8000', token: ${SECRET} }`,
     ],
     ['upsd', ups('server: 10.0.0.9')],
+    [
+      'Redfish',
+      `${HOSTS}powerDevices: [{ name: it, driver: redfish, address: 10.0.0.9, https: false, username: a, password: ${SECRET} }]`,
+    ],
     ['telnet', fence('fence_apc', 'ip: 10.0.0.9')],
     ['HTTP of an agent', fence('fence_vmware_soap', 'ip: 10.0.0.9')],
     ['HTTP as ordered', fence('fence_pve', 'ip: 10.0.0.9, ssl: false')],

@@ -46,6 +46,9 @@ function wayInClear(settings: unknown, surroundings: Surroundings): Way | undefi
     if (tls !== undefined || !holdsSecret(settings) || !leaves(server)) return undefined
     return { how: 'to upsd without TLS', remedy: 'Give upsd a certificate, and the UPS here its `tls`.' }
   }
+  if (settings.https === false && leaves(settings.address)) {
+    return { how: 'over plain HTTP', remedy: 'Remove `https: false`.' }
+  }
   const addresses = ADDRESS_KEYS.flatMap((key) => addressesIn(settings[key], surroundings))
   // What only signs a message is not sent with it.
   const { signingSecret: _, ...sent } = settings

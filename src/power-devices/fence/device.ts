@@ -97,14 +97,20 @@ export class FenceDevice implements PowerDevice {
     return Promise.resolve()
   }
 
-  async #turn(wanted: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+  /** Runs the agent's `on` or `off`, for a caller that reads back by itself. */
+  async send(wanted: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<Outcome<void>> {
     const run = await this.#run(wanted, outlet, signal)
     if ('error' in run) return deviceFailure(run.error)
-    if (!succeeded(run)) return deviceFailure(agentError(run))
+    return succeeded(run) ? { ok: true, value: undefined } : deviceFailure(agentError(run))
+  }
+
+  async #turn(wanted: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
+    const sent = await this.send(wanted, outlet, signal)
+    if (!sent.ok) return sent
     const reading = await this.read(outlet, signal)
     if (!reading.ok) return deviceFailure({ ...reading.error, mayHaveLanded: true })
     if (reading.value.state === wanted) return reading
-    const said = `${basename(run.agent)} (${wanted}) reported success`
+    const said = `${basename(this.#settings.agent)} (${wanted}) reported success`
     return deviceFailure({
       code: 'refused',
       sentence: `${said}, but its status is still ${reading.value.state.toUpperCase()}`,

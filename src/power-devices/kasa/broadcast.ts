@@ -1,7 +1,7 @@
-import { createSocket, type RemoteInfo } from 'node:dgram'
 import { z } from 'zod'
 import { parseJsonObject } from '../../core/json.ts'
 import type { Outcome } from '../../ports/power-device.ts'
+import { searchByUdp } from '../udp-search.ts'
 import { tame, whyNoSwitch } from './dialects/dialect.ts'
 import { sysinfoMessage } from './dialects/iot.ts'
 import { WAY_OUT } from './transports/exchange.ts'
@@ -13,10 +13,6 @@ import { xorDecrypt, xorEncrypt } from './transports/legacy/cipher.ts'
  */
 const PROBE_V2 = Buffer.from('020000010000000000000000463cb5d3', 'hex')
 const HEADER_BYTES_V2 = 16
-
-/** Datagrams get lost: the question is put this many times, spread over the first half of the wait. */
-const ROUNDS = 3
-const MAX_FOUND = 1024
 
 export type BroadcastOptions = {
   /** Source address, which also chooses the interface. */
@@ -104,38 +100,19 @@ function merge(before: FoundKasa | undefined, now: FoundKasa): FoundKasa {
  * Asks the local network for Kasa devices, both ways, and answers who replied within `waitMs`, by address. A device
  * that answers both ways is listed once.
  */
-export async function broadcastDiscover(options: BroadcastOptions): Promise<Outcome<readonly FoundKasa[]>> {
-  const { broadcastAddress, bindAddress: address, port = 9999, portV2 = 20_002, waitMs, signal } = options
-  const found = new Map<string, FoundKasa>()
-  const over = Promise.withResolvers<string | undefined>()
-  const breakOff = (error: NodeJS.ErrnoException | null) => {
-    if (error !== null) over.resolve(error.code ?? 'unknown error')
-  }
-  const socket = createSocket('udp4').on('error', breakOff)
-  socket.on('message', (datagram: Buffer, from: RemoteInfo) => {
-    const read = from.port === portV2 ? readAnswerV2 : readLegacyAnswer
-    const device = read(datagram, from.address)
-    if (device === undefined || (found.size >= MAX_FOUND && !found.has(from.address))) return
-    found.set(from.address, merge(found.get(from.address), device))
+export function broadcastDiscover(options: BroadcastOptions): Promise<Outcome<readonly FoundKasa[]>> {
+  const { broadcastAddress: address, port = 9999, portV2 = 20_002 } = options
+  return searchByUdp<FoundKasa>({
+    ...options,
+    what: 'Kasa devices',
+    address,
+    questions: [
+      { port, datagram: xorEncrypt(sysinfoMessage().text) },
+      { port: portV2, datagram: PROBE_V2 },
+    ],
+    read(datagram, from, before) {
+      const device = (from.port === portV2 ? readAnswerV2 : readLegacyAnswer)(datagram, from.address)
+      return device === undefined ? [] : [merge(before, device)]
+    },
   })
-  const ask = () => {
-    socket.send(xorEncrypt(sysinfoMessage().text), port, broadcastAddress, breakOff)
-    socket.send(PROBE_V2, portV2, broadcastAddress, breakOff)
-  }
-  const timers = [setTimeout(() => over.resolve(undefined), waitMs)]
-  const onAbort = () => over.resolve(undefined)
-  if (signal?.aborted) onAbort()
-  signal?.addEventListener('abort', onAbort, { once: true })
-  socket.bind({ port: 0, address }, () => {
-    socket.setBroadcast(true)
-    ask()
-    for (let round = 1; round < ROUNDS; round += 1) timers.push(setTimeout(ask, (waitMs * round) / (2 * ROUNDS)))
-  })
-  const reason = await over.promise
-  for (const timer of timers) clearTimeout(timer)
-  signal?.removeEventListener('abort', onAbort)
-  socket.removeAllListeners('message').close()
-  if (reason === undefined) return { ok: true, value: [...found.values()] }
-  const sentence = `asking ${broadcastAddress} for Kasa devices failed: ${reason}`
-  return { ok: false, error: { code: 'unreachable', sentence, mayHaveLanded: false } }
 }

@@ -132,5 +132,7 @@ function castsDoubt(transport: Transport, failure: ExchangeFailure): boolean {
 function combine(before: ExchangeFailure, now: ExchangeFailure): ExchangeFailure {
   const nowSaysMore = BY_RELEVANCE.indexOf(now.cause) < BY_RELEVANCE.indexOf(before.cause)
   const [first, second] = nowSaysMore ? [now, before] : [before, now]
-  return { ...first, what: `${first.what}; ${second.what}`, sent: before.sent || now.sent }
+  // Once the device has said what is wrong, its closed legacy port would only mislead.
+  const isNoise = second.cause === 'refused' && ['mismatch', 'denied', 'unsupported'].includes(first.cause)
+  return { ...first, what: isNoise ? first.what : `${first.what}; ${second.what}`, sent: before.sent || now.sent }
 }

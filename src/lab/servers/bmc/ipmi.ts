@@ -1,0 +1,119 @@
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import type { Socket } from 'node:net'
+import type { Outlet } from '../../world/index.ts'
+import { SwitchServer } from '../switches/switch-server.ts'
+import { type Bmc, RmcpSessions } from './rmcp-sessions.ts'
+
+const RMCP_IPMI = Buffer.of(6, 0, 0xff, 7)
+const FORMAT_RMCP_PLUS = 6
+/** Network function and command. */
+const COMMAND = {
+  chassisStatus: 0x0001,
+  chassisControl: 0x0002,
+  deviceId: 0x0601,
+  systemGuid: 0x0637,
+  capabilities: 0x0638,
+  setPrivilege: 0x063b,
+  closeSession: 0x063c,
+}
+const OK = 0
+const INVALID_COMMAND = 0xc1
+
+/** A BMC that speaks enough IPMI 2.0 for the real ipmitool. Its chassis is the first outlet of a strip. */
+export class IpmiServer extends SwitchServer implements Bmc {
+  cipher: Bmc['cipher'] = 3
+  privilege = 3
+  /** The completion code of Get System GUID. */
+  guidStatus = OK
+  readonly #sessions = new RmcpSessions(this)
+  readonly #udp = createSocket('udp4')
+
+  get guid(): Buffer {
+    return Buffer.from(this.site.strip.deviceId.slice(0, 32), 'hex')
+  }
+
+  settings(password: object): Record<string, unknown> {
+    return { driver: 'ipmi', address: this.address, port: this.port, username: this.login?.username, password }
+  }
+
+  override outletName(): string {
+    return ''
+  }
+
+  /** `port` is for UDP. The TCP listener only keeps track of whether the BMC is reachable. */
+  override async listen(address: string, port: number): Promise<this> {
+    await once(this.#udp.bind(port, address), 'listening')
+    await super.listen(address, 0)
+    this.#udp.on('message', (datagram, from) => {
+      const answer = this.exchange(() => this.#answer(datagram))
+      if (answer !== undefined) this.#udp.send([RMCP_IPMI, answer], from.port, from.address, () => {})
+    })
+    return this
+  }
+
+  override get port(): number {
+    return this.#udp.address().port
+  }
+
+  override stop(): Promise<void> {
+    this.#udp.close()
+    return super.stop()
+  }
+
+  protected serve(socket: Socket): void {
+    socket.destroy()
+  }
+
+  #answer(datagram: Buffer): Buffer | undefined {
+    if (!datagram.subarray(0, 4).equals(RMCP_IPMI)) return undefined
+    const packet = datagram.subarray(4)
+    try {
+      if (packet[0] !== FORMAT_RMCP_PLUS) return answerWithoutSession(packet.subarray(10))
+      return this.#sessions.answer(packet, (message) =>
+        respond(message, this.#carryOut(commandOf(message), message.readUInt8(6))),
+      )
+    } catch {
+      // A BMC drops what it cannot read.
+      return undefined
+    }
+  }
+
+  #carryOut(command: number, argument: number): number[] {
+    const chassis = this.site.strip.outlets[0] as Outlet
+    switch (command) {
+      case COMMAND.chassisStatus:
+        return [OK, Number(chassis.on), 0, 0]
+      case COMMAND.chassisControl:
+        if (argument > 1) return [INVALID_COMMAND]
+        this.switchRelay(chassis, argument === 1)
+        return [OK]
+      case COMMAND.deviceId:
+        return [OK, 0x20, 1, 1, 0, 2, 0x80, 0, 0, 0, 0, 0]
+      case COMMAND.systemGuid:
+        return this.guidStatus === OK ? [OK, ...this.guid] : [this.guidStatus]
+      case COMMAND.setPrivilege:
+        return [OK, argument]
+      case COMMAND.closeSession:
+        return [OK]
+      default:
+        return [INVALID_COMMAND]
+    }
+  }
+}
+
+const commandOf = (message: Buffer): number => ((message.readUInt8(1) >> 2) << 8) | message.readUInt8(5)
+
+/** All that it says to strangers: channel 1 takes named users, by IPMI 2.0 alone. */
+function answerWithoutSession(message: Buffer): Buffer | undefined {
+  if (commandOf(message) !== COMMAND.capabilities) return undefined
+  const response = respond(message, [OK, 1, 0x80, 0x04, 0x02, 0, 0, 0, 0])
+  return Buffer.concat([Buffer.alloc(9), Buffer.of(response.length), response])
+}
+
+/** A response swaps the addresses of its request and has the next network function. */
+function respond(request: Buffer, data: readonly number[]): Buffer {
+  const [responder = 0, netFn = 0, , requester = 0, sequence = 0, command = 0] = request
+  const summed = (bytes: number[]) => [...bytes, -bytes.reduce((sum, byte) => sum + byte) & 0xff]
+  return Buffer.from([...summed([requester, netFn + 4]), ...summed([responder, sequence, command, ...data])])
+}

@@ -1,0 +1,121 @@
+import { X509Certificate } from 'node:crypto'
+import type { Socket } from 'node:net'
+import { createSecureContext, TLSSocket } from 'node:tls'
+import { parseJsonObject } from '../../../core/json.ts'
+import type { Outlet } from '../../world/index.ts'
+import { LAB_CERTIFICATE, LAB_KEY } from '../certificate.ts'
+import { HttpSwitchServer, type SwitchAnswer, type SwitchRequest } from '../switches/switch-server.ts'
+
+const SYSTEMS = '/redfish/v1/Systems'
+const RESET = '/Actions/ComputerSystem.Reset'
+
+const pathOf = ({ index }: Outlet) => `${SYSTEMS}/Node${index + 1}`
+
+function error(status: number, message: string): SwitchAnswer {
+  const details = [{ MessageId: `Base.1.8.${message}` }]
+  return { status, body: { error: { code: 'Base.1.8.GeneralError', '@Message.ExtendedInfo': details } } }
+}
+
+/**
+ * A BMC with the resources of DMTF's mockup public-rackmount1 (Redfish 1.15) that concern power. Its systems are the
+ * first outlets of a strip. Unlike the mockup it wants a login, switches, and refuses to switch to the present state.
+ */
+export class RedfishServer extends HttpSwitchServer {
+  systemCount = 1
+  role: 'Operator' | 'ReadOnly' = 'Operator'
+  resetTypes = [
+    'On',
+    'ForceOff',
+    'GracefulShutdown',
+    'GracefulRestart',
+    'ForceRestart',
+    'Nmi',
+    'ForceOn',
+    'PushPowerButton',
+  ]
+  /** Properties that replace those of a system. */
+  overrides: Readonly<Record<string, unknown>> = {}
+  /** Requests that have carried a login, right or wrong. */
+  logins = 0
+  readonly #secureContext = createSecureContext({ cert: LAB_CERTIFICATE, key: LAB_KEY })
+
+  settings(password: object): Record<string, unknown> {
+    const tls = { fingerprint: new X509Certificate(LAB_CERTIFICATE).fingerprint256 }
+    return { driver: 'redfish', address: this.address, port: this.port, username: this.login?.username, password, tls }
+  }
+
+  override outletName(): string {
+    return ''
+  }
+
+  protected override serve(socket: Socket): void {
+    super.serve(new TLSSocket(socket, { isServer: true, secureContext: this.#secureContext }))
+  }
+
+  protected answer(request: SwitchRequest): SwitchAnswer {
+    const { method, url, headers } = request
+    const path = url.pathname.replace(/\/$/, '')
+    if (headers.authorization !== undefined) this.logins += 1
+    if (method !== (path.endsWith(RESET) ? 'POST' : 'GET')) return error(405, 'OperationNotAllowed')
+    if (path === '/redfish/v1') return { body: this.#root() }
+    if (!this.#admits(headers.authorization)) {
+      return { ...error(401, 'NoValidSession'), headers: { 'www-authenticate': 'Basic realm="Redfish"' } }
+    }
+    const systems = this.site.strip.outlets.slice(0, this.systemCount)
+    if (path === SYSTEMS) {
+      const members = systems.map((system) => ({ '@odata.id': pathOf(system) }))
+      return { body: { '@odata.id': SYSTEMS, 'Members@odata.count': members.length, Members: members } }
+    }
+    const system = systems.find((each) => [pathOf(each), pathOf(each) + RESET].includes(path))
+    if (system === undefined) return error(404, 'ResourceMissingAtURI')
+    return method === 'GET' ? { body: this.#system(system) } : this.#reset(system, request)
+  }
+
+  #admits(authorization = ''): boolean {
+    const given = Buffer.from(/^Basic (.+)$/.exec(authorization)?.[1] ?? '', 'base64').toString()
+    return this.login === undefined || given === `${this.login.username}:${this.login.password}`
+  }
+
+  #root(): object {
+    return {
+      '@odata.type': '#ServiceRoot.v1_15_0.ServiceRoot',
+      '@odata.id': '/redfish/v1/',
+      Id: 'RootService',
+      RedfishVersion: '1.15.0',
+      UUID: this.site.strip.deviceId.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5'),
+      Systems: { '@odata.id': SYSTEMS },
+    }
+  }
+
+  #system(system: Outlet): object {
+    return {
+      '@odata.type': '#ComputerSystem.v1_20_0.ComputerSystem',
+      '@odata.id': pathOf(system),
+      Id: `Node${system.index + 1}`,
+      SystemType: 'Physical',
+      Manufacturer: 'Contoso',
+      Model: '3500',
+      SerialNumber: system.on ? `LAB${system.index}` : null,
+      PowerState: system.on ? 'On' : 'Off',
+      Actions: {
+        '#ComputerSystem.Reset': {
+          target: pathOf(system) + RESET,
+          'ResetType@Redfish.AllowableValues': this.resetTypes,
+        },
+      },
+      ...this.overrides,
+    }
+  }
+
+  #reset(system: Outlet, { headers, body }: SwitchRequest): SwitchAnswer {
+    if (this.role === 'ReadOnly') return error(403, 'InsufficientPrivilege')
+    if (!headers['content-type']?.startsWith('application/json')) return error(415, 'UnrecognizedRequestBody')
+    const type = String(parseJsonObject(body)?.ResetType)
+    if (!this.resetTypes.includes(type)) return error(400, 'ActionParameterNotSupported')
+    // The other types leave a hung host with its power on.
+    const on = { On: true, ForceOn: true, ForceOff: false }[type]
+    if (on === system.on) return error(409, 'NoOperation')
+    if (on !== undefined) this.switchRelay(system, on)
+    return { status: 204, body: '' }
+  }
+}

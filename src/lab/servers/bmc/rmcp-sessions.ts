@@ -1,0 +1,145 @@
+import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto'
+import type { Login } from '../switches/switch-server.ts'
+
+/** Authentication, integrity and confidentiality algorithm of a cipher suite, its hash, and the length of its checks. */
+const SUITES = {
+  3: { algorithms: [1, 1, 1], hash: 'sha1', checkBytes: 12 },
+  17: { algorithms: [3, 4, 1], hash: 'sha256', checkBytes: 16 },
+}
+const PAYLOAD = { openSession: 0x10, rakp1: 0x12, rakp3: 0x14, sealedMessage: 0xc0 }
+const STATUS = { ok: 0, unauthorizedRole: 0x0a, unauthorizedName: 0x0d, badIntegrity: 0x0f, noMatchingSuite: 0x11 }
+const HEADER_BYTES = 12
+const MAX_SESSIONS = 16
+
+export type Bmc = {
+  readonly login: Login | undefined
+  readonly cipher: keyof typeof SUITES
+  /** The highest level of its user: 2 user, 3 operator, 4 administrator. */
+  readonly privilege: number
+  readonly guid: Buffer
+}
+
+type Session = {
+  readonly consoleId: Buffer
+  sequence: number
+  challenge?: { proof: Buffer; key: Buffer; random: Buffer }
+  key?: Buffer
+}
+
+/** The sessions of IPMI 2.0 (RMCP+): open session, RAKP 1 to 4, then signed and encrypted messages. */
+export class RmcpSessions {
+  readonly #bmc: Bmc
+  readonly #sessions = new Map<number, Session>()
+  #lastId = 0
+
+  constructor(bmc: Bmc) {
+    this.#bmc = bmc
+  }
+
+  /** `packet` and the answer begin behind the RMCP header. Undefined: no answer. Throws for a damaged packet. */
+  answer(packet: Buffer, serve: (message: Buffer) => Buffer): Buffer | undefined {
+    const type = packet.readUInt8(1)
+    const payload = packet.subarray(HEADER_BYTES, HEADER_BYTES + packet.readUInt16LE(10))
+    if (type === PAYLOAD.openSession) return frame(type + 1, this.#open(payload))
+    const session = this.#sessions.get(
+      type === PAYLOAD.sealedMessage ? packet.readUInt32LE(2) : payload.readUInt32LE(4),
+    )
+    if (session === undefined) return undefined
+    if (type === PAYLOAD.rakp1) return frame(type + 1, this.#challenge(session, payload))
+    if (type === PAYLOAD.rakp3) return frame(type + 1, this.#admit(session, payload))
+    return type === PAYLOAD.sealedMessage ? this.#exchange(session, packet, payload, serve) : undefined
+  }
+
+  #mac(key: Buffer | string, ...parts: Buffer[]): Buffer {
+    return createHmac(SUITES[this.#bmc.cipher].hash, key).update(Buffer.concat(parts)).digest()
+  }
+
+  #check(key: Buffer, ...parts: Buffer[]): Buffer {
+    return this.#mac(key, ...parts).subarray(0, SUITES[this.#bmc.cipher].checkBytes)
+  }
+
+  #open(request: Buffer): Buffer {
+    const session = { consoleId: request.subarray(4, 8), sequence: 0 }
+    const matches = SUITES[this.#bmc.cipher].algorithms.every(
+      (algorithm, index) => request[12 + 8 * index] === algorithm,
+    )
+    if (!matches) return reply(request, session, STATUS.noMatchingSuite)
+    this.#lastId += 1
+    this.#sessions.set(this.#lastId, session).delete(this.#lastId - MAX_SESSIONS)
+    const id = Buffer.alloc(4)
+    id.writeUInt32LE(this.#lastId)
+    return reply(request, session, STATUS.ok, id, request.subarray(8, 32)).fill(this.#bmc.privilege, 2, 3)
+  }
+
+  #challenge(session: Session, request: Buffer): Buffer {
+    const { login, privilege, guid } = this.#bmc
+    if (request.subarray(28).toString() !== login?.username) return reply(request, session, STATUS.unauthorizedName)
+    if ((request.readUInt8(24) & 0x0f) > privilege) return reply(request, session, STATUS.unauthorizedRole)
+    const [theirs, ours] = [request.subarray(8, 24), randomBytes(16)]
+    const roleAndName = Buffer.concat([request.subarray(24, 25), request.subarray(27)])
+    const sign = (...parts: Buffer[]) => this.#mac(login.password, ...parts, roleAndName)
+    session.challenge = { proof: sign(ours, session.consoleId), key: sign(theirs, ours), random: theirs }
+    return reply(
+      request,
+      session,
+      STATUS.ok,
+      ours,
+      guid,
+      sign(session.consoleId, request.subarray(4, 8), theirs, ours, guid),
+    )
+  }
+
+  #admit(session: Session, request: Buffer): Buffer {
+    const { challenge } = session
+    if (!challenge?.proof.equals(request.subarray(8))) return reply(request, session, STATUS.badIntegrity)
+    session.key = challenge.key
+    return reply(
+      request,
+      session,
+      STATUS.ok,
+      this.#check(challenge.key, challenge.random, request.subarray(4, 8), this.#bmc.guid),
+    )
+  }
+
+  #exchange(session: Session, packet: Buffer, payload: Buffer, serve: (message: Buffer) => Buffer): Buffer | undefined {
+    if (session.key === undefined) return undefined
+    const signing = this.#mac(session.key, Buffer.alloc(20, 1))
+    const key = this.#mac(session.key, Buffer.alloc(20, 2)).subarray(0, 16)
+    const end = -SUITES[this.#bmc.cipher].checkBytes
+    if (!this.#check(signing, packet.subarray(0, end)).equals(packet.subarray(end))) return undefined
+    session.sequence += 1
+    const framed = frame(PAYLOAD.sealedMessage, encrypt(key, serve(decrypt(key, payload))), session)
+    // Header and ciphertext are whole words, so two bytes of padding complete the trailer.
+    const signed = Buffer.concat([framed, Buffer.of(0xff, 0xff, 2, 7)])
+    return Buffer.concat([signed, this.#check(signing, signed)])
+  }
+}
+
+function reply(request: Buffer, { consoleId }: Session, status: number, ...rest: Buffer[]): Buffer {
+  return Buffer.concat([Buffer.of(request.readUInt8(0), status, 0, 0), consoleId, ...rest])
+}
+
+function frame(type: number, payload: Buffer, session?: Session): Buffer {
+  const header = Buffer.concat([Buffer.of(6, type)], HEADER_BYTES)
+  session?.consoleId.copy(header, 2)
+  header.writeUInt32LE(session?.sequence ?? 0, 6)
+  header.writeUInt16LE(payload.length, 10)
+  return Buffer.concat([header, payload])
+}
+
+/** The padding is 1, 2, 3, ... and then its length. */
+function encrypt(key: Buffer, message: Buffer): Buffer {
+  const padding = Array.from({ length: 15 - (message.length % 16) }, (_, index) => index + 1)
+  const iv = randomBytes(16)
+  return Buffer.concat([
+    iv,
+    createCipheriv('aes-128-cbc', key, iv).update(Buffer.of(...message, ...padding, padding.length)),
+  ])
+}
+
+function decrypt(key: Buffer, payload: Buffer): Buffer {
+  const padded = createDecipheriv('aes-128-cbc', key, payload.subarray(0, 16))
+    .setAutoPadding(false)
+    .update(payload.subarray(16))
+  return padded.subarray(0, -1 - padded.readUInt8(padded.length - 1))
+}

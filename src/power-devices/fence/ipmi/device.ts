@@ -1,0 +1,95 @@
+import { existsSync } from 'node:fs'
+import type { DeviceIdentity, Outcome, PowerDevice } from '../../../ports/power-device.ts'
+import {
+  type Call,
+  type DeviceProtocol,
+  DONE,
+  failed,
+  type SwitchCommand,
+  VerifiedDevice,
+} from '../../verified-device.ts'
+import { FenceDevice } from '../device.ts'
+import type { IpmiSettings } from './driver.ts'
+import { Ipmitool } from './ipmitool.ts'
+
+/** As raw bytes: how `mc guid` prints them depends on the version of ipmitool. */
+const GET_SYSTEM_GUID = ['raw', '0x06', '0x37']
+
+export function createIpmi(name: string, settings: IpmiSettings): PowerDevice {
+  const facts = { name, driver: 'ipmi', address: settings.address, timing: settings, readsSlowly: true }
+  return new VerifiedDevice(facts, new Ipmi(settings))
+}
+
+/**
+ * The agent switches. Reading is left to the ipmitool that it runs: the agent reports no identity, cannot tell a wrong
+ * password from a dead BMC, and starts Python for each question.
+ */
+class Ipmi implements DeviceProtocol {
+  readonly #settings: IpmiSettings
+  readonly #ipmitool: Ipmitool
+  #agentHasWorked = false
+
+  constructor(settings: IpmiSettings) {
+    this.#settings = settings
+    this.#ipmitool = new Ipmitool(settings)
+  }
+
+  async look({ signal }: Call): Promise<Outcome<DeviceIdentity>> {
+    const id = await this.#readId(signal)
+    if (!id.ok) return id
+    const agent = await this.#checkAgent(signal)
+    if (!agent.ok) return agent
+    const status = await this.#ipmitool.ask(['chassis', 'power', 'status'], signal)
+    if (!status.ok) return status
+    const state = /^Chassis Power is (\w+)$/m.exec(status.value)?.[1]
+    if (state !== 'on' && state !== 'off') return failed('malformed-answer', 'it reports no power state')
+    const transport = `IPMI 2.0 with cipher suite ${this.#ipmitool.cipher}`
+    return { ok: true, value: { deviceId: id.value, model: 'BMC', transport, outlets: [{ outlet: '', state }] } }
+  }
+
+  switch({ state }: SwitchCommand, { signal }: Call): Promise<Outcome<void>> {
+    return this.#agent().send(state, '', signal)
+  }
+
+  /** The GUID is optional. Only a BMC that says that it has none is known by its address instead. */
+  async #readId(signal: AbortSignal): Promise<Outcome<string>> {
+    const { address, port } = this.#settings
+    const answer = await this.#ipmitool.ask(GET_SYSTEM_GUID, signal)
+    if (!answer.ok) return answer.error.code === 'not-supported' ? { ok: true, value: `${address}:${port}` } : answer
+    const guid = answer.value.replace(/\s/g, '')
+    return /^[0-9a-f]{32}$/.test(guid)
+      ? { ok: true, value: guid }
+      : failed('malformed-answer', 'its GUID is unreadable')
+  }
+
+  /** A missing or broken agent is to show at a check, not when a host has to be recovered. */
+  async #checkAgent(signal: AbortSignal): Promise<Outcome<unknown>> {
+    const { agent } = this.#settings
+    if (!existsSync(agent)) {
+      return failed(
+        'agent-failed',
+        `${agent} is missing: install the package fence-agents-ipmilan (Debian 12: fence-agents)`,
+      )
+    }
+    const checked = this.#agentHasWorked ? DONE : await this.#agent().read('', signal)
+    this.#agentHasWorked = checked.ok
+    return checked
+  }
+
+  #agent(): FenceDevice {
+    const { agent, ipmitool, address, port, username, password, privilege, timeout } = this.#settings
+    const options = {
+      ip: address,
+      ipport: port,
+      username,
+      password,
+      lanplus: true,
+      cipher: this.#ipmitool.cipher,
+      privlvl: privilege,
+      ipmitool_path: ipmitool,
+      // Its pause after the command would use up the time in which an OFF has to be done.
+      power_wait: 0,
+    }
+    return new FenceDevice('bmc', { agent, options, plugOption: 'plug', timeout })
+  }
+}

@@ -1,0 +1,171 @@
+import { posix } from 'node:path'
+import { z } from 'zod'
+import type { HttpAnswer } from '../../http-client/call.ts'
+import type { DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
+import { basicAuthorization, httpRequest, jsonOf, originOf } from '../http-request.ts'
+import { LoginPause } from '../login-pause.ts'
+import {
+  type Call,
+  type DeviceProtocol,
+  DONE,
+  deviceText,
+  failed,
+  type SwitchCommand,
+  VerifiedDevice,
+} from '../verified-device.ts'
+import type { RedfishSettings } from './driver.ts'
+
+/* Source: DMTF's mockup public-rackmount1 (Redfish 1.15, ComputerSystem 1.20) in Redfish-Mockup-Server 1.2.6. */
+
+type Settings = RedfishSettings & { readonly port: number }
+
+const NO_RESET = failed('not-supported', 'its system has no ComputerSystem.Reset action')
+const LOGIN_REFUSED = 'it refuses the username and password'
+const MAX_SYSTEMS_NAMED = 16
+
+/** Only a path is followed, so that no answer can send the password elsewhere. */
+const path = z.string().regex(/^\/[!-~]*$/)
+const link = z.object({ '@odata.id': path }).transform((one) => one['@odata.id'])
+const text = z.unknown().transform(deviceText).optional()
+
+const serviceRoot = z.object({ UUID: text, Systems: link })
+const collection = z.object({ Members: z.array(link) })
+const resetAction = z.object({ target: path, 'ResetType@Redfish.AllowableValues': z.array(z.string()).catch([]) })
+const computerSystem = z.object({
+  UUID: text,
+  SerialNumber: text,
+  Manufacturer: text,
+  Model: text,
+  BiosVersion: text,
+  PowerState: text,
+  Actions: z.object({ '#ComputerSystem.Reset': resetAction.optional() }).optional(),
+})
+
+/** `PoweringOn` and `PoweringOff` are neither yet. */
+function stateOf(powerState: string | undefined): OutletReading['state'] {
+  if (powerState === 'On' || powerState === 'Paused') return 'on'
+  return powerState === 'Off' ? 'off' : 'unknown'
+}
+
+export function createRedfish(name: string, settings: Settings): PowerDevice {
+  const facts = { name, driver: 'redfish', address: settings.address, timing: settings, readsSlowly: true }
+  return new VerifiedDevice(facts, new Redfish(settings))
+}
+
+/**
+ * Logs in with each request: a BMC has few sessions, and a crash would leak one. Watts are not read: a sensor that
+ * reports 0 would make a hung host look shut down.
+ */
+class Redfish implements DeviceProtocol {
+  readonly #settings: Settings
+  readonly #pause = new LoginPause(() => performance.now())
+  #reset: z.output<typeof resetAction> | undefined
+
+  constructor(settings: Settings) {
+    this.#settings = settings
+  }
+
+  async look(call: Call): Promise<Outcome<DeviceIdentity>> {
+    const root = await this.#readRoot(call)
+    if (!root.ok) return root
+    const systems = await this.#get(root.value.Systems, collection, call)
+    if (!systems.ok) return systems
+    const chosen = chooseSystem(systems.value.Members, this.#settings.system)
+    if (!chosen.ok) return chosen
+    const read = await this.#get(chosen.value, computerSystem, call)
+    if (!read.ok) return read
+    const system = read.value
+    this.#reset = system.Actions?.['#ComputerSystem.Reset']
+    if (this.#reset === undefined) return NO_RESET
+    // The BMC's own id first: what it learns from the host's firmware may be missing while the host is off.
+    const owner = root.value.UUID ?? system.UUID ?? system.SerialNumber ?? this.#settings.address
+    const value = {
+      deviceId: `${owner.toLowerCase()}/${idOf(chosen.value)}`,
+      model: [system.Manufacturer, system.Model].filter(Boolean).join(' ') || 'Redfish system',
+      firmware: system.BiosVersion,
+      transport: 'Redfish',
+      outlets: [{ outlet: '', state: stateOf(system.PowerState) }],
+    }
+    return { ok: true, value }
+  }
+
+  /** Never `PushPowerButton`, which toggles, nor `GracefulShutdown`, which a hung host ignores. */
+  async switch({ state }: SwitchCommand, call: Call): Promise<Outcome<void>> {
+    if (this.#reset === undefined) return NO_RESET
+    const { target, 'ResetType@Redfish.AllowableValues': allowed } = this.#reset
+    const on = allowed.includes('ForceOn') && !allowed.includes('On') ? 'ForceOn' : 'On'
+    const type = state === 'on' ? on : 'ForceOff'
+    const answer = await this.#withLogin(target, call, JSON.stringify({ ResetType: type }))
+    if (!answer.ok) return answer
+    const { status } = answer.value
+    if (status < 300) return DONE
+    if (status === 401) return failed('credentials-refused', LOGIN_REFUSED)
+    if (status === 403)
+      return failed('credentials-refused', 'its user may not control power: give it the role Operator')
+    // A BMC may answer with an error if the system is in that state already.
+    const now = await this.look({ signal: call.signal })
+    if (now.ok && now.value.outlets[0]?.state === state) return DONE
+    const reason = /"MessageId"\s*:\s*"([\w.]{1,100})"/.exec(answer.value.text)?.[1]
+    return failed('refused', `it answers ${type} with HTTP ${status}${reason ? ` (${reason})` : ''}`, status >= 500)
+  }
+
+  /** The root is public, so its success says nothing about the login, and no password goes to what is not a BMC. */
+  async #readRoot(call: Call): Promise<Outcome<z.output<typeof serviceRoot>>> {
+    const answer = await this.#request('/redfish/v1/', call)
+    if (answer.ok && answer.value.status === 401) return this.#get('/redfish/v1/', serviceRoot, call)
+    if (!answer.ok && /certificate|CERT|UNABLE_TO_VERIFY/.test(answer.error.sentence)) {
+      return failed(
+        answer.error.code,
+        `${answer.error.sentence}. If the certificate is the BMC's, pin it with tls.fingerprint`,
+      )
+    }
+    return jsonOf(answer, serviceRoot, call, 'it denies access to Redfish')
+  }
+
+  async #get<T>(resource: string, shape: z.ZodType<T>, call: Call): Promise<Outcome<T>> {
+    const answer = await this.#withLogin(resource, call)
+    const isForbidden = answer.ok && answer.value.status === 403
+    return jsonOf(
+      answer,
+      shape,
+      call,
+      isForbidden ? "it denies access: check the user's role and the BMC's license" : LOGIN_REFUSED,
+    )
+  }
+
+  async #withLogin(resource: string, call: Call, body?: string): Promise<Outcome<HttpAnswer>> {
+    const authorization = basicAuthorization(this.#settings.username, this.#settings.password.reveal())
+    const paused = this.#pause.holds(authorization)
+    if (paused !== undefined) return failed('credentials-refused', paused)
+    const answer = await this.#request(resource, call, { Authorization: authorization }, body)
+    if (answer.ok && answer.value.status === 401) this.#pause.refused(authorization)
+    else if (answer.ok && answer.value.status < 300) this.#pause.accepted()
+    return answer
+  }
+
+  #request(resource: string, call: Call, login: object = {}, body?: string): Promise<Outcome<HttpAnswer>> {
+    const { address, port, https, tls, timeout } = this.#settings
+    const url = originOf(address, port, https ? 'https' : 'http') + resource
+    const headers = {
+      Accept: 'application/json',
+      'OData-Version': '4.0',
+      ...(body && { 'Content-Type': 'application/json' }),
+      ...login,
+    }
+    return httpRequest({ url, headers, body, tls, timeoutMs: timeout }, call)
+  }
+}
+
+const idOf = (resource: string) => deviceText(posix.basename(resource))
+
+/** Of several systems none is guessed: the first may be another host. */
+function chooseSystem(members: readonly string[], wanted: string | undefined): Outcome<string> {
+  const [only, ...more] = members.filter((member) => wanted === undefined || idOf(member) === wanted)
+  if (only !== undefined && more.length === 0) return { ok: true, value: only }
+  if (members.length === 0) return failed('refused', 'it lists no system')
+  const problem = wanted === undefined ? `it manages ${members.length} systems` : `it has no system ${wanted}`
+  return failed(
+    'refused',
+    `${problem}: set system to one of ${members.slice(0, MAX_SYSTEMS_NAMED).map(idOf).join(', ')}`,
+  )
+}

@@ -1,0 +1,52 @@
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { ipmiDriver } from '../../../src/power-devices/fence/ipmi/driver.ts'
+import { missingPeers } from '../../peers/find-peer.ts'
+import { IpmiDevice } from '../agent-device.ts'
+import { ADDRESS, createSite } from '../rig.ts'
+import { LOGIN, SECRET } from '../subjects.ts'
+
+const reason = missingPeers('ipmitool')
+if (reason !== undefined) console.warn(`skipped: the ipmi driver against the lab's BMC: ${reason}`)
+
+const never = new AbortController().signal
+process.env.LONG_IPMI_PASSWORD = 'x'.repeat(21)
+
+async function open(traits: Partial<IpmiDevice>, more: object = {}) {
+  const server = await Object.assign(new IpmiDevice(createSite(), LOGIN), traits).listen(ADDRESS, 0)
+  onTestFinished(() => server.stop())
+  const { driver: _, ...settings } = server.settings(SECRET)
+  return ipmiDriver.create('bmc', ipmiDriver.schema.parse({ ...settings, timeout: '60s', ...more }))
+}
+
+describe.skipIf(reason)('the ipmi driver', () => {
+  test('cipher suite 17 is found, and passed on to the agent', async () => {
+    const device = await open({ cipher: 17 })
+    expect(await device.turnOff('', never, 60_000)).toMatchObject({ value: { state: 'off' } })
+  })
+
+  test('a BMC without a GUID is known by its address', async () => {
+    const device = await open({ guidStatus: 0xc1 })
+    expect(await device.identify(never)).toMatchObject({ value: { deviceId: expect.stringContaining(ADDRESS) } })
+  })
+
+  test.for<[string, Partial<IpmiDevice>, object, string, string]>([
+    ['a busy BMC, which keeps its identity,', { guidStatus: 0xc0 }, {}, 'agent-failed', 'Node busy'],
+    ['a user who may only read', { privilege: 2 }, {}, 'credentials-refused', 'privilege'],
+    ['a cipher suite that is disabled', { cipher: 17 }, { cipher: 3 }, 'protocol-unsupported', 'set cipher'],
+    ['a password that is too long', {}, { password: { env: 'LONG_IPMI_PASSWORD' } }, 'credentials-refused', '20 bytes'],
+    ['a missing ipmitool', {}, { ipmitool: '/nonexistent' }, 'agent-failed', 'package ipmitool'],
+    ['a missing agent', {}, { agent: '/nonexistent' }, 'agent-failed', 'fence-agents'],
+    ['a broken agent', {}, { agent: '/bin/false' }, 'agent-failed', 'exit code 1'],
+  ])('%s is reported by the regular check', async ([, traits, settings, code, words]) => {
+    const device = await open(traits, settings)
+    expect(await device.identify(never)).toMatchObject({ error: { code, sentence: expect.stringContaining(words) } })
+  })
+})
+
+test.for([{ cipher: 0 }, { address: 'bmc -v' }, { ipmitool: '/my tools/ipmitool' }, { username: 'a\nb' }])(
+  'the setting %j is refused',
+  (bad) => {
+    const good = { address: 'bmc', username: 'admin', password: SECRET }
+    expect([good, { ...good, ...bad }].map((each) => ipmiDriver.schema.safeParse(each).success)).toEqual([true, false])
+  },
+)

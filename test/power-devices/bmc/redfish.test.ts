@@ -1,0 +1,108 @@
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { expect, onTestFinished, test } from 'vitest'
+import { RedfishServer } from '../../../src/lab/servers/bmc/redfish.ts'
+import { redfishDriver } from '../../../src/power-devices/redfish/driver.ts'
+import { setup } from '../../../src/power-devices/redfish/setup.ts'
+import { ADDRESS, createSite } from '../rig.ts'
+import { LOGIN, SECRET } from '../subjects.ts'
+
+const never = new AbortController().signal
+const failure = (code: string, words: string) => ({
+  error: { code, mayHaveLanded: false, sentence: expect.stringContaining(words) },
+})
+
+async function open(traits: Partial<RedfishServer> = {}, more: object = {}) {
+  const site = createSite()
+  const server = await new RedfishServer(site, LOGIN).listen(ADDRESS, 0)
+  onTestFinished(() => server.stop())
+  const { driver: _, ...settings } = server.settings(SECRET)
+  Object.assign(server, traits)
+  const device = await redfishDriver.create('bmc', redfishDriver.schema.parse({ ...settings, timeout: '60s', ...more }))
+  return {
+    server,
+    device,
+    turnOff: () => device.turnOff('', never, 60_000),
+    powers: () => site.strip.outlets.map(({ on }) => on),
+  }
+}
+
+test.for([undefined, 'Node3'])('of several systems none is guessed (system: %s)', async (system) => {
+  const { turnOff, powers } = await open({ systemCount: 2 }, { system })
+  expect(await turnOff()).toMatchObject(failure('refused', 'set system to one of Node1, Node2'))
+  expect(powers()).toEqual([true, true])
+})
+
+test('of several systems the configured one is switched', async () => {
+  const { turnOff, powers } = await open({ systemCount: 2 }, { system: 'Node2' })
+  await turnOff()
+  expect(powers()).toEqual([true, false])
+})
+
+test('a BMC that knows only ForceOn is turned on, and its refusal to do so twice is no failure', async () => {
+  const { device, turnOff } = await open({ resetTypes: ['ForceOn', 'ForceOff'] })
+  expect(await turnOff()).toMatchObject({ value: { state: 'off' } })
+  expect(await device.turnOn('', never)).toMatchObject({ value: { state: 'on' } })
+  expect(await device.turnOn('', never)).toMatchObject({ value: { state: 'on' } })
+})
+
+test.for(['PoweringOff', 'PoweringOn', null])('the power state %s is neither on nor off', async (PowerState) => {
+  const { device } = await open({ overrides: { PowerState } })
+  expect(await device.read('', never)).toMatchObject({ value: { state: 'unknown' } })
+})
+
+test.for<[string, Partial<RedfishServer>, string, string]>([
+  ['a user who may only read', { role: 'ReadOnly' }, 'credentials-refused', 'role Operator'],
+  ['a BMC without ForceOff', { resetTypes: ['On', 'PushPowerButton'] }, 'refused', 'ActionParameterNotSupported'],
+  ['a system without actions', { overrides: { Actions: {} } }, 'not-supported', 'ComputerSystem.Reset'],
+  [
+    'a link to another server',
+    { overrides: { Actions: { '#ComputerSystem.Reset': { target: `@${ADDRESS}:1/` } } } },
+    'malformed-answer',
+    'its answer',
+  ],
+])('%s is reported, and nothing is switched', async ([, traits, code, words]) => {
+  const { turnOff, powers } = await open(traits)
+  expect(await turnOff()).toMatchObject(failure(code, words))
+  expect(powers()).toEqual([true, true])
+})
+
+test.for([undefined, { fingerprint: 'AB'.repeat(32) }])(
+  'a certificate that is not trusted gets no password',
+  async (tls) => {
+    const { server, device } = await open({}, { tls })
+    expect(await device.identify(never)).toMatchObject(failure('unreachable', 'tls.fingerprint'))
+    expect(server.logins).toBe(0)
+  },
+)
+
+test('a refused password is not sent again at every check', async () => {
+  const { server, device } = await open({ login: { ...LOGIN, password: 'another' } })
+  for (let check = 0; check < 4; check += 1) await device.identify(never)
+  expect(server.logins).toBe(3)
+})
+
+test('a BMC that hangs up on a command can be read afterwards', async () => {
+  const { server, device, turnOff } = await open()
+  server.plan({ kind: 'lose-answer', count: 1 })
+  expect(await turnOff()).toMatchObject({ error: { mayHaveLanded: true } })
+  expect(await device.read('', never)).toMatchObject({ value: { state: 'off' } })
+})
+
+test('SSDP finds a Redfish service, and ignores other answers', async () => {
+  const socket = createSocket('udp4').bind(0, ADDRESS)
+  onTestFinished(() => void socket.close())
+  await once(socket, 'listening')
+  socket.on('message', (question, from) => {
+    if (!/^M-SEARCH .*\r\nST: urn:dmtf-org:service:redfish-rest:1\r\n/s.test(String(question))) return
+    for (const headers of [
+      `ST:urn:dmtf-org:service:redfish-rest:1:15\r\nAL:https://${ADDRESS}:8443/redfish/v1`,
+      'ST: upnp:rootdevice',
+    ]) {
+      socket.send(`HTTP/1.1 200 OK\r\n${headers}\r\nEXT:\r\n\r\n`, from.port, from.address)
+    }
+  })
+  const own = socket.address()
+  const network = { bindAddress: '127.0.0.1', broadcastAddress: ADDRESS, mdns: own, ssdp: own, waitMs: 200 }
+  await expect.poll(() => setup.search?.(network)).toMatchObject({ value: [{ address: ADDRESS, port: 8443 }] })
+})
