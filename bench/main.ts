@@ -13,6 +13,7 @@ import { firstByte } from './first-byte.ts'
 import { growing } from './growth/growing.ts'
 import { overdueOn } from './overdue-on.ts'
 import { pageLoad } from './page-load.ts'
+import { pair } from './pair.ts'
 import { probing } from './probing.ts'
 import { proxmox, proxmoxMemory } from './proxmox.ts'
 import type { BenchModule, BenchRow, BenchSkip } from './row.ts'
@@ -39,6 +40,7 @@ const MODULES: Record<string, BenchModule> = {
   'proxmox-memory': proxmoxMemory,
   'cluster-faces': clusterFaces,
   ups,
+  pair,
   'page-load': pageLoad,
   // What drives the browser is large, and would weigh on the parts that measure this process.
   page: async () => (await import('./page.ts')).page(),

@@ -39,6 +39,8 @@ export type Remark = { readonly tone: Tone; readonly sentence: string }
 
 /** Parts of the overview that are sent whole when they change. */
 export type Sections = {
+  /** Null on an instance that runs alone. `leaderUrl`: the page of the leader, where that is another instance. */
+  readonly pair: { readonly instances: readonly Remark[]; readonly leaderUrl?: string } | null
   /** The first thing on the page. `doing`: what is being done about it. `host`: whom that is about. */
   readonly headline: Remark & { readonly doing?: Sentence; readonly host?: string }
   /** What else is wrong, the worst first. */

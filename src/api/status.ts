@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { alertingBrief, proved } from './alerts.ts'
 import { event } from './events.ts'
+import { pair } from './pair.ts'
 import { device, operation, outlet, request } from './power.ts'
 import { future, instant, past, trouble } from './values.ts'
 
@@ -97,6 +98,7 @@ export const status = z.object({
   dryRunForced: z.string().optional().describe('why it does not act although it is configured to'),
   round: z.object({ number: z.int(), intervalMs: z.number(), started: past.optional() }),
   health,
+  pair: pair.optional().describe('who leads, and how the instances are; missing on one that runs alone'),
   referencesAnswer: z.boolean().nullable(),
   selfIsolated: past.optional().describe('since when no reference answers'),
   storms: z.array(z.object({ cluster: z.string(), since: past })),

@@ -31,6 +31,7 @@ import type {
 } from '../ports/daemon.ts'
 import type { GuestWatchdogs } from '../ports/guest-watchdog.ts'
 import type { NodeWatchdogs } from '../ports/node-watchdog.ts'
+import type { PairFace } from '../ports/pair.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
 import type { PowerDevice } from '../ports/power-device.ts'
 import type { RebootsAnswer } from '../ports/reboots.ts'
@@ -42,6 +43,7 @@ import { AlertService, loadSenders, type Senders } from './alerting/alert-servic
 import type { Assembly } from './assemble.ts'
 import { OptionalServices } from './optional-services.ts'
 import { OwedBreadcrumbs } from './owed-breadcrumbs.ts'
+import type { PairService } from './pair/pair-service.ts'
 
 export type DaemonParts = {
   readonly about: About
@@ -49,6 +51,8 @@ export type DaemonParts = {
   readonly store: Store
   readonly breadcrumbs: BreadcrumbFolder
   readonly assembly: Assembly
+  /** Loaded only where `pair` is configured. */
+  readonly PairService?: typeof PairService
   /** Reads the configuration again; answers what is in force then, or why it is refused. */
   readonly reassemble: (signal: AbortSignal) => Promise<Reassembled>
   /** The process has to end itself, to be restarted. */
@@ -76,6 +80,7 @@ export class RunningDaemon implements Daemon {
   readonly #checks: DeviceChecks
   readonly #owed: OwedBreadcrumbs
   readonly #services: OptionalServices
+  readonly #pairService: PairService | undefined
   #alertService: AlertService | undefined
   readonly #queues: DeviceQueues
   readonly #listeners = new Set<(event: Event) => void>()
@@ -99,7 +104,9 @@ export class RunningDaemon implements Daemon {
     this.#wakeOnLan = assembly.wakeOnLan
     this.#http = assembly.configuration.http
     this.#queues = new DeviceQueues(assembly.devices, clock)
+    this.#pairService = this.#createPair()
     this.#engine = new Engine({
+      leadership: this.#pairService?.pair,
       clock,
       journal: store,
       breadcrumbs,
@@ -119,6 +126,7 @@ export class RunningDaemon implements Daemon {
       {
         clock,
         tails: store.tails,
+        gate: this.pair,
         store: store.alerts,
         alerting: () => this.#alerts.path.status(),
         feed: (input) => this.#engine.feed(input),
@@ -147,13 +155,38 @@ export class RunningDaemon implements Daemon {
     this.#checks = new DeviceChecks(this.#engine, clock, this.#queues, (device) => this.#owed.concerns(device))
   }
 
+  #createPair(): PairService | undefined {
+    const { PairService, clock, store, breadcrumbs, assembly, about, log } = this.#parts
+    const { configuration } = assembly
+    if (PairService === undefined || configuration.pair === undefined) return undefined
+    return new PairService(configuration.pair, {
+      clock,
+      store,
+      breadcrumbs,
+      configuration,
+      log,
+      version: about.version,
+      queues: this.#queues,
+      histories: this.histories,
+      state: () => this.#engine.state,
+      feed: (input) => this.#engine.feed(input),
+      alerts: () => this.alerting,
+      onRole: () => this.#services.roleChanged(),
+    })
+  }
+
+  get pair(): PairFace | undefined {
+    return this.#pairService?.pair
+  }
+
   start(storeLost: string | undefined): void {
-    const { breadcrumbs, unreadBreadcrumbs } = this.#owed.begin()
+    // One of several instances asks etcd before it pays what its breadcrumbs owe.
+    const { breadcrumbs, unreadBreadcrumbs } = this.pair === undefined ? this.#owed.begin() : { breadcrumbs: [] }
     this.#engine.start(breadcrumbs, storeLost, unreadBreadcrumbs)
     // The start writes the power operations for what is owed; this sends their first commands, before anything else takes its time.
     this.#engine.feed({ kind: 'wake' })
     // A reload, and a stop, wait for the services.
-    this.#reloading = this.#startServices()
+    this.#reloading = this.#startServices(storeLost)
     this.#running = this.#owed.run()
     this.#pruneTimer = setInterval(() => this.#parts.store.prune(), PRUNE_EVERY_MS)
   }
@@ -169,7 +202,7 @@ export class RunningDaemon implements Daemon {
   }
 
   /** An import that fails here is an internal error, which ends the process. */
-  async #startServices(): Promise<void> {
+  async #startServices(storeLost: string | undefined): Promise<void> {
     const { clock, store, assembly, log } = this.#parts
     await this.#queues.commandsDone(AbortSignal.timeout(COMMANDS_FIRST_MS))
     const senders = await loadSenders(assembly.configuration.alerting, clock.pace)
@@ -181,6 +214,7 @@ export class RunningDaemon implements Daemon {
       state: () => this.#engine.state,
       health: () => ({ lostRounds: this.#rounds.health().lost, storeOk: this.#engine.storeOk }),
       senders,
+      reminds: (incident) => this.#pairService?.reminds(incident) ?? true,
       pageUrl: assembly.configuration.http.url,
       log,
     })
@@ -190,6 +224,7 @@ export class RunningDaemon implements Daemon {
     const started = useServices()
     this.#loading.resolve()
     await started
+    await this.#pairService?.start(storeLost)
   }
 
   get #alerts(): AlertService {
@@ -357,6 +392,7 @@ export class RunningDaemon implements Daemon {
     this.#wakeOnLan = next.assembly.wakeOnLan
     this.#http = configuration.http
     this.#rounds.useProbing(probing)
+    this.#pairService?.reconfigure(configuration)
     this.#engine.reconfigure(policy, probing)
     this.#alerts.reconfigure(configuration.alerting, next.senders, configuration.http.url)
     await next.useServices()

@@ -111,6 +111,11 @@ export class OptionalServices {
     return this.#patching?.log.runs ?? []
   }
 
+  /** With several instances: this one has begun or ceased to lead, or to notify on its own. */
+  roleChanged(): void {
+    this.#proxmox?.roleChanged()
+  }
+
   async stop(): Promise<void> {
     await this.images?.use(undefined)
     await this.updates?.close()

@@ -179,6 +179,7 @@ async function createDaemon(
     store,
     breadcrumbs,
     assembly: await assemble(configuration, clock),
+    PairService: configuration.pair && (await import('./pair/pair-service.ts')).PairService,
     reassemble: async (signal) => reassemble(await loadAgain(signal), configuration, clock),
     onFatal,
     log: (level, sentence) => options.log[level](sentence),
@@ -193,7 +194,11 @@ async function reassemble(loaded: ReadAgain, running: Configuration, clock: Cloc
   if (!loaded.ok) return loaded
   // The port stays as it was opened, and the audit must judge that one. Who may use it changes at once.
   const { listen, port, tls } = running.http
-  const configuration = { ...loaded.configuration, http: { ...loaded.configuration.http, listen, port, tls } }
+  const configuration = {
+    ...loaded.configuration,
+    pair: running.pair,
+    http: { ...loaded.configuration.http, listen, port, tls },
+  }
   if (hasNothingToDo(configuration)) return { ok: false, sentence: 'No hosts are configured.' }
   const late: string[] = []
   if (configuration.stateDirectory !== running.stateDirectory) late.push('stateDirectory')
@@ -201,6 +206,7 @@ async function reassemble(loaded: ReadAgain, running: Configuration, clock: Cloc
     if (JSON.stringify(loaded.configuration.http[key]) !== JSON.stringify(running.http[key])) late.push(`http.${key}`)
   }
   if (configuration.log.level !== running.log.level) late.push('log')
+  if (JSON.stringify(loaded.configuration.pair) !== JSON.stringify(running.pair)) late.push('pair')
   const note = late.length === 0 ? '' : ` A change of ${late.join(', ')} takes effect at the next restart.`
   return { ok: true, assembly: await assemble(configuration, clock), note: `The new configuration is in force.${note}` }
 }

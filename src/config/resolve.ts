@@ -72,6 +72,7 @@ export function configurationOf(parsed: ParsedFile, registries: Registries, prob
     stateDirectory: absolute(parsed.stateDirectory),
     http: tls === undefined ? http : { ...http, tls },
     images: parsed.images && { ...parsed.images, paths: parsed.images.paths.map(absolute) as readonly string[] },
+    pair: parsed.pair && withAbsoluteFiles(parsed.pair, absolute),
     recovery: {
       ...recovery,
       bootGraceMs: recovery.bootGraceMs ?? recovery.offHoldMs,
@@ -93,6 +94,11 @@ export function configurationOf(parsed: ParsedFile, registries: Registries, prob
       }),
     ],
   } as const
+}
+
+function withAbsoluteFiles(pair: NonNullable<ParsedFile['pair']>, absolute: (path: string) => string): typeof pair {
+  if (pair.tls === undefined) return pair
+  return { ...pair, tls: Object.fromEntries(Object.entries(pair.tls).map(([key, path]) => [key, absolute(path)])) }
 }
 
 function hostOf(

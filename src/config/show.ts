@@ -103,7 +103,7 @@ function isEmpty(schema: JsonSchema): boolean {
 /** Defaults that follow from other values; the schema cannot know them. */
 function addComputed(
   data: Record<string, unknown>,
-  { recovery, stateDirectory, http }: Configuration,
+  { recovery, stateDirectory, pair, http }: Configuration,
   remarks: { path: Path; remark: string }[],
 ): void {
   const section = data.recovery as Record<string, unknown>
@@ -117,4 +117,5 @@ function addComputed(
   // Relative paths depend on the place of the file; this text may end up elsewhere.
   data.stateDirectory = stateDirectory
   if (http.tls !== undefined && isRecord(data.http)) data.http.tls = http.tls
+  if (pair?.tls !== undefined && isRecord(data.pair)) data.pair.tls = pair.tls
 }

@@ -39,6 +39,10 @@ export const GUARDS = {
   'store-unavailable': 'The state cannot be written, so a power cycle could be forgotten halfway.',
   'evidence-missing': 'A probe of this host is broken: a missing reply proves nothing.',
   wedged: 'The kernel answers but the userland does not; a wedged host is cycled only where that is configured.',
+  'not-leader': 'With several instances: this one does not lead, or cannot have that confirmed by etcd.',
+  'former-leader': 'With several instances: a former leader turned the outlet off, and may still turn it on.',
+  'seen-elsewhere': 'With several instances: the host answers another one.',
+  alone: 'With several instances: too few of the others can probe the host.',
 } as const satisfies Record<string, string>
 
 export type GuardCode = keyof typeof GUARDS
@@ -80,6 +84,11 @@ export const EVENT_CODES = {
     'critical',
     'An outlet that the watchdog turned off belongs to no configured device; turn it on by hand.',
   ],
+  'pair-leading': ['info', 'This instance has become the leader, and no other led before it.'],
+  'pair-failover': ['warning', 'This instance has taken over from another leader.'],
+  'pair-stepped-down': ['warning', 'This instance no longer leads.'],
+  'pair-detached': ['critical', 'This instance finds no leader; it watches and notifies, and switches nothing off.'],
+  'pair-debt-paid': ['warning', 'A former leader turned on an outlet that it had turned off.'],
   'host-up': ['info', 'A host answers.'],
   'host-silent': ['info', 'A host did not answer this round.'],
   'host-down': ['critical', 'A host is not responding to any probe.'],

@@ -72,6 +72,8 @@ export class DeviceChecks {
   }
 
   #inUse(device: string): boolean {
+    // Without a leader no operation moves on, and only a look shows what has become of it.
+    if (this.#engine.state.roundNow.now?.pair?.role === 'detached') return false
     return Object.values(this.#engine.state.intents).some(({ legs }) => legs.some(({ ref }) => ref.device === device))
   }
 }

@@ -3,6 +3,7 @@ import type { Command, CommandResult, Reading } from '../core/power/types.ts'
 import { type CodedFailure, failure, type Result } from '../core/result.ts'
 import type { At } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
+import type { Permit } from '../ports/pair.ts'
 import {
   type DeviceError,
   OFF_LEAVES_WITHIN_MS,
@@ -49,8 +50,8 @@ export class DeviceQueues {
     return [...this.#devices.keys()]
   }
 
-  /** Runs one command and says what came of it. Never rejects. */
-  run(command: Command, isWanted: () => boolean): Promise<CommandResult> {
+  /** Runs one command and says what came of it. `permit` is asked when its turn has come. Never rejects. */
+  run(command: Command, isWanted: () => boolean, permit?: () => Promise<Permit>): Promise<CommandResult> {
     const device = this.#devices.get(command.ref.device)
     if (device === undefined) {
       const sentence = `The power device ${command.ref.device} is not configured.`
@@ -58,6 +59,8 @@ export class DeviceQueues {
     }
     this.#looks.get(device.name)?.abort()
     const mine = this.#queue(device.name, async (): Promise<CommandResult> => {
+      const permitted = permit === undefined ? undefined : await permit()
+      if (permitted?.ok === false) return { outcome: 'not-sent', code: permitted.code, sentence: permitted.sentence }
       const cuts = command.op === 'off' || command.op === 'arm'
       if (cuts && (this.#leftMs(command) <= 0 || !isWanted())) {
         const sentence = 'The command could not be sent in time, so the decision behind it is out of date.'

@@ -13,6 +13,7 @@ import type { UpdateAction, UpdateOrder } from '../core/updates/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { OrderAnswer } from '../ports/daemon.ts'
 import type { Breadcrumbs, Journal } from '../ports/journal.ts'
+import { type Leadership, notCopied, TERM_OVER } from '../ports/pair.ts'
 import type { Probing } from '../ports/probe.ts'
 import type { UpdatesPart } from '../ports/updates.ts'
 import type { PlanActions } from '../ports/ups.ts'
@@ -32,6 +33,8 @@ export type EngineParts = {
   readonly updates?: () => UpdatesPart | undefined
   /** Sends one magic packet. Never rejects. */
   readonly wakeOnLan?: (to: WakeOnLan) => Promise<Result> | undefined
+  /** Missing on an instance that runs alone. */
+  readonly leadership?: Leadership
   readonly state: State
   /** Reported after its commit, or after the failure to commit it. */
   readonly onEvents: (event: Event) => void
@@ -132,10 +135,12 @@ export class Engine {
 
   /** Resolves once nothing that we cut is still without power, or when `signal` aborts. */
   async stop(signal: AbortSignal): Promise<void> {
+    const { leadership } = this.#parts
     this.feed({ kind: 'stopping' })
     await new Promise<void>((resolve) => {
       const check = () => {
-        if (signal.aborted || !owesPower(this.state)) {
+        const follows = leadership !== undefined && leadership.term === undefined
+        if (signal.aborted || follows || !owesPower(this.state)) {
           this.#idle.delete(check)
           resolve()
         }
@@ -144,6 +149,7 @@ export class Engine {
       signal.addEventListener('abort', check, { once: true })
       check()
     })
+    if (leadership !== undefined) await leadership.stop(signal)
     this.close()
   }
 
@@ -155,7 +161,9 @@ export class Engine {
 
   #take(input: Input): void {
     if (this.#closing.signal.aborted) return
-    const decision = decide(this.#memory.state, input, this.#parts.clock.now(), this.#parts.updates?.()?.step)
+    const { leadership, clock, updates } = this.#parts
+    const [now, slice] = [clock.now(), updates?.()?.step]
+    const decision = leadership?.decide(this.state, input, now, slice) ?? decide(this.state, input, now, slice)
     const before = this.#memory.settled
     const { outcome, incoming } = this.#memory.take(decision)
     this.#parts.queues.endUnwanted()
@@ -189,18 +197,36 @@ export class Engine {
         return
       case 'answer': {
         const { ok, code, sentence, intent: operation } = effect
-        this.#answers.shift()?.({ ok, code, sentence, intent: operation })
+        void this.#answer({ ok, code, sentence, intent: operation })
       }
     }
+  }
+
+  /** With several instances an order is accepted only once a successor would know of it. */
+  async #answer(answer: OrderAnswer): Promise<void> {
+    const resolve = this.#answers.shift()
+    const { leadership } = this.#parts
+    const copied = answer.ok && leadership !== undefined ? await leadership.permit() : undefined
+    resolve?.(copied?.ok === false ? notCopied(copied) : answer)
+  }
+
+  /** Answers whether the term of now still lasts. Ids are used again by other leaders, so a later result means nothing. */
+  #inTerm(): () => boolean {
+    const { leadership } = this.#parts
+    const term = leadership?.term
+    return () => leadership?.term === term
   }
 
   /** Towards OFF nothing leaves that is not on disk. ON waits for no disk: what is off is already owed. */
   #command(command: Command, committed: boolean): void {
     const cuts = command.op === 'off' || command.op === 'arm'
     const refused = cuts ? this.#mayNotCut(command, committed) : undefined
-    const isWanted = () => !this.#closing.signal.aborted && this.#isStillWanted(command)
-    const running = refused === undefined ? this.#parts.queues.run(command, isWanted) : Promise.resolve(refused)
-    void running.then((result) => this.feed({ kind: 'command-result', command: command.id, result }))
+    const { queues, leadership } = this.#parts
+    const isInTerm = this.#inTerm()
+    const permit = leadership && (async () => (isInTerm() ? leadership.permitCommand(command) : TERM_OVER))
+    const isWanted = () => !this.#closing.signal.aborted && isInTerm() && this.#isStillWanted(command)
+    const running = refused === undefined ? queues.run(command, isWanted, permit) : Promise.resolve(refused)
+    void running.then((result) => isInTerm() && this.feed({ kind: 'command-result', command: command.id, result }))
   }
 
   /** A power operation may turn back while its OFF waits behind another call to the device, or is under way. */
@@ -239,20 +265,25 @@ export class Engine {
 
   /** What a plan does not have on disk is not begun: a restart would not know of it. */
   async #action(action: PlanAction | UpdateAction, committed: boolean): Promise<void> {
+    const isInTerm = this.#inTerm()
     const result: ActionResult = !committed
       ? notDone('store-unavailable', 'The state could not be written, so nothing was requested.')
       : await this.#run(action)
-    this.feed({ kind: 'action-result', action: action.id, result })
+    if (isInTerm()) this.feed({ kind: 'action-result', action: action.id, result })
   }
 
   async #run(action: PlanAction | UpdateAction): Promise<ActionResult> {
-    const { actions, updates } = this.#parts
+    const { actions, updates, leadership } = this.#parts
+    const permit = leadership && (await leadership.permit())
+    if (permit?.ok === false) return notDone(permit.code, permit.sentence)
     const running = 'work' in action ? updates?.()?.run(action) : actions?.run(action)
     return running ?? notDone('not-configured', 'Nothing is configured that could carry out this action.')
   }
 
   /** Like an ON, it waits for no disk. */
   async #wakeOnLan(host: string, to: WakeOnLan): Promise<void> {
+    const { leadership } = this.#parts
+    if (leadership !== undefined && !(await leadership.permit()).ok) return
     const sent = await this.#parts.wakeOnLan?.(to)
     if (sent?.ok === false) this.feed({ kind: 'noted', code: 'wake-on-lan-failed', sentence: sent.sentence, host })
   }

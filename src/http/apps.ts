@@ -3,6 +3,7 @@ import { eventsQuery, streamQuery } from '../api/events.ts'
 import { order } from '../api/power.ts'
 import { backupRequest, ROUTES } from '../api/routes.ts'
 import type { Daemon } from '../ports/daemon.ts'
+import { notCopied, type PairFace } from '../ports/pair.ts'
 import type { GuardedParts } from './access/guarded-app.ts'
 import { bodyOf, errorAnswer, parse, routeAnswer } from './answers.ts'
 import { baseApp, limitBody, onDemand, readablePaths } from './base-app.ts'
@@ -113,6 +114,7 @@ export function socketApp(parts: SocketAppParts): Hono {
     return query.ok ? streams.open(context, query.value) : errorAnswer(context, 'bad-request', query.sentence)
   })
   app.get(ROUTES.export.path, (context) => context.json(daemon.exportState()))
+  if (daemon.pair !== undefined) addLeaderOnly(app, daemon.pair)
   addChanging(app, daemon)
   addAlertChanging(app, daemon)
   addRebootReading(app, daemon)
@@ -122,6 +124,22 @@ export function socketApp(parts: SocketAppParts): Hono {
   addPatching(app, daemon)
   addUpsAsking(app, daemon)
   return app
+}
+
+/** Changes of copied rows that do not go through the core: the leader makes them, and answers once etcd has them. */
+function addLeaderOnly(app: Hono, pair: PairFace): void {
+  for (const name of ['silence', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {
+    const { path, noWith } = ROUTES[name]
+    app.post(path, async (context, next) => {
+      // An instance that notifies on its own can be silenced on its own.
+      if ((name === 'silence' || name === 'endSilence') && pair.status().role === 'detached') return next()
+      const sentence = pair.refusal()
+      if (sentence !== undefined) return context.json({ ok: false, code: 'not-leader', sentence }, noWith)
+      await next()
+      const copied = context.res.ok ? await pair.permit() : undefined
+      if (copied?.ok === false) context.res = context.json(notCopied(copied), noWith)
+    })
+  }
 }
 
 function addChanging(app: Hono, daemon: Daemon): void {

@@ -24,6 +24,7 @@ export const KEPT_KINDS = [
   'patching',
   'node-watchdog',
   'guest',
+  'pair',
 ] as const
 export type KeptKind = (typeof KEPT_KINDS)[number]
 

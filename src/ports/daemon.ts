@@ -8,6 +8,7 @@ import type { Alerting, Proof } from './alerting.ts'
 import type { ClusterWatch } from './cluster.ts'
 import type { GuestWatchdogs } from './guest-watchdog.ts'
 import type { NodeWatchdogs } from './node-watchdog.ts'
+import type { PairFace } from './pair.ts'
 import type { Patching, PatchRuns } from './patching.ts'
 import type { RebootsAnswer } from './reboots.ts'
 import type { UpdatesControl } from './updates.ts'
@@ -20,6 +21,8 @@ export interface Daemon {
   readonly alerting?: Alerting
   /** The last rounds of each host; missing where none are kept. */
   readonly histories?: Histories
+  /** Missing on an instance that runs alone. */
+  readonly pair?: PairFace
   /** The whole state as of the last commit. Immutable: a later call answers another object. */
   state(): State
   now(): At

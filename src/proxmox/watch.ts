@@ -11,6 +11,7 @@ import type {
   HistoryQuery,
   JournalQuery,
 } from '../ports/cluster.ts'
+import type { Gate } from '../ports/pair.ts'
 import { type CallOutcome, Endpoint } from './api/endpoint.ts'
 import { Slots } from './api/slots.ts'
 import { act } from './asking/actions.ts'
@@ -29,6 +30,8 @@ export type WatchParts = {
   readonly clock: Clock
   /** 0 to 1: so that the nodes are not asked all at once. */
   readonly random: () => number
+  /** Asked before each action, where several instances run. */
+  readonly gate?: Gate
 }
 
 /** Calls at a time over all endpoints: never so few that some that hang could keep the others waiting. */
@@ -45,6 +48,7 @@ class Watch implements ClusterWatch {
   readonly cluster: string
   readonly pollMs: number
   readonly #clock: Clock
+  readonly #gate: Gate | undefined
   readonly #pollers: readonly EndpointPoller[]
   readonly #listeners = new Set<() => void>()
   readonly #asking: ClusterAsk
@@ -52,7 +56,8 @@ class Watch implements ClusterWatch {
   #standing: Standing | undefined
   #askedOnce: EndpointPoller | undefined
 
-  constructor(settings: ProxmoxSettings, { clock, random }: WatchParts) {
+  constructor(settings: ProxmoxSettings, { clock, random, gate }: WatchParts) {
+    this.#gate = gate
     this.cluster = settings.cluster
     this.#clock = clock
     this.pollMs = settings.pollMs
@@ -137,7 +142,9 @@ class Watch implements ClusterWatch {
     return askMobility(this.#asking, guest, node, signal)
   }
 
-  act(action: ClusterAction, signal?: AbortSignal) {
+  async act(action: ClusterAction, signal?: AbortSignal) {
+    const permit = this.#gate && (await this.#gate.permit())
+    if (permit?.ok === false) return { ...permit, code: 'aborted' as const }
     return act(this.#asking, action, signal)
   }
 

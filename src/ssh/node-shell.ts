@@ -1,5 +1,6 @@
 import { parseInside } from '../core/node-watchdog/inside.ts'
 import type { NodeAct, NodeShell } from '../ports/node-shell.ts'
+import type { Gate } from '../ports/pair.ts'
 import { ACT_SCRIPTS } from './act-scripts.ts'
 import { LOOK_SCRIPT } from './look-script.ts'
 import { addressOf, runScript, unexpectedOutput } from './run-script.ts'
@@ -9,6 +10,8 @@ export type ShellParts = {
   /** Of OpenSSH: a path, or a name in the PATH. */
   readonly program?: string
   readonly timeoutMs?: number
+  /** Asked before each action, where several instances run. */
+  readonly gate?: Gate
 }
 
 const LOOK_MS = 20_000
@@ -43,6 +46,8 @@ class Shell implements NodeShell {
   }
 
   async act(node: string, act: NodeAct, signal?: AbortSignal) {
+    const permit = this.#parts.gate && (await this.#parts.gate.permit())
+    if (permit?.ok === false) return { ...permit, code: 'aborted' as const, mayHaveHappened: false }
     const outcome = await this.#run(node, ACT_SCRIPTS[act], ACT_MS, signal)
     if (!outcome.ok) return outcome
     return outcome.stdout.trimEnd().endsWith('done') ? { ok: true as const } : unexpectedOutput(node)

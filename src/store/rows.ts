@@ -279,6 +279,8 @@ const meta = z.looseObject({
   forcedDryRun: z.string().optional(),
   clusterSizes: z.record(z.string(), z.number()).optional(),
   notesProofs: z.boolean().optional(),
+  inheritedDebts: z.record(z.string(), z.looseObject({ operation: z.string(), until: at })).optional(),
+  takeovers: z.array(at).readonly().optional(),
 })
 
 export type DurableName = (typeof DURABLE)[number]

@@ -32,6 +32,7 @@ test('only what is configured is loaded, and a reload loads what it adds before 
   const { site, daemon, mail, ups, modules, loaded, reload } = await start(context)
   expect(loaded()).toEqual(new Set(KASA_AND_SOCKETS))
   expect(modules()).not.toContain('node:https')
+  expect(modules()).not.toMatch(/src\/(?:etcd|(?:core|engine|app)\/pair)\//)
 
   expect(await reload({ channels: [mail] })).toContain('is in force')
   const withMail = [...KASA_AND_SOCKETS, 'notify/email/notifier', 'nodemailer']

@@ -434,6 +434,14 @@ export const ROWS: Readonly<Record<string, Row>> = {
       'src/engine/patching/run-log.test.ts > a run that stops reporting is given up with one summary, also after a restart',
     ],
   },
+  'rows in a transaction with etcd': {
+    constants: ['src/core/pair/rows.ts MAX_BATCH_ROWS'],
+    tests: ['test/peers/etcd.test.ts > many rows and large rows go in batches that etcd takes, power operations last'],
+  },
+  'a response from etcd': {
+    constants: ['src/etcd/gateway.ts MAX_ANSWER_BYTES'],
+    tests: ['test/peers/etcd.test.ts > %s is not taken for an empty etcd'],
+  },
   'lines read from a task log': {
     constants: ['src/proxmox/polling/tasks-section.ts MAX_LINES'],
     tests: [

@@ -116,6 +116,20 @@ describe.skipIf(why !== '')(`the manifests${why}`, () => {
     expect(said(loadConfiguration({ text: text.replaceAll('ADDRESS', '10.0.0.1'), env: {} }))).toEqual([])
   })
 
+  test('three replicas run on different nodes, with a configuration that lets only one of them act', () => {
+    const objects = objectsIn(join(manifests, 'overlays/watchdog-pair'))
+    const { replicas, template } = named(objects, 'Deployment').spec
+    expect(replicas).toBe(3)
+    expect(template.spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution).toEqual([
+      { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: template.metadata.labels } },
+    ])
+    const text = named(objects, 'ConfigMap').data['config.yaml']
+    expect(said(loadConfiguration({ text, env: {} }))).not.toEqual([])
+    const { configuration } = loadConfiguration({ text: text.replaceAll('ADDRESS', '10.0.0.1'), env: {} })
+    const { mountPath } = containerOf(objects).volumeMounts.find(({ name }) => name === 'etcd')
+    expect(configuration.pair.tls.keyFile).toBe(`${mountPath}/tls.key`)
+  })
+
   test('each relay has a configuration that names the other by its service', () => {
     const objects = objectsIn(join(manifests, 'relay'))
     const { data } = named(objects, 'ConfigMap', 'relay-config')

@@ -1,4 +1,5 @@
 import { GUARDS, type GuardCode } from '../../src/core/codes.ts'
+import { instanceGuards } from '../../src/core/recovery/guards/instances.ts'
 import { ALERT_MUTANTS } from './alert-mutants.ts'
 import { CLUSTER_MUTANTS } from './cluster-mutants.ts'
 import { edit, type Mutant } from './mutant.ts'
@@ -353,8 +354,11 @@ const STORY_OF: Partial<Record<GuardCode, string>> = {
   'store-unavailable': 'with the disk full nothing is begun',
 }
 
+/** Those about other instances have their mutants in pair/. */
+const CODES = (Object.keys(GUARDS) as GuardCode[]).filter((code) => !instanceGuards.some((each) => each.code === code))
+
 /** Each guard that never refuses. `dry-run` of the whole list: no guard is without its story. */
-const GUARDLESS: readonly Mutant[] = (Object.keys(GUARDS) as GuardCode[]).map((code) => ({
+const GUARDLESS: readonly Mutant[] = CODES.map((code) => ({
   name: `no guard ${code}`,
   edits: edit(
     'recovery/guards/evaluate.ts',

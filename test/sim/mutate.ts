@@ -9,7 +9,12 @@ import type { Mutant } from './mutant.ts'
 const SOURCE = join(import.meta.dirname, '../../src/core')
 
 /** The core with one bug in it. It is bundled, since one file loads many times faster than a copy of each. */
-export async function mutate({ name, edits = [] }: Mutant): Promise<Core> {
+export async function mutate(mutant: Mutant): Promise<Core> {
+  return (await mutateModule<{ realCore: Core }>(mutant, 'core.ts')).realCore
+}
+
+/** The same for any module, by its path from this folder. */
+export async function mutateModule<Module>({ name, edits = [] }: Mutant, entry: string): Promise<Module> {
   const edited = new Map<string, string>()
   for (const { file, from, to } of edits) {
     const path = join(SOURCE, file)
@@ -23,11 +28,12 @@ export async function mutate({ name, edits = [] }: Mutant): Promise<Core> {
   try {
     const file = join(folder, 'core.mjs')
     await build({
-      input: join(import.meta.dirname, 'core.ts'),
+      input: join(import.meta.dirname, entry),
+      external: /^node:/,
       plugins: [{ name: 'mutant', load: (path) => edited.get(path) }],
       output: { file },
     })
-    return (await import(pathToFileURL(file).href)).realCore
+    return await import(pathToFileURL(file).href)
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }

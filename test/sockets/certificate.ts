@@ -13,7 +13,12 @@ const DAY_MS = 86_400_000
  * A new self-signed certificate (X.509 v3, RFC 5280) for one IPv4 address, valid for two days. Made here because Node
  * has no call for it and not every machine has openssl. Proxmox VE's own are RSA; EC is quicker to make.
  */
-export function selfSigned(name: string, address = '127.0.0.1', type: 'ec' | 'rsa' = 'ec'): KeyPair {
+export function selfSigned(
+  name: string,
+  address = '127.0.0.1',
+  type: 'ec' | 'rsa' = 'ec',
+  aroundMs = Date.now(),
+): KeyPair {
   const { publicKey, privateKey }: { publicKey: KeyObject; privateKey: KeyObject } =
     type === 'ec'
       ? generateKeyPairSync('ec', { namedCurve: 'P-256' })
@@ -30,7 +35,7 @@ export function selfSigned(name: string, address = '127.0.0.1', type: 'ec' | 'rs
     integer(0x4000_0000 + Math.floor(Math.random() * 0x3fff_ffff)),
     algorithm,
     subject,
-    sequence(utcTime(Date.now() - DAY_MS), utcTime(Date.now() + DAY_MS)),
+    sequence(utcTime(aroundMs - DAY_MS), utcTime(aroundMs + DAY_MS)),
     subject,
     publicKey.export({ type: 'spki', format: 'der' }),
     der(0xa3, extensions),

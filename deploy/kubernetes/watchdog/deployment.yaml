@@ -5,7 +5,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proxmox-watchdog
 spec:
-  # Never more: each would cut power by itself.
+  # More only with `pair:` (overlays/watchdog-pair): else each would cut power by itself.
   replicas: 1
   strategy:
     type: Recreate

@@ -7,7 +7,7 @@ import type { Input, State } from '../../core/state/types.ts'
 import { AlertPath } from '../../engine/alerting/alert-path.ts'
 import { HeartbeatsIn } from '../../engine/alerting/heartbeats/heartbeats-in.ts'
 import { type HeartbeatOut, HeartbeatsOut } from '../../engine/alerting/heartbeats/heartbeats-out.ts'
-import type { AlertObservation, DrillSettings, LogLevel } from '../../engine/alerting/parts.ts'
+import type { AlertObservation, AlertPathParts, DrillSettings, LogLevel } from '../../engine/alerting/parts.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { HookGate } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -26,6 +26,7 @@ export type AlertServiceParts = {
   readonly senders: Senders
   /** The base address of the page, to which notifications link. */
   readonly pageUrl?: string
+  readonly reminds?: AlertPathParts['reminds']
   /** Feeds the core. */
   readonly feed: (input: Input) => void
   readonly state: () => State
@@ -92,6 +93,7 @@ export class AlertService {
       clock,
       store,
       random: Math.random,
+      reminds: parts.reminds,
       minuteOfDay,
       heartbeatsIn: this.#heartbeatsIn,
       heartbeatsOut: () => this.#heartbeatsOut.status(),

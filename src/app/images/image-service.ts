@@ -4,11 +4,14 @@ import type { ImageCheck } from '../../core/images/types.ts'
 import type { Input } from '../../core/state/types.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
+import type { Gate } from '../../ports/pair.ts'
 import { runCheck } from './run-check.ts'
 
 type Parts = {
   readonly clock: Clock
   readonly store: Pick<AlertStore, 'transact'>
+  /** Of several instances only the leader checks: the others would use up news that nobody hears. */
+  readonly gate?: Gate
   readonly feed: (input: Input) => void
 }
 type Settings = NonNullable<Configuration['images']>
@@ -44,11 +47,11 @@ export class ImageService {
   }
 
   async #run(settings: Settings, signal: AbortSignal): Promise<void> {
-    const { clock } = this.#parts
+    const { clock, gate } = this.#parts
     while (!signal.aborted) {
       const ageMs = Math.abs(clock.now().wallMs - (this.#stored?.checkedMs ?? 0))
-      if (this.#stored?.settings !== JSON.stringify(settings) || ageMs >= settings.everyMs)
-        await this.#check(settings, signal)
+      const isDue = this.#stored?.settings !== JSON.stringify(settings) || ageMs >= settings.everyMs
+      if (isDue && gate?.refusal() === undefined) await this.#check(settings, signal)
       await clock.sleep(LOOK_EVERY_MS, signal)
     }
   }

@@ -23,6 +23,7 @@ import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
 import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
+import type { Gate } from '../../ports/pair.ts'
 import type { RebootsAnswer } from '../../ports/reboots.ts'
 import { watchCluster } from '../../proxmox/watch.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
@@ -36,6 +37,8 @@ export type ClusterServiceParts = {
   readonly clock: Clock
   readonly configuration: Configuration
   readonly tails: JournalTails
+  /** Missing on an instance that runs alone. */
+  readonly gate?: Gate
   /** Where the small durable records are. */
   readonly store: Pick<AlertStore, 'transact'>
   readonly alerting: () => AlertingStatus
@@ -61,11 +64,11 @@ export class ClusterService {
   #reboots: RebootWatch | undefined
 
   constructor(parts: ClusterServiceParts) {
-    const { clock, configuration, tails, log, store, feed } = parts
+    const { clock, configuration, tails, log, store, feed, gate } = parts
     this.#parts = parts
     this.#configuration = configuration
     this.#clusters = configuredClusters(configuration)
-    this.#watches = new Watches(clock)
+    this.#watches = new Watches(clock, gate)
     this.#clues = new NodeClues(clock)
     this.#guests = new GuestService({
       ...parts,
@@ -73,7 +76,7 @@ export class ClusterService {
       hostOf: (cluster, node) => this.hostOf(cluster, node),
     })
     this.#netconsole = new NetconsoleService({ clock, tails, log })
-    this.#nodeWatchdogs = new NodeWatchdogService({ clock, store, feed, watches: () => this.#watches.all() })
+    this.#nodeWatchdogs = new NodeWatchdogService({ clock, store, feed, gate, watches: () => this.#watches.all() })
   }
 
   async start(): Promise<void> {
@@ -84,7 +87,7 @@ export class ClusterService {
     this.#reboots = this.#rebootWatch()
     this.#reboots.start()
     this.#nodeWatchdogs.use(this.#clusters)
-    this.#nodeWatchdogs.disarms.start()
+    this.#nodeWatchdogs.followRole()
     await this.#netconsole.use(this.#configuration)
   }
 
@@ -107,6 +110,12 @@ export class ClusterService {
     await Promise.all([this.#reboots?.stop(), this.#disarms?.close(), this.#netconsole.close(), disarms.stop()])
     await this.#guests.stop()
     await this.#watches.close()
+  }
+
+  /** What was said to the core in another role was not kept, and is said again. */
+  roleChanged(): void {
+    this.#nodeWatchdogs.followRole()
+    void this.#disarms?.reconfigure(this.#monitoredClusters())
   }
 
   clusters(): readonly ClusterWatch[] {
@@ -170,7 +179,8 @@ export class ClusterService {
     return this.#clusters.flatMap(({ settings, features }) => {
       const watch = this.#watches.of(settings.cluster)
       if (watch === undefined) return []
-      return [{ watch, pollMs: settings.pollMs, startMissed: features.includes('start-missed') }]
+      const leads = this.#parts.gate?.refusal() === undefined
+      return [{ watch, pollMs: settings.pollMs, startMissed: leads && features.includes('start-missed') }]
     })
   }
 
@@ -245,9 +255,11 @@ function hostsInHands(state: State): readonly string[] {
 /** One watch for each configured cluster. A reload leaves those alone whose settings stay. */
 class Watches {
   readonly #clock: Clock
+  readonly #gate: Gate | undefined
   #watches = new Map<string, { readonly watch: ClusterWatch; readonly settings: string }>()
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, gate: Gate | undefined) {
+    this.#gate = gate
     this.#clock = clock
   }
 
@@ -261,7 +273,9 @@ class Watches {
         const text = JSON.stringify(settings)
         const known = before.get(settings.cluster)
         const watch =
-          known?.settings === text ? known.watch : watchCluster(settings, { clock: this.#clock, random: Math.random })
+          known?.settings === text
+            ? known.watch
+            : watchCluster(settings, { clock: this.#clock, random: Math.random, gate: this.#gate })
         kept.add(watch)
         return [settings.cluster, { watch, settings: text }]
       }),

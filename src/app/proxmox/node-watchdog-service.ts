@@ -6,6 +6,7 @@ import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
+import type { Gate } from '../../ports/pair.ts'
 import { createNodeShell } from '../../ssh/node-shell.ts'
 import type { ConfiguredCluster } from './configured.ts'
 
@@ -13,6 +14,7 @@ export type NodeWatchdogServiceParts = {
   readonly clock: Clock
   /** Where the deadlines are remembered. */
   readonly store: Pick<AlertStore, 'transact'>
+  readonly gate?: Gate
   readonly feed: (input: Input) => void
   readonly watches: () => readonly ClusterWatch[]
 }
@@ -46,9 +48,15 @@ export class NodeWatchdogService {
     return this.#shells
   }
 
+  /** Only the leader carries on what is stored. */
+  followRole(): void {
+    if (this.#parts.gate?.refusal() === undefined) this.disarms.start()
+    else void this.disarms.stop()
+  }
+
   use(clusters: readonly ConfiguredCluster[]): void {
     this.#shells = clusters.flatMap(({ settings, ssh }) =>
-      ssh === undefined ? [] : [createNodeShell(settings.cluster, ssh)],
+      ssh === undefined ? [] : [createNodeShell(settings.cluster, ssh, { gate: this.#parts.gate })],
     )
   }
 

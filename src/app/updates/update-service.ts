@@ -7,7 +7,10 @@ import { minuteOfWeek, ownTimeZone } from '../alerting/local-time.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import { configuredClusters } from '../proxmox/configured.ts'
 
-export type UpdateServiceParts = Pick<UpdateLoopParts, 'clock' | 'state' | 'feed' | 'order' | 'watches' | 'hostOf'> & {
+export type UpdateServiceParts = Pick<
+  UpdateLoopParts,
+  'clock' | 'gate' | 'state' | 'feed' | 'order' | 'watches' | 'hostOf'
+> & {
   /** The one in force. */
   readonly configuration: () => Configuration
   readonly firing: () => readonly Incident[]

@@ -1,6 +1,7 @@
 import type { AlertingBrief } from '../../api/alerts.ts'
 import type { Host, Status } from '../../api/status.ts'
 import { span, withDue } from '../../api/words/format.ts'
+import { instanceLines } from '../../api/words/pair.ts'
 import { outletName, outletRemarks, requestLines, watts } from '../../api/words/power.ts'
 import {
   deliveryTroubles,
@@ -30,6 +31,7 @@ export function renderStatus(status: Status, canvas: Canvas): string {
     [...site(status, canvas), ...watchdog(status, canvas)],
     hosts(status, canvas),
     status.operations.flatMap((operation) => operationLines(operation, canvas)),
+    titled('Instances', instances(status, paint), canvas),
     titled('Requests', requestLines(status.requests), canvas),
     titled('References', references(status, paint), canvas),
     titled('Power devices', deviceLines(status.devices.filter(isOdd), { paint, columns: 0 }), canvas),
@@ -85,6 +87,11 @@ function watchdog(status: Status, { paint, columns }: Canvas): string[] {
     ...dryRun(status).map((sentence) => paint('yellow', wrap(sentence, columns, '  '))),
     ...(health.alerting === undefined ? [] : [wrap(alertsBrief(health.alerting, paint), columns, '  ')]),
   ]
+}
+
+function instances({ pair }: Status, paint: Paint): string[] {
+  if (pair === undefined) return []
+  return instanceLines(pair).map(({ isHealthy, sentence }) => (isHealthy ? sentence : paint('yellow', sentence)))
 }
 
 const COLUMNS = [

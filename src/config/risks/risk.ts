@@ -26,6 +26,8 @@ export const RISK_CODES = [
   'carrier-unknown',
   'no-way-back',
   'no-way-down',
+  'etcd-open',
+  'plan-needs-etcd',
   'power-failure-watched',
   'single-probe',
   'kernel-only',

@@ -20,6 +20,7 @@ import {
   sharedAddress,
   weakProbes,
 } from './hosts.ts'
+import { etcdOpen, planNeedsEtcd } from './pair.ts'
 import { apiOpen, secretInClear } from './plain.ts'
 import type { Risk, RiskRule, Surroundings } from './risk.ts'
 import { environmentPassedOver, fileOutOfReach, stateOutOfReach } from './service.ts'
@@ -47,6 +48,8 @@ const RULES: readonly RiskRule[] = [
   powerFailureWatched,
   noWayDown,
   noWayBack,
+  planNeedsEtcd,
+  etcdOpen,
   sharedAddress,
   namesAlike,
   addressMistyped,

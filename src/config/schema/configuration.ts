@@ -8,6 +8,7 @@ import { host, reference } from './hosts.ts'
 import { http } from './http.ts'
 import { images } from './images.ts'
 import { nodes } from './nodes.ts'
+import { pair } from './pair.ts'
 import { powerDevice } from './power-devices.ts'
 import { guests, netconsole, proxmox } from './proxmox.ts'
 import { section } from './section.ts'
@@ -54,6 +55,7 @@ export function configurationSchema(registries: Registries) {
     alerts,
     hooks,
     relay,
+    pair,
     heartbeats: z
       .array(heartbeat(registries.heartbeats))
       .max(MAX_ENTRIES)

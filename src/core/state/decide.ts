@@ -41,7 +41,8 @@ export function decide(state: State, input: Input, now: At, stepUpdates?: Slice)
   return draft.decision()
 }
 
-function observe(draft: Draft, input: Input): void {
+/** Takes an input in. An instance that does not lead goes no further than this. */
+export function observe(draft: Draft, input: Input): void {
   switch (input.kind) {
     case 'started':
       return takeOver(draft, input)
@@ -92,6 +93,8 @@ function observe(draft: Draft, input: Input): void {
     case 'update-order':
     case 'update-sight':
     case 'action-result':
+    // Taken by `decidePaired`.
+    case 'pair':
     case 'wake':
       return
   }

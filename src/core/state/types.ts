@@ -4,6 +4,7 @@ import type { Incoming } from '../alerts/types.ts'
 import type { ActionResult, PlanAction } from '../cluster/actions.ts'
 import type { EventCode, Refusal, Severity } from '../codes.ts'
 import type { Evidence, Verdict } from '../evidence/types.ts'
+import type { InheritedDebt, PairInput, PairNow } from '../pair/types.ts'
 import type { Policy, WakeOnLan } from '../policy.ts'
 import type { Command, CommandResult, PowerOperation, PowerRequest, Reading } from '../power/types.ts'
 import type { At } from '../time.ts'
@@ -89,6 +90,9 @@ export type Meta = {
   readonly clusterSizes?: Readonly<Record<string, number>>
   /** Which outlets have proven themselves is noted; missing in a state from before that. */
   readonly notesProofs?: boolean
+  /** With several instances: what former leaders may still turn on, by outlet, and when the lead last changed. */
+  readonly inheritedDebts?: Readonly<Record<string, InheritedDebt>>
+  readonly takeovers?: readonly At[]
 }
 
 /** The durable collections: one row a key. */
@@ -166,6 +170,8 @@ export type RoundNow = {
   readonly stopping: boolean
   /** Not all is known yet that an earlier process turned off. */
   readonly marksUnread?: boolean
+  /** Missing on an instance that runs alone. */
+  readonly pair?: PairNow
 }
 
 /** What other parts know and guards ask for: fed by later parts; a part that is not configured feeds nothing. */
@@ -352,6 +358,7 @@ export type Input =
       /** Why it holds, or how it ended. For people, without secrets. */
       readonly sentence: string
     }
+  | PairInput
   | { readonly kind: 'stopping' }
   | { readonly kind: 'wake' }
 

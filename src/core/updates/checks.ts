@@ -25,10 +25,12 @@ export function powerObjection(state: State, now: At): Objection | undefined {
 
 /** Against any action at all. */
 export function modeObjections(state: State): Objection[] {
+  const refusal = roundOf(state).pair?.refusal
   const isDryRun = state.policy.mode === 'dry-run' || metaOf(state).forcedDryRun !== undefined
   return [
     ...stopIf(isDryRun, 'dry-run', 'The watchdog is in dry-run mode, so it updates nothing.'),
     ...waitIf(!roundOf(state).storeOk, 'store-unavailable', 'The state cannot be written.'),
+    ...waitIf(refusal !== undefined, 'not-leader', refusal ?? ''),
   ]
 }
 

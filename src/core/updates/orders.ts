@@ -64,7 +64,17 @@ export function newRun(
   return {
     ok: true,
     policy,
-    run: { id: 'update', by, startedAt: now, securityOnly, ignoresWindows, surveyed: false, hosts, turn: 0 },
+    run: {
+      id: 'update',
+      by,
+      startedAt: now,
+      startedS: Math.floor(now.wallMs / 1_000),
+      securityOnly,
+      ignoresWindows,
+      surveyed: false,
+      hosts,
+      turn: 0,
+    },
   }
 }
 

@@ -51,6 +51,8 @@ export type UpdateRun = {
   readonly id: string
   readonly by: string
   readonly startedAt: At
+  /** The same in seconds, for names on the hosts: `startedAt` changes when another instance converts it to its clock. */
+  readonly startedS: number
   readonly securityOnly: boolean
   readonly ignoresWindows: boolean
   /** Every host has been checked once, before the first is touched. */

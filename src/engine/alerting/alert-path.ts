@@ -159,6 +159,12 @@ export class AlertPath implements Alerting {
     this.#dispatcher.wake()
   }
 
+  /** The silences in the store were replaced by those of another instance. */
+  silencesChanged(): void {
+    this.#sweep.ask('firing')
+    this.#dispatcher.wake()
+  }
+
   /** Alerts of ours that could not be written down: they are sent from memory, as well as that goes. */
   notifyDirectly(incoming: readonly Incoming[]): void {
     this.#direct.report(incoming)

@@ -1,6 +1,7 @@
 import type { Speaker } from '../../core/alerts/delivery/compose.ts'
 import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
 import { type Routing, routingOf } from '../../core/alerts/routing/routing.ts'
+import type { Incident } from '../../core/alerts/types.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { HeartbeatOutStatus, HeartbeatsIn } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -54,6 +55,8 @@ export type AlertPathParts = {
   readonly heartbeatsIn?: HeartbeatsIn
   readonly heartbeatsOut?: () => readonly HeartbeatOutStatus[]
   readonly drill?: DrillSettings
+  /** False for an incident of which another instance reminds people now. */
+  readonly reminds?: (incident: Incident) => boolean
   readonly onObserved: (observation: AlertObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }
@@ -68,6 +71,7 @@ export type Setup = {
   readonly routing: Routing
   readonly speaker: Speaker
   readonly relayWaitMs: number
+  readonly reminds: AlertPathParts['reminds']
   readonly receiver: (name: string) => ReceiverPolicy | undefined
   readonly channel: (name: string) => ChannelPolicy | undefined
   readonly notifier: (name: string) => Notifier | undefined
@@ -82,7 +86,7 @@ export type Setup = {
 }
 
 export function setupOf(
-  parts: Pick<AlertPathParts, 'policy' | 'channels' | 'minuteOfDay' | 'sender' | 'timeZone' | 'peer'>,
+  parts: Pick<AlertPathParts, 'policy' | 'channels' | 'minuteOfDay' | 'sender' | 'timeZone' | 'peer' | 'reminds'>,
 ): Setup {
   const { policy, minuteOfDay, sender, timeZone } = parts
   const receivers = new Map(policy.receivers.map((receiver) => [receiver.name, receiver]))
@@ -93,6 +97,7 @@ export function setupOf(
   return {
     policy,
     routing: routingOf(policy),
+    reminds: parts.reminds,
     speaker: {
       sender,
       timeZone,

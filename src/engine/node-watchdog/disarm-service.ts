@@ -55,8 +55,9 @@ export class DisarmService implements NodeWatchdogs {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([...this.#runs.values()].map((run) => run.close()))
+    const runs = [...this.#runs.values()]
     this.#runs.clear()
+    await Promise.all(runs.map((run) => run.close()))
   }
 
   rows(): readonly DisarmRow[] {

@@ -89,7 +89,7 @@ export class DisarmRun {
       }
       const sight = await this.#look(row)
       // Somebody may have asked for something else meanwhile.
-      if (this.#row !== row) continue
+      if (this.#row !== row || this.#closing.signal.aborted) continue
       await this.#take(nextStep(row, sight), row, sight)
     }
   }

@@ -9,12 +9,14 @@ import { stepUpdates, wantedSight } from '../../core/updates/step.ts'
 import type { RunOptions, UpdateAction, UpdateOrder } from '../../core/updates/types.ts'
 import { isRunDue, opensInMs } from '../../core/updates/windows.ts'
 import type { OrderAnswer } from '../../ports/daemon.ts'
+import type { Gate } from '../../ports/pair.ts'
 import type { PlanAnswer, UpdatesControl, UpdatesPart } from '../../ports/updates.ts'
 import { ActionRunner, resultOfShell } from '../ups/action-runner.ts'
 import { Lookout, type LookoutParts, noSsh } from './lookout.ts'
 
 export type UpdateLoopParts = LookoutParts & {
   readonly state: () => State
+  readonly gate?: Gate
   readonly feed: (input: Input) => void
   readonly order: (order: UpdateOrder) => Promise<OrderAnswer>
 }
@@ -103,9 +105,11 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
     while (!signal.aborted) {
       this.#nap = new AbortController()
       await Promise.allSettled([this.#planning])
-      await this.#startIfDue()
+      // Of several instances only the leader looks, since a look runs apt on the host.
+      const leads = this.#parts.gate?.refusal() === undefined
+      if (leads) await this.#startIfDue()
       const run = liveRun(state())
-      const wanted = run && wantedSight(state(), run, clock.now())
+      const wanted = run && leads ? wantedSight(state(), run, clock.now()) : undefined
       if (run !== undefined && wanted !== undefined) {
         const sight = await this.#lookout.look(wanted, signal)
         if (signal.aborted) return

@@ -1,6 +1,7 @@
 import { EVENT_CODES } from '../../core/codes.ts'
 import type { Event, State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
+import type { PairStatus } from '../../ports/pair.ts'
 import { modeOf, storeWritable } from '../views/status.ts'
 import { asNumber, type Put } from './table.ts'
 
@@ -21,6 +22,30 @@ export function collectWatchdog(daemon: Daemon, put: Put): void {
   const { user, system } = process.cpuUsage()
   put('process_cpu_seconds_total', {}, (user + system) / 1_000_000)
   put('process_resident_memory_bytes', {}, process.memoryUsage.rss())
+  if (daemon.pair !== undefined) collectInstances(daemon.pair.status(), put)
+}
+
+function collectInstances(
+  { role, leader, trouble, uncopiedRows, transactionMs, instances }: PairStatus,
+  put: Put,
+): void {
+  put('proxmox_watchdog_pair_leader', {}, asNumber(role === 'leader'))
+  put('proxmox_watchdog_pair_etcd_up', {}, asNumber(trouble === undefined))
+  put('proxmox_watchdog_pair_uncopied_rows', {}, uncopiedRows)
+  if (transactionMs !== undefined) put('proxmox_watchdog_pair_transaction_seconds', {}, transactionMs / 1000)
+  if (leader?.since !== undefined) {
+    put('proxmox_watchdog_pair_leader_since_timestamp_seconds', { leader: leader.name }, leader.since.wallMs / 1000)
+  }
+  for (const { name: vantage, role, sightings } of instances) {
+    if (trouble === undefined)
+      put('proxmox_watchdog_pair_instance_up', { vantage }, asNumber(role !== 'not-responding'))
+    for (const [host, { verdict, answerMs, loss }] of Object.entries(sightings)) {
+      const labels = { vantage, host }
+      put('proxmox_watchdog_vantage_host_up', labels, asNumber(verdict === 'up'))
+      put('proxmox_watchdog_vantage_loss_ratio', labels, loss)
+      if (answerMs !== undefined) put('proxmox_watchdog_vantage_latency_seconds', labels, answerMs / 1000)
+    }
+  }
 }
 
 /** Counts events from now on: the only numbers that the metrics keep themselves. */

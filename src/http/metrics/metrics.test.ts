@@ -4,6 +4,7 @@ import { ago, MINUTE, SECOND } from '../../../test/faces/clock.ts'
 import { healthyViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeAlerting } from '../../../test/faces/fake-alerting.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
+import { following } from '../../../test/faces/pair-situation.ts'
 import { type Serving, serving } from '../../../test/faces/serving.ts'
 import { calm, cycling, POLICY, stripNow } from '../../../test/faces/situation.ts'
 import { UpdatingDaemon } from '../../../test/faces/updating-daemon.ts'
@@ -59,6 +60,7 @@ function signs() {
 
 /** A situation in which every metric has something to say. */
 function everything() {
+  Object.assign(served.daemon, { pair: following(served.daemon.now(), { transactionMs: 4 }) })
   const images = [{ image: 'nas.lan/app:1', places: [], state: 'exists' }]
   Object.assign(served.daemon, { images: () => ({ checkedMs: 0, report: { images, unread: [] } }) })
   const updating = new UpdatingDaemon()

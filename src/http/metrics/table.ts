@@ -1,3 +1,5 @@
+import { INSTANCE_METRICS } from './instance-table.ts'
+
 /** One row of the table. */
 export type Metric = {
   readonly type: 'gauge' | 'counter'
@@ -592,6 +594,7 @@ export const METRICS = {
   },
   ...CLUSTER_METRICS,
   ...UPS_METRICS,
+  ...INSTANCE_METRICS,
   process_start_time_seconds: { type: 'gauge', help: 'When the process started.', labels: none },
   process_cpu_seconds_total: { type: 'counter', help: 'CPU time of the process, user and system.', labels: none },
   process_resident_memory_bytes: { type: 'gauge', help: 'Memory that the process holds in RAM.', labels: none },

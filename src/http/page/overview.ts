@@ -2,6 +2,7 @@ import type { Action, Overview, Sections } from '../../api/page.ts'
 import type { PowerRequest } from '../../api/power.ts'
 import type { Status } from '../../api/status.ts'
 import { span } from '../../api/words/format.ts'
+import { instanceLines } from '../../api/words/pair.ts'
 import { requestLines } from '../../api/words/power.ts'
 import { dryRun } from '../../api/words/status.ts'
 import type { DisarmRow } from '../../core/node-watchdog/types.ts'
@@ -73,6 +74,7 @@ function siteOf(daemon: Daemon, now: At) {
     powerFailure,
     ups: upsSection(state, now),
     updates: updatesSection(daemon, now),
+    pair: pairSection(status),
     // What the plan for power failures asks for is in its banner.
     requests: status.requests
       .filter(({ purpose }) => purpose !== 'ups')
@@ -83,6 +85,16 @@ function siteOf(daemon: Daemon, now: At) {
     devices,
     clusters: models.map(clusterRow).sort(byTone),
     guestsDown: models.flatMap(guestRows),
+  }
+}
+
+function pairSection({ pair }: Status): Sections['pair'] {
+  if (pair === undefined) return null
+  const url = pair.role === 'leader' ? undefined : pair.leader?.url
+  return {
+    instances: instanceLines(pair).map(({ isHealthy, sentence }) => ({ tone: isHealthy ? 'ok' : 'warning', sentence })),
+    // It comes from etcd, and becomes a link.
+    leaderUrl: url !== undefined && /^https?:\/\//.test(url) ? url : undefined,
   }
 }
 

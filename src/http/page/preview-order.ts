@@ -30,6 +30,8 @@ type Switch = Extract<Order, { order: 'switch' }>
 
 /** The core takes the order on a draft that is thrown away, so the preview cannot differ from what it would decide. */
 export function foreseeOrder(daemon: Daemon, order: Order): Foreseen {
+  const sentence = daemon.pair?.refusal()
+  if (sentence !== undefined) return { will: [], refused: { code: 'not-leader', sentence } }
   const look = lookAt(daemon)
   const draft = new Draft(look.state, look.now)
   takeOrder(draft, order)

@@ -8,6 +8,7 @@ import { clusterOf, named, worstFirst } from './cluster.ts'
 import { clustersNow } from './cluster-models.ts'
 import { eventsOf } from './events.ts'
 import { hostOf, isHealthy, type Look, lookAt } from './hosts.ts'
+import { pairOf, pairTroubles } from './instances.ts'
 import { isoOf, maybe, pastOf } from './moments.ts'
 import { devicesOf, operationsOf, requestOf } from './power.ts'
 import { upsOf } from './ups.ts'
@@ -35,6 +36,7 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
       started: maybe(round?.at, (at) => pastOf(at, now)),
     },
     health: healthOf(daemon),
+    pair: maybe(daemon.pair?.status(), (pair) => pairOf(pair, now)),
     referencesAnswer: round?.referencesAnswer ?? null,
     selfIsolated: maybe(round?.isolatedSince, (at) => pastOf(at, now)),
     storms: Object.entries(round?.storms ?? {}).map(([cluster, at]) => ({ cluster, since: pastOf(at, now) })),
@@ -108,7 +110,12 @@ export function storeWritable(daemon: Daemon): boolean {
 /** What is wrong with hosts, power and clusters, the worst first: for whoever has one line to read. */
 function siteTroubles(daemon: Daemon, hosts: readonly Host[], look: Look): Trouble[] {
   const down = hosts.filter(({ verdict }) => verdict === 'down').map(({ name }) => name)
-  return worstFirst([...hostTroubles(hosts, down, look), ...powerTroubles(look), ...inClusters(daemon, down)])
+  return worstFirst([
+    ...hostTroubles(hosts, down, look),
+    ...powerTroubles(look),
+    ...inClusters(daemon, down),
+    ...(maybe(daemon.pair?.status(), pairTroubles) ?? []),
+  ])
 }
 
 function hostTroubles(hosts: readonly Host[], down: readonly string[], { state }: Look): Trouble[] {

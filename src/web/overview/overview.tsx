@@ -44,6 +44,22 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
     <ClusterCard key={cluster.id} cluster={cluster} said={[overview.headline, ...troubles]} />
   ))
   const upsCard = ups && <UpsCard {...ups} aside={more('ups', 'Power plan')} />
+  const { pair } = overview
+  const instances = pair && (
+    <Card
+      title="Instances"
+      aside={
+        pair.leaderUrl &&
+        !isKiosk && (
+          <a class="more" href={pair.leaderUrl}>
+            Open the leader
+          </a>
+        )
+      }
+    >
+      <Remarks remarks={pair.instances} />
+    </Card>
+  )
 
   // Nobody scrolls a wall display, so each kind of thing starts at the top.
   if (isKiosk) {
@@ -59,7 +75,10 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
           {upsCard}
           {strips}
         </div>
-        <div class="stack">{clusterCards}</div>
+        <div class="stack">
+          {clusterCards}
+          {instances}
+        </div>
       </div>
     )
   }
@@ -74,6 +93,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
       <div class="stack">
         {recovery}
         {updatesCard}
+        {instances}
         {clusterCards}
         {upsCard}
       </div>

@@ -77,6 +77,10 @@ export class DaemonProcess {
     return this.#stderr
   }
 
+  get pid(): number | undefined {
+    return this.#child.pid
+  }
+
   get running(): boolean {
     return this.#ended === undefined
   }

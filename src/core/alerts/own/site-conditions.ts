@@ -105,6 +105,10 @@ export const observedConditions: Record<ObservedName, Condition> = {
   ProxmoxGuestHung: raised((guest) => `VM ${guest} hangs`, 'It is no longer considered hung.'),
   WatchdogUplinkDown: raised('The site’s uplink is down: alerts are queued', 'External channels can be reached again.'),
   WatchdogDrillFailed: raised('The drill of the alert path failed', 'The last drill succeeded.'),
+  WatchdogEtcdUnavailable: raised((name) => `The watchdog ${name} cannot use etcd`, 'etcd can be used again.'),
+  WatchdogPairDegraded: raised('Not all watchdog instances are healthy', 'All instances are healthy.'),
+  WatchdogPairFlapping: raised('The lead keeps changing between the watchdogs', 'The lead is steady again.'),
+  WatchdogPairMismatch: raised('The watchdog instances differ', 'The instances agree again.'),
   WatchdogNodeLeftDisarmed: raised((node) => `The watchdog of ${node} is still disarmed`, 'It is armed again.'),
 }
 

@@ -11,6 +11,7 @@ export type About =
   | 'probe'
   | 'channel'
   | 'ups'
+  | 'instance'
   | 'watchdog'
   | AboutInCluster
 

@@ -37,6 +37,8 @@ function aboutOf(sight: Sight, name: OwnAlertName, subject: string): Labels {
       return subject === '' ? {} : { channel: subject }
     case 'ups':
       return { ups: subject }
+    case 'instance':
+      return { watchdog: subject }
     case 'watchdog':
       return {}
     case 'node':

@@ -6,12 +6,13 @@ import type { State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
 import { clusterGuards } from './cluster.ts'
 import type { Guard, Situation } from './guard.ts'
+import { instanceGuards } from './instances.ts'
 import { lifeGuards } from './life.ts'
 import { orderGuards } from './orders.ts'
 import { powerGuards } from './power.ts'
 import { stormGuards, type UnresponsiveHosts, unresponsiveHosts } from './storm.ts'
 
-/** All guards, in the order in which they are reported. */
+/** All guards of a single instance, in the order in which they are reported. */
 export const ALL_GUARDS: readonly Guard[] = [
   ...lifeGuards,
   ...stormGuards,
@@ -19,6 +20,13 @@ export const ALL_GUARDS: readonly Guard[] = [
   ...powerGuards,
   ...orderGuards,
 ]
+
+const PAIR_GUARDS = [...instanceGuards, ...ALL_GUARDS]
+const PAIR_CODES = Object.keys(GUARDS) as GuardCode[]
+const CODES = PAIR_CODES.filter((code) => !instanceGuards.some((guard) => guard.code === code))
+
+const isPaired = (state: State) => state.roundNow.now?.pair !== undefined
+const guardsIn = (state: State) => (isPaired(state) ? PAIR_GUARDS : ALL_GUARDS)
 
 /** The guards that refuse to begin cutting the power of `host` for `purpose`; none where it may begin. */
 export function refusalsFor(
@@ -31,7 +39,7 @@ export function refusalsFor(
 ): Refusal[] {
   const situation = situationOf(state, host, purpose, now, self, unresponsive)
   const refusals: Refusal[] = []
-  for (const guard of ALL_GUARDS) {
+  for (const guard of guardsIn(state)) {
     if (!guard.purposes.includes(purpose)) continue
     const sentence = guard.check(situation)
     if (sentence === undefined || refusals.some(({ code }) => code === guard.code)) continue
@@ -52,7 +60,7 @@ export function wordOfEveryGuard(
   const refused = new Map(
     refusalsFor(state, host, purpose, now, self, unresponsive).map(({ code, sentence }) => [code, sentence]),
   )
-  return (Object.keys(GUARDS) as GuardCode[]).map((code) => ({
+  return (isPaired(state) ? PAIR_CODES : CODES).map((code) => ({
     code,
     holds: refused.has(code),
     sentence: refused.get(code) ?? GUARDS[code],
@@ -81,7 +89,7 @@ function situationOf(
 }
 
 function isHeldAnyway(situation: Situation): boolean {
-  return ALL_GUARDS.some(({ code, purposes, check }) => {
+  return guardsIn(situation.state).some(({ code, purposes, check }) => {
     if (code === 'storm' || code === 'dry-run' || !purposes.includes(situation.purpose)) return false
     return check(situation) !== undefined
   })

@@ -9,8 +9,8 @@ import type { HostUpdate, UpdateRun } from '../types.ts'
 const UNREACHABLE_MS = 5 * 60_000
 
 /** The start time keeps it apart from the units of a state that was lost, whose ids began at 1, too. */
-export function unitOf({ id, startedAt }: UpdateRun, attempt: number): string {
-  return `proxmox-watchdog-${id}-${Math.floor(startedAt.wallMs / 1_000)}-upgrade-${attempt}`
+export function unitOf({ id, startedS }: UpdateRun, attempt: number): string {
+  return `proxmox-watchdog-${id}-${startedS}-upgrade-${attempt}`
 }
 
 export function upgrade(edit: RunEdit, scene: FullScene): void {

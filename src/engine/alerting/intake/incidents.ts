@@ -69,6 +69,7 @@ function remindOf(work: Work, incident: Incident): void {
   }
   const nextMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)
   rows.updateIncident({ ...rest, remindAtMs: nextMs })
+  if (setup.reminds?.(incident) === false) return
   if (nextMs !== undefined && !isStillOnItsWay(work, incident)) announce(work, incident, 'reminder', remindAtMs)
 }
 

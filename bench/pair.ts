@@ -1,0 +1,104 @@
+import { readFileSync } from 'node:fs'
+import { setTimeout } from 'node:timers/promises'
+import { claimNetwork } from '../src/lab/testing/network.ts'
+import { PairSite } from '../test/e2e/pair/pair-site.ts'
+import type { DaemonProcess } from '../test/e2e/site/daemon-process.ts'
+import { LabSite } from '../test/e2e/site/lab-site.ts'
+import { Etcd } from '../test/peers/etcd.ts'
+import { missingPeers } from '../test/peers/find-peer.ts'
+import { cpuSeconds } from './cpu.ts'
+import { median } from './median.ts'
+import { programs } from './programs.ts'
+import type { BenchModule, BenchRow } from './row.ts'
+
+const LEASE_MS = 15_000
+const FAILOVER_LIMIT_MS = 30_000
+const IDLE_MS = 60_000
+const OUTLETS = [0, 1, 2, 3]
+
+/** Two instances on three members of etcd, beside one that runs alone; all on this machine, with the default times. */
+export const pair: BenchModule = async () => {
+  const skipped = missingPeers('etcd')
+  if (skipped !== undefined) return [{ name: 'several instances', skipped }]
+  const network = await claimNetwork()
+  const members = [1, 2, 3].map((number) => `${network}.${number}`)
+  const etcds = members.map((address) => new Etcd(address, { members }))
+  const [site, otherSite] = [await LabSite.open(), await LabSite.open()]
+  const instances = new PairSite(
+    site,
+    etcds.map(({ url }) => url),
+    LEASE_MS,
+  )
+  try {
+    await Promise.all(etcds.map((etcd) => etcd.start()))
+    for (const each of [site, otherSite]) each.configure((all) => ({ ...all, rounds: {}, deviceCheck: '1m' }))
+    const options = { program: programs().find(({ name }) => name === 'built')?.path }
+    const single = await otherSite.startWatching(options)
+    const [leader, follower] = [
+      await instances.join(1, undefined, options),
+      await instances.join(2, undefined, options),
+    ]
+    const [following, alone] = await Promise.all([idleCost(follower), idleCost(single)])
+    const [gatedMs, plainMs] = [await untilOff(site, leader), await untilOff(otherSite, single)]
+    await leader.kill()
+    const diedMs = Date.now()
+    await follower.logs('pair-failover')
+    const failoverMs = Date.now() - diedMs
+    return [
+      {
+        ...row(
+          'from kill -9 of the leader to the next one’s first decision (peer: the lease)',
+          failoverMs,
+          LEASE_MS,
+          'ms',
+        ),
+        limit: `${FAILOVER_LIMIT_MS} ms`,
+        ok: failoverMs <= FAILOVER_LIMIT_MS,
+      },
+      row(
+        `from the decision to the OFF at the strip, median of ${OUTLETS.length} (peer: one instance)`,
+        gatedMs,
+        plainMs,
+        'ms',
+      ),
+      row('CPU of a follower (peer: one instance)', following.cpuMs, alone.cpuMs, 'ms/min'),
+      row('memory of a follower (peer: one instance)', following.megabytes, alone.megabytes, 'MB'),
+    ]
+  } finally {
+    await instances.close()
+    await Promise.all([site, otherSite, ...etcds].map((each) => each.close()))
+  }
+}
+
+function row(name: string, ours: number, peer: number, unit: string): BenchRow {
+  return { name, ours, peer, ratio: ours / peer, unit, limit: 'none', ok: true }
+}
+
+/** In its second minute: the first has the start in it. */
+async function idleCost({ pid }: DaemonProcess) {
+  await setTimeout(IDLE_MS)
+  const before = cpuSeconds(pid).own
+  await setTimeout(IDLE_MS)
+  const kilobytes = Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1])
+  return { cpuMs: (cpuSeconds(pid).own - before) * 1000, megabytes: kilobytes / 1024 }
+}
+
+async function untilOff(site: LabSite, daemon: DaemonProcess): Promise<number> {
+  const took: number[] = []
+  for (const outlet of OUTLETS) {
+    const off = site.lab
+      .until(({ strips }) => strips[0]?.outlets[outlet]?.on === false, 30_000)
+      .then((isOff) => (isOff ? Date.now() : Number.NaN))
+    await daemon.order({
+      order: 'switch',
+      by: 'bench',
+      target: `strip/${outlet}`,
+      goal: 'off',
+      untilMs: 'release',
+      reason: 'bench',
+    })
+    took.push((await off) - Date.parse((await daemon.reports('switched-off')).at))
+    await daemon.sees(({ operations }) => operations.length === 0, 'the end of the operation')
+  }
+  return median(took)
+}

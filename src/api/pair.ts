@@ -1,0 +1,23 @@
+import { z } from 'zod'
+import { past } from './values.ts'
+
+const instance = z.object({
+  name: z.string(),
+  role: z.enum(['leader', 'follower', 'detached', 'observer', 'not-responding', 'unknown']),
+  version: z.string(),
+  url: z.string().optional(),
+  heard: past.describe('when it was last seen in etcd'),
+  hostsUp: z.int().optional().describe('how many hosts it sees up; missing without a fresh report'),
+  problems: z.array(z.string()),
+  differences: z.array(z.string()).describe('where its configuration differs from that of this instance'),
+})
+export type Instance = z.infer<typeof instance>
+
+export const pair = z.object({
+  name: z.string().describe('this instance'),
+  role: z.enum(['leader', 'follower', 'detached']),
+  leader: z.object({ name: z.string(), url: z.string().optional(), since: past.optional() }).optional(),
+  etcdError: z.string().optional().describe('why etcd cannot be used'),
+  instances: z.array(instance),
+})
+export type Pair = z.infer<typeof pair>

@@ -1,0 +1,30 @@
+import { list } from '../../core/phrase.ts'
+import type { Instance, Pair } from '../pair.ts'
+import { count, span } from './format.ts'
+
+/** Who leads and since when, then a line for each other instance. */
+export function instanceLines({ name, leader, instances }: Pair): { isHealthy: boolean; sentence: string }[] {
+  const { version } = instances.find((each) => each.name === name) ?? {}
+  const leads = leader?.since === undefined ? 'leader' : `leader for ${span(leader.since.agoMs)}`
+  return instances
+    .toSorted((a, b) => Number(b.role === 'leader') - Number(a.role === 'leader'))
+    .map((instance) => {
+      const { role, hostsUp, problems, differences, heard } = instance
+      const title = instance.name === name ? `${name} (this one)` : instance.name
+      if (role === 'not-responding' || role === 'unknown') {
+        return { isHealthy: false, sentence: `${title}: ${role.replace('-', ' ')}, last seen ${span(heard.agoMs)} ago` }
+      }
+      const odd = [
+        ...problems,
+        ...(instance.version === version ? [] : [`version ${instance.version}`]),
+        ...(differences.length === 0 ? [] : [`configuration differs in ${few(differences)}`]),
+      ]
+      const sees = hostsUp === undefined ? 'no fresh report' : `sees ${count(hostsUp, 'host')} up`
+      const sentence = `${title}: ${[role === 'leader' ? leads : role, sees, ...odd].join(', ')}`
+      return { isHealthy: odd.length === 0 && role !== 'detached', sentence }
+    })
+}
+
+function few(parts: Instance['differences']): string {
+  return list(parts.length > 3 ? [...parts.slice(0, 2), `${parts.length - 2} more`] : parts)
+}

@@ -1,0 +1,119 @@
+import { existsSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { join } from 'node:path'
+import type { Configuration } from '../../config/configuration.ts'
+import type { Incident } from '../../core/alerts/types.ts'
+import { isRecord } from '../../core/json.ts'
+import { endedAlerts, inheritedAlerts, isLeadersIncident } from '../../core/pair/incidents.ts'
+import { isInstant } from '../../core/pair/pair-time.ts'
+import { metaOf, roundOf } from '../../core/state/initial.ts'
+import type { AlertPath } from '../../engine/alerting/alert-path.ts'
+import { Pair } from '../../engine/pair/pair.ts'
+import type { PairParts, Position } from '../../engine/pair/parts.ts'
+import { EtcdStore } from '../../etcd/etcd-store.ts'
+import type { Histories } from '../../ports/daemon.ts'
+import { troubleWith } from '../../store/rows.ts'
+import type { Store } from '../../store/store.ts'
+import { digestsOf } from './digest.ts'
+import { sideRowsOf } from './side-rows.ts'
+
+export type PairServiceParts = Pick<PairParts, 'clock' | 'breadcrumbs' | 'queues' | 'state' | 'feed'> & {
+  readonly version: string
+  readonly store: Store
+  readonly configuration: Configuration
+  readonly histories: Histories
+  readonly alerts: () => AlertPath
+  readonly onRole: () => void
+  readonly log: (level: 'info' | 'warn', sentence: string) => void
+}
+
+/** Loss is measured over so many rounds. */
+const LOSS_ROUNDS = 20
+const INCIDENT_PAGE = 500
+
+/** This watchdog as one of several: etcd, the store and the alert path, wired to the election. */
+export class PairService {
+  readonly pair: Pair
+  readonly #parts: PairServiceParts
+  #about: ReturnType<PairParts['about']>
+
+  constructor(settings: NonNullable<Configuration['pair']>, parts: PairServiceParts) {
+    const { clock, store } = parts
+    this.#parts = parts
+    this.#about = this.#aboutOf(parts.configuration)
+    this.pair = new Pair({
+      ...parts,
+      // etcd counts a lease in real time, whatever the pace of the clock.
+      settings: { ...settings, name: settings.name ?? hostname(), leaseMs: settings.leaseMs * clock.pace },
+      store: new EtcdStore(settings),
+      troubleWith,
+      sideRows: sideRowsOf(store.alerts, clock, () => parts.alerts().silencesChanged()),
+      position: {
+        load: () => this.#position(),
+        save: (position) => store.alerts.transact((rows) => rows.keep('pair', 'position', position)),
+      },
+      about: () => this.#about,
+      measure: (host) => this.#measure(host),
+      onChange: (what) => (what === 'role' ? parts.onRole() : this.#followAlerts()),
+    })
+  }
+
+  async start(storeLost: string | undefined): Promise<void> {
+    await this.#keepOwnState()
+    this.pair.start(storeLost)
+  }
+
+  reconfigure(configuration: Configuration): void {
+    this.#about = this.#aboutOf(configuration)
+  }
+
+  /** Whether this instance reminds people of an incident that it has raised. */
+  reminds(incident: Incident): boolean {
+    return roundOf(this.#parts.state()).pair?.role !== 'follower' || !isLeadersIncident(incident)
+  }
+
+  #aboutOf(configuration: Configuration) {
+    return { version: this.#parts.version, url: configuration.http.url, settings: digestsOf(configuration) }
+  }
+
+  /** An instance that has run alone so far loses its rows if another has filled etcd first. */
+  async #keepOwnState(): Promise<void> {
+    const { configuration, store, state, log } = this.#parts
+    const file = join(configuration.stateDirectory, 'before-pair.sqlite')
+    if (this.#position() !== undefined || metaOf(state()).epoch === 0 || existsSync(file)) return
+    const copied = await store.backup(file)
+    if (copied.ok) log('info', `The state from before \`pair\` was configured is kept in ${file}.`)
+    else log('warn', copied.sentence)
+  }
+
+  #position(): Position | undefined {
+    const read = this.#parts.store.alerts.transact((rows) => rows.kept('pair')[0]?.[1])
+    const kept = read.ok ? read.value : undefined
+    if (!isRecord(kept) || typeof kept.count !== 'number' || !isRecord(kept.anchor)) return undefined
+    return typeof kept.anchor.pairMs === 'number' && isInstant(kept.anchor.at) ? (kept as Position) : undefined
+  }
+
+  #measure(host: string): ReturnType<PairParts['measure']> {
+    const { histories } = this.#parts
+    const replies = histories.replies(host, LOSS_ROUNDS).filter((each) => each !== 'unknown')
+    const lost = replies.filter((each) => each === 'none').length
+    return {
+      answerMs: histories.samples(host).at(-1)?.answerMs,
+      loss: Math.round((100 * lost) / (replies.length || 1)) / 100,
+    }
+  }
+
+  #followAlerts(): void {
+    const { alerts, state, clock } = this.#parts
+    const open: Incident[] = []
+    let beforeId: number | undefined
+    do {
+      const page = alerts().list({ status: 'firing', limit: INCIDENT_PAGE, beforeId })
+      open.push(...page.filter(isLeadersIncident))
+      beforeId = page.length < INCIDENT_PAGE ? undefined : page.at(-1)?.id
+    } while (beforeId !== undefined)
+    const inherited = this.pair.term === undefined ? [] : inheritedAlerts(state(), open)
+    const updates = [...inherited, ...endedAlerts(state(), open, clock.now().wallMs)]
+    if (updates.length > 0) void alerts().accept(updates)
+  }
+}

@@ -1,0 +1,92 @@
+import { createHash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import type { Silence } from '../../core/alerts/types.ts'
+import { isRecord } from '../../core/json.ts'
+import { isInstant } from '../../core/pair/pair-time.ts'
+import { type Rows, rowKey } from '../../core/pair/rows.ts'
+import type { At } from '../../core/time.ts'
+import type { SideRows } from '../../engine/pair/parts.ts'
+import type { AlertRows, AlertStore, KeptKind } from '../../ports/alert-store.ts'
+import type { Clock } from '../../ports/clock.ts'
+
+const SILENCES = rowKey('silences', '')
+/** Nodes whose watchdogs are to be armed again, and the reset budgets of VMs. */
+const SHARED_KINDS: readonly KeptKind[] = ['node-watchdog', 'guest']
+/** Ends that are closer than this are the same end, converted twice. */
+const SAME_END_MS = 1_000
+
+type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment'> & { readonly endsAt: At }
+
+/** The shared rows of the alert store. `onSilences`: called after the silences have changed. */
+export function sideRowsOf(store: Pick<AlertStore, 'transact'>, clock: Clock, onSilences: () => void): SideRows {
+  return {
+    owns: (path) => path.startsWith(SILENCES) || SHARED_KINDS.some((kind) => path.startsWith(rowKey(kind, ''))),
+    read() {
+      const read = store.transact((rows) => {
+        // Of two that say the same, the one that lasts longer counts.
+        const silences = rows.silences(clock.now().wallMs).toSorted((a, b) => a.endsMs - b.endsMs)
+        return new Map<string, unknown>([
+          ...silences.map((silence) => [pathOf(silence), shared(silence)] as const),
+          ...SHARED_KINDS.flatMap((kind) => rows.kept(kind).map(([key, row]) => [rowKey(kind, key), row] as const)),
+        ])
+      })
+      return read.ok ? read.value : undefined
+    },
+    replace(wanted) {
+      const done = store.transact((rows) => {
+        for (const kind of SHARED_KINDS) replaceKept(rows, kind, wanted)
+        return replaceSilences(rows, wanted, clock.now().wallMs)
+      })
+      if (done.ok && done.value) onSilences()
+    },
+  }
+}
+
+/** Each instance numbers silences for itself, so they are known by what they say. */
+function pathOf({ matchers, by, comment }: Omit<SharedSilence, 'endsAt'>): string {
+  return (
+    SILENCES +
+    createHash('sha256')
+      .update(JSON.stringify([matchers, by, comment]))
+      .digest('hex')
+      .slice(0, 16)
+  )
+}
+
+function shared({ matchers, by, comment, endsMs }: Silence): SharedSilence {
+  return { matchers, by, comment, endsAt: { wallMs: endsMs, bootId: '', monoMs: 0 } }
+}
+
+function isSilence(row: unknown): row is SharedSilence {
+  if (!isRecord(row) || !Array.isArray(row.matchers) || !isInstant(row.endsAt)) return false
+  return [...row.matchers, row.by, row.comment].every((text) => typeof text === 'string')
+}
+
+/** Answers whether anything has changed. */
+function replaceSilences(rows: AlertRows, wanted: Rows, nowMs: number): boolean {
+  const lasting = [...wanted.values()].filter(isSilence).filter(({ endsAt }) => endsAt.wallMs > nowMs)
+  const missing = new Map(lasting.map((silence) => [pathOf(silence), silence]))
+  let hasChanged = false
+  for (const silence of rows.silences(nowMs)) {
+    const endsMs = missing.get(pathOf(silence))?.endsAt.wallMs
+    missing.delete(pathOf(silence))
+    if (endsMs !== undefined && Math.abs(endsMs - silence.endsMs) < SAME_END_MS) continue
+    rows.updateSilence({ ...silence, endsMs: Math.round(endsMs ?? nowMs) })
+    hasChanged = true
+  }
+  for (const { matchers, by, comment, endsAt } of missing.values()) {
+    rows.insertSilence({ matchers, by, comment, startsMs: nowMs, endsMs: Math.round(endsAt.wallMs) })
+  }
+  return hasChanged || missing.size > 0
+}
+
+/** Their owners check them when they read them. */
+function replaceKept(rows: AlertRows, kind: KeptKind, wanted: Rows): void {
+  const folder = rowKey(kind, '')
+  const kept = new Map(rows.kept(kind))
+  for (const key of kept.keys()) if (!wanted.has(`${folder}${key}`)) rows.forget(kind, key)
+  for (const [path, row] of wanted) {
+    const key = path.slice(folder.length)
+    if (path.startsWith(folder) && isRecord(row) && !isDeepStrictEqual(row, kept.get(key))) rows.keep(kind, key, row)
+  }
+}

@@ -1,0 +1,70 @@
+import { z } from 'zod'
+import { duration, entryName, secret } from '../values.ts'
+import { section } from './section.ts'
+
+const text = z.string().min(1)
+
+const endpoint = z
+  .string()
+  .refine(
+    (url) => /^https?:\/\/[^\s?#@/]+\/?$/.test(url) && URL.canParse(url),
+    'an address such as https://192.168.1.11:2379 is expected, without login or path',
+  )
+
+const tls = section({
+  caFile: text.optional().describe('PEM file with the authority that signed etcd’s certificates.'),
+  certificateFile: text.optional().describe('PEM file with the client certificate, where etcd asks for one.'),
+  keyFile: text.optional().describe('PEM file with its unencrypted key.'),
+}).refine(
+  ({ certificateFile, keyFile }) => (certificateFile === undefined) === (keyFile === undefined),
+  '`certificateFile` and `keyFile` are expected together',
+)
+
+const login = section({
+  username: text.describe('A user of etcd with `readwrite` on the prefix.'),
+  password: secret().describe('Its password.'),
+})
+
+export const pair = section({
+  endpoints: z.array(endpoint).min(1).max(9).describe('The client addresses of etcd’s members, tried in this order.'),
+  prefix: z
+    .string()
+    .regex(/^[\w./-]{1,200}$/, 'letters, digits, dots, dashes, underscores and slashes are expected')
+    .default('/proxmox-watchdog')
+    .describe('Where the keys are kept in etcd. Instances with the same prefix share one leader.'),
+  name: entryName().optional().describe('The name of this instance. Default: the name of the machine.'),
+  observer: z.boolean().default(false).describe('This instance only reports what it sees, and never leads.'),
+  tls: tls
+    .optional()
+    .describe('Certificates for https endpoints. A relative path is taken from the folder of this file.'),
+  login: login.optional().describe('For an etcd with authentication enabled.'),
+  leaseMs: duration(2_000, 300_000)
+    .prefault('15s')
+    .describe('How long a leader may go unheard before another takes over.'),
+  timeoutMs: duration(100, 60_000).prefault('2s').describe('How long one endpoint may take to answer.'),
+  witnesses: z
+    .int()
+    .min(0)
+    .max(8)
+    .default(1)
+    .describe(
+      'How many other instances must have probed a host before it is power-cycled. With fewer, the guard `alone` holds.',
+    ),
+  aloneForMs: duration(0, 86_400_000).prefault('15m').describe('How long the guard `alone` holds a dead host.'),
+  whenAlone: z
+    .enum(['act', 'hold'])
+    .default('act')
+    .describe(
+      'After `aloneFor`, the leader decides by its own probes (`act`), or keeps waiting for witnesses (`hold`).',
+    ),
+})
+  .refine(({ timeoutMs, leaseMs }) => !(3 * timeoutMs > leaseMs), {
+    path: ['timeout'],
+    error: 'at most a third of `lease` is expected: one member of etcd that hangs must not cost the lead',
+  })
+  .refine(({ tls, endpoints }) => tls === undefined || endpoints.every((url) => url.startsWith('https:')), {
+    path: ['tls'],
+    error: 'every endpoint must begin with https:// for certificates to be used',
+  })
+  .optional()
+  .describe('Runs this watchdog as one of several, of which one acts. A change needs a restart. See docs/pair.md.')

@@ -1,0 +1,88 @@
+import { Sight } from '../alerts/own/condition.ts'
+import { open } from '../alerts/own/lifecycle.ts'
+import { voidAfterGap } from '../evidence/observe.ts'
+import { witnessesOf } from '../recovery/guards/instances.ts'
+import { decide, type Slice } from '../state/decide.ts'
+import { Draft } from '../state/draft.ts'
+import { roundOf } from '../state/initial.ts'
+import type { Decision, Input, State } from '../state/types.ts'
+import type { At } from '../time.ts'
+import { extendLanding, inherit } from './takeover.ts'
+import type { PairInput } from './types.ts'
+import { watchOnly } from './watch-only.ts'
+
+/** `decide` for one of several instances: the leader decides as a single one does, the others only watch. */
+export function decidePaired(state: State, input: Input, now: At, slice?: Slice): Decision {
+  const before = new Draft(state, now)
+  if (input.kind === 'pair') takePair(before, input)
+  if (roundOf(before.state).pair?.role !== 'leader')
+    return joined(before.decision(), watchOnly(before.state, input, now))
+  const takeover = input.kind === 'pair' ? input.takeover : undefined
+  const main = decide(before.state, asAlone(input), now, slice)
+  const after = new Draft(main.state, now)
+  if (takeover !== undefined) extendLanding(after)
+  if (input.kind === 'pair' || input.kind === 'round') noteAlone(after)
+  const events = main.events.filter(({ code }) => code !== 'watchdog-started')
+  return joined(joined(before.decision(), { ...main, events }), after.decision())
+}
+
+/** A takeover goes the way of a restart. */
+function asAlone(input: Input): Input {
+  if (input.kind !== 'pair' || input.takeover === undefined) return input
+  return { kind: 'started', breadcrumbs: input.takeover.breadcrumbs }
+}
+
+function takePair(draft: Draft, { pair, rows = [], takeover, doubt, stoodStill }: PairInput): void {
+  const was = roundOf(draft.state).pair
+  const isSameRole = was?.role === pair.role
+  draft.putRound({ pair: { ...pair, aloneSince: isSameRole ? was.aloneSince : undefined } })
+  if (!isSameRole) forgetRefusals(draft)
+  for (const { collection, key, value } of rows) draft.put(collection, key, value)
+  if (stoodStill === true) forgetEvidence(draft)
+  if (takeover !== undefined) {
+    // A restart has no evidence that could be stale, so it does not look for a gap.
+    voidAfterGap(draft)
+    inherit(draft, takeover)
+  }
+  if (doubt !== undefined) {
+    draft.putMeta({ forcedDryRun: doubt })
+    draft.report('dry-run-forced', doubt)
+    open(new Sight(draft, draft.state, false), 'WatchdogDryRunForced', '')
+  }
+}
+
+/** What only a leader keeps up to date. */
+function forgetRefusals(draft: Draft): void {
+  draft.putRound({ storms: {}, stormCanary: undefined })
+  for (const seen of Object.values(draft.state.hostsNow)) {
+    if (seen.refusals.length === 0 && seen.refusedSince === undefined) continue
+    draft.put('hostsNow', seen.host, { ...seen, refusals: [], refusedSince: undefined, heldTold: undefined })
+  }
+}
+
+function forgetEvidence(draft: Draft): void {
+  for (const host of Object.keys(draft.state.hostsNow)) draft.put('hostsNow', host, undefined)
+  draft.putRound({ graceFrom: draft.now, referencesAnswer: undefined })
+}
+
+function noteAlone(draft: Draft): void {
+  const { pair } = roundOf(draft.state)
+  if (pair === undefined) return
+  const alone = Object.values(draft.state.hostsNow).filter(
+    ({ host, verdict }) =>
+      (verdict === 'down' || verdict === 'wedged') && witnessesOf(pair, host) < pair.policy.witnesses,
+  )
+  const aloneSince = Object.fromEntries(alone.map(({ host }) => [host, pair.aloneSince?.[host] ?? draft.now]))
+  draft.putRound({ pair: { ...pair, aloneSince } })
+}
+
+function joined(first: Decision, second: Decision): Decision {
+  return {
+    state: second.state,
+    changes: [...first.changes, ...second.changes],
+    events: [...first.events, ...second.events],
+    incoming: [...first.incoming, ...second.incoming],
+    effects: [...first.effects, ...second.effects],
+    wakeAt: first.wakeAt ?? second.wakeAt,
+  }
+}

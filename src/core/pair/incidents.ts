@@ -1,0 +1,39 @@
+import { conditionOf } from '../alerts/own/conditions.ts'
+import { firing, resolved } from '../alerts/own/update.ts'
+import type { AlertUpdate, Incident } from '../alerts/types.ts'
+import type { State } from '../state/types.ts'
+import { LOCAL_ALERTS } from './rows.ts'
+
+// The rows of alerts are copied, but incidents and outboxes are each instance's own.
+
+/** Whether the leader decides when this incident ends. */
+export function isLeadersIncident({ source, labels }: Pick<Incident, 'source' | 'labels'>): boolean {
+  const { alertname = '' } = labels
+  return source === 'own' && conditionOf(alertname) !== undefined && !LOCAL_ALERTS.has(alertname)
+}
+
+function firingRows({ alerts }: State) {
+  return Object.values(alerts).flatMap(({ name, state, fired, raised }) =>
+    state === 'firing' && fired !== undefined && !LOCAL_ALERTS.has(name) ? [{ fired, raised }] : [],
+  )
+}
+
+/** A new leader raises again what fires: the former one may have died before its message left. */
+export function inheritedAlerts(state: State, open: readonly Incident[]): AlertUpdate[] {
+  const known = new Set(open.filter(isLeadersIncident).map(({ fingerprint }) => fingerprint))
+  return firingRows(state)
+    .filter(({ fired }) => !known.has(fired.fingerprint))
+    .map(({ fired, raised }) =>
+      firing(fired, `${raised?.sentence ?? ''} It was firing when this instance took over.`.trim()),
+    )
+}
+
+/** Each instance resolves what it has raised, once the leader's rows say that it is over. */
+export function endedAlerts(state: State, open: readonly Incident[], nowMs: number): AlertUpdate[] {
+  const holds = new Set(firingRows(state).map(({ fired }) => fired.fingerprint))
+  return open
+    .filter((incident) => isLeadersIncident(incident) && !holds.has(incident.fingerprint))
+    .map((incident) =>
+      resolved({ ...incident, summary: incident.annotations.summary ?? '' }, 'It is not firing on the leader.', nowMs),
+    )
+}

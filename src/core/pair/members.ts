@@ -1,0 +1,94 @@
+import { count, list } from '../phrase.ts'
+import { roundOf } from '../state/initial.ts'
+import type { HostNow, State } from '../state/types.ts'
+import { type At, elapsedMs } from '../time.ts'
+import type { Member } from './records.ts'
+import type { Sighting, Sightings } from './types.ts'
+
+const MAX_NAMED = 8
+
+function few(names: readonly string[]): string {
+  return list(names.length > MAX_NAMED ? [...names.slice(0, MAX_NAMED), `${names.length - MAX_NAMED} more`] : names)
+}
+
+/** Why this instance would make a poor leader, as clauses. */
+export function problemsOf(state: State): string[] {
+  const { storeOk, isolatedSince, brokenChannels } = roundOf(state)
+  const unreachable = state.policy.devices
+    .map(({ name }) => name)
+    .filter((name) => state.devicesNow[name]?.reachable === false)
+  return [
+    ...(storeOk ? [] : ['cannot write its state']),
+    ...(isolatedSince === undefined ? [] : ['reaches no reference target']),
+    ...(brokenChannels.length === 0 ? [] : [`cannot use the probe ${few(brokenChannels)}`]),
+    ...(unreachable.length === 0 ? [] : [`cannot reach ${few(unreachable)}`]),
+  ]
+}
+
+/** Another instance that may lead and has none of the problems that this one has. */
+export function fitterOf(own: Member, others: readonly Member[]): Member | undefined {
+  if (own.problems.length === 0) return undefined
+  return others.find(({ observer, problems }) => !observer && problems.length === 0)
+}
+
+/** What this instance can testify to. Life always counts; a missing reply only while its own network works. */
+export function sightingsOf(state: State, now: At, measure: (host: string) => Omit<Sighting, 'verdict'>): Sightings {
+  const { at, referencesAnswer } = roundOf(state)
+  if (elapsedMs(at, now) > 2 * state.policy.intervalMs) return {}
+  const hosts: Record<string, Sighting> = {}
+  for (const seen of Object.values(state.hostsNow)) {
+    const verdict = testimony(seen)
+    if (verdict === 'unknown' || (verdict === 'down' && referencesAnswer !== true)) continue
+    hosts[seen.host] = { verdict, ...measure(seen.host) }
+  }
+  return hosts
+}
+
+/** One reply of the kernel is life, although the verdict waits for more. */
+function testimony({ verdict, wedgedRounds }: HostNow): HostNow['verdict'] {
+  return wedgedRounds > 0 && verdict !== 'up' ? 'wedged' : verdict
+}
+
+/** The parts of the configuration in which two instances differ. An observer needs no power devices or channels. */
+export function differencesOf(own: Member, other: Member): string[] {
+  if (own.observer || other.observer) return []
+  const parts = new Set([...Object.keys(own.settings), ...Object.keys(other.settings)])
+  return [...parts].filter((part) => own.settings[part] !== other.settings[part]).sort()
+}
+
+/** How the instances differ; undefined where they do not. */
+export function mismatchOf(own: Member, others: readonly Member[]): string | undefined {
+  const sentences = others.flatMap((other, index) => {
+    const parts = differencesOf(own, other)
+    const isTwin = [own, ...others.slice(0, index)].some(({ name }) => name === other.name)
+    return [
+      ...(isTwin ? [`Two instances are called ${other.name}: set \`pair.name\`.`] : []),
+      ...(other.version === own.version
+        ? []
+        : [`${other.name} runs version ${other.version}, ${own.name} ${own.version}.`]),
+      ...(parts.length === 0 ? [] : [`The configurations of ${own.name} and ${other.name} differ in ${few(parts)}.`]),
+    ]
+  })
+  return sentences.length === 0 ? undefined : sentences.join(' ')
+}
+
+/** What the leader lacks in the others; undefined where it lacks nothing. `gone`: names of those that were there. */
+export function degradationOf(
+  own: Member,
+  others: readonly Member[],
+  gone: readonly string[],
+  witnesses: number,
+): string | undefined {
+  const sentences = gone.map((name) => `${name} is not responding.`)
+  for (const { name, problems } of others) {
+    // What the leader suffers from as well has an alert of its own.
+    const theirs = problems.filter((problem) => !own.problems.includes(problem))
+    if (theirs.length > 0) sentences.push(`${name} ${list(theirs)}.`)
+  }
+  if (others.length < witnesses) {
+    sentences.push(
+      `\`pair.witnesses\` is ${witnesses}, but ${count(others.length, 'other instance runs', 'other instances run')}.`,
+    )
+  }
+  return sentences.length === 0 ? undefined : sentences.join(' ')
+}

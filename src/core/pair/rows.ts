@@ -1,0 +1,101 @@
+import { isDurable } from '../state/apply.ts'
+import { type Change, DURABLE, type State } from '../state/types.ts'
+import { type Entries, ROWS } from './records.ts'
+
+/** Alerts about one instance itself. Each instance raises its own, and their rows are not copied. */
+export const LOCAL_ALERTS: ReadonlySet<string> = new Set([
+  // Ansible reports to the instance on its own machine, whichever leads.
+  'GuestPatchingFailed',
+  'GuestPatchingFinished',
+  'WatchdogChannelFailing',
+  'WatchdogConfigurationRefused',
+  'WatchdogDeadLetters',
+  'WatchdogDrillFailed',
+  'WatchdogEtcdUnavailable',
+  'WatchdogHttpUnavailable',
+  'WatchdogStateStore',
+  'WatchdogUplinkDown',
+])
+
+/** etcd takes 128 operations and 1.5 MiB in a transaction by default (`--max-txn-ops`, `--max-request-bytes`). */
+export const MAX_BATCH_ROWS = 100
+/** A character takes up to three bytes. */
+const MAX_BATCH_CHARACTERS = 400_000
+
+/** Rows by their keys in etcd. */
+export type Rows = ReadonlyMap<string, unknown>
+export type RowCheck = (collection: (typeof DURABLE)[number], value: unknown) => string | undefined
+
+export function rowKey(collection: string, key: string): string {
+  return `${ROWS}${collection}/${key}`
+}
+
+/** The change that a key of etcd stands for; its collection may be one that the core does not know. */
+function changeOf(path: string, value: unknown): Change {
+  const [collection = '', ...key] = path.slice(ROWS.length).split('/')
+  return { collection, key: key.join('/'), value } as Change
+}
+
+export function isShared(change: Change): boolean {
+  if (change.collection === 'alerts') return !LOCAL_ALERTS.has(change.key.split('/', 1)[0] as string)
+  return isDurable(change) && !(change.key in Object.prototype)
+}
+
+export function isSharedKey(path: string): boolean {
+  return path.startsWith(ROWS) && isShared(changeOf(path, undefined))
+}
+
+export function sharedRows(state: State): Rows {
+  const rows = DURABLE.flatMap((name) =>
+    Object.entries(state[name]).map(([key, row]) => [rowKey(name, key), row] as const),
+  )
+  return new Map(rows.filter(([path]) => isSharedKey(path)))
+}
+
+/**
+ * What makes the shared rows of `state` equal to `entries`; nothing is merged. Rows that are as in `before` are not read
+ * again. Collections of a later version are left alone, and rows that cannot be used are named.
+ */
+export function adoptRows(
+  state: State,
+  entries: Entries,
+  before: Entries,
+  decode: (text: string) => unknown,
+  troubleWith: RowCheck,
+): { readonly changes: Change[]; readonly unreadable: string[] } {
+  const changes = [...sharedRows(state).keys()]
+    .filter((path) => !entries.has(path))
+    .map((path) => changeOf(path, undefined))
+  const unreadable: string[] = []
+  for (const [path, text] of entries) {
+    if (before.get(path) === text || !isSharedKey(path)) continue
+    const change = changeOf(path, decode(text))
+    if (troubleWith(change.collection as Parameters<RowCheck>[0], change.value) === undefined) changes.push(change)
+    else unreadable.push(path)
+  }
+  return { changes, unreadable }
+}
+
+/**
+ * A leader may die between two transactions. Ids are therefore reserved first, and power operations go last: one must not
+ * begin before its budget is spent, nor end before its boot grace is noted.
+ */
+function rankOf(path: string): number {
+  if (path.startsWith(rowKey('meta', ''))) return 0
+  return path.startsWith(rowKey('intents', '')) || path.startsWith(rowKey('commands', '')) ? 2 : 1
+}
+
+/** The rows of the next transaction, out of those that wait. An undefined text removes its row. */
+export function nextBatch(waiting: ReadonlyMap<string, string | undefined>): [string, string | undefined][] {
+  const batch: [string, string | undefined][] = []
+  let characters = 0
+  for (const rank of [0, 1, 2]) {
+    for (const [path, text] of waiting) {
+      if (rankOf(path) !== rank) continue
+      characters += path.length + (text?.length ?? 0)
+      if (batch.length === MAX_BATCH_ROWS || (batch.length > 0 && characters > MAX_BATCH_CHARACTERS)) return batch
+      batch.push([path, text])
+    }
+  }
+  return batch
+}

@@ -1,0 +1,114 @@
+import { announce } from '../alerts/own/announce.ts'
+import { OWN_ALERTS } from '../alerts/own/table.ts'
+import type { EventCode } from '../codes.ts'
+import { voidAfterGap } from '../evidence/observe.ts'
+import { answer } from '../orders/answer.ts'
+import { hostsOn } from '../power/outlets.ts'
+import { endRequest, expireRequests } from '../power/requests.ts'
+import type { Leg, PowerOperation } from '../power/types.ts'
+import { watchStorms } from '../recovery/storms.ts'
+import { isDurable } from '../state/apply.ts'
+import { observe } from '../state/decide.ts'
+import { Draft } from '../state/draft.ts'
+import { EMPTY_SNAPSHOT, initialState, roundOf } from '../state/initial.ts'
+import type { Decision, Input, State } from '../state/types.ts'
+import { type At, later, reached } from '../time.ts'
+import { watchUnits } from '../ups/battery/units.ts'
+import { isShared, LOCAL_ALERTS } from './rows.ts'
+
+/** Events that rest on what this instance sees. Others rest on rows that only the leader writes, and would repeat. */
+const SEEN_HERE = /^(?:host-|probe-|self-isolated|power-device-|high-power|watchdog-|store-|configuration-)/
+const SHARED_ALERTS = Object.keys(OWN_ALERTS).filter((name) => !LOCAL_ALERTS.has(name))
+
+/** The decision of an instance that does not lead. It has no effect but the refusal of an order. */
+export function watchOnly(state: State, input: Input, now: At): Decision {
+  const draft = new Draft(state, now)
+  const { pair } = roundOf(state)
+  const isDetached = pair?.role === 'detached'
+  voidAfterGap(draft)
+  switch (input.kind) {
+    case 'operator':
+    case 'update-order':
+      answer(draft, false, 'not-leader', pair?.refusal ?? 'This instance does not lead.')
+      break
+    case 'started':
+      draft.report('watchdog-started', `The watchdog started (${state.policy.mode}) as one of several instances.`)
+      if (input.storeLost !== undefined) draft.report('store-corrupt', input.storeLost)
+      break
+    case 'stopping':
+      draft.putRound({ stopping: true })
+      draft.report('watchdog-stopping', 'The watchdog was asked to stop.')
+      break
+    default:
+      observeOnly(draft, input, isDetached)
+  }
+  if (isDetached) announceAll(draft, state, input)
+  else announceLocal(draft, input)
+  return draft.decision()
+}
+
+function observeOnly(draft: Draft, input: Input, isDetached: boolean): void {
+  const seen = new Draft(draft.state, draft.now)
+  observe(seen, input)
+  for (const change of seen.changes) {
+    const isKept = !isDurable(change) || (isDetached && change.collection === 'upsUnits')
+    if (isKept) draft.put(change.collection, change.key, change.value)
+  }
+  const isOurs = (code: EventCode) =>
+    input.kind === 'noted' || SEEN_HERE.test(code) || (isDetached && code.startsWith('ups-'))
+  draft.events.push(...seen.events.filter(({ code }) => isOurs(code)))
+}
+
+/** The usual alerts, on a state that holds nothing but this instance's own. */
+function announceLocal(draft: Draft, input: Input): void {
+  const { policy, alerts, roundNow } = draft.state
+  const disabledAlerts = [...SHARED_ALERTS, ...(policy.disabledAlerts ?? [])]
+  const state = {
+    ...initialState(EMPTY_SNAPSHOT, { ...policy, hosts: [], devices: [], ups: undefined, disabledAlerts }, draft.now),
+    alerts: Object.fromEntries(Object.entries(alerts).filter(([, { name }]) => LOCAL_ALERTS.has(name))),
+  }
+  const local = new Draft(state, draft.now)
+  local.put('roundNow', 'now', roundNow.now)
+  local.events.push(...draft.events)
+  announce(local, state, input)
+  for (const change of local.changes) {
+    if (change.collection === 'alerts' && !isShared(change)) draft.put('alerts', change.key, change.value)
+  }
+  draft.events.push(...local.events.slice(draft.events.length))
+  draft.incoming.push(...local.incoming)
+  const { wakeAt } = local.decision()
+  if (wakeAt !== undefined) draft.wakeBy(wakeAt)
+}
+
+/** Nobody may be left to notify, so this instance does. What it writes for that is discarded when it finds a leader. */
+function announceAll(draft: Draft, before: State, input: Input): void {
+  const { ups } = draft.state.policy
+  if (ups !== undefined) watchUnits(draft, ups)
+  for (const operation of Object.values(draft.state.intents)) followOperation(draft, operation)
+  expireRequests(draft)
+  watchStorms(draft)
+  announce(draft, before, input)
+}
+
+/** A cycle that this instance cannot move on is over once its outlets are seen on, and calls a person if they are not. */
+function followOperation(draft: Draft, operation: PowerOperation): void {
+  const { id, legs, barrier, mustBeOnBy } = operation
+  if (operation.kind !== 'cycle') return
+  const isOn = legs.every(({ ref, offCommittedAt }) => {
+    if (offCommittedAt === undefined) return true
+    const reading = draft.state.devicesNow[ref.device]?.readings[ref.outlet]
+    return reading?.state === 'on' && reached(later(offCommittedAt, operation.holdMs), reading.at)
+  })
+  if (isOn) {
+    draft.put('intents', id, undefined)
+    endRequest(draft, operation.claim.id)
+    for (const { name, bootGraceMs } of legs.flatMap(({ ref }) => hostsOn(draft.state, ref))) {
+      draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
+    }
+  } else if (barrier !== 'stuck' && mustBeOnBy !== undefined) {
+    if (!reached(later(mustBeOnBy, draft.state.policy.deviceCheckMs), draft.now)) return
+    const lastError = { code: 'not-leader', sentence: 'No leader is known, and the outlet was not seen on.' }
+    const stuck = legs.map((leg): Leg => ({ ...leg, step: 'turning-on', lastError }))
+    draft.put('intents', id, { ...operation, barrier: 'stuck', legs: stuck })
+  }
+}

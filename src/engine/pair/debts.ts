@@ -1,0 +1,160 @@
+import { judgeDebt } from '../../core/pair/debts.ts'
+import { cutLegs } from '../../core/pair/takeover.ts'
+import { deviceOf } from '../../core/power/outlets.ts'
+import { backoffMs } from '../../core/power/steps/command.ts'
+import { type CommandResult, OFF_LEAVES_WITHIN_MS, outletKey } from '../../core/power/types.ts'
+import { sinceMs } from '../../core/state/since.ts'
+import type { FoundBreadcrumb } from '../../core/state/types.ts'
+import type { PairParts } from './parts.ts'
+
+const MAX_BACKOFF_MS = 60_000
+const LOUD_AFTER_TRIES = 3
+
+type Debt = { readonly breadcrumb: FoundBreadcrumb; failures: number; notBeforeMs: number; paying?: Promise<void> }
+
+export type Standing = {
+  /** Whether etcd names a leader whose rows this instance has. */
+  readonly isInformed: () => boolean
+  /** Resolves once etcd was asked again, whatever came of it. */
+  readonly refresh: () => Promise<void>
+}
+
+/** The ONs that an instance still owes while it does not lead. Each is paid once, unless a leader sees to it. */
+export class Debts {
+  /** Operations with an OFF of which etcd has not confirmed that it ended within the term. */
+  readonly mayBeLate = new Set<string>()
+  readonly #parts: PairParts
+  readonly #standing: Standing
+  #debts = new Set<Debt>()
+  #isStopping = false
+
+  constructor(parts: PairParts, standing: Standing) {
+    this.#parts = parts
+    this.#standing = standing
+  }
+
+  /** From now on the breadcrumbs are paid here, and not by the engine. */
+  load(): void {
+    this.#debts = new Set(this.#read().map((breadcrumb) => ({ breadcrumb, failures: 0, notBeforeMs: 0 })))
+  }
+
+  /** Hands the breadcrumbs back to the engine of a new leader. */
+  release(): FoundBreadcrumb[] {
+    const open = [...this.#debts].map(({ breadcrumb }) => breadcrumb)
+    this.#debts = new Set()
+    this.mayBeLate.clear()
+    return open
+  }
+
+  /** A new leader owes what it has inherited, even if it is cut off or loses its state in turn. */
+  assume(): void {
+    const { state, breadcrumbs, clock } = this.#parts
+    for (const { operation, leg } of cutLegs(state())) {
+      const { id: intent, target, reason, holdMs } = operation
+      const { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } = leg.offCommittedAt ?? clock.now()
+      const deviceId = state().pins[leg.ref.device]?.deviceId
+      breadcrumbs.put({ ...leg.ref, intent, target, reason, holdMs, deviceId, offAtWallMs, bootId, offAtMonoMs })
+    }
+  }
+
+  /** Begins to pay what is due. */
+  step(): void {
+    for (const debt of this.#debts) {
+      if (debt.paying !== undefined || this.#parts.clock.now().monoMs < debt.notBeforeMs) continue
+      const verdict = this.#judge(debt)
+      if (verdict === 'forget') this.#settle(debt)
+      if (verdict !== 'pay') continue
+      debt.paying = this.#pay(debt).finally(() => {
+        debt.paying = undefined
+      })
+    }
+  }
+
+  /** At a stop, what no leader is known to see to is due at once. Answers whether any of that is left. */
+  hurry(): boolean {
+    this.#isStopping = true
+    return [...this.#debts].some((debt) => this.#judge(debt) === 'pay')
+  }
+
+  #judge(debt: Debt): ReturnType<typeof judgeDebt> {
+    if (!this.#debts.has(debt)) return 'wait'
+    const { state, clock } = this.#parts
+    const breadcrumb = this.#isStopping ? { ...debt.breadcrumb, holdMs: 0 } : debt.breadcrumb
+    const known = { isInformed: this.#standing.isInformed(), mayBeLate: this.mayBeLate.has(breadcrumb.intent) }
+    return judgeDebt(state(), breadcrumb, known, clock.now())
+  }
+
+  async #pay(debt: Debt): Promise<void> {
+    const { breadcrumb } = debt
+    const { device, deviceId, target } = breadcrumb
+    const found = await this.#send(debt, 'identify')
+    if (found.outcome !== 'ok') return this.#fail(debt, found.sentence)
+    if (deviceId !== undefined && found.identity?.deviceId !== deviceId) {
+      return this.#fail(debt, `${device} is not the device that was pinned.`)
+    }
+    if (found.reading?.state === 'on') return this.#settleUnlessLanding(debt)
+    // An OFF of another leader is in etcd before it is at the outlet, so it shows in rows that are read now.
+    await this.#standing.refresh()
+    if (this.#judge(debt) !== 'pay') return
+    const turned = await this.#send(debt, 'on')
+    if (turned.outcome !== 'ok') return this.#fail(debt, turned.sentence)
+    if (turned.reading?.state !== 'on') return this.#fail(debt, 'It stays off.')
+    this.#settle(debt)
+    const sentence = `Outlet ${outletKey(breadcrumb)} of ${target} is on again: this instance owed that from its time as the leader.`
+    this.#parts.feed({ kind: 'noted', code: 'pair-debt-paid', host: target, sentence })
+  }
+
+  #settleUnlessLanding(debt: Debt): void {
+    const { state, clock } = this.#parts
+    const { device, offAt } = debt.breadcrumb
+    const landsMs = OFF_LEAVES_WITHIN_MS * clock.pace + (deviceOf(state(), device)?.slowestCommandMs ?? 0)
+    const leftMs = landsMs - sinceMs(state(), offAt, clock.now())
+    if (leftMs > 0) debt.notBeforeMs = clock.now().monoMs + leftMs
+    else this.#settle(debt)
+  }
+
+  #settle(debt: Debt): void {
+    if (!this.#debts.delete(debt)) return
+    const { intent } = debt.breadcrumb
+    if ([...this.#debts].some(({ breadcrumb }) => breadcrumb.intent === intent)) return
+    this.mayBeLate.delete(intent)
+    this.#parts.breadcrumbs.remove(intent)
+  }
+
+  #fail(debt: Debt, why: string): void {
+    const { breadcrumb } = debt
+    debt.failures += 1
+    debt.notBeforeMs = this.#parts.clock.now().monoMs + backoffMs(debt.failures, MAX_BACKOFF_MS)
+    if (debt.failures !== LOUD_AFTER_TRIES) return
+    const sentence = `Outlet ${outletKey(breadcrumb)} of ${breadcrumb.target} may still be off, and cannot be turned on: ${why} The watchdog keeps trying.`
+    this.#parts.feed({ kind: 'noted', code: 'on-failed', host: breadcrumb.target, sentence })
+  }
+
+  #send({ breadcrumb, failures }: Debt, op: 'identify' | 'on'): Promise<CommandResult> {
+    const { intent, device, outlet } = breadcrumb
+    const sendBefore = this.#parts.clock.now()
+    const command = {
+      id: intent,
+      intent,
+      leg: 0,
+      ref: { device, outlet },
+      op,
+      attempt: failures + 1,
+      epoch: 0,
+      sendBefore,
+    }
+    return this.#parts.queues.run(command, () => true)
+  }
+
+  #read(): FoundBreadcrumb[] {
+    const { marks, unreadable } = this.#parts.breadcrumbs.list()
+    if (unreadable.length > 0) {
+      const sentence = `The breadcrumb ${unreadable[0]} cannot be read (${unreadable.length} in all). Check that everything that should be on is on, then remove it.`
+      this.#parts.feed({ kind: 'noted', code: 'breadcrumb-orphaned', sentence })
+    }
+    return marks.map(({ offAtWallMs, bootId, offAtMonoMs, ...rest }) => ({
+      ...rest,
+      offAt: { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs },
+    }))
+  }
+}

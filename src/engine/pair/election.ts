@@ -1,0 +1,330 @@
+import { fitterOf } from '../../core/pair/members.ts'
+import {
+  type Entries,
+  HEAD,
+  type Head,
+  LEADER,
+  type Leader,
+  LIVE,
+  parseHead,
+  parseLeader,
+  ROWS,
+  whyUnusable,
+} from '../../core/pair/records.ts'
+import { isSharedKey, sharedRows } from '../../core/pair/rows.ts'
+import type { PairInput, PairNow, Role } from '../../core/pair/types.ts'
+import { list, spell } from '../../core/phrase.ts'
+import { failure } from '../../core/result.ts'
+import { metaOf, roundOf } from '../../core/state/initial.ts'
+import type { SharedResult } from '../../ports/pair.ts'
+import { Debts } from './debts.ts'
+import type { PairParts } from './parts.ts'
+import { Replica } from './replica.ts'
+import { Roster } from './roster.ts'
+import { Term } from './term.ts'
+
+const DONE = { ok: true } as const
+
+/**
+ * Which role this instance has. It leads only on etcd's word; its own clock can end a term, but never begin or prolong one.
+ */
+export class Election {
+  role: Role = 'follower'
+  term: Term | undefined
+  leader: Leader | undefined
+  head: Head | undefined
+  hasAsked = false
+  readonly roster: Roster
+  readonly replica: Replica
+  readonly debts: Debts
+  readonly #parts: PairParts
+  #lease: string | undefined
+  /** The lease of a term that is over. Its key keeps the others waiting until it is revoked. */
+  #spentLease: string | undefined
+  #trouble: string | undefined
+  #storeLost: string | undefined
+  /** When etcd last showed a leader to follow, or confirmed this one. */
+  #ledMs: number
+  /** When no other instance was last fitter to lead. */
+  #fitMs: number
+  #isInformed = false
+  #awaitingTick: (() => void)[] = []
+
+  constructor(parts: PairParts) {
+    this.#parts = parts
+    this.roster = new Roster(parts)
+    this.replica = new Replica(parts)
+    this.debts = new Debts(parts, {
+      isInformed: () => this.#isInformed,
+      refresh: () => new Promise((resolve) => this.#awaitingTick.push(resolve)),
+    })
+    this.#ledMs = this.#nowMs()
+    this.#fitMs = this.#ledMs
+  }
+
+  /** Why etcd cannot be used. */
+  get trouble(): string | undefined {
+    return this.#trouble ?? this.term?.trouble
+  }
+
+  /** Why nothing may be cut here now. */
+  refusal(): string | undefined {
+    const { name } = this.#parts.settings
+    const { leader, trouble } = this
+    if (trouble !== undefined) return `${name} cannot use etcd. ${trouble}`
+    if (this.term !== undefined) return undefined
+    if (leader === undefined || leader.name === name)
+      return 'No instance leads at the moment. Try again in a few seconds.'
+    return `${name} does not lead. Ask ${leader.name}${leader.url === undefined ? '' : ` (${leader.url})`}.`
+  }
+
+  begin(storeLost: string | undefined): void {
+    this.#storeLost = storeLost
+    this.#ledMs = this.#nowMs()
+    this.#feed()
+    this.debts.load()
+  }
+
+  async leave(): Promise<void> {
+    if (this.term !== undefined) this.replica.reach(this.term.count)
+    this.term?.end('The watchdog is stopping.')
+    if (this.#lease !== undefined) await this.#parts.store.revoke(this.#lease)
+  }
+
+  /** One exchange with etcd. */
+  async tick(): Promise<void> {
+    const awaiting = this.#awaitingTick.splice(0)
+    const done = await this.#exchange()
+    this.hasAsked = true
+    this.#trouble = done.ok ? undefined : done.sentence
+    if (!done.ok) this.#isInformed = false
+    if (this.term !== undefined && this.trouble === undefined) this.#ledMs = this.#nowMs()
+    this.#feedChanges()
+    for (const resolve of awaiting) resolve()
+  }
+
+  /** After a lease without a leader, this one or another, the instance is on its own. */
+  watchLease(): void {
+    const { leaseMs, name } = this.#parts.settings
+    if (this.role === 'detached' || this.#nowMs() - this.#ledMs < leaseMs) return
+    // All was well when it last asked: the process was suspended, and asks again before it notifies anybody.
+    const wasSuspended = this.trouble === undefined && (this.term !== undefined || this.#isInformed)
+    this.#stepDown(`etcd has not confirmed it for ${spell(leaseMs)}.`)
+    if (wasSuspended) {
+      this.#ledMs = this.#nowMs()
+      return
+    }
+    this.leader = undefined
+    this.replica.discard()
+    this.#become('detached')
+    const sentence = `${name} has found no leader for ${spell(leaseMs)}. It watches and notifies on its own, and switches nothing off.`
+    this.#parts.feed({ kind: 'noted', code: 'pair-detached', sentence })
+  }
+
+  async #exchange(): Promise<SharedResult> {
+    const held = await this.#holdLease()
+    if (!held.ok) return held
+    const { lease } = held
+    const askedAt = this.#parts.clock.now()
+    const live = await this.#read([LIVE])
+    // The term may have ended meanwhile, and its lease with it.
+    if (!live.ok || this.#lease !== lease) return live
+    const { entries } = live
+    this.leader = parseLeader(entries.get(LEADER))
+    this.head = parseHead(entries.get(HEAD))
+    const hasJoined = this.roster.take(entries, lease)
+    if (this.term === undefined) this.replica.hear(this.head, askedAt)
+    this.roster.ahead = this.term === undefined ? this.replica.ahead(this.head) : undefined
+    const done = await (this.term === undefined ? this.#follow(lease) : this.#lead(this.term, entries, hasJoined))
+    return done.ok && this.#lease === lease ? this.roster.publish(entries, lease) : done
+  }
+
+  async #read(folders: readonly string[]): Promise<SharedResult<{ entries: Entries }>> {
+    const read = await this.#parts.store.read(folders)
+    const unusable = read.ok ? whyUnusable(read.entries) : undefined
+    return unusable === undefined ? read : failure('unusable', unusable)
+  }
+
+  async #holdLease(): Promise<SharedResult<{ lease: string }>> {
+    const { store } = this.#parts
+    const lease = this.#lease
+    if (lease !== undefined) {
+      const renewed = await store.renew(lease)
+      if (!renewed.ok) return renewed
+      if (renewed.isAlive) return { ok: true, lease }
+      this.#lose('Its lease has expired.')
+      this.#lease = undefined
+    }
+    if (this.#spentLease !== undefined) {
+      const revoked = await store.revoke(this.#spentLease)
+      if (!revoked.ok) return revoked
+      this.#spentLease = undefined
+    }
+    const granted = await store.grant()
+    if (granted.ok) this.#lease = granted.lease
+    return granted
+  }
+
+  async #follow(lease: string): Promise<SharedResult> {
+    const { replica, leader, head } = this
+    // Also where the answer to the campaign was lost.
+    if (leader?.lease === lease) return this.#takeOver(lease)
+    if (leader === undefined || !replica.trusts(head)) {
+      this.#isInformed = false
+      return leader === undefined && this.#mayCampaign() ? this.#campaign(lease) : DONE
+    }
+    if (!replica.isCurrent(head)) {
+      const all = await this.#read([LIVE, ROWS])
+      if (!all.ok) return all
+      const newest = parseHead(all.entries.get(HEAD))
+      if (!replica.trusts(newest)) return DONE
+      this.#become('follower', { rows: replica.adopt(all.entries, newest).changes })
+    }
+    replica.reach(head.count)
+    this.#isInformed = true
+    this.#ledMs = this.#nowMs()
+    return DONE
+  }
+
+  /** A fitter instance gets a head start, but is not waited for. */
+  #mayCampaign(): boolean {
+    const { observer, leaseMs } = this.#parts.settings
+    if (observer || roundOf(this.#parts.state()).stopping) return false
+    return fitterOf(this.roster.own(), this.roster.others()) === undefined || this.#nowMs() - this.#ledMs > leaseMs / 3
+  }
+
+  async #campaign(lease: string): Promise<SharedResult> {
+    const { settings, about, store } = this.#parts
+    const own: Leader = { name: settings.name, lease, url: about().url }
+    const done = await store.write({ expect: { [LEADER]: undefined }, put: [[LEADER, JSON.stringify(own)]], lease })
+    return done.ok && done.isWritten ? this.#takeOver(lease) : done
+  }
+
+  async #takeOver(lease: string): Promise<SharedResult> {
+    const { settings, state } = this.#parts
+    const all = await this.#read([LIVE, ROWS])
+    if (!all.ok) {
+      this.#spendLease()
+      return all
+    }
+    const { entries } = all
+    this.leader = parseLeader(entries.get(LEADER))
+    if (this.leader?.lease !== lease || roundOf(state()).stopping) return DONE
+    const { rows, doubt, ...position } = this.replica.inherit(entries, this.#storeLost)
+    const term = new Term(this.#parts, {
+      ...position,
+      entries,
+      whole: rows !== undefined,
+      onLost: (sentence) => this.#lose(sentence),
+      onTrouble: () => this.#feedChanges(),
+    })
+    if (rows === undefined) {
+      for (const path of entries.keys()) if (isSharedKey(path)) term.put(path, undefined)
+      for (const [path, row] of sharedRows(state())) term.put(path, row)
+    }
+    this.term = term
+    this.#trouble = undefined
+    this.#storeLost = undefined
+    this.#isInformed = false
+    this.roster.ahead = undefined
+    this.#ledMs = this.#nowMs()
+    this.#fitMs = this.#ledMs
+    const { name, leaseMs } = settings
+    const takeover = { name, leaseMs, from: parseHead(entries.get(HEAD))?.by, breadcrumbs: this.debts.release() }
+    this.#become('leader', { rows, doubt, takeover })
+    this.debts.assume()
+    term.keepUp()
+    return DONE
+  }
+
+  async #lead(term: Term, entries: Entries, hasJoined: boolean): Promise<SharedResult> {
+    if (entries.get(LEADER) !== term.key) {
+      this.#lose('Its key in etcd is gone.')
+      return DONE
+    }
+    this.replica.reach(term.count)
+    this.#catchUp(term)
+    // Whoever has joined learns the time from the next head.
+    if (hasJoined) void term.permit()
+    else term.keepUp()
+    await this.#giveWay(term)
+    return DONE
+  }
+
+  /** This leader took over an etcd that was restored, and only another instance can know that. */
+  #catchUp(term: Term): void {
+    const witness = this.roster.others().find(({ ahead = 0 }) => ahead > term.count)
+    if (witness === undefined) return
+    term.skipTo(witness.ahead ?? 0)
+    const doubt = `etcd was emptied or restored from a backup: ${witness.name} has seen changes that it no longer holds.`
+    if (metaOf(this.#parts.state()).forcedDryRun === undefined) this.#feed({ doubt })
+  }
+
+  /** A leader that cannot do its work hands over, once the others have had time to run into the same problem. */
+  async #giveWay(term: Term): Promise<void> {
+    const { intervalMs, deviceCheckMs } = this.#parts.state().policy
+    const own = this.roster.own()
+    const fitter = fitterOf(own, this.roster.others())
+    if (fitter === undefined) this.#fitMs = this.#nowMs()
+    const patienceMs = 2 * Math.max(intervalMs, deviceCheckMs) + this.#parts.settings.leaseMs
+    if (fitter === undefined || this.#nowMs() - this.#fitMs < patienceMs) return
+    if ((await term.permit()).ok) this.#stepDown(`It ${list(own.problems)}, and ${fitter.name} is healthy.`)
+  }
+
+  /** A lease that ends without any sign of trouble has passed while this machine stood still, clocks and all. */
+  #lose(sentence: string): void {
+    const stoodStill = this.trouble === undefined
+    this.#stepDown(sentence)
+    if (stoodStill) this.#feed({ stoodStill })
+  }
+
+  #stepDown(why: string): void {
+    const { term } = this
+    if (term === undefined) return
+    const sentence = `${this.#parts.settings.name} no longer leads. ${why}`
+    this.#trouble = this.trouble
+    this.term = undefined
+    this.leader = undefined
+    this.#ledMs = this.#nowMs()
+    this.#spendLease()
+    term.end(sentence)
+    this.replica.reach(term.count)
+    this.#become('follower')
+    this.debts.load()
+    this.#parts.feed({ kind: 'noted', code: 'pair-stepped-down', sentence })
+  }
+
+  #spendLease(): void {
+    this.#spentLease = this.#lease
+    this.#lease = undefined
+  }
+
+  #become(role: Role, more: Partial<PairInput> = {}): void {
+    const isNew = role !== this.role
+    this.role = role
+    this.#feed(more)
+    if (isNew) this.#parts.onChange('role')
+    if (more.rows !== undefined) this.#parts.onChange('rows')
+  }
+
+  /** A decision goes through all hosts, so none is made for a tick that has brought nothing new. */
+  #feedChanges(): void {
+    const fed = roundOf(this.#parts.state()).pair
+    if (fed?.refusal !== this.refusal() || !isSame(fed?.vantages ?? {}, this.roster.vantages())) this.#feed()
+  }
+
+  #feed(more: Partial<PairInput> = {}): void {
+    const { witnesses, aloneForMs, whenAlone } = this.#parts.settings
+    const policy = { witnesses, aloneForMs, whenAlone }
+    const pair = { role: this.role, policy, refusal: this.refusal(), vantages: this.roster.vantages() }
+    this.#parts.feed({ ...more, kind: 'pair', pair })
+  }
+
+  #nowMs(): number {
+    return this.#parts.clock.now().monoMs
+  }
+}
+
+function isSame(one: PairNow['vantages'], other: PairNow['vantages']): boolean {
+  return [...Object.keys(one), ...Object.keys(other)].every((name) => one[name] === other[name])
+}

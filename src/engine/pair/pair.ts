@@ -1,0 +1,167 @@
+import type { ObservedName } from '../../core/alerts/own/table.ts'
+import { decidePaired } from '../../core/pair/decide.ts'
+import { localInstant } from '../../core/pair/pair-time.ts'
+import { isShared, rowKey } from '../../core/pair/rows.ts'
+import { FLAPS, FLAPS_WITHIN_MS, isFlapping } from '../../core/pair/takeover.ts'
+import { spell } from '../../core/phrase.ts'
+import type { Command } from '../../core/power/types.ts'
+import { failure } from '../../core/result.ts'
+import type { Slice } from '../../core/state/decide.ts'
+import type { Decision, Input, State } from '../../core/state/types.ts'
+import type { At } from '../../core/time.ts'
+import { type Leadership, type PairFace, type PairStatus, type Permit, TERM_OVER } from '../../ports/pair.ts'
+import { Election } from './election.ts'
+import { type PairParts, tickMsOf } from './parts.ts'
+import type { Term } from './term.ts'
+
+/** One of several instances, as its engine and its faces see it. */
+export class Pair implements Leadership, PairFace {
+  readonly #parts: PairParts
+  readonly #election: Election
+  readonly #closing = new AbortController()
+  #running: Promise<unknown> = Promise.resolve()
+
+  constructor(parts: PairParts) {
+    this.#parts = parts
+    this.#election = new Election(parts)
+  }
+
+  get term(): Term | undefined {
+    return this.#election.term
+  }
+
+  /** Every instance starts as a follower. `storeLost`: why its own rows are incomplete. */
+  start(storeLost: string | undefined): void {
+    this.#election.begin(storeLost)
+    // Apart, so that an etcd that does not answer holds up neither the end of a term nor an ON.
+    this.#running = Promise.all([this.#repeat(() => this.#election.tick()), this.#repeat(() => this.#watch())])
+  }
+
+  async stop(signal: AbortSignal): Promise<void> {
+    const { clock, settings, store } = this.#parts
+    await this.term?.permit()
+    while (this.#election.debts.hurry() && !signal.aborted) await clock.sleep(tickMsOf(settings), signal)
+    this.#closing.abort()
+    await this.#running
+    await this.#election.leave()
+    store.close()
+  }
+
+  decide(state: State, input: Input, now: At, slice?: Slice): Decision {
+    const decision = decidePaired(state, input, now, slice)
+    const { term } = this
+    if (term === undefined) return decision
+    // What has just come from etcd need not go back.
+    const adopted =
+      input.kind === 'pair' ? new Set<unknown>(input.rows?.flatMap<unknown>(({ value }) => value ?? [])) : undefined
+    for (const change of decision.changes) {
+      if (isShared(change) && adopted?.has(change.value) !== true)
+        term.put(rowKey(change.collection, change.key), change.value)
+    }
+    const ended = input.kind === 'command-result' ? state.commands[input.command] : undefined
+    if (ended?.op === 'off') void this.#confirmOff(term, ended)
+    return decision
+  }
+
+  refusal(): string | undefined {
+    return this.term === undefined ? this.#election.refusal() : undefined
+  }
+
+  async permit(): Promise<Permit> {
+    return this.term?.permit() ?? failure('not-leader', this.#election.refusal() ?? '')
+  }
+
+  async permitCommand({ op, intent }: Command): Promise<Permit> {
+    if (op === 'identify' || op === 'read') return { ok: true }
+    if (op === 'on' || op === 'disarm') return this.#permitOn()
+    const { breadcrumbs, state } = this.#parts
+    const tries = state().intents[intent]?.legs.reduce((sum, { offTries = 0 }) => sum + offTries, 0)
+    const permit = await this.permit()
+    if (op !== 'off') return permit
+    if (permit.ok) this.#election.debts.mayBeLate.add(intent)
+    else if (tries === 1) {
+      // Nothing was cut, and a successor may never hear of this breadcrumb: paying it would cut its own cycle short.
+      breadcrumbs.remove(intent)
+      if (this.term === undefined) this.#election.debts.load()
+    }
+    return permit
+  }
+
+  status(): PairStatus {
+    const { role, leader, head, trouble, roster, replica, term } = this.#election
+    const sinceMs = term?.sinceMs ?? (head?.by === leader?.name ? head?.sinceMs : undefined)
+    const { anchor } = replica
+    const since =
+      sinceMs === undefined || anchor === undefined ? undefined : localInstant(sinceMs, anchor, this.#parts.clock.now())
+    return {
+      name: this.#parts.settings.name,
+      role,
+      leader: leader && { name: leader.name, url: leader.url, since },
+      trouble,
+      degradation: trouble === undefined ? roster.degradation() : undefined,
+      mismatch: trouble === undefined ? roster.mismatch() : undefined,
+      uncopiedRows: term?.uncopied ?? 0,
+      transactionMs: term?.tookMs,
+      instances: roster.instances(role, leader?.name, trouble === undefined),
+    }
+  }
+
+  /** An ON does not depend on etcd. It is held back only if etcd says in good time that the term is over. */
+  async #permitOn(): Promise<Permit> {
+    const { clock, settings } = this.#parts
+    const { term } = this
+    if (this.#election.trouble === undefined) {
+      const answered = new AbortController()
+      await Promise.race([this.permit(), clock.sleep(settings.leaseMs / 3, answered.signal)])
+      answered.abort()
+    }
+    return term !== undefined && term === this.term ? { ok: true } : TERM_OVER
+  }
+
+  async #confirmOff(term: Term, { intent }: Command): Promise<void> {
+    const permit = await term.permit()
+    const isCutting = Object.values(this.#parts.state().commands).some(
+      (each) => each.intent === intent && each.op === 'off',
+    )
+    if (permit.ok && !isCutting) this.#election.debts.mayBeLate.delete(intent)
+  }
+
+  async #repeat(work: () => void | Promise<void>): Promise<void> {
+    const { clock, settings } = this.#parts
+    const { signal } = this.#closing
+    while (!signal.aborted) {
+      await work()
+      await clock.sleep(tickMsOf(settings), signal)
+    }
+  }
+
+  #watch(): void {
+    const { state, clock, settings } = this.#parts
+    const election = this.#election
+    election.watchLease()
+    election.debts.step()
+    if (!election.hasAsked) return
+    const { trouble, role, roster } = election
+    const leaderless =
+      role === 'detached' ? `${settings.name} finds no leader: nothing is switched off or shut down.` : undefined
+    const unavailable =
+      trouble === undefined ? leaderless : `${settings.name} cannot use etcd, so it switches nothing off. ${trouble}`
+    this.#observe('WatchdogEtcdUnavailable', settings.name, unavailable)
+    if (role !== 'leader' || trouble !== undefined) return
+    const flapping = `The lead has changed ${FLAPS} times within ${spell(FLAPS_WITHIN_MS)}.`
+    this.#observe('WatchdogPairFlapping', '', isFlapping(state(), clock.now()) ? flapping : undefined)
+    this.#observe('WatchdogPairDegraded', '', roster.degradation())
+    this.#observe('WatchdogPairMismatch', '', roster.mismatch())
+  }
+
+  /** `sentence`: why the alert holds; undefined where it does not. */
+  #observe(name: ObservedName, subject: string, sentence: string | undefined): void {
+    const { alerts, policy } = this.#parts.state()
+    const row = alerts[`${name}/${subject}`]
+    const holds = sentence !== undefined
+    const isReworded = holds && row?.state === 'pending' && row.raised?.sentence !== sentence
+    if (policy.disabledAlerts?.includes(name) === true || (holds === (row?.raised?.holds === true) && !isReworded))
+      return
+    this.#parts.feed({ kind: 'observed', name, subject, holds, sentence: sentence ?? '' })
+  }
+}

@@ -1,0 +1,153 @@
+import { degradationOf, differencesOf, mismatchOf, problemsOf, sightingsOf } from '../../core/pair/members.ts'
+import {
+  type Entries,
+  MEMBERS,
+  type Member,
+  parseMember,
+  parseReport,
+  REPORTS,
+  type Report,
+} from '../../core/pair/records.ts'
+import type { PairNow, Role, Sightings } from '../../core/pair/types.ts'
+import { roundOf } from '../../core/state/initial.ts'
+import { type At, elapsedMs } from '../../core/time.ts'
+import type { InstanceStatus, SharedResult } from '../../ports/pair.ts'
+import { type PairParts, tickMsOf } from './parts.ts'
+
+/** An instance that has been away for so long counts as removed. */
+const FORGET_AFTER_MS = 86_400_000
+
+type Other = {
+  readonly member: Member
+  readonly firstAt: At
+  readonly heardAt: At
+  readonly report: string | undefined
+  readonly reportedAt: At
+  readonly sightings: Sightings
+}
+
+/** Who else runs and what they see, and what this instance says of itself. */
+export class Roster {
+  /** The highest transaction that this instance has seen, where etcd is behind that. */
+  ahead: number | undefined
+  readonly #parts: PairParts
+  /** By lease. An instance that was restarted is there twice until its former lease expires. */
+  #present = new Map<string, Other>()
+  /** By name: the newest of each, also of those that have gone. */
+  readonly #known = new Map<string, Other>()
+  #report:
+    | { readonly round: number; readonly graceFrom: At; readonly text: string; readonly hosts: Sightings }
+    | undefined
+
+  constructor(parts: PairParts) {
+    this.#parts = parts
+  }
+
+  own(): Member {
+    const { settings, about, state } = this.#parts
+    const { name, observer } = settings
+    const { intervalMs } = state().policy
+    return { name, observer, ...about(), intervalMs, problems: problemsOf(state()), ahead: this.ahead }
+  }
+
+  others(): Member[] {
+    const names = new Set([...this.#present.values()].map(({ member }) => member.name))
+    return [...this.#known.values()].map(({ member }) => member).filter(({ name }) => names.has(name))
+  }
+
+  /** Answers whether somebody has joined. */
+  take(entries: Entries, ownLease: string | undefined): boolean {
+    const now = this.#parts.clock.now()
+    const before = this.#present
+    this.#present = new Map()
+    for (const [path, text] of entries) {
+      const lease = path.slice(MEMBERS.length)
+      const member = path.startsWith(MEMBERS) && lease !== ownLease ? parseMember(text) : undefined
+      if (member === undefined) continue
+      const was = before.get(lease)
+      const report = entries.get(`${REPORTS}${lease}`)
+      const seen =
+        was !== undefined && was.report === report ? was : { reportedAt: now, sightings: parseReport(report) }
+      this.#present.set(lease, { ...seen, member, report, firstAt: was?.firstAt ?? now, heardAt: now })
+    }
+    for (const other of [...this.#present.values()].sort((a, b) => a.reportedAt.monoMs - b.reportedAt.monoMs)) {
+      if (other.member.name !== this.#parts.settings.name) this.#known.set(other.member.name, other)
+    }
+    for (const [name, { heardAt }] of this.#known)
+      if (elapsedMs(heardAt, now) > FORGET_AFTER_MS) this.#known.delete(name)
+    return [...this.#present.keys()].some((lease) => !before.has(lease))
+  }
+
+  /** Writes this instance's records where they differ from `entries`: once a round, as a rule. */
+  async publish(entries: Entries, lease: string): Promise<SharedResult> {
+    const records = [
+      [`${MEMBERS}${lease}`, JSON.stringify(this.own())],
+      [`${REPORTS}${lease}`, this.#ownReport().text],
+    ] as const
+    const put = records.filter(([path, text]) => entries.get(path) !== text)
+    return put.length === 0 ? { ok: true } : this.#parts.store.write({ expect: {}, put, lease })
+  }
+
+  /** A report counts for two of its sender's rounds, on this instance's clock. */
+  vantages(): PairNow['vantages'] {
+    const { clock, settings } = this.#parts
+    const fresh = [...this.#known].filter(
+      ([, { member, reportedAt }]) =>
+        elapsedMs(reportedAt, clock.now()) <= 2 * (member.intervalMs + tickMsOf(settings)),
+    )
+    return Object.fromEntries(fresh.map(([name, { sightings }]) => [name, sightings]))
+  }
+
+  degradation(): string | undefined {
+    const others = this.others()
+    const gone = [...this.#known.keys()].filter((name) => !others.some((other) => other.name === name))
+    return degradationOf(this.own(), others, gone, this.#parts.settings.witnesses)
+  }
+
+  mismatch(): string | undefined {
+    const { clock, settings } = this.#parts
+    const present = [...this.#present.values()]
+    const isSettled = present.every(({ firstAt }) => elapsedMs(firstAt, clock.now()) > 2 * settings.leaseMs)
+    return mismatchOf(this.own(), isSettled ? present.map(({ member }) => member) : this.others())
+  }
+
+  /** `isCurrent`: etcd can be read, so that what is known of the others still holds. */
+  instances(role: Role, leader: string | undefined, isCurrent: boolean): InstanceStatus[] {
+    const own = this.own()
+    const vantages = this.vantages()
+    const present = this.others()
+    const roleOf = (member: Member): InstanceStatus['role'] => {
+      if (member === own) return own.observer ? 'observer' : role
+      if (!isCurrent) return 'unknown'
+      if (!present.includes(member)) return 'not-responding'
+      if (member.observer) return 'observer'
+      return member.name === leader ? 'leader' : 'follower'
+    }
+    return [{ member: own, heardAt: this.#parts.clock.now() }, ...this.#known.values()]
+      .map(({ member, heardAt }) => {
+        const { name, version, url, problems } = member
+        const sightings = member === own ? this.#ownReport().hosts : (vantages[name] ?? {})
+        return {
+          name,
+          version,
+          url,
+          problems,
+          role: roleOf(member),
+          differences: differencesOf(own, member),
+          heardAt,
+          sightings,
+        }
+      })
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
+  }
+
+  #ownReport() {
+    const { state, clock, measure } = this.#parts
+    const { round, graceFrom } = roundOf(state())
+    if (this.#report?.round !== round || this.#report.graceFrom !== graceFrom) {
+      const report: Report = { round, hosts: sightingsOf(state(), clock.now(), measure) }
+      this.#report = { ...report, graceFrom, text: JSON.stringify(report) }
+    }
+    return this.#report
+  }
+}

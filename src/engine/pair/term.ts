@@ -1,0 +1,186 @@
+import { type Anchor, encodeRow, pairMsAt } from '../../core/pair/pair-time.ts'
+import { type Entries, FORMAT, HEAD, type Head, LEADER, parseHead } from '../../core/pair/records.ts'
+import { nextBatch } from '../../core/pair/rows.ts'
+import { failure } from '../../core/result.ts'
+import type { Permit } from '../../ports/pair.ts'
+import type { PairParts } from './parts.ts'
+
+export type TermStart = {
+  /** All that etcd held once the key was won. */
+  readonly entries: Entries
+  readonly anchor: Anchor
+  /** The first transaction counts on from here. */
+  readonly count: number
+  /** False where etcd is to be filled from this instance's rows. */
+  readonly whole: boolean
+  readonly onLost: (sentence: string) => void
+  /** `trouble` has changed. */
+  readonly onTrouble: () => void
+}
+
+/**
+ * One unbroken time as the leader: copies rows to etcd, one transaction at a time. Each requires that the leader's key is
+ * still this term's, and that the head is the one last seen, so that a transaction that was given up cannot land after a
+ * later one.
+ */
+export class Term {
+  readonly anchor: Anchor
+  /** The text of the leader's key. */
+  readonly key: string | undefined
+  /** Of the last transaction that etcd has confirmed. */
+  count: number
+  /** Why the last transaction failed. */
+  trouble: string | undefined
+  tookMs: number | undefined
+  readonly sinceMs: number
+  readonly #parts: PairParts
+  readonly #start: Omit<TermStart, 'entries'>
+  readonly #waiting = new Map<string, string | undefined>()
+  /** The side rows as they were last queued. */
+  #side: Map<string, string>
+  #asking: ((permit: Permit) => void)[] = []
+  #head: string | undefined
+  #tried: number
+  #rowsAt: number
+  #whole: boolean
+  #writtenMs = Number.NEGATIVE_INFINITY
+  #isCopying = false
+  #ended: Permit | undefined
+
+  constructor(parts: PairParts, { entries, ...start }: TermStart) {
+    this.#parts = parts
+    this.#start = start
+    this.anchor = start.anchor
+    this.key = entries.get(LEADER)
+    this.#head = entries.get(HEAD)
+    this.count = start.count
+    this.#tried = start.count
+    this.#rowsAt = start.count
+    this.#whole = start.whole
+    this.sinceMs = pairMsAt(start.anchor, parts.clock.now())
+    this.#side = new Map([...entries.keys()].filter((path) => parts.sideRows.owns(path)).map((path) => [path, '']))
+  }
+
+  get uncopied(): number {
+    return this.#waiting.size
+  }
+
+  /** Queues a row; undefined removes it. */
+  put(path: string, row: unknown): void {
+    this.#waiting.set(path, row === undefined ? undefined : encodeRow(row, this.anchor, this.#parts.clock.now()))
+  }
+
+  /** Counts on from above what another instance has seen, so that it follows again. */
+  skipTo(count: number): void {
+    this.#tried = Math.max(this.#tried, count)
+  }
+
+  /** Copies what waits. Once a lease it writes anyway: followers read the time from the head, and a full etcd shows. */
+  keepUp(): void {
+    this.#queueSideRows()
+    const isDue = this.#parts.clock.now().monoMs - this.#writtenMs >= this.#parts.settings.leaseMs
+    if (!this.#isCopying && (isDue || this.uncopied > 0 || this.trouble !== undefined)) void this.permit()
+  }
+
+  /** Answers after a transaction that began after this call, and left nothing uncopied of what was queued before it. */
+  permit(): Promise<Permit> {
+    if (this.#ended !== undefined) return Promise.resolve(this.#ended)
+    this.#queueSideRows()
+    return new Promise((resolve) => {
+      this.#asking.push(resolve)
+      if (!this.#isCopying) void this.#copy()
+    })
+  }
+
+  end(sentence: string): void {
+    this.#ended ??= failure('not-leader', sentence)
+    this.#answer(this.#asking.length, this.#ended)
+  }
+
+  #queueSideRows(): void {
+    const rows = this.#parts.sideRows.read()
+    if (rows === undefined) return
+    const texts = new Map([...rows].map(([path, row]) => [path, JSON.stringify(row)]))
+    for (const path of new Set([...this.#side.keys(), ...texts.keys()])) {
+      if (this.#side.get(path) !== texts.get(path)) this.put(path, rows.get(path))
+    }
+    this.#side = texts
+  }
+
+  async #copy(): Promise<void> {
+    this.#isCopying = true
+    while (this.#asking.length > 0) await this.#transact()
+    this.#isCopying = false
+  }
+
+  async #transact(): Promise<void> {
+    const { store, clock } = this.#parts
+    const batch = nextBatch(this.#waiting)
+    const isAll = batch.length === this.#waiting.size
+    const served = isAll ? this.#asking.length : 0
+    const head = this.#nextHead(batch.length > 0, isAll)
+    const text = JSON.stringify(head)
+    const begunMs = clock.now().monoMs
+    const done = await store.write({
+      expect: { [LEADER]: this.key, [HEAD]: this.#head },
+      put: [...batch, [HEAD, text]],
+    })
+    if (this.#ended !== undefined) return
+    if (!done.ok) {
+      this.#answer(
+        this.#asking.length,
+        failure('not-leader', `etcd has not confirmed that this instance leads. ${done.sentence}`),
+      )
+      return this.#note(done.sentence)
+    }
+    if (!done.isWritten) return this.#takeRefusal(done.found)
+    this.#head = text
+    this.count = head.count
+    this.#whole = head.whole
+    this.#writtenMs = begunMs
+    this.tookMs = clock.now().monoMs - begunMs
+    for (const [path, row] of batch) if (this.#waiting.get(path) === row) this.#waiting.delete(path)
+    this.#answer(served, { ok: true })
+    this.#note(undefined)
+  }
+
+  #nextHead(hasRows: boolean, isAll: boolean): Head {
+    const now = this.#parts.clock.now()
+    this.#tried += 1
+    if (hasRows) this.#rowsAt = this.#tried
+    return {
+      format: FORMAT,
+      count: this.#tried,
+      rowsAt: this.#rowsAt,
+      whole: this.#whole || isAll,
+      by: this.#parts.settings.name,
+      sinceMs: this.sinceMs,
+      pairMs: pairMsAt(this.anchor, now),
+      wallMs: now.wallMs,
+    }
+  }
+
+  #takeRefusal(found: Entries): void {
+    const count = parseHead(found.get(HEAD))?.count ?? 0
+    if (found.get(LEADER) !== this.key) return this.#lose('Its lease has expired.')
+    if (count <= this.count) return this.#lose('etcd has lost changes that it had confirmed.')
+    // A transaction whose answer was lost has landed. Its rows still wait, and are written again.
+    this.#head = found.get(HEAD)
+    this.count = count
+  }
+
+  #lose(sentence: string): void {
+    this.#start.onLost(sentence)
+    this.end(sentence)
+  }
+
+  #note(trouble: string | undefined): void {
+    if (trouble === this.trouble) return
+    this.trouble = trouble
+    this.#start.onTrouble()
+  }
+
+  #answer(count: number, permit: Permit): void {
+    for (const resolve of this.#asking.splice(0, count)) resolve(permit)
+  }
+}

@@ -1,0 +1,131 @@
+import { isRecord } from '../core/json.ts'
+import type { Entries } from '../core/pair/records.ts'
+import { failure } from '../core/result.ts'
+import type { SharedResult, SharedStore, SharedWrite } from '../ports/pair.ts'
+import { Gateway, type GatewaySettings } from './gateway.ts'
+
+export type EtcdSettings = GatewaySettings & { readonly prefix: string; readonly leaseMs: number }
+
+type Entry = { readonly revision: number; readonly text: string }
+type Found = Map<string, Entry>
+
+const MALFORMED = failure('malformed-answer', 'etcd’s answer lacks what was asked for.')
+
+/**
+ * The shared store on etcd's v3 API, as etcd 3.4.23 answers it in JSON: bytes are base64, 64-bit numbers are strings, and
+ * what is zero, false or empty is left out. Nothing outside the prefix is touched, and nothing is compacted.
+ */
+export class EtcdStore implements SharedStore {
+  readonly #gateway: Gateway
+  readonly #prefix: string
+  readonly #leaseSeconds: number
+  /** What was last read of each set of folders, so that only changed values are fetched. */
+  readonly #cache = new Map<string, { readonly revision: number; readonly found: Found }>()
+
+  constructor(settings: EtcdSettings) {
+    this.#gateway = new Gateway(settings)
+    this.#prefix = settings.prefix.replace(/\/?$/, '/')
+    this.#leaseSeconds = Math.ceil(settings.leaseMs / 1000)
+  }
+
+  async grant(): Promise<SharedResult<{ lease: string }>> {
+    this.#cache.clear()
+    const answer = await this.#call('lease/grant', { TTL: this.#leaseSeconds })
+    if (!answer.ok) return answer
+    return typeof answer.body.ID === 'string' ? { ok: true, lease: answer.body.ID } : MALFORMED
+  }
+
+  async renew(lease: string): Promise<SharedResult<{ isAlive: boolean }>> {
+    const answer = await this.#call('lease/keepalive', { ID: lease })
+    return answer.ok ? { ok: true, isAlive: Number(answer.body.TTL) > 0 } : answer
+  }
+
+  async revoke(lease: string): Promise<SharedResult> {
+    const answer = await this.#call('lease/revoke', { ID: lease })
+    // A user that may no longer write may not revoke either; the lease then runs out by itself.
+    return answer.ok || answer.code === 'no-lease' || answer.code === 'forbidden' ? { ok: true } : answer
+  }
+
+  async read(folders: readonly string[]): Promise<SharedResult<{ entries: Entries }>> {
+    const name = folders.join()
+    const known = this.#cache.get(name)
+    // "0" follows "/".
+    const ranges = folders.map((folder) => ({
+      key: this.#key(folder),
+      range_end: this.#key(`${folder.slice(0, -1)}0`),
+    }))
+    const success = [{ keys_only: true }, { min_mod_revision: (known?.revision ?? 0) + 1 }].flatMap((filter) =>
+      ranges.map((range) => ({ request_range: { ...range, ...filter } })),
+    )
+    const answer = await this.#call('kv/txn', { success })
+    if (!answer.ok) return answer
+    const { responses, header } = answer.body
+    if (!Array.isArray(responses) || responses.length !== success.length) return MALFORMED
+    const changed = this.#found(responses.slice(ranges.length))
+    const found: Found = new Map()
+    for (const [key, { revision }] of this.#found(responses.slice(0, ranges.length))) {
+      const entry = changed.get(key) ?? known?.found.get(key)
+      if (entry?.revision !== revision) {
+        // Revisions have gone back: etcd was restored.
+        this.#cache.clear()
+        return known === undefined ? MALFORMED : this.read(folders)
+      }
+      found.set(key, entry)
+    }
+    this.#cache.set(name, { revision: Number((header as Record<string, unknown>).revision) || 0, found })
+    return { ok: true, entries: textsOf(found) }
+  }
+
+  async write({ expect, put, lease }: SharedWrite): Promise<SharedResult<{ isWritten: boolean; found: Entries }>> {
+    const answer = await this.#call('kv/txn', {
+      compare: Object.entries(expect).map(([key, text]) => ({
+        key: this.#key(key),
+        result: 'EQUAL',
+        ...(text === undefined ? { target: 'CREATE', create_revision: 0 } : { target: 'VALUE', value: encode(text) }),
+      })),
+      success: put.map(([key, text]) =>
+        text === undefined
+          ? { request_delete_range: { key: this.#key(key) } }
+          : { request_put: { key: this.#key(key), value: encode(text), lease } },
+      ),
+      failure: Object.keys(expect).map((key) => ({ request_range: { key: this.#key(key) } })),
+    })
+    if (!answer.ok) return answer
+    const { succeeded, responses } = answer.body
+    if (!Array.isArray(responses)) return MALFORMED
+    return { ok: true, isWritten: succeeded === true, found: textsOf(this.#found(responses)) }
+  }
+
+  close(): void {
+    this.#gateway.close()
+  }
+
+  async #call(path: string, body: object) {
+    const answer = await this.#gateway.call(path, body)
+    // It may come back from a backup, and use the same revisions for other values.
+    if (!answer.ok) this.#cache.clear()
+    return answer
+  }
+
+  #key(key: string): string {
+    return encode(`${this.#prefix}${key}`)
+  }
+
+  #found(responses: readonly unknown[]): Found {
+    const pairs = responses.flatMap((each) =>
+      isRecord(each) && isRecord(each.response_range) ? each.response_range.kvs : [],
+    )
+    return new Map(
+      pairs
+        .filter(isRecord)
+        .map(({ key, value, mod_revision }) => [
+          decode(key).slice(this.#prefix.length),
+          { revision: Number(mod_revision), text: decode(value) },
+        ]),
+    )
+  }
+}
+
+const encode = (text: string) => Buffer.from(text).toString('base64')
+const decode = (bytes: unknown) => (typeof bytes === 'string' ? Buffer.from(bytes, 'base64').toString('utf8') : '')
+const textsOf = (found: Found): Entries => new Map([...found].map(([key, { text }]) => [key, text]))

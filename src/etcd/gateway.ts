@@ -1,0 +1,169 @@
+import { X509Certificate } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { Agent, request } from 'node:http'
+import type { Revealable } from '../config/secret.ts'
+import { isRecord, parseJsonObject } from '../core/json.ts'
+import { type CodedFailure, failure, type Result } from '../core/result.ts'
+import { connectionFailure, type EtcdCode, refusalOf } from './failures.ts'
+
+export type GatewaySettings = {
+  readonly endpoints: readonly string[]
+  /** For one call to one endpoint. */
+  readonly timeoutMs: number
+  readonly tls?: { readonly caFile?: string; readonly certificateFile?: string; readonly keyFile?: string }
+  readonly login?: { readonly username: string; readonly password: Revealable }
+}
+
+export type Answer = Result<{ body: Readonly<Record<string, unknown>> }, CodedFailure<EtcdCode>>
+
+export const MAX_ANSWER_BYTES = 64 * 1024 * 1024
+/** Every member would say the same. */
+const FINAL: readonly EtcdCode[] = ['full', 'forbidden', 'login-refused', 'too-large', 'no-lease']
+
+/** etcd's JSON gateway. Stays with the endpoint that answered last, on connections that are kept open. */
+export class Gateway {
+  readonly #settings: GatewaySettings
+  readonly #agents = new Map<string, Agent>()
+  #preferred = 0
+  #token: string | undefined
+  #isClosed = false
+
+  constructor(settings: GatewaySettings) {
+    this.#settings = settings
+  }
+
+  /** Tries each endpoint once, so a call must be safe to repeat. Never rejects. */
+  async call(path: string, body: object): Promise<Answer> {
+    const { endpoints } = this.#settings
+    const first = this.#preferred
+    const failures = new Map<number, CodedFailure<EtcdCode>>()
+    for (let step = 0; step < endpoints.length && !this.#isClosed; step += 1) {
+      const index = (first + step) % endpoints.length
+      const endpoint = endpoints[index] as string
+      const answer = await this.#callLoggedIn(endpoint, path, body)
+      if (answer.ok || FINAL.includes(answer.code)) {
+        this.#preferred = index
+        return answer
+      }
+      failures.set(index, answer)
+    }
+    const hosts = Map.groupBy(endpoints, (_, index) => failures.get(index)?.sentence ?? 'The watchdog is stopping.')
+    const sentences = [...hosts].map(
+      ([sentence, urls]) => `${urls.map((url) => new URL(url).host).join(', ')}: ${sentence}`,
+    )
+    return failure(failures.get(first)?.code ?? 'unreachable', sentences.join(' '))
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const agent of this.#agents.values()) agent.destroy()
+  }
+
+  async #callLoggedIn(endpoint: string, path: string, body: object): Promise<Answer> {
+    const { login } = this.#settings
+    if (login === undefined || this.#token !== undefined) {
+      const answer = await this.#post(endpoint, path, body, this.#token)
+      if (answer.ok || answer.code !== 'login-needed' || login === undefined) return answer
+    }
+    let password: string
+    try {
+      password = login.password.reveal()
+    } catch (error) {
+      return failure('login-refused', `The password for etcd is missing: ${(error as Error).message}.`)
+    }
+    const granted = await this.#post(endpoint, 'auth/authenticate', { name: login.username, password })
+    if (!granted.ok) return granted
+    this.#token = String(granted.body.token)
+    return this.#post(endpoint, path, body, this.#token)
+  }
+
+  async #post(endpoint: string, path: string, body: object, token?: string): Promise<Answer> {
+    const made = await this.#agentFor(endpoint)
+    if (!made.ok) return made
+    const send = () =>
+      post(new URL(`/v3/${path}`, endpoint), made.agent, JSON.stringify(body), this.#settings.timeoutMs, token)
+    const first = await send()
+    const answer = !first.ok && first.code === 'stale-connection' && !this.#isClosed ? await send() : first
+    // The files are read again for the next call, so that a renewed certificate needs no restart.
+    if (
+      !answer.ok &&
+      (answer.code === 'tls' || answer.code === 'unreachable') &&
+      this.#agents.get(endpoint) === made.agent
+    ) {
+      made.agent.destroy()
+      this.#agents.delete(endpoint)
+    }
+    return answer
+  }
+
+  async #agentFor(endpoint: string): Promise<Result<{ agent: Agent }, CodedFailure<'tls'>>> {
+    const known = this.#agents.get(endpoint)
+    if (known !== undefined) return { ok: true, agent: known }
+    try {
+      const made = endpoint.startsWith('https:')
+        ? await secureAgent(this.#settings.tls)
+        : new Agent({ keepAlive: true })
+      const agent = this.#agents.get(endpoint) ?? made
+      this.#agents.set(endpoint, agent)
+      return { ok: true, agent }
+    } catch (error) {
+      return failure('tls', `The files of \`pair.tls\` cannot be used: ${(error as Error).message}.`)
+    }
+  }
+}
+
+async function secureAgent({ caFile, certificateFile, keyFile }: GatewaySettings['tls'] = {}): Promise<Agent> {
+  const [https, tls] = await Promise.all([import('node:https'), import('node:tls')])
+  const [ca, cert, key] = [caFile, certificateFile, keyFile].map((file) =>
+    file === undefined ? undefined : readFileSync(file),
+  )
+  // etcd would only say "bad certificate".
+  const end = cert && new X509Certificate(cert).validToDate
+  if (end !== undefined && end.getTime() < Date.now())
+    throw new Error(`${certificateFile} expired on ${end.toISOString().slice(0, 10)}`)
+  return new https.Agent({ keepAlive: true, secureContext: tls.createSecureContext({ ca, cert, key }) })
+}
+
+function post(url: URL, agent: Agent, body: string, timeoutMs: number, token: string | undefined): Promise<Answer> {
+  const headers = {
+    'content-type': 'application/json',
+    // A member that is cut off from the others then says so at once, instead of waiting for them.
+    'grpc-metadata-hasleader': 'true',
+    ...(token === undefined ? {} : { authorization: token.replace(/[^\x21-\x7e]/g, '') }),
+  }
+  return new Promise((resolve) => {
+    const outgoing = request(url, { method: 'POST', agent, headers })
+    const fail = (failed: CodedFailure<EtcdCode>) => {
+      clearTimeout(timer)
+      resolve(failed)
+      outgoing.destroy()
+    }
+    const timer = setTimeout(() => fail(failure('timeout', `No answer within ${timeoutMs} ms.`)), timeoutMs)
+    outgoing.on('error', (error) => fail(connectionFailure(error, outgoing.reusedSocket)))
+    outgoing.on('response', (incoming) => {
+      const chunks: Buffer[] = []
+      let bytes = 0
+      incoming.on('error', (error) => fail(connectionFailure(error, false)))
+      incoming.on('data', (chunk: Buffer) => {
+        bytes += chunk.length
+        if (bytes > MAX_ANSWER_BYTES)
+          fail(failure('too-large', `etcd's answer is larger than ${MAX_ANSWER_BYTES} bytes.`))
+        else chunks.push(chunk)
+      })
+      incoming.on('end', () => {
+        clearTimeout(timer)
+        resolve(answerOf(incoming.statusCode ?? 0, Buffer.concat(chunks).toString('utf8')))
+      })
+    })
+    outgoing.end(body)
+  })
+}
+
+/** A stream, such as that of a lease's renewal, has one message a line, wrapped in `result` or `error`. */
+function answerOf(status: number, text: string): Answer {
+  const message = parseJsonObject(text.split('\n', 1)[0] as string)
+  const body = isRecord(message?.result) ? message.result : message
+  if (status === 200 && isRecord(body?.header)) return { ok: true, body }
+  const said = isRecord(message?.error) ? message.error.message : message?.message
+  return refusalOf(status, typeof said === 'string' ? said : text)
+}

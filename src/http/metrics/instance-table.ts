@@ -1,0 +1,50 @@
+const vantage = ['vantage', 'host'] as const
+
+/** Without samples on an instance that runs alone. */
+export const INSTANCE_METRICS = {
+  proxmox_watchdog_pair_leader: {
+    type: 'gauge',
+    help: 'Whether this instance leads.',
+    labels: [],
+  },
+  proxmox_watchdog_pair_leader_since_timestamp_seconds: {
+    type: 'gauge',
+    help: 'When the leader took over.',
+    labels: ['leader'],
+  },
+  proxmox_watchdog_pair_etcd_up: {
+    type: 'gauge',
+    help: 'Whether this instance can read and write etcd.',
+    labels: [],
+  },
+  proxmox_watchdog_pair_instance_up: {
+    type: 'gauge',
+    help: 'Whether an instance holds its lease in etcd.',
+    labels: ['vantage'],
+  },
+  proxmox_watchdog_pair_uncopied_rows: {
+    type: 'gauge',
+    help: 'Rows that the leader has yet to copy to etcd.',
+    labels: [],
+  },
+  proxmox_watchdog_pair_transaction_seconds: {
+    type: 'gauge',
+    help: 'How long the last transaction of the leader took.',
+    labels: [],
+  },
+  proxmox_watchdog_vantage_host_up: {
+    type: 'gauge',
+    help: 'Whether a host is up as seen from an instance.',
+    labels: vantage,
+  },
+  proxmox_watchdog_vantage_latency_seconds: {
+    type: 'gauge',
+    help: 'The fastest reply of a host to an instance in its last round.',
+    labels: vantage,
+  },
+  proxmox_watchdog_vantage_loss_ratio: {
+    type: 'gauge',
+    help: 'The share of the last 20 rounds in which a host did not reply to an instance.',
+    labels: vantage,
+  },
+} as const

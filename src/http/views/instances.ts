@@ -1,0 +1,35 @@
+import type { Pair } from '../../api/pair.ts'
+import type { Trouble } from '../../api/values.ts'
+import type { At } from '../../core/time.ts'
+import type { PairStatus } from '../../ports/pair.ts'
+import { maybe, pastOf } from './moments.ts'
+
+export function pairOf({ name, role, leader, trouble, instances }: PairStatus, now: At): Pair {
+  return {
+    name,
+    role,
+    leader: leader && { ...leader, since: maybe(leader.since, (at) => pastOf(at, now)) },
+    etcdError: trouble,
+    instances: instances.map(({ heardAt, sightings, problems, differences, ...instance }) => {
+      const seen = Object.values(sightings)
+      return {
+        ...instance,
+        heard: pastOf(heardAt, now),
+        hostsUp: seen.length === 0 ? undefined : seen.filter(({ verdict }) => verdict === 'up').length,
+        problems: [...problems],
+        differences: [...differences],
+      }
+    }),
+  }
+}
+
+export function pairTroubles({ trouble, leader, degradation, mismatch }: PairStatus): Trouble[] {
+  if (trouble !== undefined) {
+    return [
+      { severity: 'critical', sentence: `etcd cannot be used, so this instance switches nothing off. ${trouble}` },
+    ]
+  }
+  return [leader === undefined ? 'No instance leads at the moment.' : undefined, degradation, mismatch]
+    .filter((sentence) => sentence !== undefined)
+    .map((sentence) => ({ severity: 'warning', sentence }))
+}

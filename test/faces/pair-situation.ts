@@ -1,0 +1,23 @@
+import { failure } from '../../src/core/result.ts'
+import { type At, later } from '../../src/core/time.ts'
+import type { InstanceStatus, PairFace, PairStatus } from '../../src/ports/pair.ts'
+
+const REFUSAL = 'wd2 does not lead. Ask wd1.'
+
+/** wd2, which follows wd1 and has lost sight of wd3. */
+export function following(now: At, more: Partial<PairStatus> = {}): PairFace {
+  const sightings = { pve1: { verdict: 'up', answerMs: 0.4, loss: 0.05 } } as const
+  const usual = { version: '1.0.0', problems: [], differences: [], heardAt: now, sightings }
+  const instances: InstanceStatus[] = [
+    { ...usual, name: 'wd1', role: 'leader' },
+    { ...usual, name: 'wd2', role: 'follower' },
+    { ...usual, name: 'wd3', role: 'not-responding', heardAt: later(now, -720_000), sightings: {} },
+  ]
+  const leader = { name: 'wd1', url: 'https://wd1.example.org', since: later(now, -76 * 3_600_000) }
+  const degradation = 'wd3 is not responding.'
+  return {
+    refusal: () => REFUSAL,
+    permit: async () => failure('not-leader', REFUSAL),
+    status: () => ({ name: 'wd2', role: 'follower', leader, degradation, uncopiedRows: 0, instances, ...more }),
+  }
+}

@@ -1,0 +1,117 @@
+import { AssertionError } from 'node:assert'
+import { expect, test } from 'vitest'
+import { edit, type Mutant } from '../mutant.ts'
+import { likelyFirst, mutateModule } from '../mutate.ts'
+import { POWER_STORIES } from './power-stories.ts'
+import { type Program, type Story, tell } from './site.ts'
+import { STATE_STORIES } from './state-stories.ts'
+
+const STORIES = Object.entries<Story>({ ...POWER_STORIES, ...STATE_STORIES }).map(([name, story]) => ({ name, story }))
+
+const engine = (file: string, from: string, to: string) => edit(`../engine/${file}`, from, to)
+const without = (guard: string) =>
+  edit(
+    'recovery/guards/evaluate.ts',
+    'const sentence = guard.check',
+    `const sentence = guard.code === '${guard}' ? undefined : guard.check`,
+  )
+
+const MUTANTS: readonly Mutant[] = [
+  {
+    name: 'the age of the lease is judged by the clock',
+    edits: engine('pair/pair.ts', 'const permit = await this.permit()', 'const permit = { ok: true }'),
+    first: 'a machine that was paused before its OFF',
+  },
+  {
+    name: 'a transaction does not ask whose the key is',
+    edits: engine('pair/term.ts', '[LEADER]: this.key,', ''),
+    first: 'a leader whose lease was revoked',
+  },
+  {
+    name: 'a transaction does not ask for the last head',
+    edits: engine('pair/term.ts', ', [HEAD]: this.#head', ''),
+    first: 'a transaction that was given up',
+  },
+  {
+    name: 'an ON does not ask etcd',
+    edits: engine('pair/pair.ts', 'return this.#permitOn()', 'return { ok: true }'),
+    first: 'a machine that was paused before its ON',
+  },
+  {
+    name: 'an order is answered before it is copied',
+    edits: engine('engine.ts', 'answer.ok && leadership', 'false && leadership'),
+    first: 'an order that was answered',
+  },
+  {
+    name: 'followers decide as the leader does',
+    edits: edit('pair/decide.ts', ".pair?.role !== 'leader'", '.pair === undefined'),
+    first: 'only the leader',
+  },
+  {
+    name: 'instants are copied as they are',
+    edits: edit('pair/pair-time.ts', 'if (!isInstant(value)) return value', 'return value'),
+    first: 'a successor ends the hold',
+  },
+  {
+    name: 'the successor forgets that an OFF may still leave',
+    edits: edit('pair/decide.ts', 'extendLanding(after)', 'void 0'),
+    first: 'an OFF that lands after',
+  },
+  {
+    name: 'the successor repeats an OFF that it cannot see',
+    edits: without('former-leader'),
+    first: 'a cycle that ended while etcd was gone',
+  },
+  {
+    name: 'the successor does not wait for the former leader’s ON',
+    edits: edit('pair/takeover.ts', 'later(draft.now, leftMs)', 'draft.now'),
+    first: 'a leader that is cut off pays',
+  },
+  {
+    name: 'a former leader pays at once',
+    edits: edit('pair/debts.ts', 'isHolding &&', 'false &&'),
+    first: 'a leader that is cut off pays',
+  },
+  {
+    name: 'a former leader pays again after a restart',
+    edits: engine('pair/debts.ts', 'this.#parts.breadcrumbs.remove(intent)', ''),
+    first: 'a leader that is cut off pays',
+  },
+  {
+    name: 'inherited debts get no breadcrumbs',
+    edits: engine('pair/election.ts', 'this.debts.assume()', ''),
+    first: 'a successor that is cut off',
+  },
+  {
+    name: 'a late OFF is left to pass for a person’s',
+    edits: edit('pair/debts.ts', 'known.mayBeLate ||', ''),
+    first: 'the one OFF',
+  },
+  {
+    name: 'rows are merged',
+    edits: edit('pair/rows.ts', '!entries.has(path)', 'false'),
+    first: 'what a leader could not copy',
+  },
+  {
+    name: 'all rows go into one transaction',
+    edits: edit('pair/rows.ts', 'batch.length === MAX_BATCH_ROWS', 'false'),
+    first: 'more rows than',
+  },
+  {
+    name: 'a restored etcd is believed',
+    edits: engine('pair/replica.ts', '&& head.count >= this.#count', ''),
+    first: 'a restored etcd',
+  },
+  { name: 'no guard not-leader', edits: without('not-leader'), first: 'without etcd nothing is cut' },
+  { name: 'no guard seen-elsewhere', edits: without('seen-elsewhere'), first: 'a host that answers another' },
+  { name: 'no guard alone', edits: without('alone'), first: 'without a witness' },
+]
+
+async function run(mutant: Mutant): Promise<void> {
+  const program = await mutateModule<Program>(mutant, 'pair/program.ts')
+  for (const { story } of likelyFirst(STORIES, mutant).slice(0, 1)) await tell(story, program)
+}
+
+test('a copy without a bug passes', () => run({ name: 'none', first: 'a successor ends the hold' }))
+
+test.each(MUTANTS)('noticed: $name', (mutant) => expect(run(mutant)).rejects.toThrow(AssertionError))

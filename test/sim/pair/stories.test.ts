@@ -1,0 +1,7 @@
+import { test } from 'vitest'
+import { POWER_STORIES } from './power-stories.ts'
+import * as program from './program.ts'
+import { tell } from './site.ts'
+import { STATE_STORIES } from './state-stories.ts'
+
+test.each(Object.entries({ ...POWER_STORIES, ...STATE_STORIES }))('%s', (_name, story) => tell(story, program))
