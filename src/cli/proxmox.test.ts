@@ -9,9 +9,9 @@ const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, im
 const PVEUM = new URL('../../test/fixtures/pve/', import.meta.url).pathname
 /** Those of nodes, guests and storages that pve-access-control knows (PVE/AccessControl.pm, 7.4, 8.4 and 9.2). */
 const ALWAYS =
-  'VM.Audit VM.PowerMgmt VM.Migrate VM.Console VM.Backup Sys.Audit Sys.Syslog Sys.Console Sys.Modify Sys.PowerMgmt Datastore.Audit Datastore.Allocate Datastore.AllocateSpace'
+  'VM.Audit VM.PowerMgmt VM.Migrate VM.Config.HWType VM.Console VM.Backup Sys.Audit Sys.Syslog Sys.Console Sys.Modify Sys.PowerMgmt Datastore.Audit Datastore.Allocate Datastore.AllocateSpace'
 const BEFORE_9 = `${ALWAYS} VM.Monitor`
-const FROM_9 = `${ALWAYS} VM.GuestAgent.Audit VM.GuestAgent.Unrestricted VM.Replicate`
+const FROM_9 = `${ALWAYS} VM.GuestAgent.Audit VM.GuestAgent.FileRead VM.GuestAgent.Unrestricted VM.Replicate`
 let directory: string
 let file: string
 beforeAll(() => {

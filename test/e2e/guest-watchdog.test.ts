@@ -43,7 +43,7 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
   writeFileSync(token.secret.file, LAB_API_TOKEN.secret, { mode: 0o600 })
   const endpoints = [{ url: `https://${address}:${httpsPort}` }]
   const proxmox = [{ cluster: 'main', endpoints, token, tls: { verify: false }, poll: '5s', timeout: '60s' }]
-  site.configure(({ http, references, hosts }) => ({
+  const configure = (recover: boolean) => site.configure(({ http, references, hosts }) => ({
     mode: 'act',
     stateDirectory,
     http,
@@ -51,8 +51,9 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
     proxmox,
     rounds: { interval: '30s', failureThreshold: 2 },
     hosts: hosts.filter(({ name }) => name === 'pve1' || name === 'nas').map(({ power: _, ...host }) => host),
-    guests: { recover: true, recovery: { after: '2m', bootGrace: '1m' } },
+    guests: { recover, recovery: { after: '2m', bootGrace: '1m' } },
   }))
+  configure(false)
   const running = await InProcess.start(site, new PacedClock(PACE))
   context.onTestFinished(() => running.stop())
   const run = (line: string) => command(stateDirectory, line)
@@ -75,14 +76,15 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
   expect(await run('guests watchdog test web --confirm db')).toEqual(shows('no', /Nothing was done/))
   expect(await run('guests watchdog test web --confirm web')).toEqual(shows('ok', /Test passed/))
 
+  // Its first visit must find it answering its probes.
+  await running.seesAllUp()
+  configure(true)
+  await running.daemon.reload()
+  const calls = (end: string) => lab.proxmox().calls().filter(({ path }) => path.endsWith(end)).length
+  await expect.poll(() => calls('/102/agent/ping')).toBeGreaterThan(0)
   await Promise.all([lab.act({ kind: 'guest-hang', guest: 'qemu/102' }), lab.act({ kind: 'hang', host: 'nas' })])
-  const journalReads = () =>
-    lab
-      .proxmox()
-      .calls()
-      .filter(({ path }) => path.endsWith('/journal')).length
-  const before = journalReads()
-  await expect.poll(journalReads).toBeGreaterThan(before)
+  const before = calls('/journal')
+  await expect.poll(() => calls('/journal')).toBeGreaterThan(before)
   await lab.act({ kind: 'guest-hang', guest: 'qemu/101' })
   await expect.poll(metrics.scrape, { interval: 250 }).toContain(`${resets(101)} 1`)
   expect(await metrics.scrape()).toContain(`${resets(100)} 1`)

@@ -185,6 +185,29 @@ test('a reset that Proxmox refuses is reported, charged, and not repeated at onc
   expect(site.tracks().of(WEB).record).toMatchObject({ outageResets: 1, counts: { recovery: 0 } })
 })
 
+test('a follower leaves guests alone, and as the leader it keeps to the budget that it inherits', async () => {
+  const gate = { refusal: vi.fn(), permit: async () => ({ ok: true }) as const }
+  const site = await hung({ parts: { gate } })
+  gate.refusal.mockReturnValue('b leads.')
+  const before = site.calls(/qemu/).length
+  await site.pass(ENOUGH)
+  expect(await site.commands.disable({ guest: 'web', by: 'anna' })).toMatchObject({ sentence: 'b leads.' })
+  expect(site.calls(/qemu/)).toHaveLength(before)
+
+  site.store.transact((rows) => rows.keep('guest', `main/${WEB}`, { ...site.tracks().of(WEB).record, outageResets: 2 }))
+  gate.refusal.mockReturnValue(undefined)
+  site.roleChanged()
+  await site.pass(ENOUGH)
+  expect(site.said('guest-hung')).toEqual([expect.stringContaining('outage-budget')])
+})
+
+test('a leader that etcd does not confirm sends no reset', async () => {
+  const gate = { refusal: () => undefined, permit: async () => failure('not-leader', 'b leads.') }
+  const site = await hung({ parts: { gate } })
+  await site.pass(ENOUGH)
+  expect([resets(site), site.said('guest-recovery-failed')]).toEqual([0, [expect.stringContaining('b leads.')]])
+})
+
 test('no guest is reset in a power failure, or where it is recovered as a host', () => {
   const state = calm()
   const policy = { ...state.policy, ups: { units: [] } }

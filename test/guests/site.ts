@@ -111,6 +111,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
         .proxmox()
         .calls()
         .filter(({ verb, path }) => pattern.test(`${verb} ${path}`)),
+    roleChanged: () => monitor.roleChanged(),
     restartWatchdog() {
       monitor = new GuestMonitor(parts)
     },
@@ -138,7 +139,7 @@ async function startCluster(spec: SiteSpec, core: Rig) {
     guests: [{ vmid: 100, name: 'web', node: 'pve1', agent: true, ...web }, ...others],
   }
   const lab = await startLab({
-    spec: { ...homeLab(), clusters: [cluster] },
+    spec: { ...homeLab(), hosts: homeLab().hosts.filter(({ name }) => [...nodes, 'nas'].includes(name)), clusters: [cluster] },
     network: NETWORK,
     ports: FREE_PORTS,
     realMs: () => core.now.monoMs,

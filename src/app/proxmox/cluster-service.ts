@@ -114,6 +114,7 @@ export class ClusterService {
 
   /** What was said to the core in another role was not kept, and is said again. */
   roleChanged(): void {
+    this.#guests.roleChanged()
     this.#nodeWatchdogs.followRole()
     void this.#disarms?.reconfigure(this.#monitoredClusters())
   }

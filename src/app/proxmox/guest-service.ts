@@ -10,7 +10,7 @@ import { icmp } from '../../probes/icmp.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import type { ClusterServiceParts } from './cluster-service.ts'
 
-type Parts = Pick<ClusterServiceParts, 'clock' | 'store' | 'feed' | 'state' | 'log'> & {
+type Parts = Pick<ClusterServiceParts, 'clock' | 'store' | 'feed' | 'state' | 'log' | 'gate'> & {
   readonly configuration: () => Configuration
   readonly hostOf: (cluster: string, node: string) => string | undefined
 }
@@ -46,6 +46,10 @@ export class GuestService {
         sentence: 'Its cluster is no longer monitored.',
       })
     }
+  }
+
+  roleChanged(): void {
+    for (const monitor of this.#monitors()) monitor.roleChanged()
   }
 
   monitorOf(cluster: string): GuestMonitor | undefined {

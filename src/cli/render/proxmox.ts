@@ -55,10 +55,10 @@ function factsOf({ node, version, clusterName, quorate, clockOffsetS, tokenAccep
   ]
 }
 
-const INDENT = ' '.repeat(24)
+const INDENT = ' '.repeat(26)
 
 function featureLines({ feature, wanted, missing }: FeatureCheck, { paint, columns }: Canvas): string[] {
-  const name = feature.padEnd(13)
+  const name = feature.padEnd(15)
   const remark = wanted ? '' : ' (not configured)'
   if (missing.length === 0) {
     return [

@@ -75,6 +75,7 @@ function storageTroubleOf({ node, needs = [] }: GuestModel, { storages, ceph }: 
   if (needed.length === 0) return `The storages of ${node} are unknown.`
   const inactive = needed.find((name) => !here.some(({ storage, active }) => storage === name && active === true))
   if (inactive !== undefined) return `Storage ${inactive} is not active on ${node}.`
+  if (ceph?.value.checks.some((check) => check.startsWith('SLOW_OPS'))) return 'Ceph has slow operations.'
   return ceph === undefined ? undefined : cephTrouble(ceph.value)
 }
 

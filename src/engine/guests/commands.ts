@@ -33,7 +33,7 @@ export class GuestCommands implements GuestWatchdogs {
   }
 
   resets(): readonly GuestResets[] {
-    return this.#monitors().flatMap(({ parts, tracks }) =>
+    return this.#monitors().filter(({ leads }) => leads).flatMap(({ parts, tracks }) =>
       [...tracks.all].map(([guest, { record }]) => ({ cluster: parts.watch.cluster, guest, counts: record.counts })),
     )
   }
@@ -100,6 +100,8 @@ export class GuestCommands implements GuestWatchdogs {
     const same = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
     const monitors = this.#monitors().filter(({ parts }) => cluster === undefined || same(parts.watch.cluster, cluster))
     if (monitors.length === 0) return failure('no-such-target', `No cluster is called ${cluster}.`)
+    const notLeader = monitors[0]?.parts.gate?.refusal()
+    if (notLeader !== undefined) return failure('refused', notLeader)
     const all = monitors.flatMap((monitor) => monitor.parts.model().guests.map((guest) => ({ monitor, guest })))
     if (all.length === 0) return failure('unavailable', 'No guests are known yet. Check proxmox-watchdog cluster.')
     const matches = all.filter(({ guest }) => [guest.id, `${guest.vmid}`, guest.name].some((each) => same(each, given)))

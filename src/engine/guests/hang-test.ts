@@ -1,4 +1,5 @@
 import type { GuestModel } from '../../core/cluster/model-types.ts'
+import { isRunning, taskOnGuest } from '../../core/cluster/tasks.ts'
 import { type WatchdogFacts, whyNotTest } from '../../core/guests/diagnosis.ts'
 import { outsideHold } from '../../core/guests/recover.ts'
 import { takeBoot } from '../../core/guests/resets.ts'
@@ -29,7 +30,8 @@ export function whyUntestable({ parts }: GuestMonitor, { id }: GuestModel, facts
     return 'proxmox-watchdog itself runs in this VM.'
   }
   // Whoever tests a VM may well be watching its console.
-  const task = /^(?:vnc|spice|term)proxy$/.test(guest.task?.type ?? '') ? undefined : guest.task
+  const running = model.tasks.filter((each) => isRunning(each) && !/^(?:vnc|spice|term)proxy$/.test(each.type))
+  const task = taskOnGuest(running, guest.vmid, guest.node)
   return whyNotTest(facts) ?? outsideHold({ ...guest, task }, model, facts.sample.lock)?.sentence
 }
 

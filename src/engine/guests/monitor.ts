@@ -21,7 +21,7 @@ const PERMISSIONS_MS = 600_000
 export class GuestMonitor {
   readonly parts: GuestParts
   readonly tracks: GuestTracks
-  readonly #recovery: GuestRecovery
+  #recovery: GuestRecovery
   /** VMs that a command found with a device. The model may take an hour to learn of it. */
   readonly #withDevice = new Set<string>()
   readonly #unreadNodes = new Set<string>()
@@ -43,7 +43,18 @@ export class GuestMonitor {
     }
   }
 
+  get leads(): boolean {
+    return this.parts.gate?.refusal() === undefined
+  }
+
+  /** Another instance may have spent budgets and reported resets meanwhile. */
+  roleChanged(): void {
+    this.tracks.reload()
+    this.#recovery = new GuestRecovery(this.parts, this.tracks)
+  }
+
   async poll(): Promise<void> {
+    if (!this.leads) return
     const model = this.parts.model()
     this.#forgetRemoved(model)
     const watched = model.guests.filter((guest) => guest.running !== undefined && this.#isWatched(guest))
@@ -56,7 +67,7 @@ export class GuestMonitor {
 
   takeJournal(node: string, lines: readonly string[]): void {
     const events = qemuEventsIn(lines)
-    if (events.length === 0) return
+    if (events.length === 0 || !this.leads) return
     const { guests } = this.parts.model()
     for (const event of events) {
       const id = `qemu/${event.vmid}`

@@ -6,12 +6,15 @@ import type { Input, State } from '../../core/state/types.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { Gate } from '../../ports/pair.ts'
 import type { VmApi } from '../../ports/vms.ts'
 
 /** What the watch over one cluster's VMs needs. */
 export type GuestParts = {
   readonly clock: Clock
   readonly watch: Pick<ClusterWatch, 'cluster' | 'refresh' | 'lookAtGuest' | 'permissions'>
+  /** Where several instances run: only the leader watches guests. */
+  readonly gate?: Gate
   readonly vms: VmApi
   readonly model: () => ClusterModel
   readonly intervalMs: number

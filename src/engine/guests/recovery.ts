@@ -64,7 +64,7 @@ export class GuestRecovery {
     if (decision.do === 'hold') this.#hold(guest, decision.hold)
   }
 
-  /** Reads everything again and decides again. Nothing is awaited between that decision and the reset. */
+  /** Reads everything again and decides again. */
   async #resetAfterLastLook(guest: GuestModel): Promise<void> {
     const { watch, vms, clock, signal } = this.#parts
     const unsure = (sentence: string) => this.#hold(guest, { code: 'last-look', sentence })
@@ -98,7 +98,9 @@ export class GuestRecovery {
     const today = `That makes ${count(charged.record.resets.length, 'reset')} in 24 hours.`
     const sentence = `${placed(guest)} hangs and is being reset: ${signs}, and it no longer answers probes. ${today}`
     this.#tracks.report(guest, { code: 'guest-recovering', sentence })
-    const outcome = await this.#parts.vms.reset(guest)
+    const { gate, vms } = this.#parts
+    const permit = gate && (await gate.permit())
+    const outcome = permit?.ok === false ? permit : await vms.reset(guest)
     if (outcome.ok) {
       this.#tracks.update(guest, ({ record, signs }) => ({
         record: { ...record, counts: { ...record.counts, recovery: record.counts.recovery + 1 } },

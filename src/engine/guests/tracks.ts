@@ -69,6 +69,7 @@ export class GuestTracks {
 
   /** Whether all records are on disk now. Budgets that could not be read are never overwritten. */
   save(): boolean {
+    if (this.#parts.gate?.refusal() !== undefined) return false
     if (!this.#loaded) {
       this.#load()
       return false
@@ -83,6 +84,14 @@ export class GuestTracks {
     })
     if (ok) this.#unsaved.clear()
     return ok
+  }
+
+  /** Drops all evidence and reads the records again. */
+  reload(): void {
+    this.#tracks.clear()
+    this.#unsaved.clear()
+    this.#loaded = false
+    this.#load()
   }
 
   /** Also the subject of its alerts. */

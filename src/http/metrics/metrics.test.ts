@@ -67,6 +67,8 @@ function everything() {
   const { updateRuns, policy } = updating.night.order('run').installs('pve2').sim.state
   Object.assign(served.daemon, { patchRuns: () => updating.patchRuns() })
   const state = { ...onBattery(cycling()), updateRuns }
+  const resets = () => [{ cluster: 'home', guest: 'qemu/100', counts: { watchdog: 2, probable: 0, recovery: 1 } }]
+  Object.assign(served.daemon, { guestWatchdogs: () => ({ resets }) })
   const round = state.roundNow.now
   served.daemon.current = {
     ...state,

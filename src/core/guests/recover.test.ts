@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest'
+import { judgeCluster } from '../cluster/model.ts'
+import { ago, config, guest, type LabSpec, lab, NOW, read, storage } from '../cluster/testing/lab.ts'
+import { allAlone, allOld } from '../cluster/testing/situations.ts'
+import { decideRecovery } from './recover.ts'
+import { type GuestTrack, NEW_TRACK } from './types.ts'
+
+const policy = { afterMs: 300_000, bootGraceMs: 600_000, maxResetsPerOutage: 2, maxResetsPerDay: 4, clearAfterHealthyMs: 0 }
+
+const still = (seconds: number, misses: number): GuestTrack => ({
+  record: { ...NEW_TRACK.record, run: { agentAnswered: true } },
+  signs: { sample: { vmid: 100, state: 'running', uptimeS: 9_000, activityBytes: 0 }, stillSince: ago(seconds), misses, probesDead: true },
+})
+
+function decided(spec: LabSpec, own = still(300, 3), other = NEW_TRACK): string {
+  const storages = [storage('pve1', 'local'), storage('pve1', 'nas', { status: 'unknown' })]
+  const guests = [guest(100, 'pve1'), guest(101, 'pve2')]
+  const model = judgeCluster(lab({ guests, storages, ...needing('local'), ...spec }), NOW)
+  const tracks = new Map(Object.entries({ 'qemu/100': own, 'qemu/101': other }))
+  const decision = decideRecovery({ guest: model.guests[0]!, model, tracks, policy, site: undefined, now: NOW })
+  return decision.do === 'hold' ? decision.hold.code : decision.do
+}
+
+const needing = (...storages: string[]) => ({ configs: { 'qemu/100': config({ storages }) } })
+const inHa = (state: string) => ({ ha: { services: [{ sid: 'vm:100', node: 'pve1', state }] } })
+
+test.each<[string, string, LabSpec]>([
+  ['a storage that it does not use is inactive', 'reset', {}],
+  ['one of its storages is inactive', 'storage', needing('local', 'nas')],
+  ['its storage is not listed', 'storage', needing('hidden')],
+  ['Ceph cannot serve data', 'storage', { view: { ceph: read({ health: 'HEALTH_WARN', checks: ['PG_AVAILABILITY'] }) } }],
+  ['Ceph has slow operations', 'storage', { view: { ceph: read({ health: 'HEALTH_WARN', checks: ['SLOW_OPS'] }) } }],
+  ['HA keeps it started', 'reset', inHa('started')],
+  ['HA migrates it', 'ha-busy', inHa('migrate')],
+  ['its node is in HA maintenance', 'maintenance', { ha: { maintenanceWanted: ['pve1'] } }],
+  ['no node has quorum', 'cluster-unknown', { specs: allAlone }],
+  ['all views are old', 'cluster-unknown', { specs: allOld }],
+  ['the tasks are unknown', 'cluster-unknown', { view: { tasks: undefined } }],
+])('a hung VM where %s: %s', (_, decision, spec) => {
+  expect(decided(spec)).toBe(decision)
+})
+
+test('a hang takes both its time and three missed pings', () => {
+  expect([decided({}, still(299, 9)), decided({}, still(900, 2))]).toEqual(['nothing', 'nothing'])
+})
+
+test('a VM on another node that stopped at the same time counts before it was asked, and an idle one does not', () => {
+  expect([decided({}, undefined, still(270, 0)), decided({}, undefined, still(90, 0))]).toEqual(['several-hang', 'reset'])
+})
