@@ -127,6 +127,7 @@ export class NutConnection {
         resolve(outcome)
       }
       socket.once('error', (error) => end(failure('tls', `upsd at ${this.server}: ${error.message}.`)))
+      socket.once('close', () => end(failure('unreachable', `upsd at ${this.server} closed the connection.`)))
       socket.once('secureConnect', () => {
         const refusal = pin.refusal(socket)
         if (refusal !== undefined) return end(failure('tls', `upsd at ${this.server} is not trusted: ${refusal}.`))
