@@ -22,14 +22,18 @@ import {
   type Strip,
   type World,
 } from '../../src/lab/world/index.ts'
-import type { PowerDevice } from '../../src/ports/power-device.ts'
+import { OFF_LEAVES_WITHIN_MS, type PowerDevice } from '../../src/ports/power-device.ts'
 import { probe } from '../sim/prober.ts'
 import { type Emulator, LOGIN, type Subject, served } from './subjects.ts'
 
 export const HOLD_MS = 120_000
 const MAX_WAIT_MS = 3_600_000
-/** Of this process alone, so that nobody takes a port while an emulator has it closed. */
-export const ADDRESS = `${await claimNetwork()}.205`
+const NETWORK = await claimNetwork()
+export const ADDRESS = `${NETWORK}.205`
+
+let opened = 0
+/** Rigs that run at once have different addresses, so that none takes a port while another has it closed. */
+const nextAddress = () => `${NETWORK}.${1 + (opened++ % 200)}`
 
 /** pve1 on outlet 0 of a strip, and a bystander on outlet 1. Its time stands still until it is advanced. */
 export function createSite(pve1: Partial<HostSpec> = {}): SwitchSite {
@@ -47,6 +51,7 @@ export type RigOptions = {
   /** Real time. The default is never reached, however busy the machine is. */
   readonly timeout?: string
   readonly site?: SwitchSite
+  readonly address?: string
   /** Further keys of pve1 and of its device. */
   readonly host?: object
   readonly device?: object
@@ -75,6 +80,10 @@ export class Rig {
     this.world = world
     this.emulator = emulator
     this.device = devices[0] as PowerDevice
+    // Virtual time stands still during a command, so the queue's real five seconds must not run out on a busy machine.
+    const turnOff = this.device.turnOff.bind(this.device)
+    this.device.turnOff = (outlet, signal, withinMs, onAfterSeconds) =>
+      turnOff(outlet, signal, withinMs === OFF_LEAVES_WITHIN_MS ? 60_000 : withinMs, onAfterSeconds)
     this.state = initialState(EMPTY_SNAPSHOT, toPolicy(configuration), this.now())
     this.#queues = new DeviceQueues(devices, { now: () => this.now(), pace: 1, sleep: () => new Promise(() => {}) })
   }
@@ -87,7 +96,7 @@ export class Rig {
   ): Promise<Rig> {
     if (subject.missing !== undefined) context.skip(subject.missing)
     const site = options.site ?? createSite()
-    const emulator = await subject.open(site, ADDRESS)
+    const emulator = await subject.open(site, options.address ?? nextAddress())
     context.onTestFinished(() => emulator.stop())
     const configuration = configure(emulator, options)
     const devices = configuration.powerDevices.map(({ name, driver, settings }) =>
@@ -96,7 +105,8 @@ export class Rig {
     const rig = new Rig(site.world, emulator, configuration, await Promise.all(devices))
     context.onTestFinished(() => rig.#queues.close())
     rig.feed({ kind: 'started', breadcrumbs: [] })
-    await rig.check()
+    do await rig.check()
+    while (rig.state.devicesNow.strip?.lastError?.code === 'timeout' && !context.signal.aborted)
     await rig.until(() => rig.state.hostsNow.pve1?.verdict === 'up')
     return rig
   }
