@@ -47,6 +47,8 @@ export type DeviceFacts = {
   readonly listsAll?: boolean
   /** A reading could use up the time in which an OFF must leave: the OFF then relies on the `identify` before it. */
   readonly readsSlowly?: boolean
+  /** An agent switches. It must start in time, and then runs until its own timeout or a sign of life ends it. */
+  readonly switchesSlowly?: boolean
 }
 
 export const DONE: Outcome<void> = { ok: true, value: undefined }
@@ -114,7 +116,8 @@ export class VerifiedDevice implements PowerDevice {
     const endMs = performance.now() + withinMs
     const mayLeave = () => performance.now() < endMs
     return this.#call(`turning ${named(outlet)} off`, signal, async (call) => {
-      const sent = await this.#within(withinMs, call.signal, (soon) => this.#send(command, soon, mayLeave))
+      const send = (within: Call) => this.#send(command, within, mayLeave)
+      const sent = await (this.#facts.switchesSlowly ? send(call) : this.#within(withinMs, call.signal, send))
       return sent.ok ? this.#readBack(command, call) : sent
     })
   }

@@ -1,3 +1,6 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ipmiDriver } from '../../../src/power-devices/fence/ipmi/driver.ts'
 import { missingPeers } from '../../peers/find-peer.ts'
@@ -22,6 +25,19 @@ describe.skipIf(reason)('the ipmi driver', () => {
   test('cipher suite 17 is found, and passed on to the agent', async () => {
     const device = await open({ cipher: 17 })
     expect(await device.turnOff('', never, 60_000)).toMatchObject({ value: { state: 'off' } })
+  })
+
+  test('a slow agent has to start in time, can be stopped, and may finish later', async () => {
+    const dir = mkdtempSync(join(tmpdir(), 'slow-agent-'))
+    onTestFinished(() => rmSync(dir, { recursive: true }))
+    const agent = join(dir, 'agent')
+    writeFileSync(agent, `#!/bin/sh\nsleep 2\nexec '${import.meta.dirname}/../ipmi-agent.sh'\n`, { mode: 0o755 })
+    const device = await open({}, { agent })
+    await device.identify(never)
+    expect(await device.turnOff('', never, 0)).toMatchObject({ error: { code: 'timeout', mayHaveLanded: false } })
+    expect(await device.turnOff('', AbortSignal.timeout(1))).toMatchObject({ error: { code: 'aborted' } })
+    expect(await device.read('', never)).toMatchObject({ value: { state: 'on' } })
+    expect(await device.turnOff('', never, 1900)).toMatchObject({ value: { state: 'off' } })
   })
 
   test('a BMC without a GUID is known by its address', async () => {

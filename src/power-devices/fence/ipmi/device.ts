@@ -16,7 +16,14 @@ import { Ipmitool } from './ipmitool.ts'
 const GET_SYSTEM_GUID = ['raw', '0x06', '0x37']
 
 export function createIpmi(name: string, settings: IpmiSettings): PowerDevice {
-  const facts = { name, driver: 'ipmi', address: settings.address, timing: settings, readsSlowly: true }
+  const facts = {
+    name,
+    driver: 'ipmi',
+    address: settings.address,
+    timing: settings,
+    readsSlowly: true,
+    switchesSlowly: true,
+  }
   return new VerifiedDevice(facts, new Ipmi(settings))
 }
 
@@ -87,7 +94,7 @@ class Ipmi implements DeviceProtocol {
       cipher: this.#ipmitool.cipher,
       privlvl: privilege,
       ipmitool_path: ipmitool,
-      // Its pause after the command would use up the time in which an OFF has to be done.
+      // The state is read back anyway.
       power_wait: 0,
     }
     return new FenceDevice('bmc', { agent, options, plugOption: 'plug', timeout })
