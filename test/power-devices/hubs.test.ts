@@ -4,6 +4,7 @@ import { NutPduServer } from '../../src/lab/servers/switches/nut-pdu.ts'
 import type { SwitchServer } from '../../src/lab/servers/switches/switch-server.ts'
 import type { Outlet } from '../../src/lab/world/index.ts'
 import { wattsOf } from '../../src/power-devices/home-assistant/api.ts'
+import { homeAssistantDriver } from '../../src/power-devices/home-assistant/driver.ts'
 import { ADDRESS, rigWith } from './rig.ts'
 
 test('a hub that runs on the host that it switches is refused', async (context) => {
@@ -21,9 +22,15 @@ describe('Home Assistant', () => {
         return super.switchRelay(outlet, on)
       }
     }
-    const { rig } = await rigWith(context, DroppingOut, { integration: 'push' })
+    const { rig, server } = await rigWith(context, DroppingOut, { integration: 'push' })
     await rig.act({ kind: 'hang', host: 'pve1' })
     await rig.until('on-failed')
+    server.restart()
+    await rig.pass(180_000)
+    const { driver: _, ...written } = rig.emulator.settings
+    const settings = homeAssistantDriver.schema.parse({ ...written, timeout: '60s', verifyWithin: '0s' })
+    const afterOwnRestart = await homeAssistantDriver.create('strip', settings)
+    expect(await afterOwnRestart.turnOn('', context.signal)).toMatchObject({ error: { code: 'refused' } })
     expect(rig.events.filter(({ sentence }) => sentence.includes('verified'))).toEqual([])
     await rig.act({ kind: 'strip-online', strip: 'strip' })
     await rig.until('host-recovered')
@@ -38,6 +45,8 @@ describe('Home Assistant', () => {
       rig.order('cycle')
       await rig.until(() => rig.codes.some((code) => code in ends))
       expect(rig.codes.filter((code) => code in ends)).toEqual([end])
+      server.restart()
+      await rig.until('cycle-failed')
     }
   })
 

@@ -13,9 +13,11 @@ import {
 import { type EntityState, entityState, request, switchStateOf, TOKEN_REFUSED, wattsOf } from './api.ts'
 import type { HomeAssistantSettings } from './driver.ts'
 
-/** The first is the value from before the command, and the second may have been on its way by then. */
-const REPORTS_THAT_CONFIRM = 3
+/** The first new value may have been on its way before the command. */
+const REPORTS_THAT_CONFIRM = 2
 const MIN_LOAD_WATTS = 1
+/** A running host's draw varies. Below this a sensor may show one value for ever, so nothing waits for it to change. */
+const MIN_RUNNING_WATTS = 10
 
 const changedStates = z.array(z.unknown())
 const registryId = z
@@ -37,7 +39,10 @@ export function createHomeAssistant(name: string, settings: HomeAssistantSetting
 class HomeAssistantProtocol implements DeviceProtocol {
   readonly #settings: HomeAssistantSettings
   #last: EntityState | undefined
-  #doubt: { readonly lastChanged: string; readonly reports: Set<string> } | undefined
+  #watts: number | undefined
+  /** Whether this process has seen a change. Until then, an earlier one may have sent an OFF that was never reported. */
+  #hasHeard = false
+  #doubt: { readonly shown: EntityState; reports: number } | undefined
 
   constructor(settings: HomeAssistantSettings) {
     this.#settings = settings
@@ -57,8 +62,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
     // A missing sensor must not stand in the way of an ON.
     const measured = powerSensor === undefined ? undefined : await this.#state(powerSensor, call)
     const sensor = measured?.ok ? measured.value : undefined
-    this.#last = shown.value
-    this.#resolveDoubt(shown.value, sensor)
+    this.#observe(shown.value, wattsOf(sensor))
     const reading =
       this.#doubt === undefined
         ? { state: switchStateOf(shown.value), watts: wattsOf(sensor) }
@@ -69,19 +73,28 @@ class HomeAssistantProtocol implements DeviceProtocol {
 
   async switch({ state }: SwitchCommand, call: Call): Promise<Outcome<void>> {
     const sent = await this.#service(`switch/turn_${state}`, call)
-    if ((sent.ok || sent.error.mayHaveLanded) && this.#last !== undefined && this.#last.state !== state) {
-      this.#doubt = { lastChanged: this.#last.last_changed, reports: new Set() }
+    if (this.#last !== undefined && (sent.ok || sent.error.mayHaveLanded)) {
+      const doubt = { shown: this.#last, reports: 0 }
+      if (this.#last.state !== state) this.#doubt = doubt
+      else if (state === 'on' && !this.#hasHeard && (this.#watts ?? 0) >= MIN_RUNNING_WATTS) this.#doubt ??= doubt
     }
     return sent.ok ? DONE : sent
   }
 
-  #resolveDoubt(shown: EntityState, sensor: EntityState | undefined): void {
-    if (this.#doubt === undefined) return
-    const { lastChanged, reports } = this.#doubt
-    const watts = wattsOf(sensor)
-    const agrees = watts !== undefined && shown.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off')
-    if (agrees && sensor !== undefined) reports.add(sensor.last_changed)
-    if (shown.last_changed !== lastChanged || reports.size >= REPORTS_THAT_CONFIRM) this.#doubt = undefined
+  /** Values count, not timestamps: after a restart Home Assistant shows retained values with new ones. */
+  #observe(shown: EntityState, watts: number | undefined): void {
+    if (switchStateOf(shown) === 'unknown') return
+    const hasSwitched = this.#last !== undefined && this.#last.state !== shown.state
+    const isNewValue = watts !== undefined && this.#watts !== undefined && watts !== this.#watts
+    this.#last = shown
+    this.#watts = watts ?? this.#watts
+    this.#hasHeard ||= hasSwitched || isNewValue
+    const doubt = this.#doubt
+    if (doubt === undefined) return
+    if (isNewValue && shown.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off')) doubt.reports += 1
+    // Without a sensor, reloading the integration is the only way for a person to end the doubt.
+    const isReloaded = this.#watts === undefined && shown.last_changed !== doubt.shown.last_changed
+    if (hasSwitched || isReloaded || doubt.reports >= REPORTS_THAT_CONFIRM) this.#doubt = undefined
   }
 
   async #service(name: string, call: Call): Promise<Outcome<unknown>> {

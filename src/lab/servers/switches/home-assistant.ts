@@ -33,6 +33,13 @@ export class HomeAssistantServer extends HttpSwitchServer {
     return ''
   }
 
+  /** Retained MQTT messages bring every state back, with a new timestamp. */
+  restart(): void {
+    const retained = [...this.#entities.values()]
+    this.#entities.clear()
+    for (const { entity_id, state, attributes } of retained) this.#write(entity_id, state, attributes)
+  }
+
   protected answer({ method, url, headers, body }: SwitchRequest): SwitchAnswer {
     if (headers.authorization !== `Bearer ${this.login?.password}`) return UNAUTHORIZED
     if (this.#entities.size === 0 || (this.integration === 'push' && this.isDeviceReachable)) this.#refresh()
@@ -84,9 +91,9 @@ export class HomeAssistantServer extends HttpSwitchServer {
     const known = (state: string) => (this.isDeviceReachable ? state : 'unavailable')
     for (const outlet of this.site.strip.outlets) {
       // No real load is steady.
-      const watts = outlet.watts === 0 ? 0 : outlet.watts + (this.#reports % 2) / 10
+      const watts = outlet.watts === 0 ? 0 : outlet.watts + (this.#reports % 7) / 20
       this.#write(switchOf(outlet.index), known(outlet.on ? 'on' : 'off'), this.#attributes(outlet))
-      this.#write(sensorOf(outlet.index), known(watts.toFixed(1)), { unit_of_measurement: 'W', device_class: 'power' })
+      this.#write(sensorOf(outlet.index), known(watts.toFixed(2)), { unit_of_measurement: 'W', device_class: 'power' })
     }
   }
 
