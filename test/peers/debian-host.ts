@@ -55,7 +55,7 @@ export function makeKey(file: string): string {
 
 /**
  * A Debian with sshd, apt and Python that keeps its files over a reboot or a power cut. It has no network but its own:
- * a loopback port here leads to its sshd.
+ * a loopback port here leads to its sshd. A unit that makes /run/boot-hangs while it boots leaves it `hung`.
  */
 export class DebianHost {
   readonly name: string
@@ -165,6 +165,7 @@ export class DebianHost {
     const debian = await Debian.boot([], seen, { recipe: 'apt-get', disk: this.#disk })
     this.#debian = debian
     this.boots += 1
+    if (existsSync(debian.path('/run/boot-hangs'))) return this.#end('hung')
     this.#become('up')
     const afterShutdown = async () => {
       if (this.#debian !== debian) return

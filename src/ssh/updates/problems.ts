@@ -78,11 +78,11 @@ function upgradesItself(report: Report): boolean {
   return hasInterval && !settings.includes("enable='0'") && (timer.enabled || timer.active)
 }
 
-/** dkms 3 prints `NAME/VERSION, KERNEL, ARCH: installed`, dkms 2 a comma for the slash. */
+/** dkms 3 prints `NAME/VERSION, KERNEL, ARCH: installed`, dkms 2 a comma for the slash. It may exit with 0 after an error. */
 function explainDkms(node: string, report: Report): string | false {
   const lines = report.all('dkms')
   const next = report.one('next')
-  if (lines.includes('failed')) {
+  if (lines.some((line) => line.startsWith('Error!'))) {
     return `'dkms status' fails on ${node}, so kernel ${next} may lack drivers. Run it there and fix what it reports.`
   }
   const installedFor = (kernel: string | undefined) =>

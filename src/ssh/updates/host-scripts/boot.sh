@@ -10,7 +10,8 @@ EFI_VARIABLES=/sys/firmware/efi/efivars
 # One line: the fallback, the owner's pin, and the kernel that the owner had chosen by any means, separated by colons.
 TRIAL=$STATE/kernel-trial
 
-# Four bytes of attributes, then UTF-16.
+# Four bytes of attributes, then UTF-16. efivarfs cannot seek, so tail reads a pipe.
+# shellcheck disable=SC2002
 loader_variable() {
   cat "$EFI_VARIABLES/$1-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f" 2>/dev/null | tail -c +5 | tr -d '\0'
 }

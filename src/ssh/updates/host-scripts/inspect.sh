@@ -18,7 +18,7 @@ report_packages() {
     $2 != "ok" || $3 !~ /^(installed|config-files|not-installed)$/ { print "unfinished", $4 }'
   [ ! -f "/boot/vmlinuz-$next" ] || [ -s "/boot/initrd.img-$next" ] || echo 'no-initrd yes'
   if [ "$next" != "$running" ] && has dkms; then
-    { timeout 30 dkms status 2>/dev/null || echo failed; } | keyed dkms
+    { timeout 30 dkms status 2>&1 || echo 'Error!'; } | keyed dkms
   fi
 }
 

@@ -77,7 +77,12 @@ install_packages() {
   apt_until_deadline --download-only $request || return
   stage install
   needing_reboot >>"$RUN/reboot-for"
+  # apt marks the packages that it is given by name as manually installed.
+  automatic=$(apt-mark showauto | grep -xF "$(printf '%s\n' $request)")
   $APT -o "Dpkg::Options::=$conffiles" $request
+  code=$?
+  [ -z "$automatic" ] || apt-mark auto $automatic
+  return "$code"
 }
 
 report_upgrade() {
