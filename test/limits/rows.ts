@@ -442,6 +442,12 @@ export const ROWS: Readonly<Record<string, Row>> = {
     constants: ['src/etcd/gateway.ts MAX_ANSWER_BYTES'],
     tests: ['test/peers/etcd.test.ts > %s is not taken for an empty etcd'],
   },
+  '`apt-get update` on a host before its update': {
+    constants: ['src/ssh/updates/host-updater.ts MAX_REFRESH_MS'],
+    tests: [
+      'test/peers/updates/upgrade.test.ts > a mirror that hangs ends the check and the upgrade at their deadlines',
+    ],
+  },
   'lines read from a task log': {
     constants: ['src/proxmox/polling/tasks-section.ts MAX_LINES'],
     tests: [

@@ -179,8 +179,8 @@ export class DebianHost {
     const debian = this.#debian
     this.#debian = undefined
     this.dropConnections()
-    await debian?.stop()
     this.#become(state)
+    await debian?.stop()
   }
 
   #become(state: HostState): void {

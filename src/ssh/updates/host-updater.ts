@@ -19,7 +19,7 @@ export type UpdaterParts = {
   readonly refreshMs?: number
 }
 
-export const MAX_REFRESH_MS = 240_000
+const MAX_REFRESH_MS = 240_000
 const INSPECT_MS = 55_000
 const CHECK_MS = 295_000
 const ACT_MS = 175_000

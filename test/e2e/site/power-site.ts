@@ -14,34 +14,35 @@ export type UpsdPlace = {
   readonly password: string
 }
 
+function secret(site: LabSite, name: string, text: string) {
+  const file = join(site.directory, name)
+  writeFileSync(file, `${text}\n`, { mode: 0o600 })
+  return { file }
+}
+
+/** The entry of `proxmox` for the lab's cluster. */
+export function labCluster(site: LabSite) {
+  const nodes = site.lab.state().hosts.filter(({ name }) => NODES.includes(name))
+  return {
+    cluster: nodes[0]?.cluster,
+    endpoints: nodes.map(({ name, address, httpsPort }) => ({ node: name, url: `https://${address}:${httpsPort}` })),
+    token: { id: LAB_API_TOKEN.id, secret: secret(site, 'api-token', LAB_API_TOKEN.secret) },
+    tls: { fingerprint: new X509Certificate(LAB_CERTIFICATE).fingerprint256 },
+    poll: '5s',
+  }
+}
+
 /** The four nodes hang on one UPS, go in two stages within seconds, and come back by their outlets. */
 export function configurePower(
   site: LabSite,
   { server, port, username, password }: UpsdPlace,
   lastAfter: string,
 ): void {
-  const secret = (name: string, text: string) => {
-    const file = join(site.directory, name)
-    writeFileSync(file, `${text}\n`, { mode: 0o600 })
-    return { file }
-  }
-  const endpoints = site.lab
-    .state()
-    .hosts.filter(({ name }) => NODES.includes(name))
-    .map(({ name, address, httpsPort }) => ({ node: name, url: `https://${address}:${httpsPort}` }))
-  const login = { username, password: secret('ups-password', password) }
+  const login = { username, password: secret(site, 'ups-password', password) }
   site.configure((configuration) => ({
     ...configuration,
     recovery: { ...configuration.recovery, standbyWatts: 5 },
-    proxmox: [
-      {
-        cluster: configuration.hosts.find(({ name }) => name === 'pve1')?.cluster,
-        endpoints,
-        token: { id: LAB_API_TOKEN.id, secret: secret('api-token', LAB_API_TOKEN.secret) },
-        tls: { fingerprint: new X509Certificate(LAB_CERTIFICATE).fingerprint256 },
-        poll: '5s',
-      },
-    ],
+    proxmox: [labCluster(site)],
     ups: {
       units: [{ name: 'rack', server, port, login }],
       hosts: NODES.map((host) => ({ host, units: ['rack'], startBy: ['outlet'] })),

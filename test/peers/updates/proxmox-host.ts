@@ -11,6 +11,16 @@ export const STAND_INS = join(import.meta.dirname, 'stand-ins')
 
 export const cannotBootProxmox = cannotBootHost() ?? missingPeers('grub-editenv')
 
+const HA_MANAGER = `#!/bin/sh
+# Stands in for crm-command node-maintenance of pve-ha-manager 5.2.0: it checks the node and queues a command.
+case "$#:$1 $2 $3" in
+  '4:crm-command node-maintenance enable' | '4:crm-command node-maintenance disable') ;;
+  *) echo "ERROR: unknown command 'ha-manager $*'" >&2; exit 255 ;;
+esac
+[ -d "/etc/pve/nodes/$4" ] || { echo "no such cluster node '$4'" >&2; exit 255; }
+echo "$3-node-maintenance $4" >>/etc/pve/ha/crm_commands
+`
+
 const SET_UP = `
 cd /opt/boot
 cp -rsn $PWD/usr/{bin,sbin} /usr
@@ -24,12 +34,17 @@ update-grub
 
 /** A Debian host with GRUB's real tools and dkms, stand-ins for the commands of Proxmox, and kernel `OLD` running. */
 export async function bootProxmoxHost(options: HostOptions): Promise<DebianHost> {
-  const standIns = readdirSync(STAND_INS).map((name) => [`/usr/local/sbin/${name}`, readFileSync(join(STAND_INS, name), 'utf8')])
+  const standIns = readdirSync(STAND_INS).map((name) => [
+    `/usr/local/sbin/${name}`,
+    readFileSync(join(STAND_INS, name), 'utf8'),
+  ])
   const files = {
     ...Object.fromEntries(standIns),
     ...kernelPackage(OLD).files,
+    '/usr/local/sbin/ha-manager': HA_MANAGER,
     '/etc/booted-kernel': `${OLD}\n`,
-    '/etc/default/grub': 'GRUB_TIMEOUT=0\nGRUB_TERMINAL=serial\nGRUB_SERIAL_COMMAND=serial\nGRUB_DISABLE_RECOVERY=true\n',
+    '/etc/default/grub':
+      'GRUB_TIMEOUT=0\nGRUB_TERMINAL=serial\nGRUB_SERIAL_COMMAND=serial\nGRUB_DISABLE_RECOVERY=true\n',
     '/etc/systemd/system/multi-user.target.d/kernel.conf': '[Unit]\nWants=choose-kernel.service\n',
     '/etc/systemd/system/choose-kernel.service':
       '[Unit]\nConditionPathExists=/boot/grub\n[Service]\nType=oneshot\nExecStart=/usr/local/sbin/choose-kernel\n',

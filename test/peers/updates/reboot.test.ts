@@ -81,7 +81,9 @@ describe.skipIf(cannotBootProxmox)('a real Debian with a new kernel installed', 
       ${installFor(OLD)}`,
       'rm -r /var/lib/dkms',
     )
-    expect(await problems()).toEqual([expect.stringContaining(`reboot: DKMS has not built r8125 for kernel ${NEW} on pve1.`)])
+    expect(await problems()).toEqual([
+      expect.stringContaining(`reboot: DKMS has not built r8125 for kernel ${NEW} on pve1.`),
+    ])
     await sh(installFor(NEW))
     expect(await problems()).toEqual([])
     await sh('rm -r /usr/src/r8125-9.0')
@@ -104,7 +106,8 @@ describe.skipIf(cannotBootProxmox)('a real Debian with a new kernel installed', 
   })
 
   test('unattended-upgrades blocks the upgrade only while it is turned on', async () => {
-    const every = (days: number) => sh(`echo 'APT::Periodic::Unattended-Upgrade "${days}";' >/etc/apt/apt.conf.d/20auto-upgrades`)
+    const every = (days: number) =>
+      sh(`echo 'APT::Periodic::Unattended-Upgrade "${days}";' >/etc/apt/apt.conf.d/20auto-upgrades`)
     await change('ln -s true /usr/bin/unattended-upgrade', 'rm /usr/bin/unattended-upgrade')
     await every(1)
     expect(await problems()).toEqual([expect.stringMatching(/^upgrade: unattended-upgrades is enabled on pve1/)])
@@ -119,7 +122,10 @@ describe.skipIf(cannotBootProxmox)('a real Debian with a new kernel installed', 
       systemctl enable ${units}; systemctl start proxlb pveproxy`,
       `systemctl disable --now ${units}`,
     )
-    expect(await pve.facts()).toMatchObject({ problems: [{ code: 'balancer', blocks: 'upgrade' }], servicesDown: ['pvestatd'] })
+    expect(await pve.facts()).toMatchObject({
+      problems: [{ code: 'balancer', blocks: 'upgrade' }],
+      servicesDown: ['pvestatd'],
+    })
   })
 
   test.each([
@@ -154,13 +160,16 @@ describe.skipIf(cannotBootProxmox)('a real Debian with a new kernel installed', 
     expect(await boot()).toEqual({ loader: 'grub', runningKernel: OLD, nextKernel: OLD, pinned: true })
   })
 
-  test('the real GRUB boots the new kernel once and then the old one, and the new one after the trial', async ({ skip }) => {
+  test('the real GRUB boots the new kernel once and then the old one, and the new one after the trial', async ({
+    skip,
+  }) => {
     const missing = missingQemu ?? missingPeers('mke2fs')
     if (missing) skip(missing)
     const [disk, grub] = [join(pve.folder, 'disk'), pve.host.debian.path('/tmp/grub')]
     const modules = 'biosdisk ext2 normal serial terminal loadenv test echo search linux'
     await sh(`grub-mkimage -d /opt/boot/usr/lib/grub/i386-pc -O i386-pc -p '(hd0)/grub' -o /tmp/grub ${modules}`)
-    const copyDisk = () => execFileSync(pathOf('mke2fs'), ['-qF', '-t', 'ext4', '-d', pve.host.debian.path('/boot'), disk, '8M'])
+    const copyDisk = () =>
+      execFileSync(pathOf('mke2fs'), ['-qF', '-t', 'ext4', '-d', pve.host.debian.path('/boot'), disk, '8M'])
     async function powerOn(): Promise<string | undefined> {
       const machine = startQemu(['-kernel', grub, '-drive', `file=${disk},format=raw,if=virtio`])
       onTestFinished(machine.stop)

@@ -39,7 +39,9 @@ export class UpdatedHost {
   async has(...packages: readonly TestPackage[]): Promise<void> {
     this.repository.publish(...packages)
     this.repository.clear()
-    await this.host.must(`dpkg -i ${packages.map(({ name, version }) => `/srv/packages/${name}_${version}.deb`).join(' ')}`)
+    await this.host.must(
+      `dpkg -i ${packages.map(({ name, version }) => `/srv/packages/${name}_${version}.deb`).join(' ')}`,
+    )
   }
 
   async facts(unit?: string): Promise<HostFacts> {

@@ -58,7 +58,10 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
     const fields = { Depends: 'library', Conflicts: 'obsolete', Replaces: 'obsolete', Priority: 'important' }
     pve.repository.publish({ name: 'good', version: '2', fields }, ...at('2', 'held', 'library'))
     expect(await pve.pending()).toEqual({
-      packages: [{ name: 'library', to: '2' }, { name: 'good', from: '1', to: '2' }],
+      packages: [
+        { name: 'library', to: '2' },
+        { name: 'good', from: '1', to: '2' },
+      ],
       rebootReasons: [],
       problems: [{ code: 'removals', blocks: 'nothing', sentence: 'The upgrade removes obsolete from pve1.' }],
     })
@@ -84,7 +87,11 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
   })
 
   test('a changed configuration file is kept or replaced as the policy says, and is named', async () => {
-    const version = (number: string) => ({ name: 'settings', version: number, files: { '/etc/settings': `${number}\n` } })
+    const version = (number: string) => ({
+      name: 'settings',
+      version: number,
+      files: { '/etc/settings': `${number}\n` },
+    })
     await pve.has(version('1'))
     await sh('echo mine >/etc/settings')
     pve.repository.publish(version('2'))
@@ -114,8 +121,14 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
     pve.host.dropConnections()
     await pve.start({ unit })
     const facts = await pve.facts(unit)
-    expect(facts).toMatchObject({ upgrade: { state: 'running', sentence: 'Setting up slow.' }, packagesBusy: true, problems: [] })
-    expect(await pve.act({ do: 'reboot', bootId: facts.bootId })).toBe('pve1 (127.0.0.1) refused: apt or dpkg is running.')
+    expect(facts).toMatchObject({
+      upgrade: { state: 'running', sentence: 'Setting up slow.' },
+      packagesBusy: true,
+      problems: [],
+    })
+    expect(await pve.act({ do: 'reboot', bootId: facts.bootId })).toBe(
+      'pve1 (127.0.0.1) refused: apt or dpkg is running.',
+    )
     await sh('touch /var/tmp/slow.go')
     expect((await pve.finish(unit)).upgrade).toEqual({ state: 'done' })
     pve.repository.publish(...at('3', 'slow'))
@@ -131,7 +144,10 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
     await pve.host.powerOn()
     expect((await pve.facts('earlier')).upgrade).toEqual({ state: 'done' })
     expect((await pve.facts('never')).upgrade).toEqual({ state: 'missing' })
-    expect((await pve.facts(unit)).upgrade).toEqual({ state: 'failed', sentence: expect.stringContaining('was interrupted') })
+    expect((await pve.facts(unit)).upgrade).toEqual({
+      state: 'failed',
+      sentence: expect.stringContaining('was interrupted'),
+    })
     await sh('touch /var/tmp/cut.go')
     expect(await pve.upgrade()).toMatchObject({ upgrade: { state: 'done' }, problems: [] })
   })
@@ -140,7 +156,10 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
     await pve.has(...at('1', 'broken'))
     pve.repository.publish({ name: 'broken', version: '2', postinst: 'exit 1' })
     expect(await pve.upgrade()).toMatchObject({
-      upgrade: { state: 'failed', sentence: expect.stringMatching(/^dpkg could not install broken on pve1\..* The log is /) },
+      upgrade: {
+        state: 'failed',
+        sentence: expect.stringMatching(/^dpkg could not install broken on pve1\..* The log is /),
+      },
       problems: [{ code: 'half-configured', blocks: 'upgrade', sentence: expect.stringContaining('broken on pve1') }],
     })
     pve.repository.publish(...at('3', 'broken'))
@@ -160,7 +179,9 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
   test('an upgrade that would remove proxmox-ve or start a new major release is not begun', async () => {
     await pve.has(...at('8.4.1', 'proxmox-ve', 'pve-manager', 'rival'))
     pve.repository.publish(...at('9.0.3', 'pve-manager'))
-    expect((await pve.pending()).problems).toMatchObject([{ blocks: 'upgrade', sentence: expect.stringContaining('new major release') }])
+    expect((await pve.pending()).problems).toMatchObject([
+      { blocks: 'upgrade', sentence: expect.stringContaining('new major release') },
+    ])
     pve.repository.clear()
     pve.repository.publish({ name: 'rival', version: '9', fields: { Conflicts: 'proxmox-ve', Priority: 'important' } })
     expect((await pve.upgrade()).upgrade?.sentence).toMatch(/^The upgrade would remove proxmox-ve from pve1\./)
@@ -191,7 +212,9 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
 
   test('a name that does not resolve fails the check, although apt only warns of it', async () => {
     await addSource('http://user:secret@mirror.invalid/debian')
-    expect(await checkFailure()).toBe('pve1 cannot resolve mirror.invalid. Check its DNS settings and the name in its apt sources.')
+    expect(await checkFailure()).toBe(
+      'pve1 cannot resolve mirror.invalid. Check its DNS settings and the name in its apt sources.',
+    )
   })
 
   test('a mirror that refuses connections is named', async () => {
@@ -203,7 +226,10 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
     await addSource(`http://127.0.0.1:${await mirror()}/debian`)
     const sentence = expect.stringMatching(/^A download on pve1 did not finish in time/)
     expect(await checkFailure({}, { refreshMs: 1000 })).toEqual(sentence)
-    expect(await pve.upgrade({ deadlineMs: 1000 })).toMatchObject({ upgrade: { state: 'failed', sentence }, packagesBusy: false })
+    expect(await pve.upgrade({ deadlineMs: 1000 })).toMatchObject({
+      upgrade: { state: 'failed', sentence },
+      packagesBusy: false,
+    })
   })
 
   test('a key that is refused, and a user other than root, are reported as such', async () => {
@@ -212,7 +238,8 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
   })
 
   test("maintenance is queued by ha-manager, and its refusal is not taken for SSH's", async () => {
-    for (const enable of [true, false]) expect(await pve.act({ do: 'maintenance', target: 'pve2', enable })).toBe('done')
+    for (const enable of [true, false])
+      expect(await pve.act({ do: 'maintenance', target: 'pve2', enable })).toBe('done')
     expect(await sh('cat /etc/pve/ha/crm_commands')).toBe('enable-node-maintenance pve2\ndisable-node-maintenance pve2')
     expect(await pve.act({ do: 'maintenance', target: 'pve9', enable: true })).toBe(
       "pve1 (127.0.0.1) refused: ha-manager failed: no such cluster node 'pve9'.",

@@ -93,11 +93,27 @@ export class VirtualHost {
     await this.#machine?.stop()
     const flash = (part: string) => ['-drive', `if=pflash,format=raw,file=${this.#path(`OVMF_${part}_4M.fd`)}`]
     const firmware = this.#layout === 'systemd-boot' ? ['CODE', 'VARS'].flatMap(flash) : []
-    const disks = ['boot', 'root'].flatMap((name) => ['-drive', `if=virtio,format=raw,cache=unsafe,file=${this.#path(name)}.img`])
+    const disks = ['boot', 'root'].flatMap((name) => [
+      '-drive',
+      `if=virtio,format=raw,cache=unsafe,file=${this.#path(name)}.img`,
+    ])
     const network = `user,id=net,restrict=on,hostfwd=tcp:127.0.0.1:${this.ssh.port}-:22`
-    const machine = startQemu([...args, ...firmware, ...disks, '-m', '512', '-netdev', network, '-device', 'virtio-net,netdev=net,romfile='])
+    const machine = startQemu([
+      ...args,
+      ...firmware,
+      ...disks,
+      '-m',
+      '512',
+      '-netdev',
+      network,
+      '-device',
+      'virtio-net,netdev=net,romfile=',
+    ])
     this.#machine = machine
-    await until(() => ready.test(machine.output()) || /Kernel panic|Shell> |rescue> |^qemu-system/m.test(machine.output()), BOOTS_WITHIN_MS)
+    await until(
+      () => ready.test(machine.output()) || /Kernel panic|Shell> |rescue> |^qemu-system/m.test(machine.output()),
+      BOOTS_WITHIN_MS,
+    )
     if (!ready.test(machine.output())) throw new Error(`The machine did not boot:\n${machine.output()}`)
     return machine.output()
   }
