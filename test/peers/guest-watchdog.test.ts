@@ -15,8 +15,8 @@ import { GuestAgent } from '../../src/proxmox/guests/agent.ts'
 import { hangScript, INSPECT_SCRIPT } from '../../src/proxmox/guests/linux.ts'
 import { createVmApi } from '../../src/proxmox/guests/vm-api.ts'
 import { missingPeers, peer } from './find-peer.ts'
-import { bootLinux, type Initramfs, makeInitramfs, missingQemu, rootOf, startQemu } from './qemu.ts'
-import { agentFiles, bridge, QemuSocket } from './qemu-vm.ts'
+import { bootLinux, type Initramfs, makeInitramfs, missingQemu, startQemu } from './qemu.ts'
+import { agentFiles, bridge, QemuSocket, systemdFiles } from './qemu-vm.ts'
 
 const missing = missingQemu ?? (process.arch === 'x64' ? undefined : 'the guest agent of this machine is not for x86')
 if (missing !== undefined) console.warn(`skipped: watchdogs in QEMU: ${missing}`)
@@ -170,27 +170,24 @@ test.skipIf(missing)('Debian’s kernel is inspected, hung by `test`, reset, and
 const withoutSystemd = process.env.GUEST_SYSTEMD !== '1' || missing || missingPeers('systemctl')
 
 test.skipIf(withoutSystemd)('`enable --inside` makes a real systemd feed it, also after a reset', SLOW, async () => {
-  const folder = newFolder()
-  const root = join(folder, 'root')
-  execFileSync('cp', ['-a', rootOf('systemctl'), root])
-  const init = `modprobe -a 9pnet_virtio 9p
-mkdir /new && mount -t 9p -o trans=virtio,msize=262144,cache=loose root /new
-cp -a /agent /new/; cp -a /lib/modules /new/usr/lib/; cp /bin/busybox /new/usr/sbin/modprobe
-cp /agent.service /new/etc/systemd/system/
-ln -sf ../agent.service /new/etc/systemd/system/multi-user.target.wants/
-ln -sf /dev/null /new/etc/systemd/system/serial-getty@ttyS0.service
-exec switch_root /new /lib/systemd/systemd`
-  const vm = await bootGuest(
-    {
-      init,
-      modules: ['9p', '9pnet', '9pnet_virtio', 'fscache', 'netfs'],
-      files: { '/agent.service': '[Service]\nExecStart=/agent/run\n' },
-    },
-    ['-virtfs', `local,path=${root},mount_tag=root,security_model=none`],
-  )
+  // The initramfs forgets everything at a reset, so what was installed is kept on a disk.
+  const disk = join(newFolder(), 'disk')
+  writeFileSync(disk, Buffer.alloc(65_536))
+  const units = {
+    'sysinit.target': '[Unit]\n',
+    'basic.target': '[Unit]\n',
+    'multi-user.target': '[Unit]\nWants=agent.service\n',
+    'agent.service': '[Service]\nExecStart=/agent/run\n',
+  }
+  const files = Object.fromEntries(Object.entries(units).map(([name, text]) => [`/usr/lib/systemd/system/${name}`, text]))
+  const init = `modprobe virtio_blk; mkdir -p /usr/local/sbin /etc/systemd/system; tar -xf /dev/vda
+touch /etc/os-release /etc/machine-id
+exec /lib/systemd/systemd --unit=multi-user.target`
+  const vm = await bootGuest({ init, modules: ['virtio_blk'], files: { ...files, ...systemdFiles() } }, ['-drive', `file=${disk},format=raw,if=virtio`])
   await vm.says('unfed', 'module is not loaded')
   expect(await vm.commands.enable({ ...ORDER, inside: true })).toMatchObject({ value: { verdict: 'fed' } })
   await vm.says('fed', 'systemd (RuntimeWatchdogSec) feeds /dev/watchdog1, with a timeout of 60 s')
+  await vm.run('tar -cf /dev/vda /etc/systemd /usr/local')
   await vm.passesTest()
 })
 

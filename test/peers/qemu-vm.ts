@@ -5,7 +5,7 @@ import { createServer, type Socket } from 'node:net'
 import { basename, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { onTestFinished } from 'vitest'
-import { SystemClock } from '../../src/app/system-clock.ts'
+import { PacedClock, SystemClock } from '../../src/app/system-clock.ts'
 import { failure } from '../../src/core/result.ts'
 import type { Endpoint } from '../../src/proxmox/api/endpoint.ts'
 import type { ApiRequest } from '../../src/proxmox/api/request.ts'
@@ -64,17 +64,33 @@ export class QemuSocket {
   }
 }
 
+function librariesOf(root: string, program: string): readonly string[] {
+  const env = { ...process.env, LD_LIBRARY_PATH: globSync(join(root, '{usr/,}lib/*-linux-gnu{,/systemd}')).join(':') }
+  return execFileSync('ldd', [program], { env, encoding: 'utf8' }).match(/\/\S+/g) ?? []
+}
+
+/** Debian's systemd and systemctl, without any units, for an initramfs. */
+export function systemdFiles(): Record<string, Buffer> {
+  const root = rootOf('systemctl')
+  const files: Record<string, Buffer> = {}
+  for (const path of ['lib/systemd/systemd', 'bin/systemctl']) {
+    files[`/${path}`] = readFileSync(join(root, path))
+    for (const library of librariesOf(root, join(root, path))) {
+      files[library.startsWith('/lib64') ? library : `/lib/${basename(library)}`] = readFileSync(library)
+    }
+  }
+  return files
+}
+
 /** The real guest agent and its libraries, for an initramfs. `/agent/run` starts it. */
 export function agentFiles(): Record<string, string | Buffer> {
   const root = rootOf('qemu-ga')
   const program = join(root, 'usr/sbin/qemu-ga')
-  const env = { ...process.env, LD_LIBRARY_PATH: globSync(join(root, '{usr/,}lib/*-linux-gnu')).join(':') }
-  const libraries = execFileSync('ldd', [program], { env, encoding: 'utf8' }).match(/\/\S+/g) ?? []
   const run = `#!/bin/sh
 until ls /dev/vport*p1; do sleep 0.1; done
 exec /agent/ld-linux-x86-64.so.2 --library-path /agent /agent/qemu-ga -p /dev/vport*p1 -t /run -f /run/agent.pid
 `
-  const files = [program, ...libraries].map((path) => [`/agent/${basename(path)}`, readFileSync(path)])
+  const files = [program, ...librariesOf(root, program)].map((path) => [`/agent/${basename(path)}`, readFileSync(path)])
   return { ...Object.fromEntries(files), '/agent/run': run }
 }
 
@@ -97,8 +113,10 @@ export function bridge({ qmp, agent, agentRuns }: Bridged): ClusterAsk {
       (data) => ({ ok: true, value: { data } }),
       (error) => failure('server-error', `pve1 answers 500: ${error.message}`),
     )
+  // Deadlines get ten times as long: an emulator on a busy machine is that slow.
+  const [slow, real] = [new PacedClock(0.1), new SystemClock()]
   return {
-    clock: new SystemClock(),
+    clock: { pace: 1, now: () => slow.now(), sleep: (ms, signal) => real.sleep(ms, signal) },
     ask: (_kind, _node, use) => use({ call } as unknown as Endpoint),
     views: () => ({ cluster: 'home', views: {}, unreached: {} }),
   }
