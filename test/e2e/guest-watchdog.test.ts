@@ -43,16 +43,17 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
   writeFileSync(token.secret.file, LAB_API_TOKEN.secret, { mode: 0o600 })
   const endpoints = [{ url: `https://${address}:${httpsPort}` }]
   const proxmox = [{ cluster: 'main', endpoints, token, tls: { verify: false }, poll: '5s', timeout: '60s' }]
-  const configure = (recover: boolean) => site.configure(({ http, references, hosts }) => ({
-    mode: 'act',
-    stateDirectory,
-    http,
-    references,
-    proxmox,
-    rounds: { interval: '30s', failureThreshold: 2 },
-    hosts: hosts.filter(({ name }) => name === 'pve1' || name === 'nas').map(({ power: _, ...host }) => host),
-    guests: { recover, recovery: { after: '2m', bootGrace: '1m' } },
-  }))
+  const configure = (recover: boolean) =>
+    site.configure(({ http, references, hosts }) => ({
+      mode: 'act',
+      stateDirectory,
+      http,
+      references,
+      proxmox,
+      rounds: { interval: '30s', failureThreshold: 2 },
+      hosts: hosts.filter(({ name }) => name === 'pve1' || name === 'nas').map(({ power: _, ...host }) => host),
+      guests: { recover, recovery: { after: '2m', bootGrace: '1m' } },
+    }))
   configure(false)
   const running = await InProcess.start(site, new PacedClock(PACE))
   context.onTestFinished(() => running.stop())
@@ -80,7 +81,11 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
   await running.seesAllUp()
   configure(true)
   await running.daemon.reload()
-  const calls = (end: string) => lab.proxmox().calls().filter(({ path }) => path.endsWith(end)).length
+  const calls = (end: string) =>
+    lab
+      .proxmox()
+      .calls()
+      .filter(({ path }) => path.endsWith(end)).length
   await expect.poll(() => calls('/102/agent/ping')).toBeGreaterThan(0)
   await Promise.all([lab.act({ kind: 'guest-hang', guest: 'qemu/102' }), lab.act({ kind: 'hang', host: 'nas' })])
   const before = calls('/journal')

@@ -69,6 +69,7 @@ test.for<[string, string, Happening]>([
     'dry-run',
     ({ core }) => Object.assign(core, { state: { ...core.state, policy: { ...core.state.policy, mode: 'dry-run' } } }),
   ],
+  ['no reference answers', 'self-isolated', ({ core }) => core.round({ referencesAnswer: false })],
   ['the disk is full', 'store-unavailable', ({ store }) => Object.assign(store, { full: true })],
   [
     'its probes are broken',
@@ -117,6 +118,16 @@ test.for<[string, Happening]>([
 ])('a VM does not count as hung while %s', async ([, happen]) => {
   const site = await hung()
   await site.pass(ENOUGH, () => happen(site))
+  expect([resets(site), site.isHungAlertFiring()]).toEqual([0, false])
+})
+
+test('an agent that died long before the VM stood still is not a sign of a hang', async () => {
+  const site = await hung({}, async ({ pass, system }) => {
+    await pass(0.5)
+    system().agent = 'stopped'
+    await pass(15)
+  })
+  await site.pass(ENOUGH)
   expect([resets(site), site.isHungAlertFiring()]).toEqual([0, false])
 })
 

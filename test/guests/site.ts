@@ -139,7 +139,11 @@ async function startCluster(spec: SiteSpec, core: Rig) {
     guests: [{ vmid: 100, name: 'web', node: 'pve1', agent: true, ...web }, ...others],
   }
   const lab = await startLab({
-    spec: { ...homeLab(), hosts: homeLab().hosts.filter(({ name }) => [...nodes, 'nas'].includes(name)), clusters: [cluster] },
+    spec: {
+      ...homeLab(),
+      hosts: homeLab().hosts.filter(({ name }) => [...nodes, 'nas'].includes(name)),
+      clusters: [cluster],
+    },
     network: NETWORK,
     ports: FREE_PORTS,
     realMs: () => core.now.monoMs,

@@ -179,11 +179,16 @@ test.skipIf(withoutSystemd)('`enable --inside` makes a real systemd feed it, als
     'multi-user.target': '[Unit]\nWants=agent.service\n',
     'agent.service': '[Service]\nExecStart=/agent/run\n',
   }
-  const files = Object.fromEntries(Object.entries(units).map(([name, text]) => [`/usr/lib/systemd/system/${name}`, text]))
+  const files = Object.fromEntries(
+    Object.entries(units).map(([name, text]) => [`/usr/lib/systemd/system/${name}`, text]),
+  )
   const init = `modprobe virtio_blk; mkdir -p /usr/local/sbin /etc/systemd/system; tar -xf /dev/vda
 touch /etc/os-release /etc/machine-id
 exec /lib/systemd/systemd --unit=multi-user.target`
-  const vm = await bootGuest({ init, modules: ['virtio_blk'], files: { ...files, ...systemdFiles() } }, ['-drive', `file=${disk},format=raw,if=virtio`])
+  const vm = await bootGuest({ init, modules: ['virtio_blk'], files: { ...files, ...systemdFiles() } }, [
+    '-drive',
+    `file=${disk},format=raw,if=virtio`,
+  ])
   await vm.says('unfed', 'module is not loaded')
   expect(await vm.commands.enable({ ...ORDER, inside: true })).toMatchObject({ value: { verdict: 'fed' } })
   await vm.says('fed', 'systemd (RuntimeWatchdogSec) feeds /dev/watchdog1, with a timeout of 60 s')

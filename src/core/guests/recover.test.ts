@@ -5,11 +5,22 @@ import { allAlone, allOld } from '../cluster/testing/situations.ts'
 import { decideRecovery } from './recover.ts'
 import { type GuestTrack, NEW_TRACK } from './types.ts'
 
-const policy = { afterMs: 300_000, bootGraceMs: 600_000, maxResetsPerOutage: 2, maxResetsPerDay: 4, clearAfterHealthyMs: 0 }
+const policy = {
+  afterMs: 300_000,
+  bootGraceMs: 600_000,
+  maxResetsPerOutage: 2,
+  maxResetsPerDay: 4,
+  clearAfterHealthyMs: 0,
+}
 
 const still = (seconds: number, misses: number): GuestTrack => ({
   record: { ...NEW_TRACK.record, run: { agentAnswered: true } },
-  signs: { sample: { vmid: 100, state: 'running', uptimeS: 9_000, activityBytes: 0 }, stillSince: ago(seconds), misses, probesDead: true },
+  signs: {
+    sample: { vmid: 100, state: 'running', uptimeS: 9_000, activityBytes: 0 },
+    stillSince: ago(seconds),
+    misses,
+    probesDead: true,
+  },
 })
 
 function decided(spec: LabSpec, own = still(300, 3), other = NEW_TRACK): string {
@@ -28,7 +39,11 @@ test.each<[string, string, LabSpec]>([
   ['a storage that it does not use is inactive', 'reset', {}],
   ['one of its storages is inactive', 'storage', needing('local', 'nas')],
   ['its storage is not listed', 'storage', needing('hidden')],
-  ['Ceph cannot serve data', 'storage', { view: { ceph: read({ health: 'HEALTH_WARN', checks: ['PG_AVAILABILITY'] }) } }],
+  [
+    'Ceph cannot serve data',
+    'storage',
+    { view: { ceph: read({ health: 'HEALTH_WARN', checks: ['PG_AVAILABILITY'] }) } },
+  ],
   ['Ceph has slow operations', 'storage', { view: { ceph: read({ health: 'HEALTH_WARN', checks: ['SLOW_OPS'] }) } }],
   ['HA keeps it started', 'reset', inHa('started')],
   ['HA migrates it', 'ha-busy', inHa('migrate')],
@@ -45,5 +60,8 @@ test('a hang takes both its time and three missed pings', () => {
 })
 
 test('a VM on another node that stopped at the same time counts before it was asked, and an idle one does not', () => {
-  expect([decided({}, undefined, still(270, 0)), decided({}, undefined, still(90, 0))]).toEqual(['several-hang', 'reset'])
+  expect([decided({}, undefined, still(270, 0)), decided({}, undefined, still(90, 0))]).toEqual([
+    'several-hang',
+    'reset',
+  ])
 })

@@ -3,7 +3,7 @@ import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { cephTrouble, holdsGuests } from '../cluster/storage-trouble.ts'
 import { count, list, spell } from '../phrase.ts'
 import { blockerOf } from '../power/requests.ts'
-import { metaOf } from '../state/initial.ts'
+import { metaOf, roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
 import { anyOnBattery, liveOutage } from '../ups/battery/supply.ts'
@@ -122,7 +122,7 @@ function charged({ record, signs }: GuestTrack, now: At): GuestTrack {
   const resets = [...record.resets.filter((at) => elapsedMs(at, now) < DAY_MS), now]
   return {
     record: { ...record, resets, outageResets: record.outageResets + 1 },
-    signs: { ...signs, stillSince: now, misses: 0, probesDead: false },
+    signs: { ...signs, stillSince: now, misses: 0, probesDead: false, agentLostAt: undefined },
   }
 }
 
@@ -141,6 +141,9 @@ export function siteHold(state: State, node: string, own: string | undefined, no
   }
   if (state.policy.hosts.some(({ name, levels }) => name === own && levels.length > 0)) {
     return { code: 'has-power-device', sentence: `It is recovered as host ${own}, by its power device.` }
+  }
+  if (roundOf(state).referencesAnswer === false) {
+    return { code: 'self-isolated', sentence: 'No reference answers: the problem may be the watchdog’s own network.' }
   }
   const forced = metaOf(state).forcedDryRun
   if (forced === undefined && state.policy.mode !== 'dry-run') return undefined

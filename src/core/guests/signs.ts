@@ -6,6 +6,8 @@ const MINUTE_MS = 60_000
 /** The agent logs every call in the guest, so a VM that shows life is left alone for this long. */
 const ROUTINE_MS = 5 * MINUTE_MS
 const MIN_MISSES = 3
+/** A VM that lives this long without its agent has merely lost it. */
+const AGENT_GONE_MS = 10 * MINUTE_MS
 
 /** `maxGapMs`: a sample older than this, and all that was concluded from it, says nothing about now. */
 export function takeSample(before: GuestTrack, sample: VmSample, now: At, maxGapMs: number): Noticed {
@@ -24,7 +26,8 @@ function takeActivity(track: GuestTrack, { state, activityBytes }: VmSample, now
 }
 
 function alive({ record, signs }: GuestTrack, now: At): GuestTrack {
-  return { record, signs: { ...signs, aliveAt: now, stillSince: now, misses: 0, probesDead: false } }
+  const isAgentGone = signs.agentLostAt !== undefined && elapsedMs(signs.agentLostAt, now) >= AGENT_GONE_MS
+  return { record: isAgentGone ? { ...record, run: { ...record.run, agentAnswered: false } } : record, signs: { ...signs, aliveAt: now, stillSince: now, misses: 0, probesDead: false } }
 }
 
 /** `answered` is undefined if the question never reached the guest, which is no evidence of a hang. */
@@ -36,12 +39,13 @@ export function takePing(
 ): GuestTrack {
   if (answered !== true) {
     const misses = answered === false ? (signs.misses ?? 0) + 1 : 0
-    return { record, signs: { ...signs, misses, healthySince: undefined } }
+    const agentLostAt = signs.agentLostAt ?? now
+    return { record, signs: { ...signs, misses, agentLostAt, healthySince: undefined } }
   }
   const healthySince = signs.healthySince ?? now
   const outageResets = elapsedMs(healthySince, now) >= policy.clearAfterHealthyMs ? 0 : record.outageResets
   const run = { ...record.run, agentAnswered: true }
-  return alive({ record: { ...record, outageResets, run }, signs: { ...signs, healthySince } }, now)
+  return alive({ record: { ...record, outageResets, run }, signs: { ...signs, healthySince, agentLostAt: undefined } }, now)
 }
 
 /** The addresses that answered probes, and those that did not. One that could not be probed is in neither. */

@@ -106,6 +106,8 @@ export type GuestSigns = {
   readonly stillSince?: At
   /** Unanswered pings of the agent since `stillSince`. */
   readonly misses?: number
+  /** The first unanswered ping since the agent last answered, whatever else has shown life. */
+  readonly agentLostAt?: At
   readonly probesDead?: boolean
   readonly healthySince?: At
   /** When something outside the guest last explained why it stands still. */

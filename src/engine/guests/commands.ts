@@ -33,9 +33,11 @@ export class GuestCommands implements GuestWatchdogs {
   }
 
   resets(): readonly GuestResets[] {
-    return this.#monitors().filter(({ leads }) => leads).flatMap(({ parts, tracks }) =>
-      [...tracks.all].map(([guest, { record }]) => ({ cluster: parts.watch.cluster, guest, counts: record.counts })),
-    )
+    return this.#monitors()
+      .filter(({ leads }) => leads)
+      .flatMap(({ parts, tracks }) =>
+        [...tracks.all].map(([guest, { record }]) => ({ cluster: parts.watch.cluster, guest, counts: record.counts })),
+      )
   }
 
   async status(name: GuestName): Status {
