@@ -90,6 +90,7 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     await one.order({ ...PAUSE, target: 'pve2' })
     await expect.poll(() => targets(two)).toEqual(['pve1', 'pve2'])
     await restore()
+    await expect.poll(() => pair.output).toContain('restored from a backup')
     for (const daemon of [one, two]) {
       await daemon.sees(({ dryRunForced = '' }) => dryRunForced.includes('restored from a backup'), 'the restore')
       expect(await targets(daemon)).toEqual(['pve1', 'pve2'])
@@ -120,12 +121,12 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     expect(await ask(two, 'silences', silence)).toMatchObject({ code: 'not-leader' })
     await one.order(PAUSE)
     await site.lab.act({ kind: 'hang', host: 'pve1' })
-    await two.reports('host-down')
+    await two.logs('host-down')
     await expect.poll(() => about('HostDown')).toEqual(['wd1 firing ProxmoxHostDown'])
     expect(await ask(one, 'silences', silence)).toMatchObject({ ok: true })
     await one.kill()
 
-    expect((await two.reports('pair-failover')).sentence).toBe('wd2 has taken over from wd1.')
+    await two.logs('wd2 has taken over from wd1.')
     await expect.poll(() => heard).toContain('wd2 firing ProxmoxHostDown')
     const { silences } = await ask(two, 'silences')
     expect(silences).toMatchObject([{ matchers: ['host=pve3'] }])
@@ -144,7 +145,7 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
       await two.order({ order: 'switch', by: 'anna', target: 'pve2', goal: 'cycle', reason: 'test' }),
     ).toMatchObject({ ok: false, sentence: expect.stringContaining('etcd is full') })
     await expect.poll(() => heard).toContain('wd2 firing WatchdogEtcdUnavailable')
-    await two.reports('pair-detached')
+    await two.logs('pair-detached')
     const { header } = JSON.parse(await etcd.ctl('del', '/other/x', '-w', 'json'))
     for (const step of [`compact --physical ${header.revision}`, 'defrag', 'alarm disarm'])
       await etcd.ctl(...step.split(' '))
@@ -161,15 +162,15 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     configurePower(site, { server: address, port, ...LAB_UPSD_USER }, '20m')
     const [one, two] = [await pair.join(1), await pair.join(2)]
     await site.lab.act({ kind: 'mains-off' })
-    await one.reports('power-guest-stopped')
+    await one.logs('power-guest-stopped')
     expect((await two.codes()).filter((code) => /^power-(?!device)/.test(code))).toEqual([])
     await one.kill()
-    await two.reports('pair-failover')
+    await two.logs('pair-failover')
     await expect
       .poll(() => site.lab.state().hosts.filter(({ state }) => state === 'standby'), { interval: 500 })
       .toHaveLength(2)
     await site.lab.act({ kind: 'mains-on' })
-    await two.reports('power-outage-over')
+    await two.logs('power-outage-over')
     expect(await two.codes()).not.toContain('power-outage-begun')
     expect(
       site.lab

@@ -40,12 +40,20 @@ export function announce(draft: Draft, before: State, input: Input): void {
   if (steps !== undefined) incoming.push(...steps.ended)
 }
 
+const PAIR_ALERTS = ['WatchdogEtcdUnavailable', 'WatchdogPairDegraded', 'WatchdogPairFlapping', 'WatchdogPairMismatch'] as const
+
 /** What was reported to an earlier process and nobody has written down: whoever knows will say it again. */
 function forgetProcess(sight: Sight): void {
+  // A takeover goes the way of a start, but the process is the same.
+  const isTakeover = sight.state.roundNow.now?.pair !== undefined
   for (const { name, subject } of Object.values(sight.state.alerts)) {
     const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHAN)
     if (isOrphan) lower(sight, 'ProxmoxOutletNotOn', subject, '')
-    else if (name === 'WatchdogConfigurationRefused' || name === 'WatchdogHttpUnavailable') lower(sight, name, '', '')
+    if (isTakeover) continue
+    if (name === 'WatchdogConfigurationRefused' || name === 'WatchdogHttpUnavailable') lower(sight, name, '', '')
+    // `pair` may have been removed, and with it whoever would end these.
+    const ofPair = PAIR_ALERTS.find((each) => each === name)
+    if (ofPair !== undefined) lower(sight, ofPair, subject, 'It has not come back since the watchdog was restarted.')
   }
 }
 

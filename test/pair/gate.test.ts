@@ -1,0 +1,129 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { ImageService } from '../../src/app/images/image-service.ts'
+import { Disclosed } from '../../src/config/secret.ts'
+import { decidePaired } from '../../src/core/pair/decide.ts'
+import { decodeRow, encodeRow } from '../../src/core/pair/pair-time.ts'
+import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
+import type { Effect } from '../../src/core/state/types.ts'
+import { liveRun } from '../../src/core/updates/live.ts'
+import { stepUpdates } from '../../src/core/updates/step.ts'
+import { unitOf } from '../../src/core/updates/steps/upgrade.ts'
+import type { UpdateRun } from '../../src/core/updates/types.ts'
+import { DeviceQueues } from '../../src/engine/device-queues.ts'
+import { Engine } from '../../src/engine/engine.ts'
+import { AlertBench } from '../../src/engine/testing/alert-bench.ts'
+import { alertUpdate } from '../../src/engine/testing/alert-samples.ts'
+import { MemoryAlertStore } from '../../src/engine/testing/alert-store.ts'
+import { FakeBreadcrumbs, FakeJournal, FakeProbing, POLICY } from '../../src/engine/testing/fakes.ts'
+import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
+import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
+import { type Permit, TERM_OVER } from '../../src/ports/pair.ts'
+import { watchCluster } from '../../src/proxmox/watch.ts'
+import { createNodeShell } from '../../src/ssh/node-shell.ts'
+import { UpdatingDaemon } from '../faces/updating-daemon.ts'
+
+// Every way to act other than by a power device; those are in test/sim/pair.
+
+const FOLLOWER = { refusal: () => TERM_OVER.sentence, permit: async () => TERM_OVER }
+const updating = () => new UpdatingDaemon().night.order('run').installs('pve2').sim.state
+
+test.each([
+  { kind: 'action', action: { id: 'a', do: 'shutdown-node' } },
+  { kind: 'update-action', action: { id: 'a', work: { do: 'reboot' } } },
+  { kind: 'wake-on-lan', host: 'pve1' },
+])('the effect $kind waits for etcd, and is dropped on a no', async (effect) => {
+  const clock = new ManualClock()
+  const run = vi.fn()
+  const asking: ((permit: Permit) => void)[] = []
+  const engine = new Engine({
+    clock,
+    journal: new FakeJournal([]),
+    breadcrumbs: new FakeBreadcrumbs([]),
+    probing: new FakeProbing(clock),
+    queues: new DeviceQueues([], clock),
+    state: initialState(EMPTY_SNAPSHOT, POLICY, clock.now()),
+    onEvents: () => {},
+    actions: { run },
+    updates: () => ({ run, step: () => {} }),
+    wakeOnLan: run,
+    leadership: {
+      term: {},
+      decide: (state, { kind }) => ({ state, changes: [], events: [], incoming: [], effects: kind === 'wake' ? [effect as Effect] : [] }),
+      refusal: () => undefined,
+      permit: () => new Promise((resolve) => asking.push(resolve)),
+      permitCommand: vi.fn(),
+      stop: vi.fn(),
+    },
+  })
+  for (const permit of [TERM_OVER, { ok: true } as const]) {
+    engine.feed({ kind: 'wake' })
+    await clock.settle()
+    expect(run).not.toHaveBeenCalled()
+    asking.shift()?.(permit)
+    await clock.settle()
+  }
+  expect(run).toHaveBeenCalledOnce()
+})
+
+test('a follower asks neither Proxmox nor a node to act', async () => {
+  const auth = { kind: 'token', id: 'a@pve!b', secret: new Disclosed('c') } as const
+  const settings = { cluster: 'main', endpoints: [], auth, pollMs: 15_000, timeoutMs: 1_000 }
+  const watch = watchCluster(settings, { clock: new ManualClock(), random: () => 0, gate: FOLLOWER })
+  onTestFinished(() => watch.close())
+  const shell = createNodeShell('main', { user: 'root', port: 22, keyFile: '', knownHostsFile: '', addresses: {} }, { gate: FOLLOWER })
+  const refused = { ok: false, sentence: TERM_OVER.sentence }
+  expect(await watch.act({ do: 'start-guest', guest: 'qemu/100', node: 'pve1' })).toMatchObject(refused)
+  expect(await shell.act('pve1', 'shut-down')).toMatchObject({ ...refused, mayHaveHappened: false })
+})
+
+test.each([
+  ['a follower leaves', FOLLOWER, false],
+  ['a single instance takes', undefined, true],
+])('%s the look at a host that is being updated', async (_, gate, looks) => {
+  const clock = new ManualClock()
+  const [state, feed, none] = [updating(), vi.fn(), () => []]
+  const unused = { order: vi.fn(), hostOf: vi.fn(), minuteOfWeek: () => 0, blockingAlerts: none, ownAddresses: none }
+  const loop = new UpdateLoop({ ...unused, clock, gate, feed, state: () => state, watches: none, updaters: none })
+  loop.start()
+  await clock.pass(10_000)
+  await loop.close()
+  expect(feed.mock.calls.some(([{ kind }]) => kind === 'update-sight')).toBe(looks)
+})
+
+test('a follower refuses an order about updates, and changes nothing', () => {
+  const state = updating()
+  const order = { order: 'abort', by: 'anna' } as const
+  const decision = decidePaired(state, { kind: 'update-order', order }, new ManualClock().now(), stepUpdates)
+  expect(decision.effects).toMatchObject([{ kind: 'answer', ok: false, code: 'not-leader' }])
+  expect(decision.state.updateRuns).toBe(state.updateRuns)
+})
+
+test('a successor with another clock follows the upgrade that runs, under the same name', () => {
+  const run = liveRun(updating()) as UpdateRun
+  const there = new ManualClock().now()
+  const text = encodeRow(run, { pairMs: 0, at: run.startedAt, isGuess: false }, run.startedAt)
+  const inherited = decodeRow(text, { pairMs: 0, at: there, isGuess: false }, there) as UpdateRun
+  expect(inherited.startedAt).toEqual(there)
+  expect(unitOf(inherited, 1)).toBe(unitOf(run, 1))
+})
+
+test('a follower checks no images', async () => {
+  const clock = new ManualClock()
+  const sleep = vi.spyOn(clock, 'sleep')
+  const service = new ImageService({ clock, store: new MemoryAlertStore(), feed: vi.fn(), gate: FOLLOWER })
+  onTestFinished(() => service.use(undefined))
+  await service.use({ paths: [], repositories: [], registries: [], ignore: [], everyMs: 86_400_000 })
+  await expect.poll(() => sleep).toHaveBeenCalled()
+  expect(service.last).toBeUndefined()
+})
+
+test('a former leader reminds nobody, until it leads again', async () => {
+  let leads = false
+  const bench = await new AlertBench({ reminds: () => leads, policy: { remindEveryMs: 3_600_000 } }).start()
+  await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
+  await bench.pass(5_400_000)
+  leads = true
+  await bench.pass(3_600_000)
+  expect(bench.channel('chat').received).toEqual(['firing HostDown', 'reminder HostDown'])
+  await bench.stop()
+})
