@@ -33,7 +33,10 @@ test.each([
 })
 
 test('an etcd that anybody can write to is a risk, and so is one that the power failure plan shuts down', () => {
-  const codes = (...given: Parameters<typeof load>) => risks(load(...given)).map(({ code }) => code).filter((code) => code.includes('etcd'))
+  const codes = (...given: Parameters<typeof load>) =>
+    risks(load(...given))
+      .map(({ code }) => code)
+      .filter((code) => code.includes('etcd'))
   const known = `${SECURE}, login: { username: me, password: { env: ETCD } }`
   const ups = '\nups: { units: [{ name: rack, server: 192.0.2.8 }], hosts: [{ host: pve1, units: [rack] }] }'
   expect([codes(SECURE), codes(known), codes(known, SITE + ups)]).toEqual([['etcd-open'], [], ['plan-needs-etcd']])

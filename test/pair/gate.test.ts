@@ -3,6 +3,8 @@ import { ImageService } from '../../src/app/images/image-service.ts'
 import { Disclosed } from '../../src/config/secret.ts'
 import { decidePaired } from '../../src/core/pair/decide.ts'
 import { decodeRow, encodeRow } from '../../src/core/pair/pair-time.ts'
+import type { Sightings } from '../../src/core/pair/types.ts'
+import { refusalsFor } from '../../src/core/recovery/guards/evaluate.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { Effect } from '../../src/core/state/types.ts'
 import { liveRun } from '../../src/core/updates/live.ts'
@@ -25,7 +27,7 @@ import { UpdatingDaemon } from '../faces/updating-daemon.ts'
 // Every way to act other than by a power device; those are in test/sim/pair.
 
 const FOLLOWER = { refusal: () => TERM_OVER.sentence, permit: async () => TERM_OVER }
-const updating = () => new UpdatingDaemon().night.order('run').installs('pve2').sim.state
+const updating = () => new UpdatingDaemon().night.order('run').sim.state
 
 test.each([
   { kind: 'action', action: { id: 'a', do: 'shutdown-node' } },
@@ -48,7 +50,13 @@ test.each([
     wakeOnLan: run,
     leadership: {
       term: {},
-      decide: (state, { kind }) => ({ state, changes: [], events: [], incoming: [], effects: kind === 'wake' ? [effect as Effect] : [] }),
+      decide: (state, { kind }) => ({
+        state,
+        changes: [],
+        events: [],
+        incoming: [],
+        effects: kind === 'wake' ? [effect as Effect] : [],
+      }),
       refusal: () => undefined,
       permit: () => new Promise((resolve) => asking.push(resolve)),
       permitCommand: vi.fn(),
@@ -70,7 +78,11 @@ test('a follower asks neither Proxmox nor a node to act', async () => {
   const settings = { cluster: 'main', endpoints: [], auth, pollMs: 15_000, timeoutMs: 1_000 }
   const watch = watchCluster(settings, { clock: new ManualClock(), random: () => 0, gate: FOLLOWER })
   onTestFinished(() => watch.close())
-  const shell = createNodeShell('main', { user: 'root', port: 22, keyFile: '', knownHostsFile: '', addresses: {} }, { gate: FOLLOWER })
+  const shell = createNodeShell(
+    'main',
+    { user: 'root', port: 22, keyFile: '', knownHostsFile: '', addresses: {} },
+    { gate: FOLLOWER },
+  )
   const refused = { ok: false, sentence: TERM_OVER.sentence }
   expect(await watch.act({ do: 'start-guest', guest: 'qemu/100', node: 'pve1' })).toMatchObject(refused)
   expect(await shell.act('pve1', 'shut-down')).toMatchObject({ ...refused, mayHaveHappened: false })
@@ -126,4 +138,21 @@ test('a former leader reminds nobody, until it leads again', async () => {
   await bench.pass(3_600_000)
   expect(bench.channel('chat').received).toEqual(['firing HostDown', 'reminder HostDown'])
   await bench.stop()
+})
+
+test.each([
+  ['update', { verdict: 'up' }, ['seen-elsewhere']],
+  ['update', { verdict: 'wedged' }, []],
+  ['update', undefined, ['alone']],
+  ['recovery', { verdict: 'wedged' }, ['seen-elsewhere']],
+  ['ups', { verdict: 'up', answerMs: 1 }, ['seen-elsewhere']],
+  ['ups', undefined, []],
+  ['operator', { verdict: 'up' }, []],
+] as const)('a cut for %s of a host that the other sees as %o is held by %o', (purpose, seen, guards) => {
+  const now = new ManualClock().now()
+  const wd2: Sightings = seen === undefined ? {} : { pve1: { ...seen, loss: 0 } }
+  const pair = { role: 'leader', policy: { witnesses: 1, aloneForMs: 1, whenAlone: 'act' }, vantages: { wd2 } } as const
+  const { state } = decidePaired(initialState(EMPTY_SNAPSHOT, POLICY, now), { kind: 'pair', pair }, now)
+  const codes = POLICY.hosts.flatMap((host) => refusalsFor(state, host, purpose, now)).map(({ code }) => code)
+  expect(codes.filter((code) => code === 'alone' || code === 'seen-elsewhere')).toEqual(guards)
 })

@@ -1,8 +1,8 @@
 import { list } from '../../core/phrase.ts'
-import type { Instance, Pair } from '../pair.ts'
+import type { Pair } from '../pair.ts'
 import { count, span } from './format.ts'
 
-/** Who leads and since when, then a line for each other instance. */
+/** A line for each instance, the leader first. */
 export function instanceLines({ name, leader, instances }: Pair): { isHealthy: boolean; sentence: string }[] {
   const { version } = instances.find((each) => each.name === name) ?? {}
   const leads = leader?.since === undefined ? 'leader' : `leader for ${span(leader.since.agoMs)}`
@@ -15,7 +15,7 @@ export function instanceLines({ name, leader, instances }: Pair): { isHealthy: b
         return { isHealthy: false, sentence: `${title}: ${role.replace('-', ' ')}, last seen ${span(heard.agoMs)} ago` }
       }
       const odd = [
-        ...problems,
+        ...(problems.length === 0 ? [] : [few(problems)]),
         ...(instance.version === version ? [] : [`version ${instance.version}`]),
         ...(differences.length === 0 ? [] : [`configuration differs in ${few(differences)}`]),
       ]
@@ -25,6 +25,6 @@ export function instanceLines({ name, leader, instances }: Pair): { isHealthy: b
     })
 }
 
-function few(parts: Instance['differences']): string {
+function few(parts: readonly string[]): string {
   return list(parts.length > 3 ? [...parts.slice(0, 2), `${parts.length - 2} more`] : parts)
 }

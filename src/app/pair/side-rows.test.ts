@@ -8,8 +8,23 @@ function instance(wallErrorMs: number) {
   const clock = Object.assign(new BenchClock(), { wallErrorMs })
   const [store, changed, now] = [new MemoryAlertStore(), vi.fn(), clock.now()]
   const silence = (host: string) =>
-    store.transact((rows) => rows.insertSilence({ matchers: [`host=${host}`], by: 'anna', comment: '', startsMs: 0, endsMs: now.wallMs + 60_000 }))
-  return { store, changed, now, silence, side: sideRowsOf(store, clock, changed), anchor: { pairMs: 0, at: now, isGuess: false } }
+    store.transact((rows) =>
+      rows.insertSilence({
+        matchers: [`host=${host}`],
+        by: 'anna',
+        comment: '',
+        startsMs: 0,
+        endsMs: now.wallMs + 60_000,
+      }),
+    )
+  return {
+    store,
+    changed,
+    now,
+    silence,
+    side: sideRowsOf(store, clock, changed),
+    anchor: { pairMs: 0, at: now, isGuess: false },
+  }
 }
 
 test('silences and budgets replace those of a follower whose clock is a day ahead; its own records stay', () => {
@@ -27,7 +42,9 @@ test('silences and budgets replace those of a follower whose clock is a day ahea
   follower.side.replace(copied)
 
   const { rows } = follower.store
-  expect(rows.silences(follower.now.wallMs + 1)).toMatchObject([{ matchers: ['host=pve1'], endsMs: follower.now.wallMs + 60_000 }])
+  expect(rows.silences(follower.now.wallMs + 1)).toMatchObject([
+    { matchers: ['host=pve1'], endsMs: follower.now.wallMs + 60_000 },
+  ])
   expect(rows.kept('guest')).toEqual([['main/qemu/100', { resets: [follower.now] }]])
   expect(rows.kept('drill')).toHaveLength(1)
   expect(follower.changed).toHaveBeenCalledOnce()

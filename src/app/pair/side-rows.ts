@@ -67,7 +67,7 @@ function replaceSilences(rows: AlertRows, wanted: Rows, nowMs: number): boolean 
   const lasting = [...wanted.values()].filter(isSilence).filter(({ endsAt }) => endsAt.wallMs > nowMs)
   const missing = new Map(lasting.map((silence) => [pathOf(silence), silence]))
   let hasChanged = false
-  for (const silence of rows.silences(nowMs)) {
+  for (const silence of rows.silences(nowMs).filter(({ endsMs }) => endsMs > nowMs)) {
     const endsMs = missing.get(pathOf(silence))?.endsAt.wallMs
     missing.delete(pathOf(silence))
     if (endsMs !== undefined && Math.abs(endsMs - silence.endsMs) < SAME_END_MS) continue

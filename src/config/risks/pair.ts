@@ -17,19 +17,13 @@ export const etcdOpen: RiskRule = ({ pair }) => {
   ]
 }
 
-/** Which machine a member of etcd runs on is known only where it has the address of a host, or shares ours. */
-export const planNeedsEtcd: RiskRule = ({ pair, ups, hosts }) => {
-  if (pair === undefined || ups === undefined) return []
-  const members = pair.endpoints.map((url) => new URL(url).hostname)
-  const staged = new Set(ups.policy.stages.flatMap((stage) => stage.hosts))
-  const carrier = hosts.find(
-    ({ name, address, runsHere }) => staged.has(name) && (runsHere || members.includes(address)),
-  )
-  if (carrier === undefined) return []
+/** Which hosts carry the members of etcd cannot be seen from here. */
+export const planNeedsEtcd: RiskRule = ({ pair, ups }) => {
+  if (pair === undefined || ups === undefined || ups.policy.hosts.length === 0) return []
   return [
     {
       code: 'plan-needs-etcd',
-      sentence: `The power failure plan shuts down ${carrier.name}, which carries an instance or a member of etcd. The plan stops where etcd loses its majority.`,
+      sentence: 'The power failure plan needs etcd for every step: it stops if it shuts down most of etcd’s members.',
       remedy: 'Keep a majority of etcd’s members, and one instance, on machines that the plan does not shut down.',
     },
   ]

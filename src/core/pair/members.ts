@@ -6,6 +6,7 @@ import type { Member } from './records.ts'
 import type { Sighting, Sightings } from './types.ts'
 
 const MAX_NAMED = 8
+const MAX_UNREACHABLE = 100
 
 function few(names: readonly string[]): string {
   return list(names.length > MAX_NAMED ? [...names.slice(0, MAX_NAMED), `${names.length - MAX_NAMED} more`] : names)
@@ -20,15 +21,17 @@ export function problemsOf(state: State): string[] {
   return [
     ...(storeOk ? [] : ['cannot write its state']),
     ...(isolatedSince === undefined ? [] : ['reaches no reference target']),
-    ...(brokenChannels.length === 0 ? [] : [`cannot use the probe ${few(brokenChannels)}`]),
-    ...(unreachable.length === 0 ? [] : [`cannot reach ${few(unreachable)}`]),
+    ...brokenChannels.map((probe) => `cannot use the probe ${probe}`),
+    ...unreachable.slice(0, MAX_UNREACHABLE).map((name) => `cannot reach ${name}`),
   ]
 }
 
-/** Another instance that may lead and has none of the problems that this one has. */
+/** Another instance that may lead and lacks a problem of this one, without having one of its own. */
 export function fitterOf(own: Member, others: readonly Member[]): Member | undefined {
-  if (own.problems.length === 0) return undefined
-  return others.find(({ observer, problems }) => !observer && problems.length === 0)
+  return others.find(
+    ({ observer, problems }) =>
+      !observer && problems.length < own.problems.length && problems.every((each) => own.problems.includes(each)),
+  )
 }
 
 /** What this instance can testify to. Life always counts; a missing reply only while its own network works. */
@@ -83,7 +86,7 @@ export function degradationOf(
   for (const { name, problems } of others) {
     // What the leader suffers from as well has an alert of its own.
     const theirs = problems.filter((problem) => !own.problems.includes(problem))
-    if (theirs.length > 0) sentences.push(`${name} ${list(theirs)}.`)
+    if (theirs.length > 0) sentences.push(`${name} ${few(theirs)}.`)
   }
   if (others.length < witnesses) {
     sentences.push(

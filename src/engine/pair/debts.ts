@@ -27,14 +27,32 @@ export class Debts {
   readonly #standing: Standing
   #debts = new Set<Debt>()
   #isStopping = false
+  /** The operations of this term that have a breadcrumb, and whether an OFF of theirs may have left. */
+  readonly #hasCut = new Map<string, boolean>()
 
   constructor(parts: PairParts, standing: Standing) {
     this.#parts = parts
     this.#standing = standing
   }
 
+  /** The leader has decided on an OFF. */
+  issued(operation: string): void {
+    const { intents } = this.#parts.state()
+    for (const id of this.#hasCut.keys()) if (intents[id] === undefined) this.#hasCut.delete(id)
+    if (!this.#hasCut.has(operation)) this.#hasCut.set(operation, false)
+  }
+
+  /** etcd has allowed it. */
+  permitted(operation: string): void {
+    this.#hasCut.set(operation, true)
+    this.mayBeLate.add(operation)
+  }
+
   /** From now on the breadcrumbs are paid here, and not by the engine. */
   load(): void {
+    // A successor may never hear of an OFF that etcd did not allow, and paying for it would cut its own cycle short.
+    for (const [operation, hasCut] of this.#hasCut) if (!hasCut) this.#parts.breadcrumbs.remove(operation)
+    this.#hasCut.clear()
     this.#debts = new Set(this.#read().map((breadcrumb) => ({ breadcrumb, failures: 0, notBeforeMs: 0 })))
   }
 
@@ -52,6 +70,7 @@ export class Debts {
     for (const { operation, leg } of cutLegs(state())) {
       const { id: intent, target, reason, holdMs } = operation
       const { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } = leg.offCommittedAt ?? clock.now()
+      this.#hasCut.set(intent, true)
       const deviceId = state().pins[leg.ref.device]?.deviceId
       breadcrumbs.put({ ...leg.ref, intent, target, reason, holdMs, deviceId, offAtWallMs, bootId, offAtMonoMs })
     }

@@ -13,7 +13,7 @@ import {
 } from '../../core/pair/records.ts'
 import { isSharedKey, sharedRows } from '../../core/pair/rows.ts'
 import type { PairInput, PairNow, Role } from '../../core/pair/types.ts'
-import { list, spell } from '../../core/phrase.ts'
+import { spell } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
 import { metaOf, roundOf } from '../../core/state/initial.ts'
 import type { SharedResult } from '../../ports/pair.ts'
@@ -268,7 +268,8 @@ export class Election {
     if (fitter === undefined) this.#fitMs = this.#nowMs()
     const patienceMs = 2 * Math.max(intervalMs, deviceCheckMs) + this.#parts.settings.leaseMs
     if (fitter === undefined || this.#nowMs() - this.#fitMs < patienceMs) return
-    if ((await term.permit()).ok) this.#stepDown(`It ${list(own.problems)}, and ${fitter.name} is healthy.`)
+    const problem = own.problems.find((each) => !fitter.problems.includes(each))
+    if ((await term.permit()).ok) this.#stepDown(`It ${problem}, unlike ${fitter.name}.`)
   }
 
   /** A lease that ends without any sign of trouble has passed while this machine stood still, clocks and all. */

@@ -58,6 +58,9 @@ export class Pair implements Leadership, PairFace {
       if (isShared(change) && adopted?.has(change.value) !== true)
         term.put(rowKey(change.collection, change.key), change.value)
     }
+    for (const effect of decision.effects) {
+      if (effect.kind === 'command' && effect.command.op === 'off') this.#election.debts.issued(effect.command.intent)
+    }
     const ended = input.kind === 'command-result' ? state.commands[input.command] : undefined
     if (ended?.op === 'off') void this.#confirmOff(term, ended)
     return decision
@@ -74,16 +77,8 @@ export class Pair implements Leadership, PairFace {
   async permitCommand({ op, intent }: Command): Promise<Permit> {
     if (op === 'identify' || op === 'read') return { ok: true }
     if (op === 'on' || op === 'disarm') return this.#permitOn()
-    const { breadcrumbs, state } = this.#parts
-    const tries = state().intents[intent]?.legs.reduce((sum, { offTries = 0 }) => sum + offTries, 0)
     const permit = await this.permit()
-    if (op !== 'off') return permit
-    if (permit.ok) this.#election.debts.mayBeLate.add(intent)
-    else if (tries === 1) {
-      // Nothing was cut, and a successor may never hear of this breadcrumb: paying it would cut its own cycle short.
-      breadcrumbs.remove(intent)
-      if (this.term === undefined) this.#election.debts.load()
-    }
+    if (op === 'off' && permit.ok) this.#election.debts.permitted(intent)
     return permit
   }
 

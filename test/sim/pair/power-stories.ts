@@ -82,6 +82,14 @@ export const POWER_STORIES = {
     assert.deepEqual(site.senders('off'), [])
     assert.equal(site.a.breadcrumbs.files.size, 0)
   },
+  async 'OFFs for two supplies that etcd has not allowed leave no debt'(site) {
+    const levels = [['0', '1'].map((outlet) => ({ device: 'strip', outlet }))]
+    site.policy = { ...site.policy, hosts: site.policy.hosts.slice(0, 1).map((host) => ({ ...host, levels })) }
+    await strikeAt(site, 'arm-sent', () => site.at('arm-sent', (a) => a.cutFrom.add('etcd')))
+    await site.until('the breadcrumb', 1_000, () => site.a.breadcrumbs.files.size > 0)
+    await site.until('the end of the term', 20_000, () => site.a.role === 'detached')
+    assert.equal(site.a.breadcrumbs.files.size, 0)
+  },
   async 'a process that was stopped with etcd’s yes in hand lets it lapse'(site) {
     await strikeAt(site, 'off-permitted', () => site.a.machine.pause(false))
     await site.pass(40_000)
@@ -197,7 +205,9 @@ export const POWER_STORIES = {
     assert.deepEqual(site.a.guards('pve1'), ['alone'])
     await site.endsWell()
   },
-  async 'a leader that cannot reach the strip hands over'(site) {
+  async 'a leader that cannot reach the strip hands over, although another device is dead for all'(site) {
+    const dead = { name: 'bmc', driver: 'simulated', slowestCommandMs: SLOWEST_MS, outlets: [] }
+    site.policy = { ...site.policy, devices: [...site.policy.devices, dead] }
     await site.open()
     site.a.cutFrom.add('strip')
     site.hang()

@@ -40,7 +40,12 @@ export function announce(draft: Draft, before: State, input: Input): void {
   if (steps !== undefined) incoming.push(...steps.ended)
 }
 
-const PAIR_ALERTS = ['WatchdogEtcdUnavailable', 'WatchdogPairDegraded', 'WatchdogPairFlapping', 'WatchdogPairMismatch'] as const
+const PAIR_ALERTS = [
+  'WatchdogEtcdUnavailable',
+  'WatchdogPairDegraded',
+  'WatchdogPairFlapping',
+  'WatchdogPairMismatch',
+] as const
 
 /** What was reported to an earlier process and nobody has written down: whoever knows will say it again. */
 function forgetProcess(sight: Sight): void {

@@ -3,14 +3,14 @@ import { count, list, spell } from '../../phrase.ts'
 import { outletKey } from '../../power/types.ts'
 import { metaOf, roundOf } from '../../state/initial.ts'
 import { elapsedMs, reached } from '../../time.ts'
-import { EVERYONE, type Guard, RECOVERY, type Situation } from './guard.ts'
+import { AUTOMATIC, EVERYONE, type Guard, type Situation } from './guard.ts'
 
 /** Guards about the other instances. They are asked only where `pair` is configured. */
 export const instanceGuards: readonly Guard[] = [
   { code: 'not-leader', purposes: EVERYONE, check: ({ state }) => roundOf(state).pair?.refusal },
   { code: 'former-leader', purposes: EVERYONE, check: formerLeader },
-  { code: 'seen-elsewhere', purposes: ['recovery', 'ups'], check: seenElsewhere },
-  { code: 'alone', purposes: RECOVERY, check: alone },
+  { code: 'seen-elsewhere', purposes: AUTOMATIC, check: seenElsewhere },
+  { code: 'alone', purposes: ['recovery', 'update'], check: alone },
 ]
 
 function formerLeader({ state, host, self, now }: Situation): string | undefined {
@@ -32,6 +32,8 @@ function seenElsewhere({ state, host, purpose }: Situation): string | undefined 
   const lives = (seen: Sighting | undefined) => {
     // The power failure plan has just shut the host down itself, and verdicts lag by some rounds.
     if (purpose === 'ups') return seen?.answerMs !== undefined
+    // A reboot that hangs may leave the kernel answering.
+    if (purpose === 'update') return seen?.verdict === 'up'
     return seen?.verdict === 'up' || (seen?.verdict === 'wedged' && host.onWedged !== 'cycle')
   }
   const names = Object.entries(roundOf(state).pair?.vantages ?? {}).flatMap(([name, hosts]) =>
