@@ -13,15 +13,16 @@ RUN bin/node scripts/build.ts \
   && mkdir -p /program/bin \
   && cp -r dist package.json LICENSE /program/ \
   && cp bin/node bin/proxmox-watchdog /program/bin/ \
-  && cp node_modules/node-linux-*/bin/node /program/bin/node-here
+  && bin/node scripts/package/strip-elf.ts < "$(ls node_modules/node-linux-*/bin/node)" > /program/bin/node-here \
+  && chmod 755 /program/bin/node-here
 
 FROM ${BASE}
-# More programs for this image, such as `fence-agents-ipmilan openssh-client`.
+# More programs for this image, such as `fence-agents-ipmilan git`.
 ARG PACKAGES=""
 # fping has its right from its file; where the container may not have it, ping needs none. No program can become another
 # user, and ssh works only for one that has a name.
 RUN apt-get update \
-  && apt-get install --yes --no-install-recommends fping iputils-ping libcap2-bin ${PACKAGES} \
+  && apt-get install --yes --no-install-recommends fping iputils-ping libcap2-bin openssh-client ${PACKAGES} \
   && find / -xdev -type f -perm /6000 -exec chmod a-s {} + \
   && { setcap -r /usr/bin/ping 2>/dev/null || true; } \
   && setcap cap_net_raw+ep /usr/bin/fping \

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs'
+
 const HEADER_BYTES = 64
 const ALLOCATED = 2n
 const NO_BITS = 8
@@ -10,7 +12,7 @@ type Section = { readonly header: Buffer; readonly offset: number; readonly end:
  */
 export function stripElf(elf: Buffer): Buffer {
   if (elf.readUInt32BE(0) !== 0x7f454c46 || elf[4] !== 2 || elf[5] !== 1)
-    throw new Error('This is no 64-bit ELF program.')
+    throw new Error('This is not a 64-bit ELF program.')
   const start = Number(elf.readBigUInt64LE(40))
   const namesAt = elf.readUInt16LE(62)
   const sections = Array.from({ length: elf.readUInt16LE(60) }, (_, index): Section => {
@@ -41,3 +43,6 @@ export function stripElf(elf: Buffer): Buffer {
   stripped.writeUInt16LE(kept.indexOf(names), 62)
   return stripped
 }
+
+// As a program it is a filter, for the Dockerfile.
+if (import.meta.main) process.stdout.write(stripElf(readFileSync(0)))
