@@ -55,6 +55,21 @@ test('a redirect to another server is followed without the token', async () => {
   expect(other.requests).toEqual(['HEAD /m'])
 })
 
+test('a registry that is redirected to is asked for a token of its own, without the login', async () => {
+  const [front, other] = [await StrictRegistry.with(), await StrictRegistry.with('app:1')]
+  front.fault = ({ url }) => [307, { location: `http://${other.address}${url}` }]
+  other.fault = ({ headers }) => headers.authorization?.startsWith('Basic') && [400]
+  const registries = [{ registry: front.address, login: 'me:secret' }]
+  expect(await states(front.dockerfile('app:1', 'app:2'), { registries })).toEqual(['exists', 'missing'])
+})
+
+test('a rate limit that names no time gets one more try before the registry is left alone', async () => {
+  const registry = await StrictRegistry.with('app:1', 'app:2', 'app:3')
+  registry.fault = ({ url }) => (registry.requests.length === 2 || url?.endsWith('/2')) && [429]
+  expect(await states(registry.dockerfile('app:1', 'app:2', 'app:3'))).toEqual(['exists', 'unknown', 'unknown'])
+  expect([asks(registry, /manifests\/2/), asks(registry, /manifests\/3/)]).toEqual([2, 0])
+})
+
 test.each([
   ['a proxy without a backend', 404, {}],
   ['a login page', 200, { 'content-type': 'text/html' }],

@@ -32,6 +32,8 @@ const MAX_CALLS_PER_QUESTION = 6
 const MAX_FAILURES_IN_A_ROW = 3
 export const MAX_RETRY_WAIT_MS = 10_000
 export const MAX_TAG_PAGES = 200
+/** Some limits last a moment only: public.ecr.aws allows one anonymous pull a second. */
+const RETRY_WITHOUT_HINT_MS = 2_000
 const PAUSE_WITHOUT_HINT_MS = 3_600_000
 
 type Answer = HttpAnswer | Failure
@@ -118,24 +120,25 @@ export class Registry {
   /** Logs in when asked to, follows redirects, and sits out a short rate limit. */
   async #ask({ method, url: first, repository }: Question): Promise<Answer> {
     let url = first
-    let hasLoggedIn = false
+    const renewed = new Set<string>()
     for (let calls = 1; ; calls += 1) {
-      const isOwn = url.origin === this.#origin
-      const answer = await this.#call(method, url, isOwn ? this.#authorizations.get(repository) : undefined)
+      const key = `${url.origin} ${repository}`
+      const answer = await this.#call(method, url, this.#authorizations.get(key))
       if (!answer.ok || calls === MAX_CALLS_PER_QUESTION) return answer
       const location = Math.floor(answer.status / 100) === 3 && URL.parse(header(answer, 'location'), url.href)
       if (location) url = location
-      else if (answer.status === 401 && isOwn && !hasLoggedIn) {
-        hasLoggedIn = true
-        const login = await this.#logIn(answer, repository)
+      else if (answer.status === 401 && !renewed.has(key)) {
+        renewed.add(key)
+        const login = await this.#logIn(answer, url, repository)
         if (!login.ok) return login
-        this.#authorizations.set(repository, login.authorization)
+        this.#authorizations.set(key, login.authorization)
       } else return answer
     }
   }
 
-  async #logIn(refusal: HttpAnswer, repository: string): Promise<Result<{ authorization: string }>> {
-    const { login } = this.#access
+  /** A name that only redirects to another registry gets an anonymous token there: the login is not for that one. */
+  async #logIn(refusal: HttpAnswer, { origin }: URL, repository: string): Promise<Result<{ authorization: string }>> {
+    const login = origin === this.#origin ? this.#access.login : undefined
     const basic = login === undefined ? undefined : `Basic ${Buffer.from(login).toString('base64')}`
     const challenge = header(refusal, 'www-authenticate')
     const field = (name: string) =>
@@ -178,7 +181,7 @@ export class Registry {
       return failure
     }
     if (answer.status !== 429) return answer
-    const waitMs = answer.retryAfterMs ?? PAUSE_WITHOUT_HINT_MS
+    const waitMs = answer.retryAfterMs ?? (isRetry ? PAUSE_WITHOUT_HINT_MS : RETRY_WITHOUT_HINT_MS)
     if (waitMs <= MAX_RETRY_WAIT_MS && !isRetry)
       return sleep(waitMs).then(() => this.#call(method, url, authorization, true))
     this.pausedUntilMs = Date.now() + Math.max(waitMs, MAX_RETRY_WAIT_MS)

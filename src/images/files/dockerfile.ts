@@ -24,7 +24,9 @@ export function imagesInDockerfile(text: string): Use[] {
     if (name === 'FROM') {
       const [written = '', , stage] = words.slice(flags.length)
       const image = expand(written, defaults)
-      if (!stages.has(image.toLowerCase())) bases.push(useOf(image, line))
+      // `ARG VERSION=""` leaves the value to --build-arg.
+      const isIncomplete = /^$|^[/:]|:-|[:@]$/.test(image)
+      if (!stages.has(image.toLowerCase())) bases.push(useOf(isIncomplete ? written : image, line))
       if (stage !== undefined) stages.add(stage.toLowerCase())
       hasBegun = true
     }

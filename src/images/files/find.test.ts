@@ -92,6 +92,23 @@ test('a Dockerfile names images by its ARGs, and not by its stages or here-docum
   ])
 })
 
+test('patterns of policies, encrypted values and empty ARGs are skipped, not taken for invalid references', () => {
+  expect(
+    found({
+      Dockerfile: 'ARG NONE=""\nFROM $NONE\nFROM a:${NONE}-slim\nFROM ${NONE}b\nFROM c:',
+      'policy.yaml': pod('"!*:latest"'),
+      'values.sops.yaml': 'image: { repository: a, tag: "ENC[AES256_GCM,data:eA==,type:str]" }',
+    }),
+  ).toEqual([
+    'Dockerfile:2 $NONE (skipped)',
+    'Dockerfile:3 a:${NONE}-slim (skipped)',
+    'Dockerfile:4 b',
+    'Dockerfile:5 c:',
+    'policy.yaml:3 !*:latest (skipped)',
+    'values.sops.yaml:1 The image (skipped)',
+  ])
+})
+
 test('Helm values are put together, and only the main image takes the version of the chart', () => {
   const values = `image: { registry: nas.lan, repository: app, tag: "" }
 db: { image: { repository: db, tag: null } }

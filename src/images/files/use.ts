@@ -23,5 +23,6 @@ export function expand(text: string, variables: Variables): string {
 }
 
 export function useOf(text: string, line: number, skip?: string): Use {
+  if (text.includes('ENC[')) return { text: 'The image', line, skip: 'is encrypted by SOPS' }
   return { text, line, skip: skip ?? (/\$|\{[{%]/.test(text) ? 'has a variable that the files do not set' : undefined) }
 }

@@ -103,6 +103,8 @@ function inValues(holder: Value, defaults: Defaults, isList = false): Use[] {
 
 function inParts(named: Value, parts: Value, defaults: Defaults): Use {
   if (parts.at('imagePullPolicy').text === 'Never') return useOf(named.text, named.line, 'is never pulled')
+  // Policies, such as Kyverno's, match images under the same key.
+  if (/[*?]|^!/.test(named.text)) return useOf(named.text, named.line, 'is a pattern')
   if (!defaults.isChart) return useOf(named.text, named.line)
   const written = split(named.text)
   const registry = parts.at('registry').text && (defaults.registry || parts.at('registry').text)
