@@ -48,9 +48,24 @@ wants_netconsole() {
 
 # Runs with each refresh: the watchdog may have been off at boot, or have another MAC address by now.
 set_up_netconsole() {
-  rm -f "$RUN/netconsole-problem"
+  rm -f "$RUN/netconsole-problem" "$RUN/netconsole-bridge"
   wants_netconsole || { remove_netconsole; return 0; }
   problem=$(point_netconsole) || store "$RUN/netconsole-problem" "$problem"
+}
+
+# DEVICE. Since Linux 6.12 (commit 45160cebd6ac) a bridge that carries netconsole refuses veth ports, which containers
+# and the firewalls of VMs need.
+would_block_guests() {
+  case $(uname -r) in [1-5].* | 6.[0-9].* | 6.1[01].*) return 1 ;; esac
+  rests_on_bridge "/sys/class/net/$1"
+}
+
+rests_on_bridge() {
+  [ ! -d "$1/bridge" ] || return 0
+  for lower in "$1"/lower_*; do
+    if [ -d "$lower" ] && rests_on_bridge "$lower"; then return 0; fi
+  done
+  return 1
 }
 
 # Prints the problem and fails if there is one.
@@ -58,6 +73,11 @@ point_netconsole() {
   route=$(ip -o route get "$NETCONSOLE_ADDRESS" 2>/dev/null) || { echo "there is no route to $NETCONSOLE_ADDRESS"; return 1; }
   device=$(word_after dev "$route") source=$(word_after src "$route") hop=$(word_after via "$route")
   [ "$device" != lo ] || { echo "$NETCONSOLE_ADDRESS is this node itself"; return 1; }
+  if would_block_guests "$device"; then
+    remove_netconsole
+    store "$RUN/netconsole-bridge" "$device"
+    return 0
+  fi
   hop=${hop:-$NETCONSOLE_ADDRESS}
   # A dying kernel sends no ARP request, so the next hop is looked up now.
   ping -c 1 -W 2 -I "$device" "$hop" >/dev/null 2>&1
@@ -90,6 +110,8 @@ witnesses_status() {
   [ "$WITNESSES" = yes ] || { show off witnesses 'turned off'; return; }
   if ! wants_netconsole; then
     show off netconsole 'NETCONSOLE_ADDRESS is not set'
+  elif [ -e "$RUN/netconsole-bridge" ]; then
+    show off netconsole "not available on $(cat "$RUN/netconsole-bridge"): since Linux 6.12 it keeps guests from joining the bridge"
   elif [ -e "$RUN/netconsole-problem" ]; then
     show warning netconsole "$(cat "$RUN/netconsole-problem")"
   elif grep -qsx 1 "$NETCONSOLE/enabled"; then

@@ -110,6 +110,21 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
     expect(await addresses()).not.toContain('192.0.2.2')
   })
 
+  // A macvlan rests on its bridge as a VLAN does, and needs no 8021q in the kernel of the machine that runs the tests.
+  test('a VLAN on a bridge gets its address back, and one on a plain card is left alone', async () => {
+    const stanza = (name: string, address: string) => `auto ${name}\niface ${name} inet static\n\taddress ${address}\n`
+    node.write(
+      '/etc/network/interfaces',
+      INTERFACES + stanza('vmbr1.5', '203.0.113.5/25') + stanza('card.6', '203.0.113.200/25'),
+    )
+    const output = await rescue(
+      'ip link add vmbr1.5 link vmbr1 up type macvlan; ip link add card.6 link far-eno2 up type macvlan',
+    )
+    expect(output).toContain('restored 203.0.113.5/25 on vmbr1.5 by adding')
+    expect([await addresses('vmbr1.5'), await addresses('card.6')]).toEqual(['203.0.113.5/25', ''])
+    await node.must('ip link del vmbr1.5; ip link del card.6')
+  })
+
   test('of two rescues at once only one acts', async () => {
     const output = await node.must(`${LOSE}; ${NAME} rescue & ${NAME} rescue; wait`)
     expect(output.match(/restored|RTNETLINK|Error/g)).toEqual(['restored'])

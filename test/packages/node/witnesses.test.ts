@@ -21,13 +21,17 @@ mount -t pstore pstore /sys/fs/pstore
 touch -d 2020-01-01 "$BOOT_MARKER"
 note_boot
 if [ -n "$(ls /sys/fs/pstore)" ]; then echo finished; sleep 9999; fi
-for module in e1000 bridge veth configfs; do modprobe $module; done
+for module in e1000 bridge veth 8021q configfs; do modprobe $module; done
 mount -t configfs configfs /sys/kernel/config
 set_up_netconsole; witnesses_status
 ip link add vmbr0 type bridge; ip link set eth0 master vmbr0; ip link set eth0 up; ip link set vmbr0 up
 ip address add 10.0.2.15/24 dev vmbr0
 until set_up_netconsole; [ ! -e /run/netconsole-problem ]; do sleep 1; done
-remove_netconsole; set_up_netconsole; set_up_netconsole
+ip link add link vmbr0 name vmbr0.5 type vlan id 5
+(uname() { echo 6.14.8-2-pve; }
+set_up_netconsole; witnesses_status; [ -d "$NETCONSOLE" ] || echo the bridge is free
+for device in eth0 vmbr0.5; do would_block_guests $device && echo "avoids $device"; done)
+set_up_netconsole; set_up_netconsole
 ip link add veth100i0 address fe:ff:00:00:00:01 type veth; ip link set veth100i0 master vmbr0 && ip link del veth100i0 && echo a guest came and went
 witnesses_status
 echo c >/proc/sysrq-trigger`
@@ -40,7 +44,20 @@ test('the panic of a real kernel arrives by netconsole over a bridge, and pstore
   await once(socket.bind(0, '127.0.0.1'), 'listening')
   const initramfs = makeInitramfs(folder, {
     init: init(socket.address().port),
-    modules: ['e1000', 'bridge', 'stp', 'llc', 'veth', 'configfs', 'netconsole', 'ramoops', 'reed_solomon'],
+    modules: [
+      'e1000',
+      'bridge',
+      'stp',
+      'llc',
+      'veth',
+      '8021q',
+      'garp',
+      'mrp',
+      'configfs',
+      'netconsole',
+      'ramoops',
+      'reed_solomon',
+    ],
     files: { '/witnesses.sh': nodeFile('lib/records.sh') + nodeFile('lib/witnesses.sh') },
   })
   const network = ['-netdev', 'user,id=lan,ipv6=off,ipv4=on', '-device', 'e1000,netdev=lan,romfile=']
@@ -55,6 +72,10 @@ test('the panic of a real kernel arrives by netconsole over a bridge, and pstore
   expect(machine.output()).toContain(`there is no route to ${WATCHDOG}`)
   expect(machine.output()).toMatch(
     /a guest came and went\s+ok +netconsole +sends to .*\s+ok +pstore +keeps panics in ramoops/,
+  )
+  // With the kernel of Proxmox VE 9, no container could start on that bridge.
+  expect(machine.output()).toMatch(
+    /off +netconsole +not available on vmbr0:.*\s+.*\s+the bridge is free\s+avoids vmbr0.5/,
   )
   expect(machine.output()).toContain('pstore: Kernel panic - not syncing: sysrq triggered crash')
   expect(netconsole.filter((line) => line.includes('netconsole is set up'))).toHaveLength(2)
