@@ -145,6 +145,7 @@ export class OptionalServices {
     const { createUpdateService } = await import('./updates/update-service.ts')
     return createUpdateService({
       ...this.#parts,
+      isPatching: () => this.patchRuns().some(({ state }) => state === 'running'),
       configuration: () => this.#configuration,
       watches: () => this.proxmox.clusters(),
       hostOf: (cluster, node) => this.proxmox.hostOf(cluster, node),

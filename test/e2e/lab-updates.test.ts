@@ -93,6 +93,7 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
     updaters: () => [updater],
     hostOf: (_cluster, node) => node,
     ownAddresses: () => [],
+    isPatching: () => false,
     blockingAlerts: () => [],
     minuteOfWeek: () => Math.floor(nowMs / 60_000),
   })

@@ -448,6 +448,10 @@ export const ROWS: Readonly<Record<string, Row>> = {
       'test/peers/updates/upgrade.test.ts > a mirror that hangs ends the check and the upgrade at their deadlines',
     ],
   },
+  'rolling updates in the history': {
+    constants: ['src/core/updates/steps/finish.ts MAX_KEPT_RUNS'],
+    tests: ['test/limits/update-history.test.ts > the last 20 rolling updates are kept'],
+  },
   'lines read from a task log': {
     constants: ['src/proxmox/polling/tasks-section.ts MAX_LINES'],
     tests: [

@@ -9,7 +9,7 @@ import { configuredClusters } from '../proxmox/configured.ts'
 
 export type UpdateServiceParts = Pick<
   UpdateLoopParts,
-  'clock' | 'gate' | 'state' | 'feed' | 'order' | 'watches' | 'hostOf'
+  'clock' | 'gate' | 'state' | 'feed' | 'order' | 'watches' | 'hostOf' | 'isPatching'
 > & {
   /** The one in force. */
   readonly configuration: () => Configuration

@@ -98,7 +98,8 @@ export function cephObjections({ ceph }: UpdateSite): Objection[] {
 }
 
 /** Asked only before a host is touched: its own update raises alerts and delays replication. */
-export function startObjections(state: State, policy: UpdatesPolicy, { site, node, alerts }: Scene): Objection[] {
+export function startObjections(state: State, policy: UpdatesPolicy, scene: Scene): Objection[] {
+  const { site, node, alerts, patching } = scene
   const { missingPrivileges: missing, replication } = site
   const stale = replication.filter(({ isStale }) => isStale).map(({ job }) => job)
   const low = (state.policy.ups?.units ?? [])
@@ -109,6 +110,7 @@ export function startObjections(state: State, policy: UpdatesPolicy, { site, nod
     ...waitIf(node.inMaintenance, 'maintenance', `${node.node} is in HA maintenance.`),
     ...waitIf(stale.length > 0, 'replication', `Replication is failing or overdue: ${list(stale)}.`),
     ...waitIf(low.length > 0, 'ups-charge', `UPS ${list(low)} has less than ${policy.minChargePercent} % charge.`),
+    ...waitIf(patching, 'guest-patching', 'Guests are being patched.'),
     ...waitIf(alerts.length > 0, 'blocking-alert', `A blocking alert is firing: ${list(alerts)}.`),
   ]
 }

@@ -12,6 +12,7 @@ export type Scene = HostSight & {
   readonly site: UpdateSite
   readonly node: UpdateNode
   readonly alerts: readonly string[]
+  readonly patching: boolean
   readonly runsWatchdog: boolean
 }
 
@@ -34,7 +35,15 @@ export function sceneOf(state: State, sight: UpdateSight, { host, cluster }: Hos
   }
   return {
     ok: true,
-    scene: { ...seen, host, site, node, alerts: sight.alerts, runsWatchdog: runsWatchdog(state, host) },
+    scene: {
+      ...seen,
+      host,
+      site,
+      node,
+      alerts: sight.alerts,
+      patching: sight.patching,
+      runsWatchdog: runsWatchdog(state, host),
+    },
   }
 }
 

@@ -22,6 +22,8 @@ export type UpdateSight = {
   readonly minuteOfWeek: number
   /** Names of firing alerts that block an update. */
   readonly alerts: readonly string[]
+  /** Ansible is at work in guests. */
+  readonly patching: boolean
   /** By cluster; missing where no node with quorum has just answered. */
   readonly sites: Readonly<Record<string, UpdateSite | undefined>>
   readonly hosts: Readonly<Record<string, HostSight>>

@@ -15,6 +15,7 @@ export type LookoutParts = {
   readonly hostOf: (cluster: string, node: string) => string | undefined
   readonly ownAddresses: () => readonly string[]
   readonly blockingAlerts: () => readonly string[]
+  readonly isPatching: () => boolean
   readonly minuteOfWeek: () => number
 }
 
@@ -40,7 +41,7 @@ export class Lookout {
   }
 
   async look(wanted: WantedSight, signal: AbortSignal): Promise<UpdateSight> {
-    const { clock, watches, blockingAlerts, minuteOfWeek } = this.#parts
+    const { clock, watches, blockingAlerts, isPatching, minuteOfWeek } = this.#parts
     const hosts: Record<string, HostSight> = {}
     const queue = wanted.values()
     const readHosts = async () => {
@@ -52,7 +53,14 @@ export class Lookout {
     const sites = await Promise.all(
       asked.map(async (watch) => [watch.cluster, await this.#readSite(watch, at, signal)]),
     )
-    return { at, hosts, sites: Object.fromEntries(sites), alerts: blockingAlerts(), minuteOfWeek: minuteOfWeek() }
+    return {
+      at,
+      hosts,
+      sites: Object.fromEntries(sites),
+      alerts: blockingAlerts(),
+      patching: isPatching(),
+      minuteOfWeek: minuteOfWeek(),
+    }
   }
 
   async #readHost(wanted: Wanted, signal: AbortSignal): Promise<HostSight> {

@@ -48,6 +48,9 @@ export const checkStories: Stories = {
     { cluster: { replications: [{ id: '101-0', target: 'pve2', everyMs: MINUTE }] } },
     { kind: 'replication-fail', job: '101-0' },
   ),
+  'guest patching in progress is refused': refuses('guest-patching', {}, (night) =>
+    Object.assign(night, { patching: true }),
+  ),
   'a blocking alert is refused': refuses('blocking-alert', {}, (night) =>
     Object.assign(night, { alerts: ['DiskDying'] }),
   ),

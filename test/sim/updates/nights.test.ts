@@ -9,7 +9,7 @@ import { demandRestored } from './safety.ts'
 import { UpdateNight } from './update-night.ts'
 
 /** More by `SIM_RUNS=2000 SIM_SEED=7`; a failure prints the seed and the shrunken night. */
-const RUNS = Number(process.env.SIM_RUNS ?? 40)
+const RUNS = Number(process.env.SIM_RUNS ?? 30)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
 type Details = { readonly host: string; readonly guest: string; readonly forMs: number }

@@ -58,10 +58,11 @@ export const rebootStories: Stories = {
       .sim.runFor(5 * MINUTE)
     expect(night.sim.has('cycle-planned')).toBe(false)
     night
-      .stops('reboot-hung', /took a power cycle/)
+      .stops('reboot-hung', /was overdue/)
       .order('resume')
       .finishes()
     expect(night.inside('pve1')).toMatchObject({ runningKernel: NEW_KERNEL, fallbackKernel: undefined })
+    expect(night.sim.count('cycle-done')).toBe(1)
   },
 
   'a hang on the way down and another in the new kernel take two cycles'(open) {
@@ -94,6 +95,17 @@ export const rebootStories: Stories = {
     night.stops('ssh', /host key/).sim.lies.push({ host: 'pve1', says: 'silence' })
     night.order('resume').stops('reboot-hung', /still see pve1/)
     expect(night.sim.has('cycle-planned')).toBe(false)
+  },
+
+  'a host that answers the last probe before the OFF is not cut'(open) {
+    const night = open(CYCLES)
+    night.inside('pve1').newKernelHangs = true
+    const { sim } = night.order('run').reaches('pve1', 'booting')
+    sim.dropProbes = true
+    night.until('the request', () => sim.has('cycle-planned'))
+    sim.act({ kind: 'heal', host: 'pve1' })
+    sim.runFor(2 * MINUTE)
+    expect([sim.has('cycle-abandoned'), sim.has('cycle-begun')]).toEqual([true, false])
   },
 
   'a hung reboot of a paused update is reported, and not power-cycled'(open) {

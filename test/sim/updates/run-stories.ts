@@ -1,5 +1,4 @@
 import { expect } from 'vitest'
-import { MAX_KEPT_RUNS } from '../../../src/core/updates/steps/finish.ts'
 import { HOUR, MINUTE } from '../setup.ts'
 import { NEW_KERNEL } from './host-inside.ts'
 import type { Stories } from './stories.ts'
@@ -126,15 +125,6 @@ export const runStories: Stories = {
       .sim.reload({ ...night.sim.policy, mode: 'dry-run' })
     const codes = night.order('run').sim.answers.map(({ code }) => code)
     expect(codes.join(' ')).toBe('no-update unknown-host unknown-host started update-in-progress aborted dry-run')
-  },
-
-  'only the last runs are kept'(open) {
-    const night = open()
-    const first = night.order('run').order('abort').run.id
-    night.sim.runFor(MINUTE)
-    for (let count = 0; count < MAX_KEPT_RUNS; count += 1) night.order('run').order('abort')
-    expect(Object.keys(night.sim.durable.updateRuns)).toHaveLength(MAX_KEPT_RUNS)
-    expect(night.sim.durable.updateRuns[first]).toBeUndefined()
   },
 
   'a run whose configuration is removed stops'(open) {

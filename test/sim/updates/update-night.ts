@@ -32,6 +32,7 @@ export class UpdateNight {
   /** Every action of the update, in words. */
   readonly actions: string[] = []
   alerts: readonly string[] = []
+  patching = false
   /** Kills the watchdog once this action, counted from 0, is committed: before it is sent, or after. */
   killAt?: { readonly action: number; readonly sent: boolean }
   readonly #insides: ReadonlyMap<string, HostInside>
@@ -158,6 +159,7 @@ export class UpdateNight {
       sites,
       hosts: Object.fromEntries(hosts),
       alerts: this.alerts,
+      patching: this.patching,
       minuteOfWeek: minuteOfWeek(at.wallMs, undefined),
     }
   }

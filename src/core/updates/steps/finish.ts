@@ -7,7 +7,7 @@ import type { RunEdit } from '../run-edit.ts'
 import type { FullScene } from '../scene.ts'
 import type { HostUpdate, UpdateRun } from '../types.ts'
 
-export const MAX_KEPT_RUNS = 20
+const MAX_KEPT_RUNS = 20
 
 const RESULTS: Readonly<Record<HostUpdate['result'], string>> = {
   updated: 'updated',

@@ -62,7 +62,8 @@ export function awaitBoot(edit: RunEdit, sight: UpdateSight): void {
   if (missing.length > 0) return edit.wait('storage', `Storage ${list(missing)} is not active on ${host}.`)
   const { runningKernel, fallbackKernel } = facts.boot
   if (runningKernel === expected.kernel) {
-    if (expected.cycles > 0) edit.noteTrouble('reboot-hung', `The reboot of ${host} hung, and took a power cycle.`)
+    if (expected.cycles > 0)
+      edit.noteTrouble('reboot-hung', `The reboot of ${host} was overdue, and a power cycle was requested.`)
     return edit.go('starting-guests', { result: 'updated' })
   }
   const kept = fallbackKernel === runningKernel ? ', and keeps it as its default' : ''

@@ -1,0 +1,28 @@
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { text } from './tidy/files.ts'
+
+const rows = [...text('docs/rolling-updates.md').matchAll(/^\| (\d+) \|.*\| (.*) \|$/gm)].map(
+  ([, number, cell = '']) => ({
+    number: Number(number),
+    tests: [...cell.matchAll(/\[(.+?)\]\((.+?)\)/g)].map(([, title = '', link = '']) => ({
+      title,
+      file: join('docs', link),
+    })),
+  }),
+)
+
+/** Of stories, or of tests that are not skipped for good. */
+function titlesIn(file: string): readonly string[] {
+  const titles = file.endsWith('-stories.ts') ? /^ {2}(')(.+?)'[(:]/gm : /^ *(?:test|it)\(\s*(['"])(.+?)\1,/gm
+  return [...text(file).matchAll(titles)].map(([, , title = '']) => title)
+}
+
+test('the table of what has gone wrong elsewhere has its 47 rows', () => {
+  expect(rows.map(({ number }) => number)).toEqual(Array.from({ length: 47 }, (_, index) => index + 1))
+})
+
+test.each(rows)('row $number names tests that exist', ({ tests }) => {
+  expect(tests).not.toEqual([])
+  for (const { file, title } of tests) expect(titlesIn(file), file).toContain(title)
+})
