@@ -55,7 +55,7 @@ function featuresOf(
 }
 
 function updateFeatures({ cluster }: ProxmoxConfiguration, { hosts, updates }: Configuration): ProxmoxFeature[] {
-  return hosts.some((host) => host.cluster === cluster && updates?.hosts.includes(host.name)) ? ['rolling-updates'] : []
+  return hosts.some((host) => host.cluster === cluster && updates?.hosts.includes(host.name)) ? ['host-updates'] : []
 }
 
 /** Nodes are reached where the hosts of their cluster are. */

@@ -128,7 +128,7 @@ function missingPrivileges({ nodes }: ClusterModel, permissions: Permissions | u
   if (permissions === undefined) return []
   const major = majorOf(nodes.map(({ version }) => version))
   // Without `views` guests are hidden, and a full host looks empty.
-  return (['views', 'rolling-updates', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const)
+  return (['views', 'host-updates', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const)
     .flatMap((feature) => missingFor(feature, permissions, major))
     .map(({ privilege, path }) => `${privilege} on ${path}`)
 }

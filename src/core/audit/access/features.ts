@@ -11,7 +11,7 @@ export const PROXMOX_FEATURES = [
   'node-watchdog',
   'power',
   'ceph-flags',
-  'rolling-updates',
+  'host-updates',
 ] as const
 export type ProxmoxFeature = (typeof PROXMOX_FEATURES)[number]
 
@@ -102,7 +102,7 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
       { path: '/storage', anyOf: ['Datastore.Allocate'], below: false, until: 9 },
     ],
   },
-  'rolling-updates': {
+  'host-updates': {
     means: 'migrating guests, or shutting them down and starting them, while their host is updated',
     needs: [
       { path: '/vms', anyOf: ['VM.Migrate'], below: true },
