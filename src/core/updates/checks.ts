@@ -100,6 +100,8 @@ export function cephObjections({ ceph }: UpdateSite): Objection[] {
 /** Asked only before a host is touched: its own update raises alerts and delays replication. */
 export function startObjections(state: State, policy: UpdatesPolicy, scene: Scene): Objection[] {
   const { site, node, alerts, patching } = scene
+  // Another instance may go down with this host, and etcd's majority with it.
+  const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
   const { missingPrivileges: missing, replication } = site
   const stale = replication.filter(({ isStale }) => isStale).map(({ job }) => job)
   const low = (state.policy.ups?.units ?? [])
@@ -110,6 +112,7 @@ export function startObjections(state: State, policy: UpdatesPolicy, scene: Scen
     ...waitIf(node.inMaintenance, 'maintenance', `${node.node} is in HA maintenance.`),
     ...waitIf(stale.length > 0, 'replication', `Replication is failing or overdue: ${list(stale)}.`),
     ...waitIf(low.length > 0, 'ups-charge', `UPS ${list(low)} has less than ${policy.minChargePercent} % charge.`),
+    ...waitIf(isDegraded, 'pair-degraded', 'Not all instances of the watchdog are healthy.'),
     ...waitIf(patching, 'guest-patching', 'Guests are being patched.'),
     ...waitIf(alerts.length > 0, 'blocking-alert', `A blocking alert is firing: ${list(alerts)}.`),
   ]

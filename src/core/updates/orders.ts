@@ -126,7 +126,15 @@ function resumed(run: UpdateRun, now: At): UpdateRun {
     if (host.startedAt === undefined) return { ...host, work: undefined }
     const upgrade = host.upgrade && { ...host.upgrade, since: now, unreachableSince: undefined }
     const guests = host.guests.map((guest) => ({ ...guest, returns: 0 }))
-    return { ...host, since: now, upgrade, guests, uptimes: undefined, observedBootId: undefined }
+    return {
+      ...host,
+      since: now,
+      upgrade,
+      guests,
+      uptimes: undefined,
+      upSinceStop: undefined,
+      observedBootId: undefined,
+    }
   })
   return { ...going, hosts, lastAction: run.lastAction?.result === undefined ? run.lastAction : undefined }
 }

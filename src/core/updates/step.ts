@@ -47,11 +47,21 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
   } else if (policy?.hosts.includes(currentHost(run)?.host ?? '') !== true) {
     const sentence = `${currentHost(run)?.host} is no longer configured for updates. Configure it again, or abort with --force.`
     stopRun(draft, run, 'not-configured', sentence)
+  } else if (isUpAfterStop(draft.state, run)) {
+    new RunEdit(draft, policy, run.id).setHost({ upSinceStop: true })
   } else if (input.kind === 'update-sight' && input.run === run.id && input.turn === run.turn) {
     const { at } = input.sight
     const isFresh = Math.max(elapsedMs(at, draft.now), draft.now.wallMs - at.wallMs) < SIGHT_FRESH_MS
     advance(new RunEdit(draft, policy, run.id), isFresh ? input.sight : { ...input.sight, sites: {} })
   }
+}
+
+/** Such a host may run guests for days, so it needs its alerts and its recovery back. */
+function isUpAfterStop(state: State, run: UpdateRun): boolean {
+  const host = currentHost(run)
+  if (!hasStopped(run) || host?.step !== 'booting' || host.upSinceStop) return false
+  const seen = state.hostsNow[host.host]
+  return seen?.verdict === 'up' && seen.failures === 0 && seen.wedgedRounds === 0
 }
 
 /** What the next decision needs; undefined where no sight would change anything. */
@@ -153,7 +163,7 @@ function putBack(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene:
 function keepLease(draft: Draft): void {
   const run = liveRun(draft.state)
   const host = run && currentHost(run)
-  const isUnderWay = host?.upgrade?.state === 'running' || host?.step === 'booting'
+  const isUnderWay = host?.upgrade?.state === 'running' || (host?.step === 'booting' && !host.upSinceStop)
   const isAtWork = host?.startedAt !== undefined && host.step !== 'observing' && run?.paused === undefined
   const target = isUnderWay || isAtWork ? host?.host : undefined
   const leases = Object.values(draft.state.claims).filter(

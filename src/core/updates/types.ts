@@ -111,6 +111,10 @@ export type HostUpdate = {
   readonly maintenance?: true
   readonly noout?: 'requested' | 'set'
   readonly trial?: 'requested' | 'set'
+  /** An earlier run fell back to the running kernel, which stays the default until a newer one has booted. */
+  readonly hadFallback?: boolean
+  /** It has answered probes since the run stopped waiting for its boot. */
+  readonly upSinceStop?: true
   /** `running` from before its unit is started until the host reports otherwise: dpkg may be at work. */
   readonly upgrade?: {
     readonly attempt: number

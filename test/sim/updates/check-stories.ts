@@ -51,6 +51,9 @@ export const checkStories: Stories = {
   'guest patching in progress is refused': refuses('guest-patching', {}, (night) =>
     Object.assign(night, { patching: true }),
   ),
+  'a missing instance of the watchdog is refused': refuses('pair-degraded', {}, ({ sim }) =>
+    sim.deliver({ kind: 'observed', name: 'WatchdogPairDegraded', subject: '', holds: true, sentence: 'wd3 is gone.' }),
+  ),
   'a blocking alert is refused': refuses('blocking-alert', {}, (night) =>
     Object.assign(night, { alerts: ['DiskDying'] }),
   ),

@@ -108,11 +108,29 @@ export const rebootStories: Stories = {
     expect([sim.has('cycle-abandoned'), sim.has('cycle-begun')]).toEqual([true, false])
   },
 
-  'a hung reboot of a paused update is reported, and not power-cycled'(open) {
+  'a hung reboot of a paused or aborted update is reported, and not power-cycled'(open) {
     const night = open(CYCLES)
     night.inside('pve1').newKernelHangs = true
     night.order('run').reaches('pve1', 'booting').order('pause').stops('reboot-hung')
+    night.order('abort').stops('reboot-hung', /--force/)
     expect(night.sim.has('cycle-planned')).toBe(false)
+  },
+
+  'an abort does not make a kernel the default that has hung before'(open) {
+    const night = open(CYCLES)
+    Object.assign(night.inside('pve1'), { packages: [], installedKernel: NEW_KERNEL, fallbackKernel: OLD_KERNEL })
+    night.order('run', PVE1).until('the trial', () => night.run.hosts[0]?.trial !== undefined)
+    expect(night.order('abort').finishes().inside('pve1').fallbackKernel).toBe(OLD_KERNEL)
+    expect(night.order('run', PVE1).finishes().inside('pve1').fallbackKernel).toBeUndefined()
+  },
+
+  'a host that has booted and dies under a stopped run is recovered'(open) {
+    const night = open({ guests: [] }).order('run').reaches('pve1', 'booting')
+    night.inside('pve1').servicesDown = ['pvestatd']
+    night.stops('services').sim.runFor(MINUTE)
+    night.sim.act({ kind: 'hang', host: 'pve1' })
+    night.until('recovery', () => night.sim.has('cycle-done', 'pve1'))
+    expect(night.sim.inbox.fires('ProxmoxHostDown')).toBe(true)
   },
 
   'a host is back only as a member, with its services'(open) {

@@ -49,7 +49,12 @@ export function check(edit: RunEdit, scene: FullScene): void {
     return finishHost(edit)
   }
   const storages = scene.node.storages.map(({ storage }) => storage)
-  edit.go(drains(edit.policy, work) ? 'entering-maintenance' : 'upgrading', { startedAt: edit.draft.now, storages })
+  const hadFallback = scene.facts.boot.fallbackKernel !== undefined
+  edit.go(drains(edit.policy, work) ? 'entering-maintenance' : 'upgrading', {
+    startedAt: edit.draft.now,
+    storages,
+    hadFallback,
+  })
 }
 
 /** Stores what a check of the packages found, if this sight has one. */

@@ -50,6 +50,7 @@ export function finishHost(edit: RunEdit): void {
 /** Answers the report. */
 export function endRun(draft: Draft, run: UpdateRun): string {
   const left = leftovers(run)
+  const installing = run.hosts.filter(({ upgrade }) => upgrade?.state === 'running')
   const how = run.abortedBy === undefined ? 'has finished' : `was aborted by ${run.abortedBy}`
   const results = Object.entries(RESULTS).flatMap(([result, words]) => {
     const hosts = run.hosts.filter((host) => host.result === result).map(({ host }) => host)
@@ -58,6 +59,9 @@ export function endRun(draft: Draft, run: UpdateRun): string {
   const sentence = [
     `The update ${how} after ${spell(elapsedMs(run.startedAt, draft.now))}: ${results.join('; ')}.`,
     ...(left.length === 0 ? [] : [`Left for you to undo: ${list(left)}.`]),
+    ...installing.map(
+      ({ host }) => `dpkg may still be running on ${host}, which is no longer protected from a power cycle.`,
+    ),
     ...run.hosts.flatMap(({ notes }) => notes),
   ].join(' ')
   const older = Object.values(draft.state.updateRuns)

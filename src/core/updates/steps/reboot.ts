@@ -92,6 +92,9 @@ function whileAway(edit: RunEdit, expected: Reboot, sshError: string): void {
   if (draft.state.hostsNow[host]?.verdict === 'up') {
     return edit.stop('ssh', `${late}: it responds to probes, but not to SSH. ${sshError}`)
   }
+  // Whoever has aborted the run may be at work at the console.
+  if (run.abortedBy !== undefined)
+    return edit.stop('reboot-hung', `${late}. To end the run without it, abort with --force.`)
   // After a hang on the way down the one-shot entry is still unused: only a second cycle gets past it.
   const maxCycles = trial === 'set' ? 2 : 1
   if (policy.onHungReboot !== 'cycle' || run.paused || subject === undefined || expected.cycles >= maxCycles) {

@@ -12,7 +12,9 @@ const HA_RETURN_MS = 90_000
 /** Starts what was shut down, unless Proxmox has. HA guests follow after the maintenance. */
 export function startGuests(edit: RunEdit, scene: Scene): void {
   if (edit.host.trial !== undefined) {
-    if (!edit.hasDone({ do: 'end-trial' })) {
+    if (edit.host.hadFallback && edit.host.result !== 'updated') {
+      edit.note(`${scene.host} keeps its previous kernel as the default. Its next boot may try the new one once.`)
+    } else if (!edit.hasDone({ do: 'end-trial' })) {
       const failure = edit.attempt({ do: 'end-trial' })
       if (failure === undefined) return
       edit.noteTrouble('end-trial-failed', failure)
