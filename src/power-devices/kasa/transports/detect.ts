@@ -81,6 +81,8 @@ export class TransportDetector {
         break
       }
       if (result.cause === 'refused') untried = untried.filter((other) => otherPort.includes(other))
+      // It speaks a newer protocol, so AES would only hand it a hash of the password.
+      if (result.cause === 'mismatch') untried = untried.filter(({ kind }) => kind !== 'aes')
     }
     return this.#sumUp(failures)
   }

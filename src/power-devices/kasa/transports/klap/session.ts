@@ -22,7 +22,9 @@ export function klapHandshake({ endpoint, account, runtime }: Link): Handshake {
     if (!first.ok) return handshakeFailure(first.cause, first.what)
     if (first.status !== 200 || first.body.length !== SEED_BYTES + PROOF_BYTES) {
       const answered = first.status === 200 ? `${first.body.length} bytes` : first.status
-      return handshakeFailure('foreign', `it answered ${answered} to a KLAP handshake on port ${endpoint.port}`)
+      // An overloaded device is not one with unsupported firmware.
+      const cause = first.status >= 500 ? 'garbage' : 'foreign'
+      return handshakeFailure(cause, `it answered ${answered} to a KLAP handshake on port ${endpoint.port}`)
     }
     const given = parseSessionCookie(first.setCookie)
     if (given === undefined) return handshakeFailure('foreign', 'it answered a KLAP handshake without a session cookie')
