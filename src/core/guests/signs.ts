@@ -27,7 +27,10 @@ function takeActivity(track: GuestTrack, { state, activityBytes }: VmSample, now
 
 function alive({ record, signs }: GuestTrack, now: At): GuestTrack {
   const isAgentGone = signs.agentLostAt !== undefined && elapsedMs(signs.agentLostAt, now) >= AGENT_GONE_MS
-  return { record: isAgentGone ? { ...record, run: { ...record.run, agentAnswered: false } } : record, signs: { ...signs, aliveAt: now, stillSince: now, misses: 0, probesDead: false } }
+  return {
+    record: isAgentGone ? { ...record, run: { ...record.run, agentAnswered: false } } : record,
+    signs: { ...signs, aliveAt: now, stillSince: now, misses: 0, probesDead: false },
+  }
 }
 
 /** `answered` is undefined if the question never reached the guest, which is no evidence of a hang. */
@@ -45,7 +48,10 @@ export function takePing(
   const healthySince = signs.healthySince ?? now
   const outageResets = elapsedMs(healthySince, now) >= policy.clearAfterHealthyMs ? 0 : record.outageResets
   const run = { ...record.run, agentAnswered: true }
-  return alive({ record: { ...record, outageResets, run }, signs: { ...signs, healthySince, agentLostAt: undefined } }, now)
+  return alive(
+    { record: { ...record, outageResets, run }, signs: { ...signs, healthySince, agentLostAt: undefined } },
+    now,
+  )
 }
 
 /** The addresses that answered probes, and those that did not. One that could not be probed is in neither. */
