@@ -19,7 +19,7 @@ export function proxmoxCommand(cli: Cli): Command {
     )
     .option(
       '--features <list>',
-      'views, agent, journals, updates, start-missed, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags; or all',
+      'views, agent, journals, updates, start-missed, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags, host-updates; or all',
     )
     .option('--user <user@realm>', 'the user to create', 'watchdog@pve')
     .option('--token <name>', 'its token', 'watchdog')
