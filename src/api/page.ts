@@ -71,6 +71,7 @@ export type Sections = {
   readonly updates: {
     readonly schedule: string
     readonly hosts: readonly string[]
+    readonly securityOnly: boolean
     readonly windowClosed: boolean
     readonly run?: UpdateRunRow
   } | null

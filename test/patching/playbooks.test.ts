@@ -177,6 +177,16 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
     expect([lab.tasks(), lab.daemon().patchRuns(), await versionOn(dns)]).toEqual(before)
   })
 
+  deep('a second run is refused while one is in progress', async () => {
+    const second = await run('flock', file('.ansible/patch-guests.lock'), './patch-guests')
+    expect(second).toMatchObject({ code: 75, output: expect.stringContaining('Another run is in progress') })
+  })
+
+  deep('inventory --host and patching history answer', async () => {
+    expect((await run('proxmox-watchdog', 'inventory', '--host', 'dns')).output).toContain('"proxmox_vmid": 101')
+    expect((await run('proxmox-watchdog', 'patching', 'history')).output).toMatch(/succeeded .*\n.* failed /)
+  })
+
   deep('nothing is installed without a restore point', async () => {
     await lab.restart('dry-run')
     const { output, summary } = await patch()

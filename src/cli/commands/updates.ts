@@ -7,7 +7,7 @@ const NO_WAIT = ['--no-wait', 'return once the request is accepted'] as const
 const YES = ['-y, --yes', 'do not ask'] as const
 
 const HELP = `
-The watchdog carries an update on by itself: Ctrl-C only stops following it. run and resume exit with 1 if the update stops, is paused or is aborted. For guests, see \`patching\`.
+The watchdog carries an update on by itself: Ctrl-C only stops following it. run and resume exit with 1 if the update stops, is paused or is aborted, and with 75 if the watchdog is away for 30 minutes. For guests, see \`patching\`.
 
 Examples:
   proxmox-watchdog updates plan

@@ -75,9 +75,9 @@ function siteOf(daemon: Daemon, now: At) {
     ups: upsSection(state, now),
     updates: updatesSection(daemon, now),
     pair: pairSection(status),
-    // What the plan for power failures asks for is in its banner.
+    // A power failure has its banner, and an update its card.
     requests: status.requests
-      .filter(({ purpose }) => purpose !== 'ups')
+      .filter(({ purpose }) => purpose !== 'ups' && purpose !== 'update')
       .flatMap((request) =>
         requestLines([request]).map((sentence) => ({ id: request.id, sentence, end: endOf(request) })),
       ),

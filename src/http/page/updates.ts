@@ -29,6 +29,7 @@ export function updatesSection(daemon: Daemon, now: At): Sections['updates'] {
   return {
     schedule: schedule === undefined ? NOT_CONFIGURED : scheduleSentence(schedule),
     hosts: schedule?.hosts ?? [],
+    securityOnly: daemon.state().policy.updates?.securityOnly === true,
     windowClosed: schedule?.opens !== undefined,
     run: run && {
       state: run.state,

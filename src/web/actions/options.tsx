@@ -89,8 +89,8 @@ export function ActionOptions({ action, set, refusal }: Props) {
           />
           <Checkbox
             label="Security updates only"
-            value={action.securityOnly === true}
-            set={(yes) => set({ ...action, securityOnly: yes || undefined })}
+            value={action.securityOnly ?? live.value.overview?.updates?.securityOnly === true}
+            set={(yes) => set({ ...action, securityOnly: yes })}
           />
           <OutsideWindow value={action.now} set={(now) => set({ ...action, now })} />
         </>

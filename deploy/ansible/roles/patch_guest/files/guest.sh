@@ -59,7 +59,7 @@ running() {
     xargs -r -d '\n' systemctl show --property=Id,UnitFileState -- |
     awk -v RS= '/UnitFileState=enabled(\n|$)/ { for (i = 1; i <= NF; i++) if (sub(/^Id=/, "", $i)) print $i }'
   command -v docker >/dev/null || return 0
-  format='{{.Name}} {{.State.Status}} {{.HostConfig.RestartPolicy.Name}} {{with index .State "Health"}}{{.Status}}{{end}}'
+  format='{{.Name}} {{.State.Status}} {{.HostConfig.RestartPolicy.Name}} {{with .State.Health}}{{.Status}}{{end}}'
   timeout 60 docker ps --quiet 2>/dev/null | timeout 60 xargs -r docker inspect --format "$format" |
     awk '$2 == "running" && $3 ~ /^(always|unless-stopped)$/ && $4 ~ /^(healthy)?$/ { print "container " substr($1, 2) }'
 }
