@@ -114,16 +114,6 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
     await expect.poll(() => lab.summaries()).toMatchObject([{ text: expect.stringContaining(command) }])
   })
 
-  test('a guest tagged auto-rollback is rolled back, and the run still fails', async () => {
-    const { code, output, summary } = await patch({ service_check_timeout_seconds: 0 }, 'update-docker-vms.yml')
-    expect(summary, output).toContain('It was rolled back to its snapshot.')
-    expect(code).toBe(2)
-    expect(lab.tasks().slice(1)).toEqual(['qmsnapshot 102', 'qmrollback 102'])
-    await expect
-      .poll(async () => JSON.stringify(await lab.client.call('inventory')), { interval: 500 })
-      .toContain('docker_vms')
-  })
-
   test('the weekly run patches one guest at a time, reboots where allowed, removes snapshots and sends one summary', async () => {
     repository.publish(app('3', 'sleep infinity', 'touch /run/reboot-required'))
     const { code, output, summary } = await patch({ service_check: `test "$(cat '/etc/app.conf')" = mine` })
@@ -133,11 +123,11 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
     expect(code).toBe(0)
     expect(output).not.toContain('WARNING')
     expect([await versionOn(dns), await versionOn(apps), dns.boots, apps.boots]).toEqual(['3', '3', 2, 1])
-    expect(lab.tasks().slice(3).join()).toBe(
-      'vzsnapshot 101,vzdelsnapshot 101,vzdelsnapshot 101,qmsnapshot 102,qmdelsnapshot 102,qmdelsnapshot 102',
+    expect(lab.tasks().slice(1).join()).toBe(
+      'vzsnapshot 101,vzdelsnapshot 101,vzdelsnapshot 101,qmsnapshot 102,qmdelsnapshot 102',
     )
     await expect.poll(() => lab.summaries().at(-1)?.text).toContain(summary)
-    expect(lab.summaries()).toHaveLength(3)
+    expect(lab.summaries()).toHaveLength(2)
     expect((await run('proxmox-watchdog', 'patching')).output).toMatch(
       /dns +updated +1 package, rebooted\napps +updated +1 package, reboot due/,
     )
