@@ -90,6 +90,12 @@ describe.skipIf(reason)('the script that patches a guest, with real apt and dpkg
     expect(await script('prepare')).toEqual(says(0, '"unfinished": false'))
   })
 
+  test('an apt that fails before it installs anything has a status of its own', async () => {
+    await guest.must('echo nonsense >/etc/apt/sources.list.d/bad.list')
+    expect(await script('upgrade')).toEqual(says(3, 'Nothing was installed: E: '))
+    await guest.must('rm -r /etc/apt/sources.list.d/bad.list /var/lib/guest-patching')
+  })
+
   test('a Docker container that an update broke fails the check, also in the next run', async () => {
     await guest.must(`printf '#!/bin/sh\\ncat /run/docker-$1\\n' >/usr/bin/docker; chmod +x /usr/bin/docker
       echo 1 >/run/docker-ps

@@ -205,9 +205,30 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
     expect(summary, output).toMatch(/dns failed at "Reboot": Timed out.*pct rollback 101/)
   })
 
+  deep('a tagged guest with an earlier failure is not rolled back, and URLs in its error are cut', async () => {
+    await apps.must('mkdir -p /var/lib/guest-patching; touch /var/lib/guest-patching/expected')
+    const vars = { service_check: 'echo https://me:secret@app.example/secret; false', service_check_timeout_seconds: 0 }
+    const { output, summary } = await patch(vars, '--limit', 'apps')
+    expect(summary, output).toContain('status 1: https://app.example. To roll back')
+    expect(lab.tasks()).not.toContain('qmrollback 102')
+    await apps.must('rm -r /var/lib/guest-patching')
+  })
+
+  deep('a tagged guest whose connection drops during the upgrade is finished, not rolled back', async () => {
+    repository.publish(
+      app('5', 'sleep infinity', 'touch /run/busy; while [ -e /run/busy ]; do sleep 0.2; done; sleep 5'),
+    )
+    const patching = patch({}, '--limit', 'apps')
+    await apps.must('until [ -e /run/busy ]; do sleep 0.2; done')
+    apps.dropConnections()
+    await apps.must('rm /run/busy')
+    const { output, summary } = await patching
+    expect(summary, output).toContain('Updated: apps.')
+  })
+
   deep('a tagged guest that an update takes off the network is rolled back', async () => {
-    repository.publish(app('5', 'sleep infinity', 'systemctl poweroff; sleep 60'))
-    const { output, summary } = await patch({}, '--limit', 'apps')
+    repository.publish(app('9', 'sleep infinity', 'systemctl poweroff; sleep 60'))
+    const { output, summary } = await patch({ reconnect_attempts: 1 }, '--limit', 'apps')
     expect(summary, output).toMatch(/apps failed at "Upgrade the packages".*It was rolled back/)
   })
 

@@ -1,6 +1,7 @@
 """Written against the callback interface of ansible-core 2.14."""
 
 import os
+import re
 import time
 from pathlib import Path
 from runpy import run_path
@@ -25,6 +26,8 @@ TIMEOUT_SECONDS = 15
 GUESTS_PER_REPORT = 10
 MAX_LENGTHS = {"name": 255, "step": 200, "error": 600, "wayBack": 600}
 REPORTED_FACTS = ("state", "packages", "held", "reboot", "wayBack")
+# All of a URL but its scheme and host may be a secret, and reports are shown without a login.
+URL = re.compile(r"(?<=://)(?:[^/\s]*@)?([^/?#\s]*)\S*")
 
 SSH_ERRORS = {
     "Host key verification failed": "Its SSH host key has changed. If you reinstalled it, remove the old key with ssh-keygen -R.",
@@ -46,7 +49,7 @@ def reason_of(result):
     if result.get("unreachable"):
         return next((advice for sign, advice in SSH_ERRORS.items() if sign in message), message)
     lines = (str(result.get("stdout", "")).strip() or str(result.get("stderr", "")).strip()).splitlines()
-    return lines[-1] if result.get("rc") and lines else message
+    return URL.sub(r"\1", lines[-1] if result.get("rc") and lines else message)
 
 
 class CallbackModule(CallbackBase):

@@ -16,3 +16,6 @@ backup_max_age_hours: 26
 min_free_mib: 300
 download_timeout_seconds: 900
 upgrade_timeout_seconds: 3600
+
+# An upgrade may restart the network. Ten attempts take about three minutes.
+reconnect_attempts: 10

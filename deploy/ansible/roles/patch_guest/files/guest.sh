@@ -3,7 +3,7 @@
 #
 #   survey    refreshes the package lists and says what is due
 #   prepare   the same; also downloads, and checks that the guest is fit to be upgraded
-#   upgrade   notes what runs, and installs in a unit that outlives the connection
+#   upgrade   notes what runs, and installs in a unit that outlives the connection; status 3: nothing was changed
 #   check     waits until all of that runs again and SERVICE_CHECK succeeds
 set -u
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 APT_LISTCHANGES_FRONTEND=none NEEDRESTART_MODE=a
@@ -112,19 +112,28 @@ install_packages() {
   echo $? >"/run/$unit.status"
 }
 
-upgrade() {
+start_unit() {
   # Ansible deletes its copy of this script when the task ends.
   { mkdir -p "$state" && cp "$0" "$state/guest.sh"; } || die "$state cannot be written."
   [ -e "$expected" ] || running >"$expected" || die "$expected cannot be written."
   rm -f "/run/$unit.status"
   systemd-run --quiet --collect --unit "$unit" --property KillMode=process sh "$state/guest.sh" install || exit
+}
+
+# Ansible calls this again after a lost connection.
+upgrade() {
+  systemctl is-active --quiet "$unit" || start_unit
   end=$(($(date +%s) + DEADLINE))
   until [ -s "/run/$unit.status" ]; do
     # dpkg is left running: killing it does more harm than waiting.
     [ "$(date +%s)" -le "$end" ] || die "The upgrade has not ended after $DEADLINE s: see $unit.service and $log."
     sleep 1
   done
-  [ "$(cat "/run/$unit.status")" = 0 ] || die "The upgrade failed (see $log): $(errors <"$log")"
+  if [ "$(cat "/run/$unit.status")" != 0 ]; then
+    ! grep -qE '^(Preparing to unpack|Setting up) ' "$log" || die "The upgrade failed (see $log): $(errors <"$log")"
+    printf 'Nothing was installed: %s\n' "$(errors <"$log")"
+    exit 3
+  fi
   printf '{"reboot": "%s"}\n' "$(reboot_state)"
 }
 

@@ -10,11 +10,13 @@
     patch_guest_report:
       wayBack: "{{ patch_guest_point.wayBack }}"
 
-# Ansible skips `rescue` for an unreachable host, so each lost connection is turned into a failure.
+# Ansible skips `rescue` for an unreachable host, so a connection that stays lost is turned into a failure.
 - name: Change the guest
   block:
     - name: Upgrade the packages
       ansible.builtin.script: guest.sh upgrade
+      vars:
+        ansible_ssh_retries: "{{ reconnect_attempts }}"
       environment:
         DEADLINE: "{{ upgrade_timeout_seconds | int }}"
       ignore_unreachable: true
@@ -43,6 +45,8 @@
 
     - name: Check the services
       ansible.builtin.script: guest.sh check
+      vars:
+        ansible_ssh_retries: "{{ reconnect_attempts }}"
       environment:
         DEADLINE: "{{ service_check_timeout_seconds | int }}"
         SERVICE_CHECK: "{{ service_check }}"
@@ -60,7 +64,12 @@
       watchdog_restore_point:
         do: roll-back
         snapshot: "{{ patch_guest_point.snapshot }}"
-      when: patch_guest_point.rollsBack
+      when:
+        - patch_guest_point.rollsBack
+        # After a failed run, the new snapshot is not known to be good.
+        - not patch_guest_due.unfinished
+        # Status 3: apt has changed nothing.
+        - patch_guest_upgrade.rc | default(1) != 3
       ignore_errors: true
       register: patch_guest_rollback
 
@@ -70,7 +79,7 @@
           state: "{{ 'failed' if patch_guest_rollback.failed else 'rolled-back' }}"
           wayBack: >-
             {{ patch_guest_point.wayBack ~ ' The automatic rollback failed: ' ~ patch_guest_rollback.msg if patch_guest_rollback.failed else '' }}
-      when: patch_guest_point.rollsBack
+      when: patch_guest_rollback is not skipped
 
     - name: Stop the run
       ansible.builtin.fail:
