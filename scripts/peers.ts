@@ -6,7 +6,7 @@ import { RECIPES } from './peers/recipes.ts'
 import { executable, type Found, unpack } from './peers/unpack.ts'
 
 const CACHE = fileURLToPath(new URL('../.cache/peers', import.meta.url))
-const BUDGET_MS = 600_000
+const BUDGET_MS = 1_200_000
 
 /**
  * Brings the independent programs that tests talk to (fping, a BMC simulator, fence agents, promtool, ...): the

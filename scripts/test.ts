@@ -67,7 +67,7 @@ for (const signal of signals) {
     stoppedBy = signal
   })
 }
-await bringPeers((line) => console.error(line))
+const peers = bringPeers((line) => console.error(line))
 const checks = [
   { name: 'type check', ended: await tool('tsc', ['--noEmit']) },
   { name: 'type check of the page', ended: await tool('tsc', ['-p', 'src/web']) },
@@ -77,6 +77,7 @@ const checks = [
 const failedChecks: Named[] = checks
   .filter(({ ended }) => ended.exitCode !== 0)
   .map(({ name, ended }) => ({ name, why: ended.why }))
+await peers
 const tests = await vitest(process.argv.slice(2))
 const summary: Summary = {
   passed: tests.passed + checks.length - failedChecks.length,

@@ -75,6 +75,8 @@ export class Apt {
     const options = ['Acquire::http::Timeout=15', 'Acquire::https::Timeout=15', 'Acquire::Retries=1']
     // As root, apt downloads as a user of its own, who may not write into this folder.
     options.push('APT::Sandbox::User=root', `Dir::Cache=${this.#dir}/cache`)
+    // Containers turn these off, and each call then spends seconds on reading the lists again.
+    options.push('Dir::Cache::pkgcache=pkgcache.bin', 'Dir::Cache::srcpkgcache=srcpkgcache.bin')
     if (lists === 'own') options.push(`Dir::State::lists=${this.#dir}/lists`)
     const env = { ...process.env, LC_ALL: 'C', DEBIAN_FRONTEND: 'noninteractive' }
     const dashed = options.flatMap((option) => ['-o', option])

@@ -153,7 +153,8 @@ function wrapperScript(recipe: Recipe, program: string, root: string): string {
   if (recipe.fonts) lines.push('export FONTCONFIG_FILE="$root/fonts.conf"')
   if (recipe.python) {
     lines.push(
-      'export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$root/usr/share/fence:$root/usr/lib/python3/dist-packages"',
+      'export PYTHONDONTWRITEBYTECODE= PYTHONPYCACHEPREFIX="$root/../compiled"',
+      'export PYTHONPATH="$root/usr/share/fence:$root/usr/lib/python3/dist-packages"',
       'python=/usr/bin/python3',
       '[ -x "$python" ] || { python="$root/usr/bin/python3"; export PYTHONHOME="$root/usr"; }',
       `exec "$python" "$root/${program}" "$@"`,

@@ -20,7 +20,15 @@ type OnTerminal = { output: () => string; type: (keys: string) => void; ended: P
 function onTerminal(args: readonly string[], env: Readonly<Record<string, string>> = {}): OnTerminal {
   const words = [process.execPath, '--disable-warning=ExperimentalWarning', MAIN, ...args].map((word) => `'${word}'`)
   const child = spawn(SCRIPT ?? 'script', ['-qefc', words.join(' '), '/dev/null'], {
-    env: { PATH: process.env.PATH ?? '', HOME: '/nonexistent', TERM: 'xterm', TZ: 'UTC', SHELL: '/bin/sh', ...env },
+    env: {
+      PATH: process.env.PATH ?? '',
+      NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
+      HOME: '/nonexistent',
+      TERM: 'xterm',
+      TZ: 'UTC',
+      SHELL: '/bin/sh',
+      ...env,
+    },
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   let text = ''

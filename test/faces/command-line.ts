@@ -14,7 +14,14 @@ export class CommandLine {
 
   constructor(args: readonly string[], env: Readonly<Record<string, string>> = {}, input?: string) {
     this.child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', MAIN, ...args], {
-      env: { PATH: process.env.PATH ?? '', HOME: '/nonexistent', TZ: 'UTC', SUDO_USER: 'anna', ...env },
+      env: {
+        PATH: process.env.PATH ?? '',
+        NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
+        HOME: '/nonexistent',
+        TZ: 'UTC',
+        SUDO_USER: 'anna',
+        ...env,
+      },
       cwd: '/',
     })
     this.child.stdout.setEncoding('utf8').on('data', (chunk) => {
