@@ -37,7 +37,7 @@ const NO_UPS: Ups = {
 }
 
 /**
- * The services for Proxmox, UPSes and images. Each is imported once a configuration needs it, and stays from then on, so that it can
+ * The optional services. Each is imported once a configuration needs it, and stays from then on, so that it can
  * finish what it started. Until then a stand-in answers that there is nothing.
  */
 export class OptionalServices {

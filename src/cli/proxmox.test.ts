@@ -46,7 +46,7 @@ describe('proxmox role', () => {
       const env = { PATH: `${PVEUM}:${process.env.PATH}`, PVEUM_STATE: state, PVEUM_PRIVILEGES: ` ${privileges} ` }
       return spawnSync('sh', { input: out, env, encoding: 'utf8' })
     }
-    for (const features of ['views,agent,journals,updates', 'views', 'all', 'all']) {
+    for (const features of ['views,agent,journals,updates', 'views', 'guest-resets,guest-watchdog', 'all', 'all']) {
       expect(await shell(features), features).toMatchObject({ status: 0, stderr: '' })
     }
     const granted = (role: string) => readFileSync(join(state, 'roles', role), 'utf8')

@@ -19,7 +19,7 @@ export function proxmoxCommand(cli: Cli): Command {
     )
     .option(
       '--features <list>',
-      'views, agent, journals, updates, start-missed, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags, host-updates; or all',
+      'views, agent, journals, updates, start-missed, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags, host-updates; or all, which leaves out guest-resets and guest-watchdog',
     )
     .option('--user <user@realm>', 'the user to create', 'watchdog@pve')
     .option('--token <name>', 'its token', 'watchdog')
@@ -63,7 +63,9 @@ async function featuresOf(cli: Cli, given: string | undefined) {
     // Nothing works without looking.
     list: PROXMOX_FEATURES.filter((each) => each === 'views' || names.includes(each)),
   })
-  if (given === 'all') return among(PROXMOX_FEATURES)
+  // Reading files and running commands as root in VMs is granted by name only.
+  const inGuests = ['guest-resets', 'guest-watchdog']
+  if (given === 'all') return among(PROXMOX_FEATURES.filter((feature) => !inGuests.includes(feature)))
   if (given === undefined) return among(await configuredFeatures(cli))
   const names = given.split(',').map((each) => each.trim())
   const unknown = names.find((each) => !isFeature(each))
