@@ -14,8 +14,8 @@ import { type At, elapsedMs } from '../../core/time.ts'
 import type { InstanceStatus, SharedResult } from '../../ports/pair.ts'
 import { type PairParts, tickMsOf } from './parts.ts'
 
-/** An instance that has been away for so long counts as removed. */
-const FORGET_AFTER_MS = 86_400_000
+/** For containers that get a new name at each start. */
+const MAX_KNOWN = 32
 
 type Other = {
   readonly member: Member
@@ -73,8 +73,7 @@ export class Roster {
     for (const other of [...this.#present.values()].sort((a, b) => a.reportedAt.monoMs - b.reportedAt.monoMs)) {
       if (other.member.name !== this.#parts.settings.name) this.#known.set(other.member.name, other)
     }
-    for (const [name, { heardAt }] of this.#known)
-      if (elapsedMs(heardAt, now) > FORGET_AFTER_MS) this.#known.delete(name)
+    for (const [name, { heardAt }] of this.#known) if (this.#known.size > MAX_KNOWN && heardAt !== now) this.#known.delete(name)
     return [...this.#present.keys()].some((lease) => !before.has(lease))
   }
 

@@ -3,11 +3,12 @@
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import { OFF_LEAVES_WITHIN_MS } from '../../../src/core/power/types.ts'
 import { Etcd } from '../../peers/etcd.ts'
 import type { DaemonProcess } from '../site/daemon-process.ts'
 import { LabSite } from '../site/lab-site.ts'
 import { seededRandom } from '../site/seeded-random.ts'
-import { PATIENCE_MS, until } from '../site/until.ts'
+import { until } from '../site/until.ts'
 import { LAB, Network, type Place } from './network.ts'
 import { PairSite } from './pair-site.ts'
 
@@ -44,6 +45,9 @@ const pair = new PairSite(
   site.here(2_000),
 )
 
+const offFile = join(site.directory, 'offs')
+const NODE_OPTIONS = ['own-clocks', 'note-offs'].map((name) => `--import=${new URL(`./${name}.ts`, import.meta.url)}`).join(' ')
+
 class Watchdog {
   daemon!: DaemonProcess
   readonly address: string
@@ -60,7 +64,7 @@ class Watchdog {
   }
 
   start(): void {
-    const env = { CLOCK_FILE: this.#clockFile, NODE_OPTIONS: `--import=${new URL('./own-clocks.ts', import.meta.url)}` }
+    const env = { CLOCK_FILE: this.#clockFile, OFF_FILE: offFile, NODE_OPTIONS }
     this.daemon = pair.start(this.number, (all) => ({ ...all, http: { listen: this.address } }), {
       wrapper: this.#enter,
       env,
@@ -78,7 +82,9 @@ class Watchdog {
     const hadCut = lab.world.cuts.length === outages.length
     return () => {
       // With its OFF about to leave, only its clocks can stop it: docs/pair.md, "What it cannot do".
-      const lostMs = clocksStand && (hadCut || !this.owes) ? Math.floor(performance.now() - sinceMs) - 20 : 0
+      const { stdout } = this.daemon
+      const isVerified = hadCut && stdout.lastIndexOf('outlets-off') >= stdout.lastIndexOf('cycle-begun')
+      const lostMs = clocksStand && (isVerified || !this.owes) ? Math.floor(performance.now() - sinceMs) - 20 : 0
       writeFileSync(`${this.#clockFile}.new`, `${Number(readFileSync(this.#clockFile, 'utf8')) - lostMs}`)
       renameSync(`${this.#clockFile}.new`, this.#clockFile)
       this.daemon.signal('SIGCONT')
@@ -119,16 +125,37 @@ const FAULTS: Record<string, (victim: Watchdog) => Mend | Promise<Mend>> = {
 }
 
 const outages: string[] = []
-const offs = new Set<unknown>()
+const offs: { child?: number; realMs: number }[] = []
 const leaders = new Set<number>()
 let deck: string[] = []
 let faults = 0
 
-/** The strip remembers only its last requests. */
+/** The strip remembers only its last requests. A driver that repeats its OFF while that may still leave sends one. */
 function countOffs(): void {
-  for (const query of lab.strip('strip').queries()) {
-    if (query.methods.includes('set_relay_state') && JSON.stringify(query.arguments).includes('"state":0'))
-      offs.add(query)
+  for (const { methods, arguments: given, child, realMs } of lab.strip('strip').queries()) {
+    if (!methods.includes('set_relay_state') || !JSON.stringify(given).includes('"state":0')) continue
+    const isCounted = offs.some((off) => off.child === child && realMs - off.realMs < OFF_LEAVES_WITHIN_MS)
+    if (!isCounted) offs.push({ child, realMs })
+  }
+}
+
+/** OFFs that began while that of another process could still land at the same outlet. */
+function twoHands(): number[][] {
+  const calls = readFileSync(offFile, 'utf8').trim().split('\n').map((line) => line.split(' ').map(Number))
+  return calls.filter(([pid, outlet, atMs = 0]) =>
+    calls.some(([other, at, thenMs = 0]) => other !== pid && at === outlet && Math.abs(atMs - thenMs) < 2 * OFF_LEAVES_WITHIN_MS),
+  )
+}
+
+/**
+ * As a supervisor and an operator would. A watchdog that has lost three rounds exits, and one that loses sight of another
+ * host right after an OFF rightly doubts the outlet.
+ */
+async function lookAfter(): Promise<void> {
+  for (const watchdog of watchdogs) if (!watchdog.daemon.running) watchdog.start()
+  const leader = await pair.leader()
+  for (const { name, mapping } of (await leader.status()).hosts) {
+    if (mapping.suspect !== undefined) await leader.order({ order: 'clear-lockout', by: 'test', host: name })
   }
 }
 
@@ -168,22 +195,21 @@ try {
   while (faults < wantedFaults) {
     await hangNext()
     await strike()
-    // As a supervisor would: a watchdog that has lost three rounds exits.
-    for (const watchdog of watchdogs) if (!watchdog.daemon.running) watchdog.start()
+    await lookAfter()
   }
-  await lab.until(({ hosts }) => hosts.every(({ state }) => state === 'up'), PATIENCE_MS)
+  await until(() => lookAfter().then(() => lab.until(({ hosts }) => hosts.every(({ state }) => state === 'up'), 2_000)))
   await until(() => watchdogs.every(({ owes }) => !owes))
   countOffs()
   const { hosts, cuts } = lab.world
   const notUp = hosts.filter(({ state }) => state !== 'up').map(({ name, state }) => `${name} ${state}`)
   const owing = watchdogs.filter(({ owes }) => owes).length
   const crashes = pair.output.match(/Internal error.*/g) ?? []
-  if (notUp.length + owing > 0 || offs.size !== outages.length) say(pair.output.slice(-30_000))
+  if (notUp.length + owing > 0 || offs.length !== outages.length) say(pair.output.slice(-30_000))
   console.log(
     JSON.stringify({
       outages,
       cuts: cuts.map(({ host, hostWas }) => `${host} ${hostWas}`),
-      offs: offs.size,
+      offs: offs.length, twoHands: twoHands(),
       notUp,
       owing,
       crashes,

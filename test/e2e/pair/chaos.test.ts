@@ -33,7 +33,7 @@ test.skipIf(reason)(
     const { outages, leaders, ...seen } = JSON.parse(stdout)
     console.log(`${FAULTS} faults in ${outages.length} outages, under ${leaders} different leaders`)
     const cuts = outages.map((host: string) => `${host} hung`)
-    expect(seen, stderr).toEqual({ cuts, offs: outages.length, notUp: [], owing: 0, crashes: [] })
+    expect(seen, stderr).toEqual({ cuts, offs: outages.length, twoHands: [], notUp: [], owing: 0, crashes: [] })
     expect(leaders).toBeGreaterThan(1)
   },
 )
