@@ -73,7 +73,8 @@ export class Roster {
     for (const other of [...this.#present.values()].sort((a, b) => a.reportedAt.monoMs - b.reportedAt.monoMs)) {
       if (other.member.name !== this.#parts.settings.name) this.#known.set(other.member.name, other)
     }
-    for (const [name, { heardAt }] of this.#known) if (this.#known.size > MAX_KNOWN && heardAt !== now) this.#known.delete(name)
+    for (const [name, { heardAt }] of this.#known)
+      if (this.#known.size > MAX_KNOWN && heardAt !== now) this.#known.delete(name)
     return [...this.#present.keys()].some((lease) => !before.has(lease))
   }
 

@@ -46,7 +46,9 @@ const pair = new PairSite(
 )
 
 const offFile = join(site.directory, 'offs')
-const NODE_OPTIONS = ['own-clocks', 'note-offs'].map((name) => `--import=${new URL(`./${name}.ts`, import.meta.url)}`).join(' ')
+const NODE_OPTIONS = ['own-clocks', 'note-offs']
+  .map((name) => `--import=${new URL(`./${name}.ts`, import.meta.url)}`)
+  .join(' ')
 
 class Watchdog {
   daemon!: DaemonProcess
@@ -141,9 +143,14 @@ function countOffs(): void {
 
 /** OFFs that began while that of another process could still land at the same outlet. */
 function twoHands(): number[][] {
-  const calls = readFileSync(offFile, 'utf8').trim().split('\n').map((line) => line.split(' ').map(Number))
+  const calls = readFileSync(offFile, 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => line.split(' ').map(Number))
   return calls.filter(([pid, outlet, atMs = 0]) =>
-    calls.some(([other, at, thenMs = 0]) => other !== pid && at === outlet && Math.abs(atMs - thenMs) < 2 * OFF_LEAVES_WITHIN_MS),
+    calls.some(
+      ([other, at, thenMs = 0]) => other !== pid && at === outlet && Math.abs(atMs - thenMs) < 2 * OFF_LEAVES_WITHIN_MS,
+    ),
   )
 }
 
@@ -209,7 +216,8 @@ try {
     JSON.stringify({
       outages,
       cuts: cuts.map(({ host, hostWas }) => `${host} ${hostWas}`),
-      offs: offs.length, twoHands: twoHands(),
+      offs: offs.length,
+      twoHands: twoHands(),
       notUp,
       owing,
       crashes,

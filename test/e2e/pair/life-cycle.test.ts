@@ -123,7 +123,12 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     await site.lab.act({ kind: 'hang', host: 'pve1' })
     await two.logs('host-down')
     await expect.poll(() => about('HostDown')).toEqual(['wd1 firing ProxmoxHostDown'])
-    const metric = async (name: string, host: string) => Number(new RegExp(`^proxmox_watchdog_vantage_${name}{vantage="wd2",host="${host}"} (.*)`, 'm').exec((await one.get('/metrics')).text)?.[1])
+    const metric = async (name: string, host: string) =>
+      Number(
+        new RegExp(`^proxmox_watchdog_vantage_${name}{vantage="wd2",host="${host}"} (.*)`, 'm').exec(
+          (await one.get('/metrics')).text,
+        )?.[1],
+      )
     await expect.poll(() => metric('host_up', 'pve1'), { interval: 500 }).toBe(0)
     expect(await metric('loss_ratio', 'pve1')).toBeGreaterThan(0)
     expect(await metric('latency_seconds', 'pve1')).toBeNaN()
