@@ -135,7 +135,15 @@ export const RECIPES: readonly Recipe[] = [
     name: 'grub-editenv',
     packages: [['libdevmapper1.02.1']],
     bare: [
-      ...['grub-common', 'grub2-common', 'grub-pc-bin', 'libefiboot1', 'libefivar1', 'systemd-boot', 'systemd-boot-efi'],
+      ...[
+        'grub-common',
+        'grub2-common',
+        'grub-pc-bin',
+        'libefiboot1',
+        'libefivar1',
+        'systemd-boot',
+        'systemd-boot-efi',
+      ],
       ...['ovmf', 'dosfstools', 'lvm2', 'libaio1', 'libdevmapper-event1.02.1', 'dkms'],
     ],
     alwaysUnpacked: true,

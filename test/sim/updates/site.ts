@@ -75,7 +75,13 @@ export function updateSite(options: SiteOptions): Setup {
 function upsOf(names: readonly string[]): UpsPolicy {
   return {
     ...DEFAULT_UPS,
-    hosts: names.map((name) => ({ host: name, units: ['rack'], shutdownBy: ['api'], startBy: ['firmware', 'outlet'] })),
+    hosts: names.map((name) => ({
+      host: name,
+      units: ['rack'],
+      onBatteryWhen: 'any',
+      shutdownBy: ['api'],
+      startBy: ['firmware', 'outlet'],
+    })),
     stages: [stage.parse({ name: 'all', after: '2m', hosts: names })],
     stableMs: MINUTE,
     returnChargePercent: 0,
