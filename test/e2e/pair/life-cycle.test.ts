@@ -1,9 +1,10 @@
 import { once } from 'node:events'
-import { copyFileSync, existsSync, rmSync } from 'node:fs'
+import { copyFileSync, existsSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { describe, type TestContext, test } from 'vitest'
+import { parse } from 'yaml'
 import { renderStatus } from '../../../src/cli/render/status.ts'
 import { EtcdStore } from '../../../src/etcd/etcd-store.ts'
 import { LAB_UPSD_USER, type LabOptions } from '../../../src/lab/servers/index.ts'
@@ -19,12 +20,20 @@ const reason = missingPeers('etcd', 'etcdctl')
 if (reason !== undefined) console.warn(`skipped: several instances: ${reason}`)
 
 const PAUSE = { order: 'pause', by: 'anna', target: 'pve1', reason: 'new disks' }
+/** Nothing here depends on quick rounds, and they would take most of the CPU time. */
+const calm = (configuration: Configuration) => ({
+  ...configuration,
+  rounds: { interval: '4s', failureThreshold: 2 },
+  deviceCheck: '10s',
+  hosts: configuration.hosts.map((host) => ({ ...host, probes: (host.probes as unknown[]).slice(0, 1) })),
+})
 const alone = (configuration: Configuration) => ({ ...configuration, pair: undefined })
 const ask = async (daemon: DaemonProcess, path: string, body?: object) =>
   JSON.parse((await daemon.ask(body === undefined ? 'GET' : 'POST', `/api/v1/${path}`, body)).text)
 
 async function open(context: TestContext, options?: Partial<LabOptions>, flags?: string[]) {
   const site = await openSite(context, options)
+  site.configure(calm)
   const etcd = await Etcd.open(flags)
   const pair = new PairSite(site, [etcd.url])
   context.onTestFinished(() => pair.close().then(() => etcd.close()))
@@ -46,7 +55,6 @@ async function openChannel({ onTestFinished }: TestContext, address: string) {
   onTestFinished(() => void server.close())
   const as = (sender: string) => (configuration: Configuration) => ({
     ...configuration,
-    rounds: { interval: '5s', failureThreshold: 2 },
     channels: [{ name: 'hook', type: 'webhook', url: `http://${address}:8100/` }],
     alerts: { sender, groupWait: '0s' },
   })
@@ -170,6 +178,8 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     const { site, pair } = await open(context, { spec: { ...spec, upses }, timeScale: 20 })
     const { address = '', port = 0 } = site.lab.state().upsd ?? {}
     configurePower(site, { server: address, port, ...LAB_UPSD_USER }, '20m')
+    const powered = parse(readFileSync(site.configurationFile, 'utf8'))
+    site.configure(() => ({ ...calm(powered), deviceCheck: '3s', ups: { ...powered.ups, poll: '1s' } }))
     const [one, two] = [await pair.join(1), await pair.join(2)]
     await site.lab.act({ kind: 'mains-off' })
     await one.logs('power-guest-stopped')

@@ -51,6 +51,7 @@ export class PairSite {
   /** Starts an instance, and waits until it knows who leads and sees every host up. */
   async join(...given: Parameters<PairSite['start']>): Promise<DaemonProcess> {
     const daemon = this.start(...given)
+    await daemon.logs('host-up')
     await daemon.sees(
       ({ pair, hosts }) => pair?.leader?.since !== undefined && hosts.every(({ verdict }) => verdict === 'up'),
       'a leader',
