@@ -95,7 +95,16 @@ test.each([
   const clock = new ManualClock()
   const [state, feed, none] = [updating(), vi.fn(), () => []]
   const unused = { order: vi.fn(), hostOf: vi.fn(), minuteOfWeek: () => 0, blockingAlerts: none, ownAddresses: none }
-  const loop = new UpdateLoop({ ...unused, clock, gate, feed, state: () => state, watches: none, updaters: none })
+  const loop = new UpdateLoop({
+    ...unused,
+    isPatching: () => false,
+    clock,
+    gate,
+    feed,
+    state: () => state,
+    watches: none,
+    updaters: none,
+  })
   loop.start()
   await clock.pass(10_000)
   await loop.close()
