@@ -1,7 +1,7 @@
 import type { GuestModel } from '../cluster/model-types.ts'
 import { spell } from '../phrase.ts'
 import type { Result } from '../result.ts'
-import { metaOf } from '../state/initial.ts'
+import { modeOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
 import { anyOnBattery, liveOutage } from '../ups/battery/supply.ts'
@@ -29,7 +29,7 @@ export function ownSnapshots(snapshots: readonly GuestSnapshot[]): string[] {
 
 /** Why no guest on `host` may be changed now. */
 export function patchingHeld(state: State, host: string | undefined, now: At): string | undefined {
-  if (state.policy.mode === 'dry-run' || metaOf(state).forcedDryRun !== undefined) {
+  if (modeOf(state) === 'dry-run') {
     return 'The watchdog is in dry-run mode and changes no guest; --check shows what would be patched.'
   }
   if (state.policy.ups !== undefined && (anyOnBattery(state, now) || liveOutage(state) !== undefined)) {

@@ -55,6 +55,11 @@ export function metaOf(state: State): Meta {
   return state.meta.meta ?? { key: 'meta', epoch: 0, nextId: 1 }
 }
 
+/** The mode in force: a watchdog whose state was lost does not act, whatever its configuration says. */
+export function modeOf(state: State): 'dry-run' | 'act' {
+  return metaOf(state).forcedDryRun === undefined ? state.policy.mode : 'dry-run'
+}
+
 export function recordOf(state: State, host: string): HostRecord {
   return state.hosts[host] ?? { host, cycleTimes: [] }
 }

@@ -1,6 +1,6 @@
 import { list } from '../phrase.ts'
 import { describeRequest, requestsOn } from '../power/requests.ts'
-import { metaOf, roundOf } from '../state/initial.ts'
+import { modeOf, roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
 import { anyOnBattery, liveOutage, unknownUnits } from '../ups/battery/supply.ts'
@@ -26,7 +26,7 @@ export function powerObjection(state: State, now: At): Objection | undefined {
 /** Against any action at all. */
 export function modeObjections(state: State): Objection[] {
   const refusal = roundOf(state).pair?.refusal
-  const isDryRun = state.policy.mode === 'dry-run' || metaOf(state).forcedDryRun !== undefined
+  const isDryRun = modeOf(state) === 'dry-run'
   return [
     ...stopIf(isDryRun, 'dry-run', 'The watchdog is in dry-run mode, so it updates nothing.'),
     ...waitIf(!roundOf(state).storeOk, 'store-unavailable', 'The state cannot be written.'),

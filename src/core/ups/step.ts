@@ -1,6 +1,6 @@
 import { list, spell } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
-import { metaOf } from '../state/initial.ts'
+import { modeOf } from '../state/initial.ts'
 import type { Input, State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
 import { takeAnswer } from './answers.ts'
@@ -85,7 +85,7 @@ function freshOutage(draft: Draft, policy: UpsPolicy, rows: readonly UnitRow[]):
     id: draft.newId('outage'),
     startedAt,
     phase: 'on-battery',
-    dryRun: state.policy.mode === 'dry-run' || metaOf(state).forcedDryRun !== undefined,
+    dryRun: modeOf(state) === 'dry-run',
     relapses: 0,
     units: {},
     stages: policy.stages.map((plan) => ({ name: plan.name, plan })),

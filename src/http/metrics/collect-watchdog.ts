@@ -1,8 +1,9 @@
 import { EVENT_CODES } from '../../core/codes.ts'
+import { modeOf } from '../../core/state/initial.ts'
 import type { Event, State } from '../../core/state/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import type { PairStatus } from '../../ports/pair.ts'
-import { modeOf, storeWritable } from '../views/status.ts'
+import { storeWritable } from '../views/status.ts'
 import { asNumber, type Put } from './table.ts'
 
 export function collectWatchdog(daemon: Daemon, put: Put): void {

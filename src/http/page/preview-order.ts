@@ -11,6 +11,7 @@ import { outletKey } from '../../core/power/types.ts'
 import { unresponsiveIn } from '../../core/recovery/explain.ts'
 import { refusalsFor } from '../../core/recovery/guards/evaluate.ts'
 import { Draft } from '../../core/state/draft.ts'
+import { modeOf } from '../../core/state/initial.ts'
 import type { Order, State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
@@ -18,7 +19,6 @@ import { named } from '../views/cluster.ts'
 import { hostOf, type Look, lookAt } from '../views/hosts.ts'
 import { maybe } from '../views/moments.ts'
 import { requestOf } from '../views/power.ts'
-import { modeOf } from '../views/status.ts'
 
 /** A preview without its call. `facts`: what the basis is made of; free of ages and readings, which change all the time. */
 export type Foreseen = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'> & {

@@ -13,11 +13,11 @@ import {
   startSentence,
 } from '../../api/words/updates.ts'
 import { summaryOf } from '../../core/patching/run.ts'
+import { modeOf } from '../../core/state/initial.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { named } from '../views/cluster.ts'
 import { pastOf } from '../views/moments.ts'
-import { modeOf } from '../views/status.ts'
 import { updatesOf } from '../views/updates.ts'
 import type { Foreseen } from './preview-order.ts'
 import { momentOf } from './rows.ts'

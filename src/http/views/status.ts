@@ -1,7 +1,7 @@
 import type { Health, Host, Status } from '../../api/status.ts'
 import type { Trouble } from '../../api/values.ts'
 import { spell } from '../../core/phrase.ts'
-import type { State } from '../../core/state/types.ts'
+import { modeOf } from '../../core/state/initial.ts'
 import type { Daemon, StoredEvent } from '../../ports/daemon.ts'
 import { briefOf } from './alerts.ts'
 import { clusterOf, named, worstFirst } from './cluster.ts'
@@ -50,11 +50,6 @@ export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status
     requests: Object.values(state.claims).map((request) => requestOf(request, now)),
     events: eventsOf(recent).events,
   }
-}
-
-/** What is in force: a watchdog whose state was lost does not act, whatever its configuration says. */
-export function modeOf(state: State): 'dry-run' | 'act' {
-  return state.meta.meta?.forcedDryRun === undefined ? state.policy.mode : 'dry-run'
 }
 
 function referencesOf(look: Look): Status['references'] {

@@ -234,11 +234,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'in dry-run the plan acts',
-    edits: edit(
-      'ups/step.ts',
-      "dryRun: state.policy.mode === 'dry-run'",
-      "dryRun: state.policy.mode === 'never' as string",
-    ),
+    edits: edit('ups/step.ts', "dryRun: modeOf(state) === 'dry-run'", "dryRun: modeOf(state) === 'never' as string"),
     first: 'what goes wrong dry-run',
   },
   {

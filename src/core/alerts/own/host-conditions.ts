@@ -2,6 +2,7 @@ import { describe } from '../../evidence/observe.ts'
 import { count, spell } from '../../phrase.ts'
 import type { HostPolicy } from '../../policy.ts'
 import { type OutletDoubt, outletDoubts, remedyFor } from '../../power/outlet-doubts.ts'
+import { modeOf } from '../../state/initial.ts'
 import type { HostNow } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
 import type { Sight } from './condition.ts'
@@ -134,9 +135,8 @@ export const hostConditions: Record<OfHosts, Condition> = {
     isTouched: (before, after, host) =>
       before.meta !== after.meta || byRecord(before, after, host) || byLife(before, after, host),
     judge: ofHost((sight, host, now) => {
-      const { policy, meta, hosts } = sight.state
-      if (policy.mode === 'act' && meta.meta?.forcedDryRun === undefined) return 'over'
-      const wouldCycles = hosts[host.name]?.outage?.wouldCycles ?? 0
+      if (modeOf(sight.state) === 'act') return 'over'
+      const wouldCycles = sight.state.hosts[host.name]?.outage?.wouldCycles ?? 0
       if (wouldCycles === 0) return 'over'
       return now === undefined || now.verdict === 'unknown' ? 'unsure' : 'holds'
     }),

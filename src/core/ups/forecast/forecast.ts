@@ -1,5 +1,5 @@
 import { list, spell } from '../../phrase.ts'
-import { metaOf } from '../../state/initial.ts'
+import { metaOf, modeOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
 import { liveOutage } from '../battery/supply.ts'
@@ -31,10 +31,9 @@ export function forecastOutage(state: State, at: At, supposed: Suppositions = {}
   const live = liveOutage(state)
   const run = new ForecastRun(acting(state), ups, at, supposed)
   const backs = play(run, live, supposed)
-  const isDry = state.policy.mode === 'dry-run' || metaOf(state).forcedDryRun !== undefined
   return {
     isLive: live !== undefined,
-    mode: isDry ? 'dry-run' : 'act',
+    mode: modeOf(state),
     units: run.batteries.map((battery) => unitOf(state, battery, backs)),
     hosts: ups.hosts.map(({ host }) => hostOf(state, ups, run, host)),
     clusters: clustersOf(state, ups),
