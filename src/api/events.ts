@@ -35,6 +35,5 @@ export const eventsQuery = z.strictObject({
     .default(100)
     .describe('at most this many: the newest, or with `after` the first'),
 })
-export type EventsQuery = z.input<typeof eventsQuery>
 
 export const streamQuery = eventsQuery.pick({ host: true, code: true, operation: true, intent: true, after: true })

@@ -128,4 +128,3 @@ export const orderAnswer = z.object({
   sentence: z.string(),
   operation: z.string().optional().describe('the ID of the power operation that carries it out, if it has started'),
 })
-export type OrderReply = z.infer<typeof orderAnswer>

@@ -25,3 +25,8 @@ function escaped(character: string): string {
 export function tame(text: string): string {
   return visible(text.replaceAll(/[\t-\r\u0085\p{Zl}\p{Zp}]+/gu, ' '))
 }
+
+/** Any text as one word of a POSIX shell. */
+export function shellWord(text: string): string {
+  return `'${text.replaceAll("'", "'\\''")}'`
+}

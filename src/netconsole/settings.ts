@@ -1,6 +1,3 @@
-/** What the kernel uses for a netconsole that names no port: Documentation/networking/netconsole.rst. */
-export const DEFAULT_PORT = 6666
-
 export type NetconsoleSettings = {
   /** The address to listen on; `0.0.0.0` and `::` for all. */
   readonly listen: string

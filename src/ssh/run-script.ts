@@ -50,11 +50,6 @@ export async function runScript(
     : failureOf(node, address, outcome, timeoutMs)
 }
 
-/** Any text as one word of a POSIX shell. */
-export function shellWord(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`
-}
-
 export function addressOf({ addresses }: SshSettings, node: string): string | undefined {
   const address = Object.hasOwn(addresses, node) ? addresses[node] : undefined
   return address !== undefined && isAddress(address) ? address : undefined

@@ -1,6 +1,6 @@
 import { isIP, isIPv6 } from 'node:net'
 import type { Configuration } from '../../config/configuration.ts'
-import { shellWord } from '../../ssh/run-script.ts'
+import { shellWord } from '../../core/visible.ts'
 
 type Nodes = NonNullable<Configuration['nodes']>
 

@@ -5,6 +5,7 @@ import { modeOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
 import { anyOnBattery, liveOutage } from '../ups/battery/supply.ts'
+import { shellWord } from '../visible.ts'
 
 export type GuestSnapshot = { readonly name: string; readonly description: string }
 /** Only Proxmox Backup Server verifies backups. */
@@ -74,7 +75,7 @@ export function rollbackCommand({ type, vmid }: GuestModel, snapshot: string): s
 
 /** For a root shell on the guest's node. Without `--storage`, pct restores to `local`. */
 export function restoreCommand({ type, vmid, needs }: GuestModel, volume: string): string {
-  const archive = /^[\w./:-]+$/.test(volume) ? volume : `'${volume.replaceAll("'", "'\\''")}'`
+  const archive = /^[\w./:-]+$/.test(volume) ? volume : shellWord(volume)
   if (type === 'qemu') return `qm stop ${vmid} && qmrestore ${archive} ${vmid} --force 1 && qm start ${vmid}`
   const storage = needs?.length === 1 ? needs[0] : 'STORAGE'
   return `pct stop ${vmid} && pct restore ${vmid} ${archive} --force 1 --storage ${storage} && pct start ${vmid}`

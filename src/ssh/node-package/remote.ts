@@ -1,6 +1,7 @@
 import type { Result } from '../../core/result.ts'
+import { shellWord } from '../../core/visible.ts'
 import type { ShellFailure } from '../../ports/node-shell.ts'
-import { runScript, shellWord, unexpectedOutput } from '../run-script.ts'
+import { runScript, unexpectedOutput } from '../run-script.ts'
 import type { SshSettings } from '../settings.ts'
 import { md5, PACKAGE } from './deb.ts'
 
