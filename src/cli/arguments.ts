@@ -26,6 +26,11 @@ export function numberArgument(min: number, max: number): (text: string) => numb
   }
 }
 
+/** For commander: an option that may be repeated. */
+export function collect(text: string, before: readonly string[] = []): string[] {
+  return [...before, text]
+}
+
 /** The calendar of whoever types the command: the time zone of this machine, or TZ. */
 export const localCalendar: Calendar = {
   civil(wallMs) {

@@ -1,14 +1,13 @@
 import { resolve } from 'node:path'
-import { loadConfiguration } from '../app/configuration/load.ts'
 import { ManagedNode, type NodeFailure, type NodeStatus, type Verb } from '../app/node-package/managed-node.ts'
 import type { Configuration } from '../config/configuration.ts'
 import { clusterHosts } from '../config/nodes.ts'
-import { formatProblems } from '../config/problem.ts'
 import { findName } from '../core/find-name.ts'
 import { wrap } from '../core/layout.ts'
 import { list } from '../core/phrase.ts'
 import type { Failure, Result } from '../core/result.ts'
 import { type Cli, fail } from './cli.ts'
+import { configurationOf } from './configuration.ts'
 import { confirm } from './confirm.ts'
 import type { Exit } from './exit-codes.ts'
 import { type Canvas, canvasOf } from './text/canvas.ts'
@@ -99,9 +98,9 @@ export async function showNodes(cli: Cli, names: readonly string[], options: Nod
 function choose(cli: Cli, given: readonly string[], all: boolean): Chosen {
   if (all ? given.length > 0 : given.length === 0)
     return { ok: false, exit: 'usage', sentence: 'Either name the nodes or pass --all.' }
-  const { config, stateDirectory } = cli.globals()
-  const loaded = loadConfiguration({ env: cli.env, file: config })
-  if (!loaded.ok) return { ok: false, exit: 'configuration', sentence: formatProblems(loaded.problems) }
+  const { stateDirectory } = cli.globals()
+  const loaded = configurationOf(cli)
+  if (!loaded.ok) return loaded
   const configuration = { ...loaded.configuration, ...(stateDirectory && { stateDirectory: resolve(stateDirectory) }) }
   const every = configuration.nodes?.hosts ?? clusterHosts(configuration)
   if (every.length === 0) {

@@ -56,13 +56,9 @@ async function findingsOf(cli: Cli, offline: boolean): Promise<Audited> {
 }
 
 async function alone(cli: Cli): Promise<Audited> {
-  const { loadConfiguration } = await import('../../app/configuration/load.ts')
-  const { config } = cli.globals()
-  const loaded = loadConfiguration({ env: cli.env, file: config })
-  if (!loaded.ok) {
-    const { formatProblems } = await import('../../config/problem.ts')
-    return { ok: false, exit: 'configuration', sentence: formatProblems(loaded.problems) }
-  }
+  const { configurationOf } = await import('../configuration.ts')
+  const loaded = configurationOf(cli)
+  if (!loaded.ok) return loaded
   const { auditOffline } = await import('../../app/proxmox/audit-offline.ts')
   return { ok: true, findings: await auditOffline(loaded.configuration) }
 }

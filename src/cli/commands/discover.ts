@@ -1,14 +1,10 @@
 import { Command } from 'commander'
-import { durationOf, numberArgument } from '../arguments.ts'
+import { collect, durationOf, numberArgument } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { DeviceOptions } from '../discover-device.ts'
 import type { Exit } from '../exit-codes.ts'
 
 type Options = DeviceOptions & { readonly wait: string; readonly json?: boolean }
-
-export function collect(text: string, before: string[] = []): string[] {
-  return [...before, text]
-}
 
 /** For `discover` and `init`: how to speak to a device that is not configured yet. */
 export function deviceOptions(command: Command): Command {

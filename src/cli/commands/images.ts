@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { Command, InvalidArgumentError } from 'commander'
+import { collect } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 
@@ -10,8 +11,6 @@ type Options = {
   readonly all?: boolean
   readonly json?: boolean
 }
-
-const collect = (value: string, before: readonly string[] = []) => [...before, value]
 
 function collectHost(host: string, before?: readonly string[]): string[] {
   if (/[/@]/.test(host) || !URL.canParse(`http://${host}`)) throw new InvalidArgumentError('Write HOST or HOST:PORT.')
@@ -41,7 +40,7 @@ async function check(cli: Cli, paths: readonly string[], options: Options): Prom
   const absent = paths.find((path) => !existsSync(path))
   if (absent !== undefined) return fail(cli, { exit: 'usage', sentence: `${absent} does not exist.` })
   const configured = await configuredSettings(cli)
-  if (!configured.ok) return fail(cli, { exit: 'configuration', sentence: configured.sentence })
+  if (!configured.ok) return fail(cli, configured)
   const { runCheck } = await import('../../app/images/run-check.ts')
   const { dockerLogins } = await import('../../images/docker-logins.ts')
   const { interruption } = await import('../interruption.ts')
@@ -68,11 +67,9 @@ async function check(cli: Cli, paths: readonly string[], options: Options): Prom
 
 /** Only by `--config`: in CI there is none, and one that happens to lie around is not meant. */
 async function configuredSettings(cli: Cli) {
-  const file = cli.globals().config
-  if (file === undefined) return { ok: true, settings: undefined } as const
-  const { loadConfiguration } = await import('../../app/configuration/load.ts')
-  const { formatProblems } = await import('../../config/problem.ts')
-  const loaded = loadConfiguration({ file, env: cli.env })
-  if (!loaded.ok) return { ok: false, sentence: formatProblems(loaded.problems) } as const
+  if (cli.globals().config === undefined) return { ok: true, settings: undefined } as const
+  const { configurationOf } = await import('../configuration.ts')
+  const loaded = configurationOf(cli)
+  if (!loaded.ok) return loaded
   return { ok: true, settings: loaded.configuration.images } as const
 }

@@ -1,9 +1,10 @@
 import { Command } from 'commander'
 import type { InitialDevice, InitialOutlet } from '../../config/initial.ts'
+import { collect } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { DeviceFound, DeviceOptions } from '../discover-device.ts'
 import type { Exit } from '../exit-codes.ts'
-import { collect, deviceOptions } from './discover.ts'
+import { deviceOptions } from './discover.ts'
 
 type Options = DeviceOptions & {
   readonly output: string

@@ -76,22 +76,17 @@ async function featuresOf(cli: Cli, given: string | undefined) {
 
 /** A configuration that is not there yet, or is wrong, is no reason not to print them: it may be what they are for. */
 async function configuredFeatures(cli: Cli): Promise<readonly string[]> {
-  const { loadConfiguration } = await import('../../app/configuration/load.ts')
+  const { configurationOf } = await import('../configuration.ts')
   const { configuredClusters } = await import('../../app/proxmox/configured.ts')
-  const { config } = cli.globals()
-  const loaded = loadConfiguration({ env: cli.env, file: config })
+  const loaded = configurationOf(cli)
   const features = loaded.ok ? configuredClusters(loaded.configuration).flatMap((each) => each.features) : []
   return features.length > 0 ? features : ['views', 'agent', 'journals']
 }
 
 async function check(cli: Cli, options: { readonly json?: boolean }): Promise<Exit> {
-  const { loadConfiguration } = await import('../../app/configuration/load.ts')
-  const { config } = cli.globals()
-  const loaded = loadConfiguration({ env: cli.env, file: config })
-  if (!loaded.ok) {
-    const { formatProblems } = await import('../../config/problem.ts')
-    return fail(cli, { exit: 'configuration', sentence: formatProblems(loaded.problems) })
-  }
+  const { configurationOf } = await import('../configuration.ts')
+  const loaded = configurationOf(cli)
+  if (!loaded.ok) return fail(cli, loaded)
   const { configuredClusters } = await import('../../app/proxmox/configured.ts')
   const configured = configuredClusters(loaded.configuration)
   if (configured.length === 0) {
