@@ -170,7 +170,7 @@ test('a battery is tested by a command that its UPS knows', async () => {
     },
   }
   Object.assign(served.daemon, { upsControl: () => control })
-  expect((await command('ups', 'test')).out).toMatch(/^rack has heard test\.battery\.start\.quick\. /)
+  expect((await command('ups', 'test')).out).toMatch(/^rack has heard test\.battery\.start\.quick\. .* UpsTestFailed /)
   expect(await command('ups', 'test', 'attic')).toMatchObject({
     code: 64,
     err: 'No UPS is called attic. Configured: rack.\n',

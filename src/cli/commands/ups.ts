@@ -52,7 +52,7 @@ function supposing(command: Command): Command {
   return command
     .option('--ups <name...>', 'only these UPSes lose mains (default: all)')
     .option('--mains-back-after <duration>', 'when mains returns (default: once everything is down)')
-    .option('--runtime <duration>', 'battery runtime to assume for a UPS that reports none')
+    .option('--runtime <duration>', 'battery runtime to assume (default: what the UPS reports)')
     .option('--json', 'as JSON')
 }
 

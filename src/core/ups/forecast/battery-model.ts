@@ -26,7 +26,7 @@ export class BatteryModel {
     this.loads = loadsOf(state, policy, unit)
     this.#first = state.upsNow[unit]?.heard
     this.#connection = this.#first?.connection ?? 1
-    this.#leftMs = this.#first?.runtimeMs ?? supposedRuntimeMs
+    this.#leftMs = supposedRuntimeMs ?? this.#first?.runtimeMs
     this.#firstPercent = this.#first?.chargePercent ?? 100
     this.#fullMs =
       this.#leftMs === undefined || this.#firstPercent <= 0 ? undefined : (this.#leftMs * 100) / this.#firstPercent

@@ -202,6 +202,15 @@ describe('the forecast of a power failure', () => {
     expect(minute(ends, 'power-stage-begun')).toBeLessThan(5)
   })
 
+  it('prefers a supposed runtime to the one that the UPS reports', () => {
+    const site = night()
+    expect(of(site).units[0]?.runtimeMs).toBeGreaterThan(8 * MINUTE * MS)
+    expect(minute(of(site), 'power-stage-begun')).toBe(5)
+    const short = forecastOutage(site.state, site.now(), { runtimeMs: 8 * MINUTE * MS }) as Forecast
+    expect(minute(short, 'power-stage-begun')).toBeLessThan(5)
+    expect(short.supposed.join(' ')).toContain('each battery lasts 8 min')
+  })
+
   it('is none without a UPS', () => {
     const site = night()
     const { ups: _, ...policy } = site.state.policy

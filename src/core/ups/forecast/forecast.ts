@@ -167,9 +167,9 @@ function suppositions(state: State, policy: UpsPolicy, run: ForecastRun, suppose
     supposed.mainsBackAfterMs === undefined
       ? `mains is back ${spell(BACK_AFTER_MS)} after the last shutdown`
       : `mains is back ${spell(supposed.mainsBackAfterMs)} after it failed`,
-    ...(supposed.runtimeMs === undefined && withoutRuntime.length > 0
+    ...(supposed.runtimeMs === undefined
       ? withoutRuntime.map(({ unit }) => `UPS ${unit} reports no runtime, and its battery does not run out`)
-      : []),
+      : [`each battery lasts ${spell(supposed.runtimeMs)} at the present load, whatever its UPS reports`]),
     `an empty battery recharges in ${spell(SUPPOSED_CHARGING_MS)}`,
     ...(unmeasured.length === 0
       ? []

@@ -7,7 +7,7 @@ export type Suppositions = {
   readonly units?: readonly string[]
   /** Mains is back this long after it failed; undefined: once everything that goes is down. */
   readonly mainsBackAfterMs?: number
-  /** What a UPS that reports nothing has left; undefined: it lasts. */
+  /** What each battery has left; undefined: what its UPS reports, and without a report it lasts. */
   readonly runtimeMs?: number
 }
 
