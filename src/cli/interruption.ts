@@ -1,4 +1,6 @@
 import type { Cli } from './cli.ts'
+import type { Reply } from './client.ts'
+import type { Exit } from './exit-codes.ts'
 import { type Canvas, canvasOf } from './text/canvas.ts'
 
 /** Aborts with the first SIGINT or SIGTERM; a second one ends the process as ever. */
@@ -47,4 +49,19 @@ export async function redraw(cli: Cli, draw: (canvas: Canvas) => Promise<string>
     last = text
     await pause(EVERY_MS, stop)
   }
+}
+
+/** A watchdog that is unreachable is reported and waited for: it is being restarted, and that is when one watches. */
+export async function watch<T>(
+  cli: Cli,
+  ask: () => Promise<Reply<T>>,
+  { json }: { readonly json?: boolean },
+  render: (value: T, canvas: Canvas) => string,
+): Promise<Exit> {
+  await redraw(cli, async (canvas) => {
+    const reply = await ask()
+    if (json === true) return JSON.stringify(reply.ok ? reply.value : { error: reply.sentence })
+    return reply.ok ? render(reply.value, canvas) : canvas.paint('red', reply.sentence)
+  })
+  return 'ok'
 }

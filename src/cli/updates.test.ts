@@ -2,8 +2,9 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
+import { CommandLine } from '../../test/faces/command-line.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
-import { serving } from '../../test/faces/serving.ts'
+import { serving, until } from '../../test/faces/serving.ts'
 import { UpdatingDaemon } from '../../test/faces/updating-daemon.ts'
 import { updatesCommand } from './commands/updates.ts'
 import { NOWHERE } from './reference.ts'
@@ -86,6 +87,30 @@ test('status, metrics and history show host, step and time, and never count an i
   expect(await updates('abort', '--force', '--yes')).toEqual(says('ok', /Left for you to undo/))
   expect(await updates()).toEqual(says('ok', /aborted: 1 of 3.*pve2 +incomplete.*pve3 +not updated/s))
   expect(await updates('history')).toEqual(says('ok', /cli:anna +aborted/))
+})
+
+test('updates status --watch follows an update, outlasts the watchdog, and with --json prints only JSON', async () => {
+  const daemon = new UpdatingDaemon()
+  const served = await serving(daemon)
+  const watch = (...flags: string[]) => {
+    const line = new CommandLine(['updates', 'status', '--watch', ...flags, '--state-directory', served.directory])
+    onTestFinished(() => void line.child.kill('SIGKILL'))
+    return line
+  }
+  const [text, json] = [watch(), watch('--json')]
+  try {
+    await until(() => text.out.includes('No update has run yet') && json.out !== '')
+    daemon.night.order('run').installs('pve1')
+    await until(() => /pve1 +upgrading/.test(text.out) && json.out.includes('"upgrading"'))
+  } finally {
+    await served.close()
+  }
+  await until(() => json.out.includes('{"error":'))
+  for (const { child, ended } of [text, json]) {
+    child.kill('SIGINT')
+    expect(await ended).toMatchObject({ code: 0, err: '' })
+  }
+  for (const line of json.out.trim().split('\n')) expect(JSON.parse(line)).toBeTypeOf('object')
 })
 
 test('rolling-update.sh starts an update with the options that it is given', async () => {

@@ -6,7 +6,7 @@ import { type Cli, fail } from './cli.ts'
 import type { Client, Reply } from './client.ts'
 import { confirm } from './confirm.ts'
 import type { Exit } from './exit-codes.ts'
-import { interruption, redraw, pause as sleep } from './interruption.ts'
+import { interruption, pause as sleep, watch } from './interruption.ts'
 import { spelled } from './names.ts'
 import { who } from './orders.ts'
 import { renderUpdateHistory, renderUpdatePlan, renderUpdateRun, renderUpdates } from './render/updates.ts'
@@ -22,13 +22,8 @@ const EVERY_MS = 1_000
 const MAX_AWAY_MS = 1_800_000
 
 export async function status(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
-  if (flags.watch !== true) return show(cli, await client.call('updates'), flags, renderUpdates)
-  await redraw(cli, async (canvas) => {
-    const reply = await client.call('updates')
-    if (!reply.ok) return reply.sentence
-    return flags.json === true ? JSON.stringify(reply.value) : renderUpdates(reply.value, canvas)
-  })
-  return 'ok'
+  const ask = () => client.call('updates')
+  return flags.watch === true ? watch(cli, ask, flags, renderUpdates) : show(cli, await ask(), flags, renderUpdates)
 }
 
 export async function history(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
