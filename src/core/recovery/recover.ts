@@ -10,7 +10,7 @@ import { keepWaking } from '../power/wake-on-lan.ts'
 import type { Draft } from '../state/draft.ts'
 import { recordOf, roundOf } from '../state/initial.ts'
 import { sinceMs } from '../state/since.ts'
-import type { HostNow } from '../state/types.ts'
+import type { HostNow, State } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { refusalsFor } from './guards/evaluate.ts'
 import { cyclesInADay } from './guards/power.ts'
@@ -68,13 +68,17 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
     const ms = sinceMs(draft.state, record.outage.startedAt, draft.now)
     draft.report(
       'host-recovered',
-      `${host.name} answers again after ${spell(ms)} (${count(record.outage.cycles, 'power cycle')}).`,
-      {
-        host: host.name,
-      },
+      `${host.name} answers again after ${spell(ms)}${cyclesNote(draft.state, host.name)}.`,
+      { host: host.name },
     )
   }
   closeOutage(draft, host, now)
+}
+
+/** ` (2 power cycles)`. Only recovery counts its cycles, so none is not reported: an update or a person may have made one. */
+export function cyclesNote(state: State, host: string): string {
+  const cycles = state.hosts[host]?.outage?.cycles ?? 0
+  return cycles === 0 ? '' : ` (${count(cycles, 'power cycle')})`
 }
 
 /** Life from before the ON says nothing: the host may have lost its power since. */

@@ -49,6 +49,25 @@ export const rebootStories: Stories = {
     expect(night.inside('pve1')).toMatchObject({ runningKernel: OLD_KERNEL, fallbackKernel: OLD_KERNEL })
   },
 
+  'a new kernel that hangs is ended by the BMC of a host without an outlet'(open) {
+    const night = open({ ...CYCLES, bmcOf: 'pve1' })
+    const { sim } = night
+    night.inside('pve1').newKernelHangs = true
+    night.order('run').until('standby', () => sim.hostState('pve1') === 'standby')
+    expect(sim.isOn('strip', 0)).toBe(true)
+    expect(night.stops('wrong-kernel', /Its reboot hung/).results).toBe(ONLY_FIRST)
+    expect(sim.count('cycle-done')).toBe(1)
+    expect(night.order('abort').finishes().inside('pve1').runningKernel).toBe(OLD_KERNEL)
+  },
+
+  'a host that an update has power-cycled is not said to be back after 0 power cycles'(open) {
+    const night = open(CYCLES)
+    night.inside('pve1').newKernelHangs = true
+    const { sim } = night.order('run').until('its return', () => night.sim.has('host-recovered', 'pve1'))
+    expect(sim.count('cycle-done')).toBe(1)
+    expect(sim.story(20)).toMatch(/pve1 answers again after [\w ]+\./)
+  },
+
   'a shutdown that hangs and answers pings is given its time, then power-cycled'(open) {
     const night = open(CYCLES)
     night.inside('pve1').onReboot = 'hangs'

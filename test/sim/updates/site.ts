@@ -17,9 +17,13 @@ export type SiteOptions = {
   readonly guests?: readonly GuestSpec[]
   readonly batteryWattHours?: number
   readonly runsOn?: string
+  /** This host is switched by its BMC instead of its outlet. */
+  readonly bmcOf?: string
 }
 
 export const OWN_ADDRESS = '192.0.2.77'
+
+const BMC = { ...device('bmc', 0), outlets: [{ outlet: '', protected: false }] }
 
 /** Each node has 16 GiB. A guest without `storage` is on the shared one. */
 export const GUESTS: readonly GuestSpec[] = [
@@ -31,7 +35,7 @@ export const GUESTS: readonly GuestSpec[] = [
 ]
 
 export function updateSite(options: SiteOptions): Setup {
-  const { nodes = 3, guests = GUESTS, batteryWattHours: capacityWattHours, runsOn } = options
+  const { nodes = 3, guests = GUESTS, batteryWattHours: capacityWattHours, runsOn, bmcOf } = options
   const names = Array.from({ length: nodes }, (_, index) => `pve${index + 1}`)
   const cluster: ClusterSpec = {
     name: 'main',
@@ -60,14 +64,16 @@ export function updateSite(options: SiteOptions): Setup {
       upses: capacityWattHours === undefined ? [] : [{ name: 'rack', strips: ['strip'], capacityWattHours }],
     },
     policy: policyOf(
-      names.map((name, outlet) => host(name, [[ref('strip', outlet)]], { ...quick, runsHere: name === runsOn })),
-      [device('strip', 6)],
+      names.map((name, outlet) =>
+        host(name, [[name === bmcOf ? ref('bmc', '') : ref('strip', outlet)]], { ...quick, runsHere: name === runsOn }),
+      ),
+      [device('strip', 6), ...(bmcOf === undefined ? [] : [BMC])],
       {
         updates: updates.parse(written) as UpdatesPolicy,
         ups: capacityWattHours === undefined ? undefined : upsOf(names),
       },
     ),
-    bmcs: {},
+    bmcs: bmcOf === undefined ? {} : { bmc: bmcOf },
     peers: { cluster: 'main', pollMs: 20 * SECOND },
   }
 }

@@ -2,6 +2,7 @@ import { describe } from '../../evidence/observe.ts'
 import { count, spell } from '../../phrase.ts'
 import type { HostPolicy } from '../../policy.ts'
 import { type OutletDoubt, outletDoubts, remedyFor } from '../../power/outlet-doubts.ts'
+import { cyclesNote } from '../../recovery/recover.ts'
 import { modeOf } from '../../state/initial.ts'
 import type { HostNow } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
@@ -53,7 +54,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
         if (now.contradictedSince !== undefined) return `${host} is wedged now: it ${SEEN_ONLY_BY_PEERS}.`
         return `${host} is wedged now: its kernel answers again, its userland does not.`
       }
-      return `${host} answers again after ${lasted(sight, record)} (${cyclesOf(sight, host)}).`
+      return `${host} answers again after ${lasted(sight, record)}${cyclesNote(sight.state, host)}.`
     },
   },
   ProxmoxHostWedged: {
@@ -73,7 +74,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
     end(sight, host, record) {
       if (seen(sight, host).now?.verdict === 'down')
         return `${host} is down now: its kernel has stopped responding too.`
-      return `${host} is healthy again after ${lasted(sight, record)} (${cyclesOf(sight, host)}).`
+      return `${host} is healthy again after ${lasted(sight, record)}${cyclesNote(sight.state, host)}.`
     },
   },
   ProxmoxHostUnknown: {
@@ -238,8 +239,4 @@ function whyNot(now: HostNow | undefined): string {
 /** From its firing until the trouble was over, not until that was believed. */
 function lasted({ now }: Sight, { since, overSince }: AlertRecord): string {
   return spell(elapsedMs(since, overSince ?? now))
-}
-
-function cyclesOf({ state }: Sight, host: string): string {
-  return count(state.hosts[host]?.outage?.cycles ?? 0, 'power cycle')
 }
