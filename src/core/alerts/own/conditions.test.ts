@@ -312,6 +312,22 @@ const EXAMPLES: readonly Example[] = [
     end: (rig) => leftDisarmed(rig, false, ''),
     over: 'It is armed again.',
   },
+  ...(['WatchdogEtcdUnavailable', 'WatchdogPairDegraded', 'WatchdogPairFlapping', 'WatchdogPairMismatch'] as const).map(
+    (name) => {
+      const subject = name === 'WatchdogEtcdUnavailable' ? 'wd1' : ''
+      const observe = (holds: boolean, sentence: string) => (rig: Rig) =>
+        rig.change(undefined, { kind: 'observed', name, subject, holds, sentence })
+      const [why, over] = ['wd2 is gone.', 'wd2 is back.']
+      return {
+        name,
+        labels: subject ? { watchdog: subject } : {},
+        begin: observe(true, why),
+        why,
+        end: observe(false, over),
+        over,
+      }
+    },
+  ),
 ]
 
 /** Those about a cluster are raised by its own part, with words of its own; those about power and updates have tests of their own. */
