@@ -13,11 +13,13 @@ class WaitingFirst extends BaseSequencer {
 }
 
 function waits({ moduleId }: TestSpecification): boolean {
-  return /\/test\/(?:e2e|packages|peers)\//.test(moduleId)
+  return /\/test\/(?:e2e|packages|page|patching|peers)\//.test(moduleId)
 }
 
 /** Pure: nothing in them outlives a file, so that one process may run them all. */
 const PURE = ['src/core/**/*.test.ts', 'src/config/**/*.test.ts']
+/** Each closes what it opens and changes nothing global, so these share their processes, too. */
+const SELF_CONTAINED = ['src/{alertmanager,api,engine,heartbeats,lab,notify,proxmox,store}/**/*.test.ts']
 /** Virtual nights and months, and many of them. */
 const SIMULATED = ['test/sim/**/*.test.ts']
 const setupFiles = ['scripts/test/give-way.ts']
@@ -44,7 +46,7 @@ export default defineConfig({
         test: {
           name: 'whole',
           include: ['src/**/*.test.ts', 'test/**/*.test.ts'],
-          exclude: [...PURE, ...SIMULATED, ...CAPPED],
+          exclude: [...PURE, ...SELF_CONTAINED, ...SIMULATED, ...CAPPED],
         },
       },
       {
@@ -56,6 +58,7 @@ export default defineConfig({
           setupFiles: ['test/limits/require-cap.ts'],
         },
       },
+      { extends: true, test: { name: 'shared', include: SELF_CONTAINED, exclude: CAPPED, isolate: false } },
       { extends: true, test: { name: 'simulated', include: SIMULATED, setupFiles } },
       { extends: true, test: { name: 'pure', include: PURE, exclude: CAPPED, isolate: false, setupFiles } },
     ],

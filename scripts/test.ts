@@ -4,6 +4,7 @@ import { constants, tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { bringPeers } from './peers.ts'
+import { buildProgram } from './test/built-program.ts'
 import { closingLines, type Named, SUMMARY_FILE, type Summary } from './test/summary.ts'
 
 /**
@@ -40,12 +41,12 @@ function tool(name: string, args: readonly string[], env: Record<string, string>
   })
 }
 
-async function vitest(args: readonly string[]): Promise<Summary> {
+async function vitest(args: readonly string[], env: Record<string, string>): Promise<Summary> {
   const dir = mkdtempSync(join(tmpdir(), 'test-summary-'))
   const file = join(dir, 'summary.json')
   try {
     const reporters = ['--reporter=default', `--reporter=${join(root, 'scripts/test/reporter.ts')}`]
-    const ended = await tool('vitest', ['run', ...reporters, ...args], { [SUMMARY_FILE]: file })
+    const ended = await tool('vitest', ['run', ...reporters, ...args], { ...env, [SUMMARY_FILE]: file })
     const summary = read(file) ?? { passed: 0, failed: [], skipped: [] }
     if (ended.exitCode === 0 || summary.failed.length > 0) return summary
     return { ...summary, failed: [{ name: 'vitest', why: `ended with ${ended.why}` }] }
@@ -77,8 +78,10 @@ const checks = [
 const failedChecks: Named[] = checks
   .filter(({ ended }) => ended.exitCode !== 0)
   .map(({ name, ended }) => ({ name, why: ended.why }))
+// Source that fails its checks may not build; the tests then run it as it is.
+const BUILT_PROGRAM = failedChecks.length === 0 ? buildProgram() : ''
 await peers
-const tests = await vitest(process.argv.slice(2))
+const tests = await vitest(process.argv.slice(2), { BUILT_PROGRAM })
 const summary: Summary = {
   passed: tests.passed + checks.length - failedChecks.length,
   failed: [...failedChecks, ...tests.failed],

@@ -1,14 +1,13 @@
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
+import { MAIN } from '../../test/faces/program.ts'
 import { type Serving, serving, until } from '../../test/faces/serving.ts'
 import { calm } from '../../test/faces/situation.ts'
 import { ScriptedDevice } from '../power-devices/kasa/testing/scripted-device.ts'
 import { processTerminal } from './terminal.ts'
 
-const MAIN = fileURLToPath(new URL('../main.ts', import.meta.url))
 const SCRIPT = ['/usr/bin/script', '/bin/script'].find(existsSync)
 const reason =
   SCRIPT === undefined ? 'the program `script` (util-linux), which gives a terminal, is not here' : undefined

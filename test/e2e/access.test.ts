@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { Caller, FORWARDED, PASSWORD } from '../faces/caller.ts'
 import { CommandLine } from '../faces/command-line.ts'
+import { PROGRAM_FROM_SOURCE } from '../faces/program.ts'
 import { openSite } from './site/lab-site.ts'
 
 const PAUSE = { order: 'pause', target: '*', reason: 'new cables' }
@@ -50,7 +51,7 @@ test('logins cost nothing until they are used, and a thousand wrong passwords co
   const site = await openSite(context)
   const list = join(site.directory, 'modules')
   const NODE_OPTIONS = `--import=${new URL('./site/list-modules.ts', import.meta.url)}`
-  const daemon = await site.startWatching({ env: { NODE_OPTIONS, MODULE_LIST: list } })
+  const daemon = await site.startWatching({ program: PROGRAM_FROM_SOURCE, env: { NODE_OPTIONS, MODULE_LIST: list } })
   for (const path of ['/metrics', '/healthz', '/api/v1/status']) await daemon.get(path)
   expect(readFileSync(list, 'utf8')).not.toMatch(
     /src\/(?:accounts\/|store\/accounts|http\/(?:access|page|certificate)|api\/session)/,

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, type TestContext, test } from 'vitest'
+import { PROGRAM_FROM_SOURCE } from '../faces/program.ts'
 import { openSite } from './site/lab-site.ts'
 
 const OPTIONAL =
@@ -12,7 +13,10 @@ async function start(context: TestContext, env: NodeJS.ProcessEnv = {}) {
   const site = await openSite(context)
   const list = join(site.directory, 'modules')
   const NODE_OPTIONS = `--import=${new URL('./site/list-modules.ts', import.meta.url)}`
-  const daemon = await site.startWatching({ env: { NODE_OPTIONS, MODULE_LIST: list, ...env } })
+  const daemon = await site.startWatching({
+    program: PROGRAM_FROM_SOURCE,
+    env: { NODE_OPTIONS, MODULE_LIST: list, ...env },
+  })
   const modules = () => readFileSync(list, 'utf8')
   return {
     site,

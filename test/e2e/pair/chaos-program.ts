@@ -1,9 +1,11 @@
 // Three real watchdogs and three real members of etcd, each in a network namespace, and one strip. Hosts hang one after
 // the other while faults strike. chaos.test.ts runs this in namespaces of its own, and judges the last line.
+
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { OFF_LEAVES_WITHIN_MS } from '../../../src/core/power/types.ts'
+import { PROGRAM_FROM_SOURCE } from '../../faces/program.ts'
 import { Etcd } from '../../peers/etcd.ts'
 import type { DaemonProcess } from '../site/daemon-process.ts'
 import { LabSite } from '../site/lab-site.ts'
@@ -68,6 +70,7 @@ class Watchdog {
   start(): void {
     const env = { CLOCK_FILE: this.#clockFile, OFF_FILE: offFile, NODE_OPTIONS }
     this.daemon = pair.start(this.number, (all) => ({ ...all, http: { listen: this.address } }), {
+      program: PROGRAM_FROM_SOURCE,
       wrapper: this.#enter,
       env,
     })

@@ -1,12 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { request } from 'node:http'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { Event } from '../../../src/api/events.ts'
 import type { Status } from '../../../src/api/status.ts'
+import { PROGRAM } from '../../faces/program.ts'
 import { PATIENCE_MS, until } from './until.ts'
-
-const PROGRAM = fileURLToPath(new URL('../../../bin/proxmox-watchdog', import.meta.url))
 
 export type DaemonOptions = {
   /** Instead of the one of this checkout. */
