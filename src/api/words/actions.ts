@@ -15,14 +15,16 @@ export function switchedLines(all: readonly Outlet[], host: Host | undefined, wa
     (outlet) =>
       `Outlet ${outletName(outlet)}${nameOf(outlet)} is ${[outlet.state, watts(outlet.watts)].filter((part) => part !== '').join(', ')}.`,
   )
-  if (host !== undefined && outlets.length === 0)
-    return [`${host.name} (${host.address}) is ${host.verdict}, and has no outlet.`]
-  if (host !== undefined) {
-    lines.push(`It feeds ${host.name} (${host.address}), which is ${host.verdict}.`)
-    if (wanted !== 'on' && host.verdict === 'up')
-      lines.push(`${host.name} is responding: everything that runs on it will lose power.`)
-  }
-  return lines
+  if (host === undefined) return lines
+  if (outlets.length === 0) return [`${host.name} (${host.address}) is ${host.verdict}, and has no outlet.`]
+  return [...lines, ...fedLines(host, wanted)]
+}
+
+/** One of the hosts on the outlets that are switched. */
+export function fedLines({ name, address, verdict }: Host, wanted: Wanted): string[] {
+  const feeds = `It feeds ${name} (${address}), which is ${verdict}.`
+  if (wanted === 'on' || verdict !== 'up') return [feeds]
+  return [feeds, `${name} is responding: everything that runs on it will lose power.`]
 }
 
 function nameOf({ label, alias }: Outlet): string {

@@ -1,5 +1,5 @@
 import type { Preview } from '../../api/page.ts'
-import { switchedLines, switchSentence } from '../../api/words/actions.ts'
+import { fedLines, switchedLines, switchSentence } from '../../api/words/actions.ts'
 import { requestLines } from '../../api/words/power.ts'
 import type { GuardCode, Refusal } from '../../core/codes.ts'
 import { takeOrder } from '../../core/orders/take-order.ts'
@@ -117,7 +117,7 @@ function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
   const holdMs = order.holdMs ?? whole?.offHoldMs ?? state.policy.offHoldMs
   const will = [
     ...switchedLines(outlets, undefined, wanted),
-    ...hosts.flatMap((host) => switchedLines([], host, wanted)),
+    ...hosts.flatMap((host) => fedLines(host, wanted)),
     switchSentence(wanted, { untilMs: order.untilMs, holdMs }, 'somebody turns it on'),
   ]
   const subject = [keys, holdMs, fed.map(({ name, mappingHash }) => [name, mappingHash])]
