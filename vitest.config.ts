@@ -31,7 +31,7 @@ export default defineConfig({
   test: {
     // Node runs the source as it does for users. Vite's runner makes a getter of each import, which slows simulations.
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    setupFiles: ['scripts/test/seeded.ts'],
+    setupFiles: ['scripts/test/seeded.ts', 'scripts/test/skip-reasons.ts'],
     // Waits are on conditions: only what hangs lasts this long, however slow and busy the machine is.
     testTimeout: 900_000,
     hookTimeout: 900_000,

@@ -9,11 +9,12 @@ type ConsoleLog = Parameters<NonNullable<Reporter['onUserConsoleLog']>>[0]
  * or, where a whole `describe` is skipped, by a console warning of its file that begins with "skipped".
  */
 export default class SummaryReporter implements Reporter {
-  readonly #warnings = new Map<string, string>()
+  readonly #warnings = new Map<string, string[]>()
 
-  onUserConsoleLog({ content, taskId }: ConsoleLog): void {
-    const line = content.split('\n').find((text) => /^\W*skip/i.test(text))
-    if (line !== undefined) this.#warnings.set(taskId ?? '', line.replace(/^\W*skipp(?:ed|ing)\W*/i, '').trim())
+  onUserConsoleLog({ content }: ConsoleLog): void {
+    for (const [, reason = '', file = ''] of content.matchAll(/^\W*skip\w*\W*(.*)\n {2}in (.*)$/gim)) {
+      this.#warnings.set(file, [...(this.#warnings.get(file) ?? []), reason])
+    }
   }
 
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
@@ -50,7 +51,7 @@ export default class SummaryReporter implements Reporter {
     for (let suite = test.parent; suite.type === 'suite'; suite = suite.parent) {
       if (suite.errors().length > 0) return 'its set-up failed'
     }
-    return this.#warnings.get(test.id) ?? this.#warnings.get(module.id) ?? 'no reason given'
+    return this.#warnings.get(module.moduleId)?.join('; ') ?? 'no reason given'
   }
 }
 

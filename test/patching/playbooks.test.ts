@@ -18,7 +18,11 @@ const reason = cannotBootHost() ?? missingPeers('ansible-playbook', 'ansible-lin
 if (reason !== undefined) console.warn(`skipped: the playbooks: ${reason}`)
 
 /** Each start of Ansible costs seconds. */
-const deep = test.runIf(process.env.PATCHING_FAULTS === '1')
+const deep = (title: string, run: () => Promise<void>) =>
+  test(title, ({ skip }) => {
+    skip(process.env.PATCHING_FAULTS !== '1', 'together they take minutes; set PATCHING_FAULTS=1')
+    return run()
+  })
 
 const app = (version: string, command: string, postinst = '') => ({
   name: 'app',

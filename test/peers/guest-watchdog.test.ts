@@ -167,7 +167,9 @@ test.skipIf(missing)('Debian’s kernel is inspected, hung by `test`, reset, and
   await vm.says('unfed', 'has no i6300esb module')
 })
 
-const withoutSystemd = process.env.GUEST_SYSTEMD !== '1' || missing || missingPeers('systemctl')
+const withoutSystemd =
+  process.env.GUEST_SYSTEMD === '1' ? (missing ?? missingPeers('systemctl')) : 'it takes minutes; set GUEST_SYSTEMD=1'
+if (withoutSystemd !== undefined) console.warn(`skipped: systemd in QEMU: ${withoutSystemd}`)
 
 test.skipIf(withoutSystemd)('`enable --inside` makes a real systemd feed it, also after a reset', SLOW, async () => {
   // The initramfs forgets everything at a reset, so what was installed is kept on a disk.

@@ -1,5 +1,5 @@
 import { muxJournal } from '../../../src/core/audit/mux-journal.ts'
-import type { AuditedEndpoint, AuditInput, OwnPath } from '../../../src/core/audit/types.ts'
+import type { AuditedEndpoint, AuditedGuest, AuditInput, OwnPath } from '../../../src/core/audit/types.ts'
 import { judgeCluster } from '../../../src/core/cluster/model.ts'
 import { config, guest, type LabSpec, lab, lrm, NOW } from '../../../src/core/cluster/testing/lab.ts'
 import type { HaStatus } from '../../../src/core/cluster/types.ts'
@@ -28,6 +28,8 @@ export type Situation = {
   readonly features?: AuditInput['clusters'][number]['features']
   readonly disarmed?: readonly DisarmRow[]
   readonly upsStages?: AuditInput['clusters'][number]['upsStages']
+  /** By the number of one of `guests`. */
+  readonly guestWatchdogs?: Readonly<Record<string, Omit<AuditedGuest, 'guest'>>>
   readonly path?: Partial<OwnPath>
 }
 
@@ -65,6 +67,10 @@ export function inputOf(situation: Situation): AuditInput {
         features: situation.features ?? ['views'],
         permissions: situation.permissions ?? { '/': ['Datastore.Audit', 'Sys.Audit', 'VM.Audit'] },
         disarmed: situation.disarmed ?? [],
+        guestWatchdogs: model.guests.flatMap((each) => {
+          const diagnosis = situation.guestWatchdogs?.[each.vmid]
+          return diagnosis === undefined ? [] : [{ ...diagnosis, guest: each }]
+        }),
         ...(situation.upsStages === undefined ? {} : { upsStages: situation.upsStages }),
       },
     ],

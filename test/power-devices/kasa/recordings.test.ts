@@ -17,6 +17,7 @@ const EXCERPTS = join(import.meta.dirname, '../../../../shared/data/kasa')
 const { KASA_FIXTURES, KASA_PYTHON } = process.env
 const hasExcerpts = existsSync(EXCERPTS)
 if (!hasExcerpts) console.warn('skipped: recorded TP-Link devices: ../shared/data/kasa is missing')
+if (!KASA_PYTHON) console.warn('skipped: set KASA_PYTHON to a Python that has python-kasa')
 
 const read = (...path: string[]) => JSON.parse(readFileSync(join(...path), 'utf8'))
 const listed = (answer: object) => readAnswerV2(Buffer.from(' '.repeat(16) + JSON.stringify(answer)), '127.0.0.1')
