@@ -5,6 +5,7 @@ import { outletKey } from './power/types.ts'
 class PolicyIndex {
   readonly #policy: Policy
   #hosts: ReadonlyMap<string, HostPolicy> | undefined
+  #protecting: ReadonlySet<string> | undefined
   #devices: ReadonlyMap<string, DevicePolicy> | undefined
   #outlets: ReadonlyMap<string, OutletPolicy> | undefined
   #byCluster: ReadonlyMap<string, readonly HostPolicy[]> | undefined
@@ -18,6 +19,13 @@ class PolicyIndex {
   host(name: string): HostPolicy | undefined {
     this.#hosts ??= firsts(this.#policy.hosts, (host) => host.name)
     return this.#hosts.get(name)
+  }
+
+  hasProtectedOutlet(device: string): boolean {
+    this.#protecting ??= new Set(
+      this.#policy.devices.filter(({ outlets }) => outlets.some((outlet) => outlet.protected)).map(({ name }) => name),
+    )
+    return this.#protecting.has(device)
   }
 
   device(name: string): DevicePolicy | undefined {

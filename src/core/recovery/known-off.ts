@@ -1,6 +1,7 @@
 import type { HostPolicy } from '../policy.ts'
 import { offOnPurposeIn } from '../power/outlets.ts'
 import { outletKey } from '../power/types.ts'
+import { derived } from '../state/derived.ts'
 import { feedsOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
@@ -19,5 +20,11 @@ export function knownOffIn(state: State): (host: HostPolicy) => boolean {
 
 /** One that still has a supply may run. */
 function isOffByPerson(state: State, { levels: [supplies = []] }: HostPolicy): boolean {
-  return supplies.length > 0 && supplies.every((ref) => state.outlets[outletKey(ref)]?.personOffSince !== undefined)
+  const off = offByPerson(state.outlets)
+  return off.size > 0 && supplies.length > 0 && supplies.every((ref) => off.has(outletKey(ref)))
 }
+
+const offByPerson = derived(
+  (outlets: State['outlets']) =>
+    new Set(Object.keys(outlets).filter((key) => outlets[key]?.personOffSince !== undefined)),
+)

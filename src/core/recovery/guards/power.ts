@@ -1,4 +1,5 @@
 import { count, spell } from '../../phrase.ts'
+import { policyIndex } from '../../policy-index.ts'
 import type { OutletDoubt } from '../../power/outlet-doubts.ts'
 import { outletOf } from '../../power/outlets.ts'
 import { requestsOn } from '../../power/requests.ts'
@@ -53,7 +54,10 @@ function unmapped({ host }: Situation): string | undefined {
 
 function protectedOutlet({ state, host, self }: Situation): string | undefined {
   if (self?.overridesProtected === true) return undefined
-  const ref = host.levels.flat().find((each) => outletOf(state, each)?.protected === true)
+  const index = policyIndex(state.policy)
+  const ref = host.levels
+    .flat()
+    .find((each) => index.hasProtectedOutlet(each.device) && outletOf(state, each)?.protected === true)
   if (ref === undefined) return undefined
   const label = outletOf(state, ref)?.label
   return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected: it is switched only by hand with --protected.`
