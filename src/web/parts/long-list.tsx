@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 
-const ROWS_IN_BLOCK = 8
+const ROWS_IN_BLOCK = 4
 /** Up to here every row is drawn, so that the browser's own search finds it. */
 const ALWAYS_DRAWN = 40
 const ESTIMATED_ROW_PX = 64
@@ -22,21 +22,28 @@ export function LongList<Item>({ items, row }: Props<Item>) {
   )
 }
 
+const setters = new WeakMap<Element, (emptyPx: number | undefined) => void>()
+/** One for all blocks: each observer costs time in every frame. */
+const observer = new IntersectionObserver(
+  (entries) => {
+    for (const { isIntersecting, target, boundingClientRect } of entries) {
+      const isDrawn = isIntersecting || target.contains(document.activeElement)
+      setters.get(target)?.(isDrawn ? undefined : boundingClientRect.height)
+    }
+  },
+  { rootMargin: '100% 0px' },
+)
+
 function Block<Item>({ items, row }: Props<Item>) {
   const list = useRef<HTMLUListElement>(null)
   /** The room that it keeps while it is not drawn. */
   const [emptyPx, setEmptyPx] = useState<number | undefined>(items.length * ESTIMATED_ROW_PX)
   useEffect(() => {
-    const observer = new IntersectionObserver(
-      (entries) => {
-        for (const { isIntersecting, target, boundingClientRect } of entries) {
-          setEmptyPx(isIntersecting || target.contains(document.activeElement) ? undefined : boundingClientRect.height)
-        }
-      },
-      { rootMargin: '100% 0px' },
-    )
-    if (list.current) observer.observe(list.current)
-    return () => observer.disconnect()
+    const element = list.current
+    if (element === null) return
+    setters.set(element, setEmptyPx)
+    observer.observe(element)
+    return () => observer.unobserve(element)
   }, [])
   useLayoutEffect(() => {
     if (list.current) list.current.style.height = emptyPx === undefined ? '' : `${emptyPx}px`
