@@ -1,5 +1,6 @@
 import type { DevicePolicy, HostPolicy, OutletPolicy, Policy } from './policy.ts'
 import { outletKey } from './power/types.ts'
+import { memoized } from './state/derived.ts'
 
 /** Who is who in a policy, found without going through all of it for each question. Each part is made when first asked. */
 class PolicyIndex {
@@ -88,14 +89,5 @@ function grouped(
   return groups
 }
 
-const indexes = new WeakMap<Policy, PolicyIndex>()
-
 /** A policy never changes: what is found in it is kept for as long as it is in force. */
-export function policyIndex(policy: Policy): PolicyIndex {
-  let index = indexes.get(policy)
-  if (index === undefined) {
-    index = new PolicyIndex(policy)
-    indexes.set(policy, index)
-  }
-  return index
-}
+export const policyIndex = memoized((policy: Policy) => new PolicyIndex(policy))

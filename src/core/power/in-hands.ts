@@ -10,7 +10,7 @@ import { outletKey } from './types.ts'
  */
 export function isInHands(state: State, host: HostPolicy): boolean {
   const takenBy = takenOverIn(state.claims)
-  return (takenBy !== undefined && isTakenOver(host, takenBy)) || isOffIn(state)(host)
+  return (takenBy !== undefined && isTakenOver(host, takenBy)) || offOnPurposeIn(state)(host)
 }
 
 /** Targets that somebody other than recovery wants off, or has taken over. A pause is no reason to withhold alerts. */
@@ -27,19 +27,4 @@ const takenOverIn = derived((requests: State['claims']): ReadonlySet<string> | u
 function isTakenOver(host: HostPolicy, targets: ReadonlySet<string>): boolean {
   if (targets.has(host.name) || targets.has('*')) return true
   return host.levels.some((level) => level.some((ref) => targets.has(`${OUTLET}${outletKey(ref)}`)))
-}
-
-/**
- * The outlets of a state never change while they are looked through: what is found is kept for as long as they are in
- * force.
- */
-type Off = { readonly outages: State['powerOutages']; readonly isOff: (host: HostPolicy) => boolean }
-const off = new WeakMap<State['outlets'], Off>()
-
-function isOffIn(state: State): (host: HostPolicy) => boolean {
-  const known = off.get(state.outlets)
-  if (known !== undefined && known.outages === state.powerOutages) return known.isOff
-  const isOff = offOnPurposeIn(state)
-  off.set(state.outlets, { outages: state.powerOutages, isOff })
-  return isOff
 }

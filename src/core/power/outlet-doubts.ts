@@ -1,5 +1,6 @@
 import type { HostPolicy, Policy } from '../policy.ts'
 import { policyIndex } from '../policy-index.ts'
+import { memoized } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Pin, State } from '../state/types.ts'
 import { type DeviceRef, outletKey } from './types.ts'
@@ -44,7 +45,7 @@ function contradiction(policy: Policy, pin: Pin, host: HostPolicy, ref: DeviceRe
   const named = hostsByOutlet(policy, pin)
   if (named.size === 0) return undefined
   const called = named.get(ref.outlet) ?? []
-  if (called.includes(host.name) || !indexOf(policy).hosts.has(host.name)) return undefined
+  if (called.includes(host.name) || policyIndex(policy).host(host.name) === undefined) return undefined
   const own = new Set(host.levels.flat().map(outletKey))
   const [better] = [...named].find(
     ([outlet, hosts]) => hosts.includes(host.name) && !own.has(outletKey({ device: ref.device, outlet })),
@@ -106,19 +107,12 @@ function wordsOf(text: string): string[] {
 const isNumber = (word: string | undefined) => word !== undefined && /^\p{N}/u.test(word)
 
 type Index = {
-  readonly hosts: ReadonlySet<string>
   /** Hosts by the words of their names, joined by a space. */
   readonly byWords: ReadonlyMap<string, readonly string[]>
   readonly maxWords: number
 }
 
-/** A policy and a pin never change: what is found in one is kept for as long as it is in force. */
-const indexes = new WeakMap<Policy, Index>()
-const tables = new WeakMap<Pin, { readonly policy: Policy; readonly table: ReadonlyMap<string, readonly string[]> }>()
-
-function indexOf(policy: Policy): Index {
-  const known = indexes.get(policy)
-  if (known !== undefined) return known
+const indexOf = memoized((policy: Policy): Index => {
   const byWords = new Map<string, string[]>()
   let maxWords = 0
   for (const { name } of policy.hosts) {
@@ -129,10 +123,8 @@ function indexOf(policy: Policy): Index {
       maxWords = Math.max(maxWords, words.split(' ').length)
     }
   }
-  const index = { hosts: new Set(policy.hosts.map(({ name }) => name)), byWords, maxWords }
-  indexes.set(policy, index)
-  return index
-}
+  return { byWords, maxWords }
+})
 
 /** The hosts that the name of an outlet speaks of: the longest names that fit, so that `pve10` is never `pve1`. */
 export function hostsCalled(policy: Policy, alias: string): string[] {
@@ -152,6 +144,9 @@ export function hostsCalled(policy: Policy, alias: string): string[] {
   }
   return found
 }
+
+/** A policy and a pin never change: what is found in one is kept for as long as it is in force. */
+const tables = new WeakMap<Pin, { readonly policy: Policy; readonly table: ReadonlyMap<string, readonly string[]> }>()
 
 /** Only outlets whose names speak of hosts. */
 function hostsByOutlet(policy: Policy, pin: Pin): ReadonlyMap<string, readonly string[]> {

@@ -1,35 +1,39 @@
-/** What was worked out of each collection, in the places of those that did so: one look-up serves all of them. */
-const known = new WeakMap<object, unknown[]>()
-let places = 0
-const NOTHING = Symbol('nothing')
+type Slot = { rows: object | undefined; result: unknown }
+
+/** One for each `derived`. A WeakMap of collections, which most decisions replace, keeps the garbage collector busy. */
+const slots: Slot[] = []
 
 /**
  * Works something out of one collection of a state once, however many ask, for as long as the collection stays as it is: a
- * question for each of many hosts must not go through all requests, operations or outlets each time.
+ * question for each of many hosts must not go through all requests, operations or outlets each time. Only the last result
+ * is kept. Call it at the top of a module: its slot is never freed.
  */
 export function derived<Rows extends object, Result>(work: (rows: Rows) => Result): (rows: Rows) => Result {
-  const place = places
-  places += 1
-  const lookUp = (rows: Rows): Result => {
-    let results = known.get(rows)
-    if (results === undefined) {
-      results = []
-      known.set(rows, results)
-    }
-    const found = results[place]
-    if (found !== undefined) return (found === NOTHING ? undefined : found) as Result
-    const result = work(rows)
-    results[place] = result === undefined ? NOTHING : result
-    return result
-  }
-  let last: { readonly rows: Rows; readonly result: Result } | undefined
+  const slot: Slot = { rows: undefined, result: undefined }
+  slots.push(slot)
   return (rows) => {
-    if (last?.rows !== rows) last = { rows, result: lookUp(rows) }
-    return last.result
+    if (slot.rows !== rows) {
+      slot.result = work(rows)
+      slot.rows = rows
+    }
+    return slot.result as Result
   }
 }
 
 /** Whether something that was worked out of these rows may be asked for again: whoever changes them changes a copy. */
 export function isLookedThrough(rows: object): boolean {
-  return known.has(rows)
+  return slots.some((slot) => slot.rows === rows)
+}
+
+/** The same as `derived` for what is never changed in place, such as a policy or a row: one result for each, while it lives. */
+export function memoized<Key extends object, Result extends object>(work: (key: Key) => Result): (key: Key) => Result {
+  const known = new WeakMap<Key, Result>()
+  let last: { readonly key: Key; readonly result: Result } | undefined
+  return (key) => {
+    if (last?.key !== key) {
+      last = { key, result: known.get(key) ?? work(key) }
+      known.set(key, last.result)
+    }
+    return last.result
+  }
 }

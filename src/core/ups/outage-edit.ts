@@ -1,6 +1,6 @@
 import type { AddressedAction } from '../cluster/actions.ts'
 import type { EventCode } from '../codes.ts'
-import { derived } from '../state/derived.ts'
+import { memoized } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Event, State } from '../state/types.ts'
 import { type At, later, reached } from '../time.ts'
@@ -109,7 +109,7 @@ export class OutageEdit {
   }
 }
 
-const guestsByHost = derived((guests: PowerOutage['guests']) =>
+const guestsByHost = memoized((guests: PowerOutage['guests']) =>
   Map.groupBy(Object.values(guests), (guest) => guest.host),
 )
 

@@ -1,9 +1,11 @@
 import { SHUT_DOWN_MS } from '../../cluster/clean-stops.ts'
 import type { Verdict } from '../../evidence/types.ts'
 import type { DevicePolicy, HostPolicy, Policy } from '../../policy.ts'
+import { policyIndex } from '../../policy-index.ts'
 import { OUTLET, operationOn } from '../../power/arbiter.ts'
 import { isInHands } from '../../power/in-hands.ts'
 import type { PowerOperation } from '../../power/types.ts'
+import { memoized } from '../../state/derived.ts'
 import type { Draft } from '../../state/draft.ts'
 import { feedsOf } from '../../state/initial.ts'
 import { sinceMs, sinceStartMs } from '../../state/since.ts'
@@ -41,40 +43,16 @@ export function wordOf(record: AlertRecord): string {
   return record.raised?.sentence ?? ''
 }
 
-type NamedHost = {
-  readonly policy: HostPolicy
-  /** The key of the alert that says it, by verdict. */
-  readonly saysDead: Readonly<Record<Verdict, string | undefined>>
-}
-type Named = { readonly hosts: ReadonlyMap<string, NamedHost>; readonly devices: ReadonlyMap<string, DevicePolicy> }
+/** By host and verdict, the key of the alert that says it. */
+const deadKeysIn = memoized((policy: Policy) => new Map(policy.hosts.map(({ name }) => [name, deadKeysOf(name)])))
 
-/**
- * Policies and the collections of a state never change once a decision is made: what is found in one is kept for as long
- * as it is in force.
- */
-const tables = new WeakMap<Policy, Named>()
-
-function tableOf(policy: Policy): Named {
-  let table = tables.get(policy)
-  if (table === undefined) {
-    table = {
-      hosts: new Map(policy.hosts.map((host) => [host.name, namedHost(host)])),
-      devices: new Map(policy.devices.map((device) => [device.name, device])),
-    }
-    tables.set(policy, table)
-  }
-  return table
-}
-
-function namedHost(policy: HostPolicy): NamedHost {
-  const { name } = policy
-  const saysDead = {
+function deadKeysOf(host: string): Readonly<Record<Verdict, string | undefined>> {
+  return {
     up: undefined,
-    down: `ProxmoxHostDown/${name}`,
-    wedged: `ProxmoxHostWedged/${name}`,
-    unknown: `ProxmoxHostUnknown/${name}`,
+    down: `ProxmoxHostDown/${host}`,
+    wedged: `ProxmoxHostWedged/${host}`,
+    unknown: `ProxmoxHostUnknown/${host}`,
   }
-  return { policy, saysDead }
 }
 
 /** What alerts are judged by: the state at the end of a decision, and `before` it. */
@@ -103,15 +81,15 @@ export class Sight {
   }
 
   host(name: string): HostPolicy | undefined {
-    return tableOf(this.draft.state.policy).hosts.get(name)?.policy
+    return policyIndex(this.state.policy).host(name)
   }
 
   saysDead(name: string, verdict: Verdict): string | undefined {
-    return tableOf(this.draft.state.policy).hosts.get(name)?.saysDead[verdict]
+    return deadKeysIn(this.state.policy).get(name)?.[verdict]
   }
 
   device(name: string): DevicePolicy | undefined {
-    return tableOf(this.draft.state.policy).devices.get(name)
+    return policyIndex(this.state.policy).device(name)
   }
 
   /** Somebody has taken the host into their hands: maintenance, an update, or an OFF on request. */

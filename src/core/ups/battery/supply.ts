@@ -1,3 +1,4 @@
+import { derived } from '../../state/derived.ts'
 import type { State } from '../../state/types.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import type { FedHost, UnitPolicy, UpsPolicy } from '../policy.ts'
@@ -26,9 +27,10 @@ export function fedHost(policy: UpsPolicy | undefined, host: string): FedHost | 
 }
 
 export function liveOutage(state: State): PowerOutage | undefined {
-  for (const outage of Object.values(state.powerOutages)) if (outage.phase !== 'over') return outage
-  return undefined
+  return liveIn(state.powerOutages)
 }
+
+const liveIn = derived((outages: State['powerOutages']) => Object.values(outages).find(({ phase }) => phase !== 'over'))
 
 /** Whether a look that is not older than the UPS's patience reported its status. */
 export function isHeard(state: State, unit: UnitPolicy, now: At): boolean {

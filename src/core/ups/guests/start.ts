@@ -1,5 +1,5 @@
 import { clause, spell } from '../../phrase.ts'
-import { derived } from '../../state/derived.ts'
+import { memoized } from '../../state/derived.ts'
 import { elapsedMs, later } from '../../time.ts'
 import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
 import type { SiteGuest } from '../site.ts'
@@ -74,7 +74,7 @@ function startLock({ ha, guest }: GuestProgress, seen: SiteGuest): string | unde
   return locked && `${locked}; if no task is using it, run ${type === 'lxc' ? 'pct' : 'qm'} unlock ${id}`
 }
 
-const guestsIn = derived((guests: readonly SiteGuest[]) => new Map(guests.map((guest) => [guest.guest, guest])))
+const guestsIn = memoized((guests: readonly SiteGuest[]) => new Map(guests.map((guest) => [guest.guest, guest])))
 
 /** Since when it could run again: its node is alive, and HA is as it was. */
 function upSince(edit: OutageEdit, { host }: GuestProgress): GuestProgress['startedAt'] {

@@ -1,6 +1,7 @@
+import { memoized } from '../../state/derived.ts'
 import type { State } from '../../state/types.ts'
 import { liveOutage } from '../battery/supply.ts'
-import type { HostProgress } from '../types.ts'
+import type { HostProgress, PowerOutage } from '../types.ts'
 
 /** Nothing more is waited for: it is off, or has had its time. */
 export function isSettled({ step }: HostProgress): boolean {
@@ -33,6 +34,11 @@ const DOWN: ReadonlySet<string> = new Set(['shutting-down', 'off', 'not-off', 's
 export function downByPlan(state: State): ReadonlySet<string> | undefined {
   const outage = liveOutage(state)
   if (outage === undefined) return undefined
-  const down = Object.values(outage.hosts).filter(({ step }) => DOWN.has(step))
-  return down.length === 0 ? undefined : new Set(down.map(({ host }) => host))
+  const down = downIn(outage.hosts)
+  return down.size === 0 ? undefined : down
 }
+
+const downIn = memoized((hosts: PowerOutage['hosts']): ReadonlySet<string> => {
+  const down = Object.values(hosts).filter(({ step }) => DOWN.has(step))
+  return new Set(down.map(({ host }) => host))
+})

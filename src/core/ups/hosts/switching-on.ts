@@ -1,7 +1,7 @@
 import type { HostPolicy } from '../../policy.ts'
 import type { PowerOperation } from '../../power/types.ts'
 import { letsOthersStart } from '../../recovery/guards/power.ts'
-import { derived } from '../../state/derived.ts'
+import { derived, memoized } from '../../state/derived.ts'
 import { metaOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import { type At, elapsedMs } from '../../time.ts'
@@ -55,7 +55,7 @@ function untilCarriedByMs(edit: OutageEdit, host: HostProgress, unit: string): n
 type Starts = { readonly fed: number; readonly started: readonly HostProgress[] }
 
 /** By UPS: how many it feeds, and whom others are kept apart from. Of those that are up that is the last one. */
-const startsIn = derived((hosts: PowerOutage['hosts']): ReadonlyMap<string, Starts> => {
+const startsIn = memoized((hosts: PowerOutage['hosts']): ReadonlyMap<string, Starts> => {
   const found = new Map<string, { fed: number; started: HostProgress[]; up?: HostProgress }>()
   for (const host of Object.values(hosts)) {
     for (const unit of host.fed.units) {

@@ -1,9 +1,12 @@
 import { expect, it } from 'vitest'
+import { collectGarbage } from '../../../../bench/collect.ts'
 import type { NightOptions } from '../../../../test/sim/power/power-night.ts'
 import { haTwo, MINUTE, night } from '../../../../test/sim/power/story.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
+import { Draft } from '../../state/draft.ts'
 import type { UpsPolicy } from '../policy.ts'
-import { budgetOf } from './budget.ts'
+import { budgetOf, needOf } from './budget.ts'
+import { learn, learnedNode } from './learned.ts'
 
 const needMs = (batteryS: number, haWay: 'disarm' | 'ignore', more: Partial<NightOptions> = {}) => {
   const { state, policy } = night({ world: { ...haTwo, batteryS, haWay }, ...more })
@@ -19,4 +22,25 @@ it('an HA that only ignores its services takes ten minutes more, where a stage h
 
 it('a battery without these ten minutes is not called too small: the nodes go together', () => {
   expect(needMs(15 * MINUTE, 'ignore')).toBe(needMs(15 * MINUTE, 'disarm'))
+})
+
+it('what was worked out of one report of a cluster is freed with the next, which comes at every poll', async () => {
+  const { state, policy } = night({ world: haTwo })
+  const report = () => needOf({ ...state, powerSites: { ...state.powerSites } }, policy.ups, policy.ups.hosts[0])
+  const first = new WeakRef(report())
+  report()
+  await new Promise(setImmediate)
+  collectGarbage()
+  expect(first.deref()).toBeUndefined()
+  expect(report().host).toBe('pve1')
+})
+
+it('a time that is learned counts at once, also the second time in one decision', () => {
+  const { state, policy } = night({ world: haTwo })
+  const draft = new Draft(state, state.roundNow.now.at)
+  const after = (ms: number) => {
+    learn(draft, learnedNode('pve1'), ms)
+    return needOf(draft.state, policy.ups, policy.ups.hosts[0]).nodeMs
+  }
+  expect(after(MINUTE)).toBeLessThan(after(2 * MINUTE))
 })

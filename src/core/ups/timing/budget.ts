@@ -1,5 +1,5 @@
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
-import { derived } from '../../state/derived.ts'
+import { derived, memoized } from '../../state/derived.ts'
 import type { State } from '../../state/types.ts'
 import { guestOrders, runningOn } from '../guests/progress.ts'
 import { votesWithout } from '../ha/quorum.ts'
@@ -72,7 +72,7 @@ export type HostNeed = {
 
 /** How long it takes to bring a host down: its guests, group after group, and then itself. */
 export function needOf(state: State, policy: UpsPolicy, fed: FedHost): HostNeed {
-  const known = needsIn(state.powerSites)(state.learnedTimes)(policy)
+  const known = needsIn(state.powerSites)(versionOf(state.learnedTimes))(policy)
   const need = known.get(fed.host) ?? reckoned(state, policy, fed)
   known.set(fed.host, need)
   return need
@@ -80,8 +80,10 @@ export function needOf(state: State, policy: UpsPolicy, fed: FedHost): HostNeed 
 
 /** Each host asks for the needs of all that share its UPS. */
 const needsIn = derived((_sites: State['powerSites']) =>
-  derived((_learned: State['learnedTimes']) => derived((_policy: UpsPolicy) => new Map<string, HostNeed>())),
+  memoized((_version: object) => memoized((_policy: UpsPolicy) => new Map<string, HostNeed>())),
 )
+/** Another object after each change, also within one decision. */
+const versionOf = derived((_learned: State['learnedTimes']) => ({}))
 
 function reckoned(state: State, policy: UpsPolicy, fed: FedHost): HostNeed {
   const guests = runningOn(state, fed.host)
