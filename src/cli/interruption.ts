@@ -36,7 +36,7 @@ const EVERY_MS = 1_000
  * Draws again every second until interrupted. On a terminal in place; elsewhere a drawing is printed only when it has
  * changed, apart from what `same` calls the same.
  */
-export async function redraw(cli: Cli, draw: (canvas: Canvas) => Promise<string>): Promise<void> {
+async function redraw(cli: Cli, draw: (canvas: Canvas) => Promise<string>): Promise<void> {
   const { terminal } = cli
   const stop = interruption()
   let last: string | undefined

@@ -195,6 +195,14 @@ describe('watching', () => {
     expect(await line.ended).toMatchObject({ code: 0, err: '' })
   })
 
+  it('cluster --watch --json prints JSON also when there is nothing to show', async () => {
+    const line = start('cluster', 'nowhere', '--watch', '--json')
+    await until(() => line.out.includes('\n'))
+    line.child.kill('SIGINT')
+    expect(await line.ended).toMatchObject({ code: 0, err: '' })
+    expect(JSON.parse(line.out)).toEqual({ error: expect.stringContaining('cluster') })
+  })
+
   it('ends quietly when its reader goes away', async () => {
     const line = start('status', '--watch', '--json')
     await until(() => line.out.length > 0)

@@ -25,7 +25,10 @@ async function cluster(cli: Cli, name: string | undefined, options: Options): Pr
   if (!found.ok) return fail(cli, found)
   const draw = await drawing(options)
   const { canvasOf } = await import('../text/canvas.ts')
-  if (options.watch === true) return watch(cli, found.client, name, draw)
+  if (options.watch === true) {
+    const { watch } = await import('../interruption.ts')
+    return watch(cli, () => asked(found.client, name), options, draw)
+  }
   const reply = await asked(found.client, name)
   if (!reply.ok) return fail(cli, reply)
   cli.terminal.out(draw(reply.value, canvasOf(cli.terminal)))
@@ -34,8 +37,8 @@ async function cluster(cli: Cli, name: string | undefined, options: Options): Pr
 
 type Draw = (clusters: Clusters, canvas: Canvas) => string
 
-async function drawing({ json, watch: again }: Options): Promise<Draw> {
-  if (json === true) return (value) => JSON.stringify(value, null, again === true ? undefined : 2)
+async function drawing({ json }: Options): Promise<Draw> {
+  if (json === true) return (value) => JSON.stringify(value, null, 2)
   const { renderCluster } = await import('../render/cluster.ts')
   const { tame } = await import('../text/paint.ts')
   return ({ clusters }, canvas) => {
@@ -52,14 +55,4 @@ async function asked(client: Client, name: string | undefined): Promise<Reply<Cl
   const clusters = clustersCalled(all, name)
   if (clusters.length > 0) return { ok: true, value: { clusters } }
   return noSuchCluster(all, name)
-}
-
-/** A watchdog that is unreachable is reported and waited for. */
-async function watch(cli: Cli, client: Client, name: string | undefined, draw: Draw): Promise<Exit> {
-  const { redraw } = await import('../interruption.ts')
-  await redraw(cli, async (canvas) => {
-    const reply = await asked(client, name)
-    return reply.ok ? draw(reply.value, canvas) : reply.sentence
-  })
-  return 'ok'
 }
