@@ -61,6 +61,11 @@ describe('probing', () => {
     expect(closed.sort()).toEqual(['bad', 'good'])
   })
 
+  test('answers in another order count for their own hosts', async () => {
+    const { rounds } = setUp(async (targets) => targets.map((each) => ({ ...life(each), detail: each.id })).reverse())
+    expect(await saysOf(rounds, 'bad')).toEqual(hosts.map((host) => ({ host, says: 'life', detail: `${host}/bad` })))
+  })
+
   test('asks only the hosts that it is given', async () => {
     const { rounds } = setUp(alive)
     expect(await saysOf(rounds, 'good', ['pve2'])).toEqual([{ host: 'pve2', says: 'life', detail: '1 ms' }])

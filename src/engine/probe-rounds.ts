@@ -17,16 +17,19 @@ export type RoundTarget = {
 
 type Stat = { -readonly [K in keyof ProbeStat]: ProbeStat[K] }
 
+/** Made once, not in each round: what its probe is handed, and what is counted of it. */
+type Prepared = { readonly of: string; readonly asked: ProbeTarget; readonly stat: Stat }
+
 /** How much longer than its deadline a probe may take before it counts as broken. */
 const OVERTIME_MS = 500
 
 /** Asks all targets of a round together, one call a probe kind, and turns the answers into evidence. */
 export class ProbeRounds implements Probing {
-  readonly #targets: readonly RoundTarget[]
+  readonly #targets: readonly Prepared[]
+  readonly #byKind: ReadonlyMap<string, readonly Prepared[]>
   readonly #probes: Readonly<Record<string, Probe>>
   readonly #clock: Clock
   readonly #vantage: string
-  readonly #stats = new Map<string, Stat>()
 
   constructor(parts: {
     readonly targets: readonly RoundTarget[]
@@ -34,11 +37,11 @@ export class ProbeRounds implements Probing {
     readonly clock: Clock
     readonly vantage: string
   }) {
-    this.#targets = parts.targets
+    this.#targets = parts.targets.map(prepare)
+    this.#byKind = groupByKind(this.#targets)
     this.#probes = parts.probes
     this.#clock = parts.clock
     this.#vantage = parts.vantage
-    for (const target of parts.targets) this.#stats.set(idOf(target), blankStat(target))
   }
 
   async ask(
@@ -48,13 +51,7 @@ export class ProbeRounds implements Probing {
     hosts?: readonly string[],
   ): Promise<readonly Evidence[]> {
     const wanted = hosts === undefined ? undefined : new Set(hosts)
-    const byKind = new Map<string, RoundTarget[]>()
-    for (const target of this.#targets) {
-      if (wanted !== undefined && !wanted.has(target.of)) continue
-      const known = byKind.get(target.kind)
-      if (known === undefined) byKind.set(target.kind, [target])
-      else known.push(target)
-    }
+    const byKind = wanted === undefined ? this.#byKind : groupByKind(this.#targets.filter(({ of }) => wanted.has(of)))
     const kinds = await Promise.all(
       [...byKind].map(([kind, targets]) => this.#askKind(kind, targets, round, deadlineMs, signal)),
     )
@@ -62,7 +59,7 @@ export class ProbeRounds implements Probing {
   }
 
   stats(): readonly ProbeStat[] {
-    return [...this.#stats.values()]
+    return this.#targets.map(({ stat }) => stat)
   }
 
   async close(): Promise<void> {
@@ -71,24 +68,22 @@ export class ProbeRounds implements Probing {
 
   async #askKind(
     kind: string,
-    targets: readonly RoundTarget[],
+    targets: readonly Prepared[],
     round: number,
     deadlineMs: number,
     signal: AbortSignal,
   ): Promise<Evidence[]> {
-    const asked = targets.map(
-      (target): ProbeTarget => ({ id: idOf(target), address: target.address, settings: target.settings }),
-    )
+    const asked = targets.map((target) => target.asked)
     const sentAt = this.#clock.now()
     // Probes wait in real time, whatever the pace of the clock.
     const answers = await this.#answersOf(kind, asked, deadlineMs / this.#clock.pace, signal)
     const receivedAt = this.#clock.now()
-    return targets.map((target): Evidence => {
-      const answer = answers.get(idOf(target)) ?? brokenProbe(idOf(target))
-      this.#count(target, answer, receivedAt)
+    return targets.map(({ of: host, stat }, at): Evidence => {
+      const answer = answers[at] as ProbeAnswer
+      count(stat, answer, receivedAt)
       const { says, proves, detail, noSuchName } = answer
-      const { of: host, name } = target
-      const evidence = { host, vantage: this.#vantage, channel: name, round, says, proves, sentAt, receivedAt, detail }
+      const { channel } = stat
+      const evidence = { host, vantage: this.#vantage, channel, round, says, proves, sentAt, receivedAt, detail }
       return noSuchName === true ? { ...evidence, noSuchName } : evidence
     })
   }
@@ -99,7 +94,7 @@ export class ProbeRounds implements Probing {
     targets: readonly ProbeTarget[],
     deadlineMs: number,
     signal: AbortSignal,
-  ): Promise<Map<string, ProbeAnswer>> {
+  ): Promise<readonly ProbeAnswer[]> {
     const giveUp = new AbortController()
     const abort = () => giveUp.abort()
     let grace: NodeJS.Timeout | undefined
@@ -116,28 +111,37 @@ export class ProbeRounds implements Probing {
     try {
       const probe = this.#probes[kind] as Probe
       const answers = await Promise.race([probe.round(targets, deadlineMs, giveUp.signal), late])
-      return new Map(answers.map((answer) => [answer.id, answer]))
+      return inOrderOf(targets, answers)
     } catch (error) {
       const detail = `the probe failed: ${error instanceof Error ? error.message : String(error)}`
-      return new Map(targets.map(({ id }) => [id, { ...brokenProbe(id), detail }]))
+      return targets.map(({ id }) => ({ ...brokenProbe(id), detail }))
     } finally {
       clearTimeout(timer)
       clearTimeout(grace)
       signal.removeEventListener('abort', abort)
     }
   }
-
-  #count(target: RoundTarget, answer: ProbeAnswer, at: Evidence['receivedAt']): void {
-    const stat = this.#stats.get(idOf(target)) as Stat
-    stat.last = { at, says: answer.says, durationMs: answer.durationMs, detail: answer.detail }
-    if (answer.says === 'life') stat.life += 1
-    else if (answer.says === 'silence') stat.silence += 1
-    else stat.broken += 1
-  }
 }
 
-function idOf({ of, name }: RoundTarget): string {
-  return `${of}/${name}`
+function prepare(target: RoundTarget): Prepared {
+  const { of, name, address, settings } = target
+  return { of, asked: { id: `${of}/${name}`, address, settings }, stat: blankStat(target) }
+}
+
+const groupByKind = (targets: readonly Prepared[]) => Map.groupBy(targets, ({ stat }) => stat.kind)
+
+/** One answer for each target. A probe may answer in any order, or leave some out. */
+function inOrderOf(targets: readonly ProbeTarget[], answers: readonly ProbeAnswer[]): readonly ProbeAnswer[] {
+  if (answers.length === targets.length && targets.every(({ id }, at) => answers[at]?.id === id)) return answers
+  const byId = new Map(answers.map((answer) => [answer.id, answer]))
+  return targets.map(({ id }) => byId.get(id) ?? brokenProbe(id))
+}
+
+function count(stat: Stat, answer: ProbeAnswer, at: Evidence['receivedAt']): void {
+  stat.last = { at, says: answer.says, durationMs: answer.durationMs, detail: answer.detail }
+  if (answer.says === 'life') stat.life += 1
+  else if (answer.says === 'silence') stat.silence += 1
+  else stat.broken += 1
 }
 
 function brokenProbe(id: string): ProbeAnswer {
