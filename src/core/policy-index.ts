@@ -1,14 +1,14 @@
 import type { DevicePolicy, HostPolicy, OutletPolicy, Policy } from './policy.ts'
-import { outletKey } from './power/types.ts'
+import { type DeviceRef, outletKey } from './power/types.ts'
 import { memoized } from './state/derived.ts'
 
 /** Who is who in a policy, found without going through all of it for each question. Each part is made when first asked. */
 class PolicyIndex {
   readonly #policy: Policy
-  #hosts: ReadonlyMap<string, HostPolicy> | undefined
+  #hostNames: readonly string[] | undefined
+  #positions: ReadonlyMap<string, number> | undefined
   #protecting: ReadonlySet<string> | undefined
   #devices: ReadonlyMap<string, DevicePolicy> | undefined
-  #outlets: ReadonlyMap<string, OutletPolicy> | undefined
   #byCluster: ReadonlyMap<string, readonly HostPolicy[]> | undefined
   #byDevice: ReadonlyMap<string, readonly HostPolicy[]> | undefined
   #byOutlet: ReadonlyMap<string, readonly HostPolicy[]> | undefined
@@ -18,8 +18,19 @@ class PolicyIndex {
   }
 
   host(name: string): HostPolicy | undefined {
-    this.#hosts ??= firsts(this.#policy.hosts, (host) => host.name)
-    return this.#hosts.get(name)
+    const at = this.positionOf(name)
+    return at === undefined ? undefined : this.#policy.hosts[at]
+  }
+
+  get hostNames(): readonly string[] {
+    this.#hostNames ??= this.#policy.hosts.map(({ name }) => name)
+    return this.#hostNames
+  }
+
+  /** Where a host stands in the policy. */
+  positionOf(name: string): number | undefined {
+    this.#positions ??= new Map(this.hostNames.map((each, at) => [each, at] as const).reverse())
+    return this.#positions.get(name)
   }
 
   hasProtectedOutlet(device: string): boolean {
@@ -34,16 +45,10 @@ class PolicyIndex {
     return this.#devices.get(name)
   }
 
-  /** By `DEVICE/OUTLET`. */
-  outlet(key: string): OutletPolicy | undefined {
-    this.#outlets ??= new Map(
-      [...this.#policy.devices]
-        .reverse()
-        .flatMap(({ name: device, outlets }) =>
-          [...outlets].reverse().map((policy) => [outletKey({ device, outlet: policy.outlet }), policy] as const),
-        ),
-    )
-    return this.#outlets.get(key)
+  outlet({ device, outlet }: DeviceRef): OutletPolicy | undefined {
+    const outlets = this.device(device)?.outlets ?? []
+    // A BMC or a plug, of which a site may have thousands, needs no table.
+    return outlets.length <= 1 ? outlets.find((each) => each.outlet === outlet) : outletsByName(outlets).get(outlet)
   }
 
   /** The hosts of each cluster, in their order. */
@@ -54,16 +59,25 @@ class PolicyIndex {
 
   /** Hosts with an outlet on the device, on any level. */
   hostsOfDevice(device: string): readonly HostPolicy[] {
-    this.#byDevice ??= grouped(this.#policy.hosts, ({ levels }) => levels.flat().map((ref) => ref.device))
+    this.#byDevice ??= grouped(this.#policy.hosts, (host) => allOutlets(host).map((ref) => ref.device))
     return this.#byDevice.get(device) ?? NONE
   }
 
   /** Hosts on an outlet, by `DEVICE/OUTLET`. */
   hostsOfOutlet(key: string): readonly HostPolicy[] {
-    this.#byOutlet ??= grouped(this.#policy.hosts, ({ levels }) => levels.flat().map(outletKey))
+    this.#byOutlet ??= grouped(this.#policy.hosts, (host) => allOutlets(host).map(outletKey))
     return this.#byOutlet.get(key) ?? NONE
   }
 }
+
+/** The outlets of all levels of a host. `flat` takes many times as long, and guards ask for each dead host. */
+export function allOutlets({ levels }: Pick<HostPolicy, 'levels'>): readonly DeviceRef[] {
+  const refs: DeviceRef[] = []
+  for (const level of levels) for (const ref of level) refs.push(ref)
+  return refs
+}
+
+const outletsByName = memoized((outlets: readonly OutletPolicy[]) => firsts(outlets, ({ outlet }) => outlet))
 
 const NONE: readonly HostPolicy[] = []
 
@@ -80,10 +94,10 @@ function grouped(
 ): ReadonlyMap<string, readonly HostPolicy[]> {
   const groups = new Map<string, HostPolicy[]>()
   for (const host of hosts) {
-    for (const key of new Set(keysOf(host))) {
+    for (const key of keysOf(host)) {
       const group = groups.get(key)
       if (group === undefined) groups.set(key, [host])
-      else group.push(host)
+      else if (group.at(-1) !== host) group.push(host)
     }
   }
   return groups

@@ -51,7 +51,8 @@ export function labelText(labels: Readonly<Record<string, string>>): string {
   for (const name in labels) {
     text += `${text === '' ? '' : ','}${name}="${escapeLabel(labels[name] ?? '')}"`
   }
-  return text === '' ? '' : `{${text}}`
+  // `join` makes one piece; a template keeps its parts, which each of a guest's many samples would gather again.
+  return text === '' ? '' : ['{', text, '}'].join('')
 }
 
 export function numberText(value: number): string {

@@ -3,6 +3,7 @@ import type { At } from '../../src/core/time.ts'
 /** The clocks of the machine that the watchdog runs on, over the world's true time. */
 export class MachineClock {
   #boot = 1
+  #bootId = 'boot-1'
   #bootedAtMs = 0
   #suspendedMs = 0
   /** What the wall clock shows beyond true time. */
@@ -15,7 +16,7 @@ export class MachineClock {
   at(trueMs: number): At {
     return {
       wallMs: this.wallOffsetMs + trueMs,
-      bootId: `boot-${this.#boot}`,
+      bootId: this.#bootId,
       monoMs: trueMs - this.#bootedAtMs - this.#suspendedMs,
     }
   }
@@ -27,6 +28,7 @@ export class MachineClock {
 
   reboot(trueMs: number): void {
     this.#boot += 1
+    this.#bootId = `boot-${this.#boot}`
     // A machine takes a while from its reset to the first process.
     this.#bootedAtMs = trueMs - 5_000
     this.#suspendedMs = 0

@@ -9,6 +9,7 @@ import { feedsOf, roundOf } from '../state/initial.ts'
 import type { HostNow } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { type Conclusion, conclude } from './conclude.ts'
+import type { RoundAnswers } from './round-answers.ts'
 import type { Evidence, Verdict } from './types.ts'
 
 /** Views of the cluster are some seconds behind. */
@@ -55,19 +56,18 @@ export function freshOf(draft: Draft, evidence: readonly Evidence[]): readonly E
 }
 
 /** Takes in one round: who lives, who is not responding, and whether the watchdog has a network at all. */
-export function observeRound(draft: Draft, number: number, evidence: readonly Evidence[]): void {
-  const byHost = groupByHost(evidence)
+export function observeRound(draft: Draft, number: number, answers: RoundAnswers): void {
   // The cause before what follows from it.
-  observeBroken(draft, evidence)
-  observeReferences(draft, number, byHost)
-  for (const host of draft.state.policy.hosts) {
-    observeHost(draft, host, byHost.get(host.name) ?? [])
-  }
+  observeBroken(draft, answers.broken)
+  observeReferences(draft, number, answers)
+  draft.state.policy.hosts.forEach((host, at) => {
+    observeHost(draft, host, answers.ofHosts[at] ?? [])
+  })
 }
 
 /** Takes in answers outside the rounds. They can prove life at once; silence waits for the rounds to count it. */
-export function observeProbed(draft: Draft, evidence: readonly Evidence[]): void {
-  for (const [name, answers] of groupByHost(evidence)) {
+export function observeProbed(draft: Draft, byHost: ReadonlyMap<string, readonly Evidence[]>): void {
+  for (const [name, answers] of byHost) {
     const host = policyIndex(draft.state.policy).host(name)
     if (host === undefined) continue
     const before = nowOf(draft, name)
@@ -77,16 +77,6 @@ export function observeProbed(draft: Draft, evidence: readonly Evidence[]): void
 
 export function nowOf(draft: Draft, host: string): HostNow {
   return draft.state.hostsNow[host] ?? blank(host, draft.now)
-}
-
-export function groupByHost(evidence: readonly Evidence[]): Map<string, Evidence[]> {
-  const byHost = new Map<string, Evidence[]>()
-  for (const each of evidence) {
-    const known = byHost.get(each.host)
-    // `push` would reserve room for sixteen more, for each host.
-    byHost.set(each.host, known === undefined ? [each] : known.toSpliced(known.length, 0, each))
-  }
-  return byHost
 }
 
 function blank(host: string, now: At): HostNow {
@@ -141,9 +131,10 @@ function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[
 
 /** Not responding to probes, but its peers have just seen it: one side is wrong. */
 function contradicted(draft: Draft, { name, cluster }: HostPolicy, noReply: boolean): boolean {
+  if (!noReply) return false
   const view = feedsOf(draft.state).peers[cluster]
   const isSeen = view?.words?.[name]?.seenBy.length ?? (view?.members.includes(name) === true ? 1 : 0)
-  if (!noReply || view === undefined || !view.quorate || isSeen === 0) return false
+  if (view === undefined || !view.quorate || isSeen === 0) return false
   return elapsedMs(view.at, draft.now) <= 2 * draft.state.policy.intervalMs + VIEW_LAG_MS
 }
 
@@ -233,22 +224,17 @@ export function describe(answers: readonly Evidence[]): string {
  * With all hosts but one known to be off no other can answer, and the default gateway stands in. With more of them it does
  * not: what lies between it and them may have failed, and they would seem dead.
  */
-function observeReferences(draft: Draft, number: number, byHost: ReadonlyMap<string, Evidence[]>): void {
+function observeReferences(draft: Draft, number: number, { ofHosts, ofOthers }: RoundAnswers): void {
   const round = roundOf(draft.state)
   const { hosts, references } = draft.state.policy
   const configured = references.some(({ standsIn }) => standsIn !== true)
   const isKnownOff = knownOffIn(draft.state)
   const standsIn = !configured && hosts.filter((host) => !isKnownOff(host)).length <= 1
-  let asked = 0
-  let answered = 0
-  let couldAsk = false
-  for (const [name, answers] of byHost) {
-    if (!standsIn && configured !== name.startsWith(REFERENCE)) continue
-    asked += 1
-    if (answers.some(({ says }) => says === 'life')) answered += 1
-    if (answers.some(({ says }) => says !== 'probe-broken')) couldAsk = true
-  }
-  const referencesAnswer = asked === 0 || (!configured && asked === 1 && answered === 0) ? undefined : answered > 0
+  const asked = configured ? [] : ofHosts.filter((answers) => answers !== undefined)
+  for (const [name, answers] of ofOthers) if (standsIn || configured === name.startsWith(REFERENCE)) asked.push(answers)
+  const answered = asked.some((answers) => answers.some(({ says }) => says === 'life'))
+  const couldAsk = asked.some((answers) => answers.some(({ says }) => says !== 'probe-broken'))
+  const referencesAnswer = asked.length === 0 || (!configured && asked.length === 1 && !answered) ? undefined : answered
   // Where none could be asked, that the probe is broken is all that there is to say; no cycle begins then either.
   const beganNow = couldAsk ? draft.now : undefined
   const isolatedSince = referencesAnswer === false ? (round.isolatedSince ?? beganNow) : undefined
@@ -270,11 +256,11 @@ function observeReferences(draft: Draft, number: number, byHost: ReadonlyMap<str
  * A probe kind that cannot work is reported once, however many hosts it concerns. A name that nobody knows is no fault
  * of it.
  */
-function observeBroken(draft: Draft, evidence: readonly Evidence[]): void {
+function observeBroken(draft: Draft, ofBrokenProbes: readonly Evidence[]): void {
   const broken = new Map<string, string>()
-  for (const { host, says, channel, detail, noSuchName } of evidence) {
+  for (const { host, channel, detail, noSuchName } of ofBrokenProbes) {
     if (noSuchName === true && !host.startsWith(REFERENCE)) continue
-    if (says === 'probe-broken' && !broken.has(channel)) broken.set(channel, detail)
+    if (!broken.has(channel)) broken.set(channel, detail)
   }
   const before = roundOf(draft.state).brokenChannels
   if (broken.size === 0 && before.length === 0) return

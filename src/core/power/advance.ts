@@ -1,4 +1,5 @@
 import type { Draft } from '../state/draft.ts'
+import { operationsIn } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { reached } from '../time.ts'
 import { stepChecking } from './steps/checking.ts'
@@ -12,7 +13,7 @@ import type { PowerOperation } from './types.ts'
  * one.
  */
 export function advanceOperations(draft: Draft, before: State['intents']): void {
-  for (const { id } of Object.values(draft.state.intents)) {
+  for (const { id } of operationsIn(draft.state.intents)) {
     const operation = draft.state.intents[id]
     if (operation === undefined || before[id] === undefined) continue
     advance(draft, overdue(draft, operation) ?? operation)

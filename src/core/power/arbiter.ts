@@ -4,6 +4,7 @@ import { policyIndex } from '../policy-index.ts'
 import { levelFor } from '../recovery/level.ts'
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
+import { operationsIn, requestsIn } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
 import { deviceOf, offByUs } from './outlets.ts'
@@ -23,10 +24,10 @@ export function outletsAre({ target, legs }: PowerOperation): string {
 /** For each target with a request: the winning request starts or changes its power operation. */
 export function arbitrate(draft: Draft): void {
   const targets = new Set<string>()
-  for (const { target, goal } of Object.values(draft.state.claims)) {
+  for (const { target, goal } of requestsIn(draft.state.claims)) {
     if (goal !== 'hands-off') targets.add(target)
   }
-  for (const { target } of Object.values(draft.state.intents)) targets.add(target)
+  for (const { target } of operationsIn(draft.state.intents)) targets.add(target)
   for (const target of targets) arbitrateTarget(draft, target)
   returnWhatIsOff(draft)
 }
@@ -106,8 +107,8 @@ export function operationOn(state: State, target: string): PowerOperation | unde
 const operationsByTarget = derived(
   (operations: State['intents']) =>
     new Map(
-      Object.values(operations)
-        .reverse()
+      operationsIn(operations)
+        .toReversed()
         .map((operation) => [operation.target, operation]),
     ),
 )

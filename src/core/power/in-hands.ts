@@ -1,5 +1,6 @@
 import type { HostPolicy } from '../policy.ts'
 import { derived } from '../state/derived.ts'
+import { requestsIn } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { OUTLET } from './arbiter.ts'
 import { offOnPurposeIn } from './outlets.ts'
@@ -16,7 +17,7 @@ export function isInHands(state: State, host: HostPolicy): boolean {
 /** Targets that somebody other than recovery wants off, or has taken over. A pause is no reason to withhold alerts. */
 const takenOverIn = derived((requests: State['claims']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()
-  for (const request of Object.values(requests)) {
+  for (const request of requestsIn(requests)) {
     if (request.purpose === 'recovery') continue
     if (request.goal === 'off' || (request.goal === 'hands-off' && request.purpose !== 'operator'))
       targets.add(request.target)

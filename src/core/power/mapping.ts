@@ -1,6 +1,7 @@
-import { groupByHost } from '../evidence/observe.ts'
+import type { AnswersByHost } from '../evidence/round-answers.ts'
 import type { Evidence } from '../evidence/types.ts'
 import type { Draft } from '../state/draft.ts'
+import { operationsIn } from '../state/rows.ts'
 import { later, reached } from '../time.ts'
 import { suspectMapping } from './outlets.ts'
 import { putOperation } from './steps/command.ts'
@@ -13,11 +14,8 @@ const STILL_ALIVE_AFTER_MS = 10_000
 const OTHERS_WITHIN_MS = 60_000
 
 /** What fresh answers mean for the operations that are under way: the last look, and whether the right host went off. */
-export function observeForOperations(draft: Draft, evidence: readonly Evidence[]): void {
-  const operations = Object.values(draft.state.intents)
-  if (operations.length === 0) return
-  const byHost = groupByHost(evidence)
-  for (const { id } of operations) {
+export function observeForOperations(draft: Draft, byHost: AnswersByHost): void {
+  for (const { id } of operationsIn(draft.state.intents)) {
     const operation = draft.state.intents[id] as PowerOperation
     if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck')
       takeLook(draft, operation, byHost.get(operation.target))
@@ -28,7 +26,7 @@ export function observeForOperations(draft: Draft, evidence: readonly Evidence[]
   }
 }
 
-function checkMapping(draft: Draft, operation: PowerOperation, byHost: ReadonlyMap<string, readonly Evidence[]>): void {
+function checkMapping(draft: Draft, operation: PowerOperation, byHost: AnswersByHost): void {
   const offAt = operation.allOffAt
   if (offAt === undefined) return
   const outlets = () => operation.legs.map(({ ref }) => outletKey(ref)).join(', ')

@@ -1,5 +1,5 @@
 import type { HostPolicy, Policy } from '../policy.ts'
-import { policyIndex } from '../policy-index.ts'
+import { allOutlets, policyIndex } from '../policy-index.ts'
 import { memoized } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Pin, State } from '../state/types.ts'
@@ -46,7 +46,7 @@ function contradiction(policy: Policy, pin: Pin, host: HostPolicy, ref: DeviceRe
   if (named.size === 0) return undefined
   const called = named.get(ref.outlet) ?? []
   if (called.includes(host.name) || policyIndex(policy).host(host.name) === undefined) return undefined
-  const own = new Set(host.levels.flat().map(outletKey))
+  const own = new Set(allOutlets(host).map(outletKey))
   const [better] = [...named].find(
     ([outlet, hosts]) => hosts.includes(host.name) && !own.has(outletKey({ device: ref.device, outlet })),
   ) ?? [undefined]
@@ -80,12 +80,11 @@ export function reportOutletDoubts(
 ): void {
   const { state } = draft
   if (since !== undefined && state.pins[since.device] === since.pin) return
-  const before =
-    since === undefined ? undefined : { ...state, pins: since.pin === undefined ? {} : { [since.device]: since.pin } }
   const hosts = since === undefined ? state.policy.hosts : policyIndex(state.policy).hostsOfDevice(since.device)
   for (const host of hosts) {
     for (const { code, ref, sentence } of outletDoubts(state, host)) {
       if (since !== undefined && ref.device !== since.device) continue
+      const before = since?.pin === undefined ? undefined : { ...state, pins: { [since.device]: since.pin } }
       if (before !== undefined && outletDoubt(before, host, ref)?.code === code) continue
       draft.report(code, `${sentence} ${remedyFor(code, host.name)}`, { host: host.name, ...ref })
     }
@@ -148,12 +147,16 @@ export function hostsCalled(policy: Policy, alias: string): string[] {
 /** A policy and a pin never change: what is found in one is kept for as long as it is in force. */
 const tables = new WeakMap<Pin, { readonly policy: Policy; readonly table: ReadonlyMap<string, readonly string[]> }>()
 
+const NO_NAMES: ReadonlyMap<string, readonly string[]> = new Map()
+
 /** Only outlets whose names speak of hosts. */
 function hostsByOutlet(policy: Policy, pin: Pin): ReadonlyMap<string, readonly string[]> {
   const known = tables.get(pin)
   if (known?.policy === policy) return known.table
+  const aliases = Object.entries(pin.aliases)
+  if (aliases.length === 0) return NO_NAMES
   const table = new Map<string, readonly string[]>()
-  for (const [outlet, alias] of Object.entries(pin.aliases)) {
+  for (const [outlet, alias] of aliases) {
     const hosts = hostsCalled(policy, alias)
     if (hosts.length > 0) table.set(outlet, hosts)
   }

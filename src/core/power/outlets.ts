@@ -4,6 +4,7 @@ import { policyIndex } from '../policy-index.ts'
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import { recordOf } from '../state/initial.ts'
+import { operationsIn } from '../state/rows.ts'
 import type { DeviceNow, Input, OutletRecord, Pin, State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
 import { downByPlan } from '../ups/hosts/progress.ts'
@@ -23,7 +24,7 @@ export function deviceOf(state: State, device: string): DevicePolicy | undefined
 }
 
 export function outletOf(state: State, ref: DeviceRef): OutletPolicy | undefined {
-  return policyIndex(state.policy).outlet(outletKey(ref))
+  return policyIndex(state.policy).outlet(ref)
 }
 
 export function deviceNowOf(draft: Draft, device: string): DeviceNow {
@@ -79,8 +80,13 @@ export function isBeingSwitched(state: State, key: string): boolean {
 }
 
 const switchedOutlets = derived((operations: State['intents']) => {
-  return new Set(Object.values(operations).flatMap(({ legs }) => legs.map(({ ref }) => outletKey(ref))))
+  return new Set(operationsIn(operations).flatMap(({ legs }) => legs.map(({ ref }) => outletKey(ref))))
 })
+
+/** One look is gone through several times, and keys that are numbers are slow to list. */
+const entriesOf = derived((readings: Readonly<Record<string, Reading>>): readonly (readonly [string, Reading])[] =>
+  Object.entries(readings),
+)
 
 /** Takes in a look at a whole device: its identity, and what each outlet does. */
 export function observeDevice(
@@ -95,7 +101,7 @@ export function observeDevice(
   // What another device says of its outlets is nothing about ours.
   const readings = identityOk === false ? {} : newerThan(before.readings, taken)
   draft.put('devicesNow', device, {
-    ...before,
+    device,
     reachable: true,
     since: before.reachable === true ? before.since : draft.now,
     lastError: undefined,
@@ -104,9 +110,9 @@ export function observeDevice(
     readings: areAll && identityOk !== false ? onlyOf(taken, before, readings) : { ...before.readings, ...readings },
     highPower: observePower(draft, device, before, readings),
     identityOk,
-  })
+  } satisfies Record<keyof DeviceNow, unknown>)
   if (identityOk === false) return
-  for (const [outlet, reading] of Object.entries(readings)) observeSwitch(draft, { device, outlet }, reading)
+  for (const [outlet, reading] of entriesOf(readings)) observeSwitch(draft, { device, outlet }, reading)
   for (const host of policyIndex(draft.state.policy).hostsOfDevice(device))
     observeMapping(draft, host, device, before, readings)
 }
@@ -115,7 +121,7 @@ export function observeDevice(
 function onlyOf(taken: Readonly<Record<string, Reading>>, before: DeviceNow, fresh: Readonly<Record<string, Reading>>) {
   if (fresh === taken) return taken
   return Object.fromEntries(
-    Object.entries(taken).map(([outlet, reading]) => [outlet, fresh[outlet] ?? before.readings[outlet] ?? reading]),
+    entriesOf(taken).map(([outlet, reading]) => [outlet, fresh[outlet] ?? before.readings[outlet] ?? reading]),
   )
 }
 
@@ -128,7 +134,7 @@ function newerThan(
     const last = known[outlet]?.at
     return last !== undefined && last.bootId === at.bootId && last.monoMs > at.monoMs
   }
-  const entries = Object.entries(taken)
+  const entries = entriesOf(taken)
   if (!entries.some(([outlet, reading]) => stale(outlet, reading))) return taken
   return Object.fromEntries(entries.filter(([outlet, reading]) => !stale(outlet, reading)))
 }
@@ -159,9 +165,9 @@ export function checkIdentity(
   areAll = false,
 ): boolean {
   const pin = draft.state.pins[device]
-  const outlets = areAll ? { outlets: Object.keys(readings) } : {}
+  const outlets = areAll ? entriesOf(readings).map(([outlet]) => outlet) : undefined
   if (pin === undefined) {
-    draft.put('pins', device, { device, ...identity, at: draft.now, aliases: aliasesOf(readings), ...outlets })
+    draft.put('pins', device, { device, ...identity, at: draft.now, aliases: aliasesOf(readings), outlets })
     draft.report('identity-pinned', `${device} is ${identity.model} with id ${identity.deviceId}: pinned.`, { device })
     reportOutletDoubts(draft, { device, pin })
     return true
@@ -178,23 +184,27 @@ export function checkIdentity(
   }
   rememberAliases(draft, pin, readings)
   const known = draft.state.pins[device] ?? pin
-  if (outlets.outlets !== undefined && outlets.outlets.join() !== known.outlets?.join()) {
-    draft.put('pins', device, { ...known, ...outlets })
+  if (outlets !== undefined && !isSameList(outlets, known.outlets)) {
+    draft.put('pins', device, { ...known, outlets })
   }
   reportOutletDoubts(draft, { device, pin })
   return true
 }
 
+function isSameList(one: readonly string[], other: readonly string[] | undefined): boolean {
+  return one.length === other?.length && one.every((each, at) => each === other[at])
+}
+
 function aliasesOf(readings: Readonly<Record<string, Reading>>): Record<string, string> {
   const aliases: Record<string, string> = {}
-  for (const [outlet, { alias }] of Object.entries(readings)) if (alias !== undefined) aliases[outlet] = alias
+  for (const [outlet, { alias }] of entriesOf(readings)) if (alias !== undefined) aliases[outlet] = alias
   return aliases
 }
 
 /** A renamed outlet may be a moved plug: its host's mapping is not trusted until that is verified. */
 function rememberAliases(draft: Draft, pin: Pin, readings: Readonly<Record<string, Reading>>): void {
   const fresh: Record<string, string> = {}
-  for (const [outlet, { alias }] of Object.entries(readings)) {
+  for (const [outlet, { alias }] of entriesOf(readings)) {
     if (alias === undefined) continue
     const pinned = pin.aliases[outlet]
     if (pinned === undefined) fresh[outlet] = alias
@@ -240,9 +250,12 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   const before: OutletRecord = draft.state.outlets[key] ?? { key }
   const wasOn = before.lastState === 'on' && before.personOffSince === undefined && before.offOnPurpose === undefined
   if (reading.state === 'unknown' || (reading.state === 'on' && wasOn) || isBeingSwitched(draft.state, key)) return
+  const wasOff = before.offOnPurpose !== undefined || before.personOffSince !== undefined
+  if (reading.state === 'on') draft.put('outlets', key, { key, lastState: 'on', timerUntil: before.timerUntil })
+  // Only a change is news.
+  if (wasOff === (reading.state === 'off')) return
   const about = { device: ref.device, outlet: ref.outlet, host: hostsOn(draft.state, ref)[0]?.name }
   if (reading.state === 'off') {
-    if (before.offOnPurpose !== undefined || before.personOffSince !== undefined) return
     draft.put('outlets', key, { ...before, personOffSince: draft.now, lastState: 'off' })
     const mapped = about.host !== undefined || outletOf(draft.state, ref) !== undefined
     if (mapped) {
@@ -255,9 +268,7 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
     }
     return
   }
-  const { timerUntil } = before
-  draft.put('outlets', key, { key, lastState: 'on', timerUntil })
-  if (before.offOnPurpose !== undefined || before.personOffSince !== undefined) letBoot(draft, ref)
+  letBoot(draft, ref)
   if (before.offOnPurpose !== undefined) {
     endRequest(draft, before.offOnPurpose.claim)
     draft.report(
@@ -310,7 +321,7 @@ function observePower(
   readings: Readonly<Record<string, Reading>>,
 ): DeviceNow['highPower'] {
   const high: Record<string, { since: DeviceNow['since']; told: boolean }> = {}
-  for (const [outlet, { watts }] of Object.entries(readings)) {
+  for (const [outlet, { watts }] of entriesOf(readings)) {
     const maxWatts = outletOf(draft.state, { device, outlet })?.maxWatts
     const known = before.highPower[outlet]
     if (watts === undefined || maxWatts === undefined || watts <= maxWatts) {

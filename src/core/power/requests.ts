@@ -1,5 +1,6 @@
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
+import { operationsIn, requestsIn } from '../state/rows.ts'
 import { sinceStartMs } from '../state/since.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
@@ -12,15 +13,15 @@ export function endOf(until: Until): At | undefined {
 }
 
 export function requestsOn(state: State, target: string): readonly PowerRequest[] {
-  const { byTarget, onAll } = requestsIn(state.claims)
+  const { byTarget, onAll } = requestsByTarget(state.claims)
   return byTarget.get(target) ?? onAll
 }
 
 /** The requests on each target, those on all targets among them, in their order. */
-const requestsIn = derived((requests: State['claims']) => {
+const requestsByTarget = derived((requests: State['claims']) => {
   const byTarget = new Map<string, PowerRequest[]>()
   const onAll: PowerRequest[] = []
-  for (const request of Object.values(requests)) {
+  for (const request of requestsIn(requests)) {
     if (request.target === '*') {
       onAll.push(request)
       for (const known of byTarget.values()) known.push(request)
@@ -68,7 +69,7 @@ export function endRequest(draft: Draft, id: string): void {
 
 /** Ends what has run out, and asks to be woken for what will. */
 export function expireRequests(draft: Draft): void {
-  for (const request of Object.values(draft.state.claims)) {
+  for (const request of requestsIn(draft.state.claims)) {
     const end = endOf(request.until)
     if (end === undefined || cyclesFor(draft.state, request.id)) continue
     if (!reached(end, draft.now) && !outlasted(draft, request, end)) {
@@ -98,7 +99,7 @@ function cyclesFor(state: State, request: string): boolean {
 }
 
 const cyclingRequests = derived((operations: State['intents']) => {
-  const cycles = Object.values(operations).filter(({ kind }) => kind === 'cycle')
+  const cycles = operationsIn(operations).filter(({ kind }) => kind === 'cycle')
   return new Set(cycles.map(({ claim: request }) => request.id))
 })
 

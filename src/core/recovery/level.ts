@@ -6,10 +6,11 @@ import { AUTOMATIC } from './guards/guard.ts'
 
 /** The levels from `from` on whose devices all answered when they were last asked. */
 export function answeringLevels(state: State, host: HostPolicy, from: number): number[] {
-  return [...host.levels.keys()].filter(
-    (level) =>
-      level >= from && host.levels[level]?.every(({ device }) => state.devicesNow[device]?.reachable === true) === true,
-  )
+  const answering: number[] = []
+  for (let level = from; level < host.levels.length; level += 1) {
+    if (host.levels[level]?.every(({ device }) => state.devicesNow[device]?.reachable === true)) answering.push(level)
+  }
+  return answering
 }
 
 /** The first of them whose outlets nothing speaks against; undefined where there is none. */

@@ -14,7 +14,7 @@ import type { HostNow, State } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { refusalsFor } from './guards/evaluate.ts'
 import { cyclesInADay } from './guards/power.ts'
-import { type UnresponsiveHosts, unresponsiveHosts } from './guards/storm.ts'
+import { isAlive, type UnresponsiveHosts, unresponsiveHosts } from './guards/storm.ts'
 import { watchStorms } from './storms.ts'
 import { proveOutlets, watchVerification } from './verification.ts'
 
@@ -24,10 +24,12 @@ const MAX_WAIT_ROUNDS = 16
 
 /** Outages, their ends, and the request to cycle what is dead. Guards decide; this only asks them and reports. */
 export function recover(draft: Draft): void {
-  watchStorms(draft)
+  const { state } = draft
+  const hosts = state.policy.hosts.filter(({ name }) => !isUneventful(state, name))
+  const unresponsive = unresponsiveHosts(state)
+  watchStorms(draft, hosts.length, unresponsive)
   const isOffOnPurpose = offOnPurposeIn(draft.state)
-  const unresponsive = unresponsiveHosts(draft.state)
-  for (const host of draft.state.policy.hosts) {
+  for (const host of hosts) {
     const now = draft.state.hostsNow[host.name]
     if (now === undefined) continue
     watchVerification(draft, host, now)
@@ -38,8 +40,18 @@ export function recover(draft: Draft): void {
   }
 }
 
+/** It answers, and nothing is on record that could end: most hosts, in most decisions. */
+function isUneventful(state: State, host: string): boolean {
+  const now = state.hostsNow[host]
+  return now !== undefined && isAlive(now) && !wasHeld(now) && state.hosts[host] === undefined
+}
+
+function wasHeld({ refusals, refusedSince, abandoned }: HostNow): boolean {
+  return refusals.length > 0 || refusedSince !== undefined || abandoned !== undefined
+}
+
 function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
-  if (now.refusals.length > 0 || now.refusedSince !== undefined || now.abandoned !== undefined) {
+  if (wasHeld(now)) {
     draft.put('hostsNow', host.name, {
       ...now,
       refusals: [],
@@ -154,7 +166,7 @@ function reachLimit(draft: Draft, host: HostPolicy, refusals: readonly Refusal[]
 
 function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: readonly Refusal[]): void {
   const codes = refusals.map(({ code }) => code)
-  const changed = codes.join() !== now.refusals.map(({ code }) => code).join()
+  const changed = codes.length !== now.refusals.length || now.refusals.some(({ code }, at) => code !== codes[at])
   const isExpectedHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
   // A power operation that is given up again and again is a hold as well: only cutting, or life, ends it.
   const held = codes.length > 0 || now.abandoned !== undefined
@@ -165,18 +177,23 @@ function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: re
     draft.put('hostsNow', host.name, { ...now, refusals, refusedSince, heldTold: loud || now.heldTold })
   }
   const about = { host: host.name, guards: codes }
-  const givenUp = now.abandoned === undefined ? '' : `The last power cycle was cancelled: ${now.abandoned.sentence}`
-  const why = refusals.length === 0 ? givenUp : refusals.map(({ sentence }) => sentence).join(' ')
-  if (changed && refusals.length > 0) draft.report('refused', `${host.name} is not power-cycled now: ${why}`, about)
+  if (changed && refusals.length > 0)
+    draft.report('refused', `${host.name} is not power-cycled now: ${whyNotCycled(refusals, now)}`, about)
   if (loud)
     draft.report(
       'recovery-held',
-      `${host.name} is dead, and its recovery has been blocked for ${spell(heldMs)}: ${why}`,
+      `${host.name} is dead, and its recovery has been blocked for ${spell(heldMs)}: ${whyNotCycled(refusals, now)}`,
       about,
     )
   if (refusedSince !== undefined && heldMs < draft.state.policy.heldAlertAfterMs) {
     draft.wakeIn(draft.state.policy.heldAlertAfterMs - heldMs)
   }
+}
+
+/** The sentences of the guards that refuse, or else why the last power cycle was given up; empty where there is neither. */
+export function whyNotCycled(refusals: readonly Refusal[], { abandoned }: HostNow): string {
+  if (refusals.length > 0) return refusals.map(({ sentence }) => sentence).join(' ')
+  return abandoned === undefined ? '' : `The last power cycle was cancelled: ${abandoned.sentence}`
 }
 
 /** After a power operation that was given up the next one waits: a round at first, then longer and longer. */

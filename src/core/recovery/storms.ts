@@ -3,21 +3,27 @@ import { policyIndex } from '../policy-index.ts'
 import type { Draft } from '../state/draft.ts'
 import { roundOf } from '../state/initial.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { describeStorm, isAlive, notAlive, stormLimit } from './guards/storm.ts'
+import { describeStorm, stormLimit, unresponsiveHosts } from './guards/storm.ts'
 
-/** Remembers since when each cluster has had too many unresponsive hosts, and reports when that begins and ends. */
-export function watchStorms(draft: Draft): void {
+/**
+ * Remembers since when each cluster has had too many unresponsive hosts, and reports when that begins and ends. All but
+ * `inDoubt` hosts are known to live.
+ */
+export function watchStorms(
+  draft: Draft,
+  inDoubt = draft.state.policy.hosts.length,
+  unresponsive = unresponsiveHosts(draft.state),
+): void {
   const round = roundOf(draft.state)
   // Before the grace is over nobody is known to live: that is not a storm.
   if (elapsedMs(round.graceFrom, draft.now) < draft.state.policy.startupGraceMs) return
   const storms: Record<string, At> = {}
   let changed = false
-  for (const [cluster, hosts] of policyIndex(draft.state.policy).clusters) {
+  for (const cluster of policyIndex(draft.state.policy).clusters.keys()) {
     const limit = stormLimit(draft.state, cluster)
     const since = round.storms[cluster]
     // As a rule too few are in doubt for a storm, whatever would explain them.
-    const inDoubt = hosts.filter(({ name }) => !isAlive(draft.state.hostsNow[name]))
-    const names = inDoubt.length > limit ? notAlive(draft.state, cluster) : []
+    const names = inDoubt > limit ? unresponsive(cluster).names : []
     if (names.length > limit) {
       storms[cluster] = since ?? draft.now
       if (since !== undefined) continue

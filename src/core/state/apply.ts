@@ -22,10 +22,11 @@ export class Folder {
     const { collection, key, value } = change
     if (this.state === this.#given) this.state = { ...this.#given }
     const own = this.state as { [C in CollectionName]: Record<string, unknown> }
-    if (own[collection] === this.#given[collection] || isLookedThrough(own[collection])) {
-      own[collection] = isLarge(this.state) ? hashTableOf(own[collection]) : { ...own[collection] }
+    let rows = own[collection]
+    if (rows === this.#given[collection] || isLookedThrough(rows)) {
+      rows = isLarge(this.state) ? hashTableOf(rows) : { ...rows }
+      own[collection] = rows
     }
-    const rows = own[collection]
     if (value === undefined) delete rows[key]
     else rows[key] = value
   }

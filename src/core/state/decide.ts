@@ -1,5 +1,6 @@
 import { announce } from '../alerts/own/announce.ts'
 import { freshOf, observeProbed, observeRound, voidAfterGap } from '../evidence/observe.ts'
+import { sortAnswers } from '../evidence/round-answers.ts'
 import { takeOrder } from '../orders/take-order.ts'
 import { count } from '../phrase.ts'
 import { advanceOperations } from '../power/advance.ts'
@@ -51,14 +52,14 @@ export function observe(draft: Draft, input: Input): void {
     case 'configured':
       return configured(draft, input.moved ?? [])
     case 'round': {
-      const fresh = freshOf(draft, input.evidence)
-      observeRound(draft, input.round, fresh)
-      return observeForOperations(draft, fresh)
+      const answers = sortAnswers(draft.state.policy, freshOf(draft, input.evidence))
+      observeRound(draft, input.round, answers)
+      return observeForOperations(draft, answers)
     }
     case 'probed': {
-      const fresh = freshOf(draft, input.evidence)
-      observeProbed(draft, fresh)
-      return observeForOperations(draft, fresh)
+      const byHost = Map.groupBy(freshOf(draft, input.evidence), ({ host }) => host)
+      observeProbed(draft, byHost)
+      return observeForOperations(draft, byHost)
     }
     case 'device-read':
       return observeDevice(draft, input)

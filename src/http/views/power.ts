@@ -53,8 +53,9 @@ function outletNames(device: DevicePolicy, state: State): string[] {
 }
 
 function outletOf(device: DevicePolicy, name: string, feeds: Feeding | undefined, state: State, now: At): Outlet {
-  const key = outletKey({ device: device.name, outlet: name })
-  const policy = policyIndex(state.policy).outlet(key)
+  const ref = { device: device.name, outlet: name }
+  const key = outletKey(ref)
+  const policy = policyIndex(state.policy).outlet(ref)
   const reading = state.devicesNow[device.name]?.readings[name]
   const record = state.outlets[key]
   const legs = legsIn(state.intents).get(key) ?? []

@@ -2,6 +2,7 @@ import type { EventCode } from '../../codes.ts'
 import { OUTLET } from '../../power/arbiter.ts'
 import { outletKey } from '../../power/types.ts'
 import type { Draft } from '../../state/draft.ts'
+import { alertsIn } from '../../state/rows.ts'
 import type { Event, Input, State } from '../../state/types.ts'
 import type { AlertNote } from '../types.ts'
 import { Sight } from './condition.ts'
@@ -28,7 +29,7 @@ export function announce(draft: Draft, before: State, input: Input): void {
   if (isFreshStart) discoverAll(sight)
   else discover(sight)
   // Before the alerts take their steps: what ends in this very decision is noted to, as well.
-  const records = Object.values(draft.state.alerts)
+  const records = alertsIn(draft.state.alerts)
   const notes = notesOf(sight, records)
   const steps = stepAll(sight, records)
   const notices = noticesOf(sight)
@@ -51,7 +52,7 @@ const PAIR_ALERTS = [
 function forgetProcess(sight: Sight): void {
   // A takeover goes the way of a start, but the process is the same.
   const isTakeover = sight.state.roundNow.now?.pair !== undefined
-  for (const { name, subject } of Object.values(sight.state.alerts)) {
+  for (const { name, subject } of alertsIn(sight.state.alerts)) {
     const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHAN)
     if (isOrphan) lower(sight, 'ProxmoxOutletNotOn', subject, '')
     if (isTakeover) continue

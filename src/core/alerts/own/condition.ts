@@ -6,8 +6,9 @@ import { OUTLET, operationOn } from '../../power/arbiter.ts'
 import { isInHands } from '../../power/in-hands.ts'
 import type { PowerOperation } from '../../power/types.ts'
 import { memoized } from '../../state/derived.ts'
-import type { Draft } from '../../state/draft.ts'
+import { Draft } from '../../state/draft.ts'
 import { feedsOf } from '../../state/initial.ts'
+import { operationsIn } from '../../state/rows.ts'
 import { sinceMs, sinceStartMs } from '../../state/since.ts'
 import type { State } from '../../state/types.ts'
 import { type At, reached } from '../../time.ts'
@@ -57,6 +58,11 @@ function deadKeysOf(host: string): Readonly<Record<Verdict, string | undefined>>
 
 /** What alerts are judged by: the state at the end of a decision, and `before` it. */
 export class Sight {
+  /**
+   * Never read. Between decisions no other Sight, Draft or Folder is alive: a full garbage collection would free their
+   * hidden classes, and with them V8 discards the optimised code of the core.
+   */
+  static readonly specimen: unknown = new Sight(new Draft({} as State, {} as At), {} as State, false)
   readonly draft: Draft
   readonly before: State
   /** A start or a reload: what was judged before was judged by another policy, or by another process. */
@@ -117,7 +123,7 @@ export class Sight {
   }
 
   #isSwitched(host: HostPolicy): boolean {
-    return Object.values(this.state.intents).some(
+    return operationsIn(this.state.intents).some(
       (operation) => operation.barrier !== 'checking' && (operation.target === host.name || switches(operation, host)),
     )
   }

@@ -1,4 +1,6 @@
 import { policyIndex } from '../../policy-index.ts'
+import { outletDoubts } from '../../power/outlet-doubts.ts'
+import { operationsIn } from '../../state/rows.ts'
 import type { HostNow } from '../../state/types.ts'
 import { liveOutage } from '../../ups/battery/supply.ts'
 import type { Sight } from './condition.ts'
@@ -122,7 +124,7 @@ function discoverPowerPlan(sight: Sight): void {
 
 /** There are never many operations, and what is overdue becomes so by itself. */
 function discoverOperations(sight: Sight): void {
-  for (const operation of Object.values(sight.state.intents)) {
+  for (const operation of operationsIn(sight.state.intents)) {
     const isNew = sight.isFreshStart || sight.before.intents[operation.id] !== operation
     if (isNew && isCycle(operation) && hasCut(operation)) open(sight, 'ProxmoxPowerCycle', operation.target)
     if (isNotOn(sight, operation)) open(sight, 'ProxmoxOutletNotOn', operation.target)
@@ -163,7 +165,9 @@ function discoverDevice(sight: Sight, device: string): void {
 
 /** What a device has and calls its outlets is asked of each of its hosts. */
 function discoverNames(sight: Sight, device: string): void {
-  for (const { name } of policyIndex(sight.state.policy).hostsOfDevice(device)) openWhatHolds(sight, BY_NAMES, name)
+  for (const host of policyIndex(sight.state.policy).hostsOfDevice(device)) {
+    if (outletDoubts(sight.state, host).length > 0) openWhatHolds(sight, BY_NAMES, host.name)
+  }
 }
 
 function openWhatHolds(sight: Sight, alerts: readonly Known[], subject: string): void {

@@ -2,7 +2,7 @@ import { describe } from '../../evidence/observe.ts'
 import { count, spell } from '../../phrase.ts'
 import type { HostPolicy } from '../../policy.ts'
 import { type OutletDoubt, outletDoubts, remedyFor } from '../../power/outlet-doubts.ts'
-import { cyclesNote } from '../../recovery/recover.ts'
+import { cyclesNote, whyNotCycled } from '../../recovery/recover.ts'
 import { modeOf } from '../../state/initial.ts'
 import type { HostNow } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
@@ -32,12 +32,17 @@ const byRecord: Touched = (before, after, host) => before.hosts[host] !== after.
 /** A host's life, and the hands that it is in. */
 const byLife: Touched = (before, after, host) =>
   before.hostsNow[host] !== after.hostsNow[host] || byHands(before, after, host)
+/** The same for an alert that no round can end which leaves the host with this verdict. */
+const byLifeUnless =
+  (verdict: HostNow['verdict']): Touched =>
+  (before, after, host) =>
+    (after.hostsNow[host]?.verdict === verdict ? byHands : byLife)(before, after, host)
 
 const SEEN_ONLY_BY_PEERS = 'is not responding to probes, but the other nodes still see it as a member of the cluster'
 
 export const hostConditions: Record<OfHosts, Condition> = {
   ProxmoxHostDown: {
-    isTouched: byLife,
+    isTouched: byLifeUnless('down'),
     judge: ofHost((sight, host, now) => {
       if (now?.verdict === 'wedged') return 'over'
       if (now?.verdict !== 'down') return 'unsure'
@@ -58,7 +63,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
     },
   },
   ProxmoxHostWedged: {
-    isTouched: byLife,
+    isTouched: byLifeUnless('wedged'),
     judge: ofHost((sight, host, now) => {
       if (now?.verdict === 'down') return 'over'
       if (now?.verdict !== 'wedged') return 'unsure'
@@ -231,9 +236,7 @@ function whatIsDone(sight: Sight, host: string): string {
 }
 
 function whyNot(now: HostNow | undefined): string {
-  if (now === undefined) return ''
-  if (now.refusals.length > 0) return now.refusals.map(({ sentence }) => sentence).join(' ')
-  return now.abandoned === undefined ? '' : `The last power cycle was cancelled: ${now.abandoned.sentence}`
+  return now === undefined ? '' : whyNotCycled(now.refusals, now)
 }
 
 /** From its firing until the trouble was over, not until that was believed. */

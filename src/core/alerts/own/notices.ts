@@ -2,6 +2,7 @@ import type { EventCode } from '../../codes.ts'
 import { outletsAre } from '../../power/arbiter.ts'
 import { hostsOn, outletOf } from '../../power/outlets.ts'
 import type { PowerOperation } from '../../power/types.ts'
+import { operationsIn } from '../../state/rows.ts'
 import type { Event } from '../../state/types.ts'
 import type { AlertUpdate, Labels } from '../types.ts'
 import type { Sight } from './condition.ts'
@@ -65,7 +66,7 @@ export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
     if (name !== undefined && isNews(sight, event))
       add(sight, notices, name, subjectOf(event), sentenceOf(sight, event), event.code)
   }
-  for (const operation of Object.values(operations)) {
+  for (const operation of operationsIn(operations)) {
     if (turnsOff(operation) && !turnsOff(before.intents[operation.id])) {
       add(sight, notices, 'ProxmoxSwitchedOff', operation.target, whyOff(sight, operation), 'switched-off')
     }

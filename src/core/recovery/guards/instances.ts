@@ -1,5 +1,6 @@
 import type { PairNow, Sighting } from '../../pair/types.ts'
 import { count, list, spell } from '../../phrase.ts'
+import { allOutlets } from '../../policy-index.ts'
 import { outletKey } from '../../power/types.ts'
 import { metaOf, roundOf } from '../../state/initial.ts'
 import { elapsedMs, reached } from '../../time.ts'
@@ -15,7 +16,7 @@ export const instanceGuards: readonly Guard[] = [
 
 function formerLeader({ state, host, self, now }: Situation): string | undefined {
   const { inheritedDebts = {} } = metaOf(state)
-  for (const key of host.levels.flat().map(outletKey)) {
+  for (const key of allOutlets(host).map(outletKey)) {
     const debt = inheritedDebts[key]
     if (debt === undefined) continue
     // An outlet that reads on may have been off and on again since.

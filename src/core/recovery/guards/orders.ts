@@ -1,5 +1,5 @@
 import { list, spell } from '../../phrase.ts'
-import { blockerOf, endOf } from '../../power/requests.ts'
+import { blockerOf, endOf, requestsOn } from '../../power/requests.ts'
 import { metaOf } from '../../state/initial.ts'
 import { sinceMs } from '../../state/since.ts'
 import { elapsedMs } from '../../time.ts'
@@ -27,12 +27,8 @@ function blockedBy(
   { state, host, purpose, now }: Situation,
   owner: 'operator' | 'maintenance' | 'update',
 ): string | undefined {
-  const request = Object.values(state.claims).find(
-    (each) =>
-      each.purpose === owner &&
-      each.goal === 'hands-off' &&
-      (each.target === host.name || each.target === '*') &&
-      each.blocks.includes(purpose),
+  const request = requestsOn(state, host.name).find(
+    (each) => each.purpose === owner && each.goal === 'hands-off' && each.blocks.includes(purpose),
   )
   if (request === undefined || blockerOf(state, host.name, purpose) === undefined) return undefined
   const end = endOf(request.until)

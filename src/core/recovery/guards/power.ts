@@ -1,10 +1,11 @@
 import { count, spell } from '../../phrase.ts'
-import { policyIndex } from '../../policy-index.ts'
+import { allOutlets, policyIndex } from '../../policy-index.ts'
 import type { OutletDoubt } from '../../power/outlet-doubts.ts'
 import { outletOf } from '../../power/outlets.ts'
 import { requestsOn } from '../../power/requests.ts'
 import { outletKey, type PowerOperation } from '../../power/types.ts'
 import { feedsOf, metaOf, roundOf } from '../../state/initial.ts'
+import { operationsIn } from '../../state/rows.ts'
 import { sinceMs } from '../../state/since.ts'
 import type { HostRecord, State } from '../../state/types.ts'
 import type { At } from '../../time.ts'
@@ -55,9 +56,9 @@ function unmapped({ host }: Situation): string | undefined {
 function protectedOutlet({ state, host, self }: Situation): string | undefined {
   if (self?.overridesProtected === true) return undefined
   const index = policyIndex(state.policy)
-  const ref = host.levels
-    .flat()
-    .find((each) => index.hasProtectedOutlet(each.device) && outletOf(state, each)?.protected === true)
+  const ref = allOutlets(host).find(
+    (each) => index.hasProtectedOutlet(each.device) && outletOf(state, each)?.protected === true,
+  )
   if (ref === undefined) return undefined
   const label = outletOf(state, ref)?.label
   return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected: it is switched only by hand with --protected.`
@@ -72,14 +73,14 @@ function runsHere({ state, host }: Situation): string | undefined {
 }
 
 function identityMismatch({ state, host }: Situation): string | undefined {
-  const bad = host.levels.flat().find(({ device }) => state.devicesNow[device]?.identityOk === false)
+  const bad = allOutlets(host).find(({ device }) => state.devicesNow[device]?.identityOk === false)
   if (bad === undefined) return undefined
   return `${bad.device} is not the device that was pinned. If it was replaced: proxmox-watchdog devices accept ${bad.device}.`
 }
 
 function unreachable({ state, host, self }: Situation): string | undefined {
   if (host.levels.length === 0 || answeringLevels(state, host, self?.level ?? 0).length > 0) return undefined
-  const devices = [...new Set(host.levels.flat().map(({ device }) => device))]
+  const devices = [...new Set(allOutlets(host).map(({ device }) => device))]
   const reasons = devices.map((device) => {
     const error = state.devicesNow[device]?.lastError
     return `${device}: ${error?.sentence ?? 'not checked yet'}`
@@ -94,10 +95,10 @@ function storeUnavailable({ state }: Situation): string | undefined {
 /** One host at a time, and a pause between two. To start what the power plan has shut down cuts nobody: it waits less. */
 function cycleInFlight({ state, now, host, self, purpose }: Situation): string | undefined {
   const isStart = purpose === 'ups' && liveOutage(state)?.hosts[host.name]?.offAt !== undefined
-  for (const operation of Object.values(state.intents)) {
+  for (const operation of operationsIn(state.intents)) {
     if (operation.id === self?.id) continue
-    if (isStart && letsOthersStart(operation, host.levels.flat())) continue
-    if (isSettled(operation) && !sharesDevice(operation, host.levels.flat())) continue
+    if (isStart && letsOthersStart(operation, allOutlets(host))) continue
+    if (isSettled(operation) && !sharesDevice(operation, allOutlets(host))) continue
     return `${operation.target} is being switched (${operation.kind}): one host at a time.`
   }
   if (isStart || purpose === 'operator' || (self !== undefined && self.barrier !== 'checking')) return undefined
