@@ -1,53 +1,83 @@
-import { MINUTE, threeHosts } from '../test/sim/setup.ts'
-import { Simulation } from '../test/sim/simulation.ts'
-import type { BenchRow } from './row.ts'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Worker } from 'node:worker_threads'
+import { build } from 'rolldown'
+import { median } from './median.ts'
+import type { BenchModule, BenchRow } from './row.ts'
 
 /** At least so many complete outages a second, on one core. */
 const MIN_OUTAGES_A_SECOND = 2_000
-const WARM_UP = 1_000
+/** It made 1,000 to 1,500 when the limit was set: its rate says how this machine compares. */
+const RELEASE = '18b7c80'
+const WARM_UP = 3_000
 const BATCH = 500
-const BATCHES = 5
+const BATCHES = 11
 
-/**
- * One complete outage of one of three hosts under the documented times: it hangs, three rounds get no reply, its outlet is
- * off for ten minutes, it boots and is recovered. World, probes, strip and its timers are simulated as in the tests.
- */
-function outage(): Simulation {
-  const sim = new Simulation({ setup: threeHosts(), quiet: true })
-  sim.start()
-  sim.runFor(2 * MINUTE)
-  sim.act({ kind: 'hang', host: 'pve1' })
-  sim.runUntilTrue(() => sim.state.hosts.pve1?.outage?.recoveredAt !== undefined, 20 * MINUTE)
-  return sim
-}
+const ROOT = join(import.meta.dirname, '..')
+const WORKER = 'bench/simulation-worker.ts'
 
-/** Outages in a second of CPU time; the best of some batches, since others use the machine as well. */
-function rate(): number {
-  for (let run = 0; run < WARM_UP; run += 1) outage()
-  let best = 0
-  for (let batch = 0; batch < BATCHES; batch += 1) {
-    const before = process.threadCpuUsage()
-    for (let run = 0; run < BATCH; run += 1) outage()
-    const { user, system } = process.threadCpuUsage(before)
-    best = Math.max(best, (BATCH * 1_000_000) / (user + system))
+export const simulation: BenchModule = async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'bench-simulation-'))
+  try {
+    const bundle = join(folder, 'built.mjs')
+    // As `npm run build` does it; `dist/` itself has no simulator.
+    await build({ input: join(ROOT, WORKER), platform: 'node', output: { file: bundle } })
+    const hasRelease = unpackRelease(folder)
+    const [built = 0, source = 0, simulator = 0, released] = await ratesOf([
+      new Worker(bundle),
+      new Worker(join(ROOT, WORKER)),
+      new Worker(bundle, { workerData: 'replay' }),
+      ...(hasRelease ? [new Worker(join(folder, WORKER))] : []),
+    ])
+    const besideRelease = `simulated outages, built (peer: ${RELEASE} from source)`
+    return [
+      {
+        ...row('simulated outages, built (peer: from source)', built, source),
+        limit: `>= ${MIN_OUTAGES_A_SECOND.toLocaleString('en')}`,
+        ok: built >= MIN_OUTAGES_A_SECOND,
+      },
+      row('simulated outages, built (peer: the simulator alone, replaying decisions)', built, simulator),
+      released === undefined
+        ? { name: besideRelease, skipped: 'git cannot find that commit here' }
+        : row(besideRelease, built, released),
+    ]
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
   }
-  return best
 }
 
-export async function simulation(): Promise<readonly BenchRow[]> {
-  const proof = outage()
-  const switched = proof.world.switchings.map(({ on, by }) => `${on ? 'on' : 'off'} by ${by}`).join(', ')
-  if (switched !== 'off by command, on by command') throw new Error(`this is no outage: ${switched}`)
-  const ours = rate()
-  return [
-    {
-      name: `simulated outages, ${proof.meter.total} decisions each`,
-      ours,
-      peer: MIN_OUTAGES_A_SECOND,
-      ratio: ours / MIN_OUTAGES_A_SECOND,
-      limit: `>= ${MIN_OUTAGES_A_SECOND.toLocaleString('en')}`,
-      unit: 'a CPU s',
-      ok: ours >= MIN_OUTAGES_A_SECOND,
-    },
-  ]
+function row(name: string, ours: number, peer: number): BenchRow {
+  return { name, ours, peer, ratio: ours / peer, limit: 'none', unit: 'a CPU s', ok: true }
+}
+
+function unpackRelease(folder: string): boolean {
+  const archive = join(folder, 'release.tar')
+  const paths = ['package.json', 'src', 'test/sim']
+  if (spawnSync('git', ['archive', '--output', archive, RELEASE, ...paths], { cwd: ROOT }).status !== 0) return false
+  execFileSync('tar', ['-xf', archive, '-C', folder])
+  cpSync(join(ROOT, WORKER), join(folder, WORKER))
+  return true
+}
+
+/** The median of each. They take turns, since the speed of a shared machine drifts. */
+async function ratesOf(workers: readonly Worker[]): Promise<number[]> {
+  try {
+    await Promise.all(workers.map((worker) => rateOf(worker, WARM_UP)))
+    const measured = workers.map((worker) => ({ worker, rates: [] as number[] }))
+    for (let batch = 0; batch < BATCHES; batch += 1) {
+      for (const { worker, rates } of measured) rates.push(await rateOf(worker, BATCH))
+    }
+    return measured.map(({ rates }) => median(rates))
+  } finally {
+    await Promise.all(workers.map((worker) => worker.terminate()))
+  }
+}
+
+async function rateOf(worker: Worker, outages: number): Promise<number> {
+  worker.postMessage(outages)
+  const [rate] = await once(worker, 'message')
+  return rate
 }

@@ -4,10 +4,10 @@ import type { BenchRow } from '../row.ts'
 /** Ten times as much may take so many times as long; with its square it would be a hundred. */
 const MAX_GROWTH = 12
 const TIMES = 10
-/** The quickest counts: others use the machine, code is slow when it runs first, and some runs meet the whole garbage. */
-const RUNS = 3
-const RUNS_OF_SHORT = 9
-const SHORT_MS = 400
+/** Odd, so that one pair is the median. */
+const PAIRS = 5
+const PAIRS_OF_SHORT = 21
+const SHORT_MS = 1_000
 const MIN_MS = 50
 const MAX_TOGETHER = 16
 
@@ -21,30 +21,31 @@ export type Sized = {
   readonly prepare: (size: number, index: number) => Work | Promise<Work>
 }
 
+type Pair = Pick<BenchRow, 'ours' | 'peer'>
+
 export type Work = { readonly run: () => unknown; readonly close?: () => unknown }
 
 /**
  * How long a site of ten times the usual size takes, beside one of the usual size. In CPU time of this thread, which is the
  * one that keeps the rounds on time. One large site is measured in turn with ten usual ones, each with data of its own:
- * memory and garbage are the same then, and what is left is how the work grows.
+ * memory and garbage are the same then, and what is left is how the work grows. The pair with the median ratio counts: a
+ * shared machine changes its speed by a third within seconds, so only runs that follow each other can be compared.
  */
 export async function grown({ name, of, usual, prepare }: Sized): Promise<BenchRow> {
-  const best = { ours: Number.POSITIVE_INFINITY, peer: Number.POSITIVE_INFINITY }
+  const pairs: Pair[] = []
   let count = 1
-  let runs = RUNS
-  for (let run = 0; run < runs; ) {
+  let wanted = PAIRS
+  while (pairs.length < wanted) {
     const largeMs = await together(prepare, usual * TIMES, count)
     // The system counts in steps of some milliseconds.
     if (largeMs < MIN_MS && count < MAX_TOGETHER) {
       count *= 4
       continue
     }
-    best.ours = Math.min(best.ours, largeMs / count)
-    best.peer = Math.min(best.peer, (await together(prepare, usual, count * TIMES)) / (count * TIMES))
-    if (largeMs < SHORT_MS) runs = RUNS_OF_SHORT
-    run += 1
+    pairs.push({ ours: largeMs / count, peer: (await together(prepare, usual, count * TIMES)) / (count * TIMES) })
+    if (largeMs < SHORT_MS) wanted = PAIRS_OF_SHORT
   }
-  const { ours, peer } = best
+  const { ours, peer } = pairs.toSorted((a, b) => a.ours / a.peer - b.ours / b.peer)[(wanted - 1) / 2] as Pair
   return {
     name: `${name}, ${(usual * TIMES).toLocaleString('en')} ${of} (peer: ${usual.toLocaleString('en')})`,
     ours,
@@ -68,11 +69,11 @@ async function together(prepare: Sized['prepare'], size: number, count: number):
 }
 
 /** Made once for each size and index, of which the first ten are kept apart. */
-export function once<T>(make: (size: number) => T): (size: number, index?: number) => T {
+export function once<T>(make: (size: number, index: number) => T): (size: number, index?: number) => T {
   const known = new Map<string, T>()
   return (size, index = 0) => {
     const key = `${size}/${index % TIMES}`
-    if (!known.has(key)) known.set(key, make(size))
+    if (!known.has(key)) known.set(key, make(size, index))
     return known.get(key) as T
   }
 }

@@ -20,17 +20,17 @@ const FAILED_ROUNDS = 5
 const CANVAS = { paint: painter(false), columns: 100 }
 
 const textFor = once(textOf)
-const configurationFor = once((size) => configurationOf(textFor(size)))
-const aliveAt = once((size) => {
-  const site = LargeSite.of(configurationFor(size))
+const configurationFor = once((size, index) => configurationOf(textFor(size, index)))
+const aliveAt = once(async (size, index) => {
+  const site = LargeSite.of(configurationFor(size, index))
   site.start()
   site.lookAtDevices()
-  for (let round = 0; round < 5; round += 1) site.round('life')
+  for (let round = 0; round < 5; round += 1) await site.round('life')
   return site
 })
-const deadAt = once((size) => {
-  const site = aliveAt(size).copy()
-  for (let round = 0; round < FAILED_ROUNDS; round += 1) site.round('silence')
+const deadAt = once(async (size, index) => {
+  const site = (await aliveAt(size, index)).copy()
+  for (let round = 0; round < FAILED_ROUNDS; round += 1) await site.round('silence')
   return site
 })
 
@@ -39,17 +39,17 @@ const PARTS: readonly Omit<Sized, 'of' | 'usual'>[] = [
   { name: 'reading the configuration', prepare: (size) => ({ run: () => configurationOf(textFor(size)) }) },
   {
     name: 'start',
-    prepare: (size) =>
+    prepare: (size, index) =>
       stored(() => {
-        const site = LargeSite.of(configurationFor(size))
+        const site = LargeSite.of(configurationFor(size, index))
         return [site, () => site.start()]
       }),
   },
   {
     name: 'a look at each power device',
-    prepare: (size) =>
+    prepare: (size, index) =>
       stored(() => {
-        const site = LargeSite.of(configurationFor(size))
+        const site = LargeSite.of(configurationFor(size, index))
         site.start()
         return [site, () => site.lookAtDevices()]
       }),
@@ -57,20 +57,20 @@ const PARTS: readonly Omit<Sized, 'of' | 'usual'>[] = [
   {
     name: 'a round, all alive',
     prepare: (size, index) =>
-      stored(() => {
-        const site = aliveAt(size, index).copy()
+      stored(async () => {
+        const site = (await aliveAt(size, index)).copy()
         return [site, () => site.round('life')]
       }),
   },
   {
     name: `${FAILED_ROUNDS} rounds in which all die`,
     prepare: (size, index) =>
-      stored(() => {
-        const site = aliveAt(size, index).copy()
+      stored(async () => {
+        const site = (await aliveAt(size, index)).copy()
         return [
           site,
-          () => {
-            for (let round = 0; round < FAILED_ROUNDS; round += 1) site.round('silence')
+          async () => {
+            for (let round = 0; round < FAILED_ROUNDS; round += 1) await site.round('silence')
           },
         ]
       }),
@@ -78,30 +78,30 @@ const PARTS: readonly Omit<Sized, 'of' | 'usual'>[] = [
   {
     name: 'a round, all dead',
     prepare: (size, index) =>
-      stored(() => {
-        const site = deadAt(size, index).copy()
+      stored(async () => {
+        const site = (await deadAt(size, index)).copy()
         return [site, () => site.round('silence')]
       }),
   },
   {
     name: 'plan FILE, all dead',
-    prepare: (size, index) => {
-      const site = deadAt(size, index)
+    prepare: async (size, index) => {
+      const site = await deadAt(size, index)
       const text = JSON.stringify(situationOf(site.state, site.now()))
       return { run: () => planned(text) }
     },
   },
   {
     name: '/metrics, all dead',
-    prepare: (size, index) => {
-      const metrics = createMetrics(new LargeSiteDaemon(deadAt(size, index).copy()))
+    prepare: async (size, index) => {
+      const metrics = createMetrics(new LargeSiteDaemon((await deadAt(size, index)).copy()))
       return { run: () => metrics.scrape(), close: () => metrics.close() }
     },
   },
   {
     name: 'status, all dead',
-    prepare: (size, index) => {
-      const daemon = new LargeSiteDaemon(deadAt(size, index).copy())
+    prepare: async (size, index) => {
+      const daemon = new LargeSiteDaemon((await deadAt(size, index)).copy())
       return { run: () => renderStatus(JSON.parse(JSON.stringify(statusOf(daemon, []))), CANVAS) }
     },
   },
@@ -113,10 +113,12 @@ function planned(text: string): string {
   return renderPlan(planSituation(parsed.situation), CANVAS)
 }
 
+type Prepared = [site: LargeSite, run: () => unknown]
+
 /** With a state on disk, as each decision is written there. */
-function stored(make: () => [LargeSite, () => void]) {
+async function stored(make: () => Prepared | Promise<Prepared>) {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
-  const [site, run] = make()
+  const [site, run] = await make()
   const opening = openStore({ directory, now: () => site.now() })
   if (!opening.ok) throw new Error(opening.sentence)
   site.writeTo(opening.store)

@@ -1,6 +1,8 @@
+import { targetsOf } from '../../src/app/assemble.ts'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import type { Configuration } from '../../src/config/configuration.ts'
 import { toPolicy } from '../../src/config/policy.ts'
+import { REFERENCE } from '../../src/core/evidence/observe.ts'
 import type { Evidence } from '../../src/core/evidence/types.ts'
 import type { Policy } from '../../src/core/policy.ts'
 import { explainHost } from '../../src/core/recovery/explain.ts'
@@ -9,7 +11,9 @@ import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { DeviceLook, Input, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { Memory } from '../../src/engine/memory.ts'
+import { ProbeRounds } from '../../src/engine/probe-rounds.ts'
 import type { Journal } from '../../src/ports/journal.ts'
+import type { Probe } from '../../src/ports/probe.ts'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 
 const OUTLETS = 24
@@ -19,9 +23,10 @@ const WATTS = 80
 
 /**
  * The file of a site: half of its hosts in one cluster, the others in many small ones; each on a strip of 24 outlets, with
- * a BMC of its own to fall back on. Whatever looks at all hosts for each host, device or cluster shows here.
+ * a BMC of its own to fall back on. Whatever looks at all hosts for each host, device or cluster shows here. Each `site`
+ * has host names of its own: V8 keeps equal names once, and ten small sites would find them in the processor's cache.
  */
-export function textOf(hosts: number): string {
+export function textOf(hosts: number, site = 0): string {
   const indexes = Array.from({ length: hosts }, (_, index) => index)
   const strips = indexes.slice(0, Math.ceil(hosts / OUTLETS))
   return [
@@ -38,7 +43,7 @@ export function textOf(hosts: number): string {
     ...indexes.map((host) => {
       const cluster = host % 2 === 0 ? 'main' : `small${Math.floor(host / 2 / CLUSTER)}`
       const power = `[{ device: strip${Math.floor(host / OUTLETS)}, outlet: ${host % OUTLETS} }]`
-      return `  - { name: host${host}, address: 10.${host >> 16}.${(host >> 8) & 255}.${host & 255}, cluster: ${cluster}, power: ${power}, fallback: [{ device: bmc${host} }] }`
+      return `  - { name: site${site}-host${host}, address: 10.${host >> 16}.${(host >> 8) & 255}.${host & 255}, cluster: ${cluster}, power: ${power}, fallback: [{ device: bmc${host} }] }`
     }),
     '',
   ].join('\n')
@@ -60,20 +65,59 @@ const NO_DISK: Journal = { load: () => EMPTY_SNAPSHOT, commit: () => ({ ok: true
 
 const atMs = (monoMs: number): At => ({ wallMs: 1_700_000_000_000 + monoMs, bootId: 'boot', monoMs })
 
+/** The daemon's probing without a network: each probe answers at once, and the reference always lives. */
+class InstantProbing {
+  readonly #rounds: ProbeRounds
+  #says: 'life' | 'silence' = 'life'
+  #now = atMs(0)
+
+  constructor(configuration: Configuration) {
+    const targets = targetsOf(configuration)
+    const probes = Object.fromEntries(targets.map(({ kind, proves }) => [kind, this.#probe(kind, proves)]))
+    const clock = { now: () => this.#now, pace: 1, sleep: async () => {} }
+    this.#rounds = new ProbeRounds({ targets, probes, clock, vantage: 'here' })
+  }
+
+  ask(round: number, says: 'life' | 'silence', now: At): Promise<readonly Evidence[]> {
+    this.#says = says
+    this.#now = now
+    return this.#rounds.ask(round, INTERVAL_MS, new AbortController().signal)
+  }
+
+  #probe(kind: string, proves: Evidence['proves']): Probe {
+    return {
+      kind,
+      round: async (targets) =>
+        targets.map(({ id }) => {
+          const says = id.startsWith(REFERENCE) ? 'life' : this.#says
+          return { id, says, proves: says === 'life' ? proves : 'none', durationMs: 1, detail: says }
+        }),
+      close: async () => {},
+    }
+  }
+}
+
 /** The site in the core: it is fed rounds and device checks, and keeps what it decides. */
 export class LargeSite {
+  readonly #probing: InstantProbing
   #memory: Memory
   #nowMs: number
   #round: number
 
-  private constructor(state: State, nowMs: number, round: number) {
+  private constructor(probing: InstantProbing, state: State, nowMs: number, round: number) {
+    this.#probing = probing
     this.#memory = new Memory(NO_DISK, state)
     this.#nowMs = nowMs
     this.#round = round
   }
 
   static of(configuration: Configuration): LargeSite {
-    return new LargeSite(initialState(EMPTY_SNAPSHOT, toPolicy(configuration), atMs(0)), 0, 0)
+    return new LargeSite(
+      new InstantProbing(configuration),
+      initialState(EMPTY_SNAPSHOT, toPolicy(configuration), atMs(0)),
+      0,
+      0,
+    )
   }
 
   get policy(): Policy {
@@ -90,7 +134,7 @@ export class LargeSite {
 
   /** One that goes its own way from here. */
   copy(): LargeSite {
-    return new LargeSite(this.state, this.#nowMs, this.#round)
+    return new LargeSite(this.#probing, this.state, this.#nowMs, this.#round)
   }
 
   /** What is decided from now on is written there. */
@@ -117,25 +161,11 @@ export class LargeSite {
     this.take({ kind: 'devices-looked-at', looks })
   }
 
-  round(says: 'life' | 'silence'): void {
+  async round(says: 'life' | 'silence'): Promise<void> {
     this.#nowMs += INTERVAL_MS
     this.#round += 1
-    this.take({ kind: 'round', round: this.#round, evidence: this.#evidence(says) })
-  }
-
-  #evidence(says: 'life' | 'silence'): Evidence[] {
-    const at = this.now()
-    const answer = (host: string, channel: string, proves: Evidence['proves'], word: 'life' | 'silence'): Evidence => {
-      const proved = word === 'life' ? proves : 'none'
-      const times = { sentAt: at, receivedAt: at }
-      return { host, vantage: 'here', channel, round: this.#round, says: word, proves: proved, ...times, detail: word }
-    }
-    return [
-      ...this.policy.hosts.flatMap(({ name, channels }) =>
-        channels.map((channel) => answer(name, channel.name, channel.proves, says)),
-      ),
-      answer('reference:gateway', 'icmp', 'none', 'life'),
-    ]
+    const evidence = await this.#probing.ask(this.#round, says, this.now())
+    this.take({ kind: 'round', round: this.#round, evidence })
   }
 }
 

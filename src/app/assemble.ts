@@ -65,7 +65,7 @@ function paced(policy: Policy, clock: Clock): Policy {
   return { ...policy, devices, offLeavesWithinMs: OFF_LEAVES_WITHIN_MS * clock.pace }
 }
 
-function targetsOf({ hosts, references }: Configuration): RoundTarget[] {
+export function targetsOf({ hosts, references }: Configuration): RoundTarget[] {
   return [
     ...hosts.flatMap(({ name, address, channels }) => channels.map((probe) => targetOf(name, address, probe))),
     ...references.flatMap(({ name, address, channels }) =>
