@@ -15,11 +15,15 @@ export type OutletDoubt = {
 /** What is asked: who is configured, what the devices call their outlets, and what was proven all the same. */
 export type OutletFacts = Pick<State, 'policy' | 'pins' | 'hosts'>
 
-/** What speaks against each outlet of a host; none where its devices agree, were never heard, or call it nothing. */
-export function outletDoubts(facts: OutletFacts, host: HostPolicy): OutletDoubt[] {
+/**
+ * What speaks against each outlet of a host, or those on one device; none where its devices agree, were never heard, or
+ * call it nothing.
+ */
+export function outletDoubts(facts: OutletFacts, host: HostPolicy, device?: string): OutletDoubt[] {
   const doubts: OutletDoubt[] = []
   for (const level of host.levels) {
     for (const ref of level) {
+      if (device !== undefined && ref.device !== device) continue
       const doubt = outletDoubt(facts, host, ref)
       if (doubt !== undefined) doubts.push(doubt)
     }
@@ -82,8 +86,7 @@ export function reportOutletDoubts(
   if (since !== undefined && state.pins[since.device] === since.pin) return
   const hosts = since === undefined ? state.policy.hosts : policyIndex(state.policy).hostsOfDevice(since.device)
   for (const host of hosts) {
-    for (const { code, ref, sentence } of outletDoubts(state, host)) {
-      if (since !== undefined && ref.device !== since.device) continue
+    for (const { code, ref, sentence } of outletDoubts(state, host, since?.device)) {
       const before = since?.pin === undefined ? undefined : { ...state, pins: { [since.device]: since.pin } }
       if (before !== undefined && outletDoubt(before, host, ref)?.code === code) continue
       draft.report(code, `${sentence} ${remedyFor(code, host.name)}`, { host: host.name, ...ref })

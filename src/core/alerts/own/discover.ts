@@ -166,7 +166,7 @@ function discoverDevice(sight: Sight, device: string): void {
 /** What a device has and calls its outlets is asked of each of its hosts. */
 function discoverNames(sight: Sight, device: string): void {
   for (const host of policyIndex(sight.state.policy).hostsOfDevice(device)) {
-    if (outletDoubts(sight.state, host).length > 0) openWhatHolds(sight, BY_NAMES, host.name)
+    if (outletDoubts(sight.state, host, device).length > 0) openWhatHolds(sight, BY_NAMES, host.name)
   }
 }
 
