@@ -57,6 +57,12 @@ export async function grown({ name, of, usual, prepare }: Sized): Promise<BenchR
   }
 }
 
+/**
+ * What the last run has made stays alive through the collection before the next. Otherwise V8 frees its hidden classes and
+ * the code that was compiled for them, and one side of a pair pays for compiling it again.
+ */
+const lastRun: { works?: readonly Work[] } = {}
+
 async function together(prepare: Sized['prepare'], size: number, count: number): Promise<number> {
   const works: Work[] = []
   for (let index = 0; index < count; index += 1) works.push(await prepare(size, index))
@@ -65,6 +71,7 @@ async function together(prepare: Sized['prepare'], size: number, count: number):
   for (const work of works) await work.run()
   const { user, system } = process.threadCpuUsage(before)
   for (const work of works) await work.close?.()
+  lastRun.works = works
   return (user + system) / 1_000
 }
 
