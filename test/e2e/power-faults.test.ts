@@ -26,8 +26,13 @@ async function rests(site: LabSite, daemon: DaemonProcess): Promise<void> {
   expect(site.marks()).toEqual([])
 }
 
-const refusedBecause = (daemon: DaemonProcess, guard: string) =>
-  daemon.reports('refused', ({ guards }) => guards?.includes(guard) === true)
+/** Of pve1 once it is down. On a busy machine the lab may answer late, and any host be refused as wedged before that. */
+async function refusedBecause(daemon: DaemonProcess, guard: string): Promise<void> {
+  await daemon.reports(
+    'refused',
+    ({ host, guards = [] }) => host === 'pve1' && guards.includes(guard) && !guards.includes('wedged'),
+  )
+}
 
 describe.concurrent('a strip that cannot be used', () => {
   test('wrong credentials: reported at once as such, nothing is switched; put right, it is used', async (context) => {

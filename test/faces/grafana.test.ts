@@ -85,7 +85,10 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
   }
   const filled = (text, values) => text.replace(/\$(\w+)/g, (whole, name) => values[name] ?? whole)
 
-  /** Each is asked until it has answered with something that its legend can name. What never does is left. */
+  /**
+   * Each is asked until it has answered with something that its legend can name. What never does is left. The watchdog first
+   * asks a node for its updates at a random time within a minute, however fast the machine is.
+   */
   const withoutData = async (asked) => {
     let left = asked
     await until(async () => {
@@ -93,7 +96,7 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
       left = left.filter(({ legend }, index) => !answers[index].result.some(({ metric }) => isNamed(legend, metric)))
       if (left.length > 0) await new Promise((resolve) => setTimeout(resolve, WAIT))
       return left.length === 0
-    }, site.here(20_000))
+    })
     return left
   }
   const isNamed = (legend, labels) => {
