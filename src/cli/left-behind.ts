@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import type { Status } from '../api/status.ts'
 import { until } from '../api/words/format.ts'
 import { outletName } from '../api/words/power.ts'
+import { append } from '../core/long-lists.ts'
 import { outletKey } from '../core/power/types.ts'
 import type { Result } from '../core/result.ts'
 import type { Snapshot } from '../core/state/types.ts'
@@ -42,7 +43,10 @@ export function leftInState(directory: string): Left {
     ({ device, outlet, target }) =>
       `Outlet ${outletName({ device, outlet })} of ${target} was turned off and is not back on yet: start the watchdog to turn it on.`,
   )
-  things.push(...unreadable.map((name) => `The breadcrumb ${name} of an outlet that is off cannot be read.`))
+  append(
+    things,
+    unreadable.map((name) => `The breadcrumb ${name} of an outlet that is off cannot be read.`),
+  )
   if (!existsSync(stateFile(directory))) return { ok: true, things }
   const opened = openOffline(directory)
   if (!opened.ok) return { ok: false, exit: 'software', sentence: opened.sentence }

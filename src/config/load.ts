@@ -1,4 +1,5 @@
 import { isRecord } from '../core/json.ts'
+import { append } from '../core/long-lists.ts'
 import type { Finding } from './checks/finding.ts'
 import { inlineSecrets } from './checks/inline-secrets.ts'
 import { mappingFindings } from './checks/mapping.ts'
@@ -85,15 +86,21 @@ function loadText({ file, text, env }: Source, registries: Registries): Loaded {
   const problems = [...read.problems, ...overlaid.problems]
   if (parsed.success) {
     const resolved = resolveConfiguration(parsed.data, data, registries, file)
-    findings.push(...resolved.findings)
+    append(findings, resolved.findings)
     if (findings.length + problems.length === 0) {
       const written = { data: data as Record<string, unknown>, origins: overlaid.origins }
       return { ok: true, configuration: resolved.configuration, warnings: overlaid.warnings, written }
     }
   } else {
-    problems.push(...issueProblems(parsed.error.issues, data, places, () => composedFor(registries).described()))
+    append(
+      problems,
+      issueProblems(parsed.error.issues, data, places, () => composedFor(registries).described()),
+    )
   }
-  problems.push(...findings.map((finding) => findingProblem(finding, places)))
+  append(
+    problems,
+    findings.map((finding) => findingProblem(finding, places)),
+  )
   return { ok: false, problems: sortProblems(problems) }
 }
 

@@ -152,8 +152,8 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'noted after its end',
     edits: edit(
       `${OWN}announce.ts`,
-      '  if (notes !== undefined) incoming.push(...notes)\n  if (steps !== undefined) incoming.push(...steps.ended)\n',
-      '  if (steps !== undefined) incoming.push(...steps.ended)\n  if (notes !== undefined) incoming.push(...notes)\n',
+      '  if (notes !== undefined) append(incoming, notes)\n  if (steps !== undefined) append(incoming, steps.ended)\n',
+      '  if (steps !== undefined) append(incoming, steps.ended)\n  if (notes !== undefined) append(incoming, notes)\n',
     ),
     first: 'alerts: an outage',
   },

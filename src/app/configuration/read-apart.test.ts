@@ -34,7 +34,8 @@ describe('a configuration that is read in a process of its own', () => {
   test('is what it is here, or refused with a sentence that ends', async () => {
     const good = join('examples', 'two-supplies-and-bmc.yaml')
     const wrong = join(folder, 'wrong.yaml')
-    writeFileSync(wrong, `hosts: []\n${Array.from({ length: 40_000 }, (_, i) => `unknown${i}: 1\n`).join('')}`)
+    // More problems than a call can have arguments.
+    writeFileSync(wrong, `hosts: []\n${Array.from({ length: 130_000 }, (_, i) => `unknown${i}: 1\n`).join('')}`)
     const [read, refused] = await Promise.all([readApart(good, env(), never), readApart(wrong, env(), never)])
     const loaded = loadConfiguration({ file: good, env: env() })
     expect(read).toStrictEqual({ ok: true, configuration: loaded.ok && loaded.configuration })

@@ -13,6 +13,7 @@ import {
   watchTroubles,
 } from '../../api/words/status.ts'
 import { wrap } from '../../core/layout.ts'
+import { largest } from '../../core/long-lists.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, type Style, VERDICT_STYLE } from '../text/paint.ts'
 import { type Cell, tableRows } from '../text/table.ts'
@@ -157,7 +158,7 @@ function remarks(host: Host, { paint, columns }: Canvas): string[] {
 /** Those that do not answer. */
 function references(status: Status, paint: Paint): string[] {
   const odd = status.references.filter(({ answers }) => answers !== true)
-  const width = Math.max(0, ...odd.map(({ name }) => name.length))
+  const width = largest(odd.map(({ name }) => name.length))
   return odd.map(({ name, address, answers, probes }) => {
     const state = answers === null ? paint('yellow', 'not checked yet') : paint('red', 'no reply')
     const details = probes.map((each) => (each.detail === undefined ? each.name : `${each.name} ${each.detail}`))
@@ -175,7 +176,7 @@ function otherOutlets(status: Status, paint: Paint): string[] {
     const says = outletRemarks({ ...outlet, protected: false })
     return says === '' ? [] : [{ outlet, says }]
   })
-  const width = Math.max(0, ...odd.map(({ outlet }) => outletName(outlet).length))
+  const width = largest(odd.map(({ outlet }) => outletName(outlet).length))
   return odd.map(({ outlet, says }) => {
     const { label, alias, state, overLimit } = outlet
     const parts = [outletName(outlet).padEnd(width), label ?? alias ?? '', state, watts(outlet.watts)]

@@ -41,3 +41,9 @@ it('what can be spared is left out, but never trouble', () => {
   ])
   expect(at(8).slice(0, 4)).toEqual(['NODE', 'pve1', 'pve2', '    ROOT:'])
 })
+
+it('a table may have more rows than a call can have arguments', () => {
+  const rows = Array.from({ length: 130_000 }, (_, index) => [`${index}`, 'on'])
+  const lines = table([{ title: 'NO' }, { title: 'STATE' }], rows, { paint: painter(false), columns: 80 })
+  expect([lines.length, lines[1], lines.at(-1)]).toEqual([130_001, '0       on', '129999  on'])
+})

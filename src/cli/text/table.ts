@@ -1,4 +1,5 @@
 import { widthOf, wrap } from '../../core/layout.ts'
+import { largest } from '../../core/long-lists.ts'
 import type { Canvas } from './canvas.ts'
 import { type Paint, type Style, tame } from './paint.ts'
 
@@ -42,7 +43,7 @@ export function tableRows(
   const { paint, columns: room } = typeof canvas === 'function' ? { paint: canvas, columns: 0 } : canvas
   const used = columns.flatMap((column, index): Shown[] => {
     const widths = rows.map((row) => widthOf(textOf(row[index])))
-    return widths.some((width) => width > 0) ? [{ index, width: Math.max(widthOf(column.title), ...widths) }] : []
+    return widths.some((width) => width > 0) ? [{ index, width: largest(widths, widthOf(column.title)) }] : []
   })
   const { shown, below } = layOut(columns, used, room)
   const titles = shown.map(({ index }) => ({ text: columns[index]?.title ?? '', style: 'bold' as const }))

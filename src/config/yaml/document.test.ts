@@ -62,6 +62,7 @@ describe('readDocument', () => {
     expect(slips).toHaveLength(9)
     expect(slips[7]).toEqual([8, expect.stringContaining('second `: `')])
     expect(slips[8]).toEqual([undefined, expect.stringMatching(/^and \d+ more places like these$/)])
+    expect(shown('a: 1\n'.repeat(5_000))[8]).toEqual([undefined, 'and at least 992 more places like these'])
     expect(shown(']'.repeat(100_000))).toHaveLength(1)
     expect(shown('---\n'.repeat(100_000))).toEqual([[2, expect.stringContaining('second document')]])
     expect(shown(`a: [${'*x,'.repeat(5_000)}]`)).toHaveLength(9)

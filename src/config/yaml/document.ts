@@ -1,7 +1,7 @@
 import { LineCounter } from 'yaml'
 import { formatPath, type Path } from '../path.ts'
 import type { Problem } from '../problem.ts'
-import { parseYaml, type Slip } from './parse.ts'
+import { MAX_SLIPS, parseYaml, type Slip } from './parse.ts'
 import { plainData, type ReadScalar } from './plain.ts'
 import { yamlSentence } from './sentences.ts'
 
@@ -77,7 +77,9 @@ function syntaxProblems(slips: readonly Slip[], text: string): SyntaxProblem[] {
   }
   const all = [...problems.values()]
   if (all.length <= MAX_PROBLEMS) return all
-  return [...all.slice(0, MAX_PROBLEMS), { message: andMore(all.length - MAX_PROBLEMS) }]
+  return [...all.slice(0, MAX_PROBLEMS), { message: andMore(all.length - MAX_PROBLEMS, slips.length >= MAX_SLIPS) }]
 }
 
-const andMore = (count: number) => `and ${count} more ${count === 1 ? 'place' : 'places'} like these`
+function andMore(count: number, isCutShort = false): string {
+  return `and ${isCutShort ? 'at least ' : ''}${count} more ${count === 1 ? 'place' : 'places'} like these`
+}

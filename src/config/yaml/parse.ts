@@ -4,7 +4,7 @@ import { MAX_VALUES, TOO_DEEP, TOO_MANY } from './plain.ts'
 /** Open lists and maps that are followed. The deepest configuration has about ten; a slip in YAML can open one a line. */
 const MAX_OPEN = 100
 /** More than anybody reads, and each costs a kilobyte. */
-const MAX_SLIPS = 1_000
+export const MAX_SLIPS = 1_000
 
 export type Slip = { readonly code: string; readonly offset: number }
 

@@ -2,6 +2,7 @@ import { announce } from '../alerts/own/announce.ts'
 import { OWN_ALERTS } from '../alerts/own/table.ts'
 import type { EventCode } from '../codes.ts'
 import { voidAfterGap } from '../evidence/observe.ts'
+import { append } from '../long-lists.ts'
 import { answer } from '../orders/answer.ts'
 import { hostsOn } from '../power/outlets.ts'
 import { endRequest, expireRequests } from '../power/requests.ts'
@@ -56,7 +57,10 @@ function observeOnly(draft: Draft, input: Input, isDetached: boolean): void {
   }
   const isOurs = (code: EventCode) =>
     input.kind === 'noted' || SEEN_HERE.test(code) || (isDetached && code.startsWith('ups-'))
-  draft.events.push(...seen.events.filter(({ code }) => isOurs(code)))
+  append(
+    draft.events,
+    seen.events.filter(({ code }) => isOurs(code)),
+  )
 }
 
 /** The usual alerts, on a state that holds nothing but this instance's own. */
@@ -69,13 +73,13 @@ function announceLocal(draft: Draft, input: Input): void {
   }
   const local = new Draft(state, draft.now)
   local.put('roundNow', 'now', roundNow.now)
-  local.events.push(...draft.events)
+  append(local.events, draft.events)
   announce(local, state, input)
   for (const change of local.changes) {
     if (change.collection === 'alerts' && !isShared(change)) draft.put('alerts', change.key, change.value)
   }
-  draft.events.push(...local.events.slice(draft.events.length))
-  draft.incoming.push(...local.incoming)
+  append(draft.events, local.events.slice(draft.events.length))
+  append(draft.incoming, local.incoming)
   const { wakeAt } = local.decision()
   if (wakeAt !== undefined) draft.wakeBy(wakeAt)
 }

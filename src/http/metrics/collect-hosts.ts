@@ -1,5 +1,6 @@
 import type { Device, Outlet } from '../../api/power.ts'
 import type { Verdict } from '../../core/evidence/types.ts'
+import { largest } from '../../core/long-lists.ts'
 import type { HostPolicy } from '../../core/policy.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
 import type { Barrier, LegStep, PowerOperation } from '../../core/power/types.ts'
@@ -123,5 +124,5 @@ function collectOperations(operations: readonly PowerOperation[], now: At, put: 
   const overdueMs = operations.map((operation) =>
     operation.mustBeOnBy === undefined ? 0 : -leftMs(operation.mustBeOnBy, now),
   )
-  put('proxmox_watchdog_power_operation_on_overdue_seconds', {}, Math.max(0, ...overdueMs) / 1000)
+  put('proxmox_watchdog_power_operation_on_overdue_seconds', {}, largest(overdueMs) / 1000)
 }

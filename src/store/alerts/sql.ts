@@ -1,6 +1,7 @@
 import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 'node:sqlite'
 import { ALERT_EVENT_KINDS, type AlertEvent } from '../../core/alerts/types.ts'
 import { isRecord } from '../../core/json.ts'
+import { append } from '../../core/long-lists.ts'
 
 /** A row of the alert path that could not be used and was moved to the table `quarantine`. */
 export type UnreadableAlert = { readonly table: string; readonly id: number; readonly reason: string }
@@ -77,7 +78,7 @@ export class AlertSql {
     const keep = `insert into quarantine (collection, key, value, reason, found_wall_ms) select '${table}', id, json_object(${columns.join(', ')}), ?, ? from ${table} where id = ?`
     for (const { id, reason } of rows) this.run(keep, reason, this.#wallMs(), id)
     this.run(`delete from ${table} where id in (select value from json_each(?))`, idList(rows.map(({ id }) => id)))
-    this.#moved.push(...rows)
+    append(this.#moved, rows)
   }
 
   /** After an error SQLite may have ended the transaction by itself: what followed would be written on its own. */

@@ -1,4 +1,5 @@
 import type { EventCode } from '../../codes.ts'
+import { append } from '../../long-lists.ts'
 import { OUTLET } from '../../power/arbiter.ts'
 import { outletKey } from '../../power/types.ts'
 import type { Draft } from '../../state/draft.ts'
@@ -35,10 +36,10 @@ export function announce(draft: Draft, before: State, input: Input): void {
   const notices = noticesOf(sight)
   const { incoming } = draft
   // What begins goes before what is noted to it, and that before its end.
-  if (steps !== undefined) incoming.push(...steps.fired)
-  if (notices !== undefined) incoming.push(...notices)
-  if (notes !== undefined) incoming.push(...notes)
-  if (steps !== undefined) incoming.push(...steps.ended)
+  if (steps !== undefined) append(incoming, steps.fired)
+  if (notices !== undefined) append(incoming, notices)
+  if (notes !== undefined) append(incoming, notes)
+  if (steps !== undefined) append(incoming, steps.ended)
 }
 
 const PAIR_ALERTS = [
