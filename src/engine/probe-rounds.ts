@@ -15,10 +15,12 @@ export type RoundTarget = {
   readonly proves: Proof
 }
 
-type Stat = { -readonly [K in keyof ProbeStat]: ProbeStat[K] }
+type Changeable<T> = { -readonly [K in keyof T]: T[K] }
+type Stat = Changeable<Omit<ProbeStat, 'last'>> & { last?: Changeable<NonNullable<ProbeStat['last']>> }
 
 /** Made once, not in each round: what its probe is handed, and what is counted of it. */
 type Prepared = { readonly of: string; readonly asked: ProbeTarget; readonly stat: Stat }
+type Kind = { readonly kind: string; readonly targets: readonly Prepared[]; readonly asked: readonly ProbeTarget[] }
 
 /** How much longer than its deadline a probe may take before it counts as broken. */
 const OVERTIME_MS = 500
@@ -26,7 +28,7 @@ const OVERTIME_MS = 500
 /** Asks all targets of a round together, one call a probe kind, and turns the answers into evidence. */
 export class ProbeRounds implements Probing {
   readonly #targets: readonly Prepared[]
-  readonly #byKind: ReadonlyMap<string, readonly Prepared[]>
+  readonly #kinds: readonly Kind[]
   readonly #probes: Readonly<Record<string, Probe>>
   readonly #clock: Clock
   readonly #vantage: string
@@ -38,7 +40,7 @@ export class ProbeRounds implements Probing {
     readonly vantage: string
   }) {
     this.#targets = parts.targets.map(prepare)
-    this.#byKind = groupByKind(this.#targets)
+    this.#kinds = kindsOf(this.#targets)
     this.#probes = parts.probes
     this.#clock = parts.clock
     this.#vantage = parts.vantage
@@ -51,11 +53,10 @@ export class ProbeRounds implements Probing {
     hosts?: readonly string[],
   ): Promise<readonly Evidence[]> {
     const wanted = hosts === undefined ? undefined : new Set(hosts)
-    const byKind = wanted === undefined ? this.#byKind : groupByKind(this.#targets.filter(({ of }) => wanted.has(of)))
-    const kinds = await Promise.all(
-      [...byKind].map(([kind, targets]) => this.#askKind(kind, targets, round, deadlineMs, signal)),
-    )
-    return kinds.flat()
+    const kinds = wanted === undefined ? this.#kinds : kindsOf(this.#targets.filter(({ of }) => wanted.has(of)))
+    const evidence = await Promise.all(kinds.map((kind) => this.#askKind(kind, round, deadlineMs, signal)))
+    // `flat` takes many times as long.
+    return ([] as Evidence[]).concat(...evidence)
   }
 
   stats(): readonly ProbeStat[] {
@@ -67,13 +68,11 @@ export class ProbeRounds implements Probing {
   }
 
   async #askKind(
-    kind: string,
-    targets: readonly Prepared[],
+    { kind, targets, asked }: Kind,
     round: number,
     deadlineMs: number,
     signal: AbortSignal,
   ): Promise<Evidence[]> {
-    const asked = targets.map((target) => target.asked)
     const sentAt = this.#clock.now()
     // Probes wait in real time, whatever the pace of the clock.
     const answers = await this.#answersOf(kind, asked, deadlineMs / this.#clock.pace, signal)
@@ -128,7 +127,10 @@ function prepare(target: RoundTarget): Prepared {
   return { of, asked: { id: `${of}/${name}`, address, settings }, stat: blankStat(target) }
 }
 
-const groupByKind = (targets: readonly Prepared[]) => Map.groupBy(targets, ({ stat }) => stat.kind)
+function kindsOf(all: readonly Prepared[]): Kind[] {
+  const byKind = Map.groupBy(all, ({ stat }) => stat.kind)
+  return [...byKind].map(([kind, targets]) => ({ kind, targets, asked: targets.map(({ asked }) => asked) }))
+}
 
 /** One answer for each target. A probe may answer in any order, or leave some out. */
 function inOrderOf(targets: readonly ProbeTarget[], answers: readonly ProbeAnswer[]): readonly ProbeAnswer[] {
@@ -137,10 +139,15 @@ function inOrderOf(targets: readonly ProbeTarget[], answers: readonly ProbeAnswe
   return targets.map(({ id }) => byId.get(id) ?? brokenProbe(id))
 }
 
-function count(stat: Stat, answer: ProbeAnswer, at: Evidence['receivedAt']): void {
-  stat.last = { at, says: answer.says, durationMs: answer.durationMs, detail: answer.detail }
-  if (answer.says === 'life') stat.life += 1
-  else if (answer.says === 'silence') stat.silence += 1
+/** In place: a new object for each probe and round would outlive the young generation, only to be garbage in the old. */
+function count(stat: Stat, { says, durationMs, detail }: ProbeAnswer, at: Evidence['receivedAt']): void {
+  stat.last ??= { at, says, durationMs, detail }
+  stat.last.at = at
+  stat.last.says = says
+  stat.last.durationMs = durationMs
+  stat.last.detail = detail
+  if (says === 'life') stat.life += 1
+  else if (says === 'silence') stat.silence += 1
   else stat.broken += 1
 }
 
