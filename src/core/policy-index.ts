@@ -82,7 +82,7 @@ const outletsByName = memoized((outlets: readonly OutletPolicy[]) => firsts(outl
 const NONE: readonly HostPolicy[] = []
 
 /** Of several with one name the first counts. */
-function firsts<T>(all: readonly T[], nameOf: (one: T) => string): ReadonlyMap<string, T> {
+export function firsts<T>(all: readonly T[], nameOf: (one: T) => string): ReadonlyMap<string, T> {
   const byName = new Map<string, T>()
   for (const one of all) if (!byName.has(nameOf(one))) byName.set(nameOf(one), one)
   return byName

@@ -6,7 +6,7 @@ import { offOnPurpose } from '../power/outlets.ts'
 import { knownOffIn } from '../recovery/known-off.ts'
 import type { Draft } from '../state/draft.ts'
 import { feedsOf, roundOf } from '../state/initial.ts'
-import type { HostNow } from '../state/types.ts'
+import type { HostNow, State } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { type Conclusion, conclude } from './conclude.ts'
 import type { RoundAnswers } from './round-answers.ts'
@@ -44,7 +44,7 @@ export function voidAfterGap(draft: Draft): void {
     return
   }
   // Now and then is enough to notice a gap of two intervals, and spares a change in most decisions.
-  if (monoGap > limit / 40 || wallGap > limit / 40) draft.putRound({ lastTickAt: draft.now })
+  if (monoGap > limit / 40 || wallGap > limit / 40) draft.put('roundNow', 'now', { ...round, lastTickAt: draft.now })
 }
 
 /** Answers that still say something about now: not too old, and not from before the process stood still. */
@@ -226,10 +226,8 @@ export function describe(answers: readonly Evidence[]): string {
  */
 function observeReferences(draft: Draft, number: number, { ofHosts, ofOthers }: RoundAnswers): void {
   const round = roundOf(draft.state)
-  const { hosts, references } = draft.state.policy
-  const configured = references.some(({ standsIn }) => standsIn !== true)
-  const isKnownOff = knownOffIn(draft.state)
-  const standsIn = !configured && hosts.filter((host) => !isKnownOff(host)).length <= 1
+  const configured = draft.state.policy.references.some(({ standsIn }) => standsIn !== true)
+  const standsIn = !configured && mayBeOn(draft.state).length <= 1
   const asked = configured ? [] : ofHosts.filter((answers) => answers !== undefined)
   for (const [name, answers] of ofOthers) if (standsIn || configured === name.startsWith(REFERENCE)) asked.push(answers)
   const answered = asked.some((answers) => answers.some(({ says }) => says === 'life'))
@@ -249,7 +247,12 @@ function observeReferences(draft: Draft, number: number, { ofHosts, ofOthers }: 
     const ms = elapsedMs(round.isolatedSince, draft.now)
     draft.report('self-isolated-over', `Reference targets answer again, after ${spell(ms)}.`)
   }
-  draft.putRound({ round: number, at: draft.now, referencesAnswer, isolatedSince })
+  draft.put('roundNow', 'now', { ...round, round: number, at: draft.now, referencesAnswer, isolatedSince })
+}
+
+function mayBeOn(state: State): readonly HostPolicy[] {
+  const isKnownOff = knownOffIn(state)
+  return state.policy.hosts.filter((host) => !isKnownOff(host))
 }
 
 /**
@@ -257,12 +260,13 @@ function observeReferences(draft: Draft, number: number, { ofHosts, ofOthers }: 
  * of it.
  */
 function observeBroken(draft: Draft, ofBrokenProbes: readonly Evidence[]): void {
+  const before = roundOf(draft.state).brokenChannels
+  if (ofBrokenProbes.length === 0 && before.length === 0) return
   const broken = new Map<string, string>()
   for (const { host, channel, detail, noSuchName } of ofBrokenProbes) {
     if (noSuchName === true && !host.startsWith(REFERENCE)) continue
     if (!broken.has(channel)) broken.set(channel, detail)
   }
-  const before = roundOf(draft.state).brokenChannels
   if (broken.size === 0 && before.length === 0) return
   for (const [channel, detail] of broken) {
     if (before.includes(channel)) continue

@@ -21,19 +21,20 @@ export type RoundAnswers = AnswersByHost & {
 export function sortAnswers(policy: Policy, evidence: readonly Evidence[]): RoundAnswers {
   const index = policyIndex(policy)
   const { hostNames } = index
-  const ofHosts = new Array<Evidence[] | undefined>(hostNames.length).fill(undefined)
+  const ofHosts = hostNames.map((): Evidence[] | undefined => undefined)
   const ofOthers = new Map<string, Evidence[]>()
   const broken: Evidence[] = []
-  let next = 0
+  let last = 0
   for (const each of evidence) {
     if (each.says === 'probe-broken') broken.push(each)
-    const at = hostNames[next] === each.host ? next : index.positionOf(each.host)
+    const near = hostNames[last + 1] === each.host ? last + 1 : last
+    const at = hostNames[near] === each.host ? near : index.positionOf(each.host)
     if (at === undefined) {
       ofOthers.set(each.host, appended(ofOthers.get(each.host), each))
       continue
     }
     ofHosts[at] = appended(ofHosts[at], each)
-    next = at + 1
+    last = at
   }
   const get = (host: string) => {
     const at = index.positionOf(host)
@@ -44,5 +45,6 @@ export function sortAnswers(policy: Policy, evidence: readonly Evidence[]): Roun
 
 /** `push` would reserve room for sixteen more, for each host. */
 function appended(known: readonly Evidence[] | undefined, one: Evidence): Evidence[] {
-  return known === undefined ? [one] : known.toSpliced(known.length, 0, one)
+  if (known === undefined) return [one]
+  return known.length === 1 ? [known[0] as Evidence, one] : known.toSpliced(known.length, 0, one)
 }

@@ -1,6 +1,6 @@
 import { list } from '../phrase.ts'
 import type { HostPolicy } from '../policy.ts'
-import { policyIndex } from '../policy-index.ts'
+import { firsts, policyIndex } from '../policy-index.ts'
 import { levelFor } from '../recovery/level.ts'
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
@@ -23,14 +23,18 @@ export function outletsAre({ target, legs }: PowerOperation): string {
 
 /** For each target with a request: the winning request starts or changes its power operation. */
 export function arbitrate(draft: Draft): void {
-  const targets = new Set<string>()
-  for (const { target, goal } of requestsIn(draft.state.claims)) {
-    if (goal !== 'hands-off') targets.add(target)
-  }
-  for (const { target } of operationsIn(draft.state.intents)) targets.add(target)
-  for (const target of targets) arbitrateTarget(draft, target)
+  const requested = requestedTargets(draft.state.claims)
+  const operated = operationsByTarget(draft.state.intents)
+  for (const target of requested) arbitrateTarget(draft, target)
+  for (const target of operated.keys()) if (!requested.has(target)) arbitrateTarget(draft, target)
   returnWhatIsOff(draft)
 }
+
+const requestedTargets = derived((requests: State['claims']): ReadonlySet<string> => {
+  const targets = new Set<string>()
+  for (const { target, goal } of requestsIn(requests)) if (goal !== 'hands-off') targets.add(target)
+  return targets
+})
 
 export function arbitrateTarget(draft: Draft, target: string): void {
   const winner = winnerOf(draft.state, target)
@@ -103,14 +107,8 @@ export function operationOn(state: State, target: string): PowerOperation | unde
   return operationsByTarget(state.intents).get(target)
 }
 
-/** Of several on one target the first. */
-const operationsByTarget = derived(
-  (operations: State['intents']) =>
-    new Map(
-      operationsIn(operations)
-        .toReversed()
-        .map((operation) => [operation.target, operation]),
-    ),
+const operationsByTarget = derived((operations: State['intents']) =>
+  firsts(operationsIn(operations), ({ target }) => target),
 )
 
 export function hostOf(state: State, target: string): HostPolicy | undefined {

@@ -119,10 +119,14 @@ const indexOf = memoized((policy: Policy): Index => {
   let maxWords = 0
   for (const { name } of policy.hosts) {
     // Nobody prints a whole domain on a strip.
-    for (const words of new Set([name, name.split('.')[0] ?? ''].map((each) => wordsOf(each).join(' ')))) {
-      if (!/\p{L}/u.test(words)) continue
-      byWords.set(words, [...(byWords.get(words) ?? []), name])
-      maxWords = Math.max(maxWords, words.split(' ').length)
+    for (const form of name.includes('.') ? [name, name.slice(0, name.indexOf('.'))] : [name]) {
+      const words = wordsOf(form)
+      const key = words.join(' ')
+      const known = byWords.get(key) ?? []
+      if (words.every(isNumber) || known.at(-1) === name) continue
+      known.push(name)
+      byWords.set(key, known)
+      maxWords = Math.max(maxWords, words.length)
     }
   }
   return { byWords, maxWords }

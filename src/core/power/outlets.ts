@@ -85,7 +85,7 @@ const switchedOutlets = derived((operations: State['intents']) => {
 
 /** One look is gone through several times, and keys that are numbers are slow to list. */
 const entriesOf = derived((readings: Readonly<Record<string, Reading>>): readonly (readonly [string, Reading])[] =>
-  Object.entries(readings),
+  Object.keys(readings).map((outlet) => [outlet, readings[outlet] as Reading]),
 )
 
 /** Takes in a look at a whole device: its identity, and what each outlet does. */

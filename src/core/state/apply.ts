@@ -24,12 +24,20 @@ export class Folder {
     const own = this.state as { [C in CollectionName]: Record<string, unknown> }
     let rows = own[collection]
     if (rows === this.#given[collection] || isLookedThrough(rows)) {
-      rows = isLarge(this.state) ? hashTableOf(rows) : { ...rows }
+      if (isLarge(this.state)) rows = hashTableOf(rows)
+      else rows = value === undefined ? without(rows, key) : { ...rows }
       own[collection] = rows
     }
     if (value === undefined) delete rows[key]
     else rows[key] = value
   }
+}
+
+/** `delete` would make a hash table of it, which is slow to copy and to go through. */
+function without(rows: Readonly<Record<string, unknown>>, gone: string): Record<string, unknown> {
+  const rest: Record<string, unknown> = {}
+  for (const key in rows) if (key !== gone) rest[key] = rows[key]
+  return rest
 }
 
 /**

@@ -38,10 +38,13 @@ export function memoized<Key extends object, Result extends object>(work: (key: 
   const known = new WeakMap<Key, Result>()
   let last: { readonly key: Key; readonly result: Result } | undefined
   return (key) => {
-    if (last?.key !== key) {
-      last = { key, result: known.get(key) ?? work(key) }
-      known.set(key, last.result)
+    if (last?.key === key) return last.result
+    let result = known.get(key)
+    if (result === undefined) {
+      result = work(key)
+      known.set(key, result)
     }
-    return last.result
+    last = { key, result }
+    return result
   }
 }

@@ -2,6 +2,7 @@ import { list, spell } from '../../phrase.ts'
 import type { HostPolicy } from '../../policy.ts'
 import { policyIndex } from '../../policy-index.ts'
 import { isInHands } from '../../power/in-hands.ts'
+import { memoized } from '../../state/derived.ts'
 import { roundOf } from '../../state/initial.ts'
 import type { HostNow, State } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
@@ -41,10 +42,11 @@ function seemsMistyped(now: HostNow | undefined): boolean {
 }
 
 /** The unresponsive hosts of each cluster, counted once for all that ask: with every host dead, each asks about all. */
-export type UnresponsiveHosts = (cluster: string) => { readonly names: readonly string[]; readonly limit: number }
+export type UnresponsiveHosts = (cluster: string) => Unresponsive
+type Unresponsive = { readonly names: readonly string[]; readonly limit: number }
 
 export function unresponsiveHosts(state: State): UnresponsiveHosts {
-  let counted: Map<string, ReturnType<UnresponsiveHosts>> | undefined
+  let counted: Map<string, Unresponsive> | undefined
   return (cluster) => {
     counted ??= new Map()
     const known = counted.get(cluster) ?? { names: notAlive(state, cluster), limit: stormLimit(state, cluster) }
@@ -60,9 +62,17 @@ export function stormLimit(state: State, cluster: string): number {
 }
 
 function storm(situation: Situation): string | undefined {
-  const { names, limit } = situation.unresponsive(situation.host.cluster)
-  if (names.length <= limit || isCanary(situation)) return undefined
-  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), more than ${limit}: a shared cause, such as the network, is likely.`
+  const counted = situation.unresponsive(situation.host.cluster)
+  return counted.names.length <= counted.limit || isCanary(situation) ? undefined : refusalOf(counted).sentence
+}
+
+/** One sentence for all dead hosts of a cluster. */
+const refusalOf = memoized((counted: Unresponsive) => ({
+  sentence: `${tooMany(counted)}: a shared cause, such as the network, is likely.`,
+}))
+
+function tooMany({ names, limit }: Unresponsive): string {
+  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), more than ${limit}`
 }
 
 /** After a long storm with good references and mains one dead host is tried, alone. */
@@ -94,5 +104,5 @@ function canaryDue({ state, now, host: { cluster }, unresponsive, isHeldAnyway }
 }
 
 export function describeStorm(names: readonly string[], limit: number, ms: number): string {
-  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), more than ${limit}. No host is power-cycled; if the reference targets stay healthy, one is tried in ${spell(ms)}.`
+  return `${tooMany({ names, limit })}. No host is power-cycled; if the reference targets stay healthy, one is tried in ${spell(ms)}.`
 }
