@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { backupTo } from './backup.ts'
 import { openOffline } from './offline.ts'
 import { atOf, hostRecord, openOrFail, putHost, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
 
@@ -52,6 +53,21 @@ describe('backup', () => {
     const last = String(copy.prepare('select sentence from event order by id desc limit 1').get()?.sentence)
     const number = last.startsWith('new') ? Number(last.slice(4)) : 0
     expect(pve1?.cycleTimes.length ?? 0).toBe(number % 32)
+    copy.close()
+  })
+
+  test('waits for a commit that is under way when it begins', async () => {
+    const database = new DatabaseSync(join(directory, 'source.sqlite'))
+    database.exec('create table notes (text)')
+    database.exec("begin immediate; insert into notes values ('kept')")
+    const running = backupTo(database, join(directory, 'copy.sqlite'))
+    // Long enough for the other thread to meet it.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200)
+    database.exec('commit')
+    expect(await running).toMatchObject({ ok: true })
+    database.close()
+    const copy = new DatabaseSync(join(directory, 'copy.sqlite'), { readOnly: true })
+    expect(copy.prepare('select text from notes').all()).toEqual([{ text: 'kept' }])
     copy.close()
   })
 

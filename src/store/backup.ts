@@ -6,6 +6,9 @@ import { failure } from '../core/result.ts'
 import { failureOf, type StoreFailure, type StoreResult } from './failure.ts'
 import { syncDirectory } from './state-directory.ts'
 
+const SQLITE_OK = 0
+const MAX_TRIES = 100
+
 export type BackupOutcome = StoreResult<{ file: string }>
 
 /**
@@ -23,7 +26,7 @@ export async function backupTo(database: DatabaseSync, file: string): Promise<Ba
     return failureOf(error, `The backup ${target} cannot be written`)
   }
   try {
-    await backup(database, draft)
+    await copyTo(database, draft)
     const trouble = troubleIn(draft)
     if (trouble !== undefined) return failure('corrupt', `The backup ${target} failed its integrity check: ${trouble}.`)
     return place(draft, target)
@@ -31,6 +34,21 @@ export async function backupTo(database: DatabaseSync, file: string): Promise<Ba
     return failureOf(error, `The backup ${target} cannot be written`)
   } finally {
     removeDraft(draft)
+  }
+}
+
+/**
+ * Node copies on another thread. It waits out a commit that it meets, except at its first step: with no pages counted yet
+ * it takes the copy for ended, and rejects with SQLite's "not an error" (`BackupJob` in its node_sqlite.cc).
+ */
+async function copyTo(database: DatabaseSync, draft: string): Promise<void> {
+  for (let tries = 1; ; tries += 1) {
+    try {
+      await backup(database, draft)
+      return
+    } catch (error) {
+      if ((error as { errcode?: number }).errcode !== SQLITE_OK || tries === MAX_TRIES) throw error
+    }
   }
 }
 
