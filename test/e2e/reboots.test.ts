@@ -13,7 +13,8 @@ import { watchCluster } from '../../src/proxmox/watch.ts'
 import { MemoryTails } from '../../src/store/tails/memory-tails.ts'
 import { paceFor } from './site/slowness.ts'
 
-const PACE = 60
+/** A journal that was not read for a minute of the lab is no news any more: this leaves a busy machine 3 s. */
+const PACE = 20
 const NODES = ['pve1', 'pve2', 'pve3', 'pve4']
 const cleanup: (() => unknown)[] = []
 afterEach(async () => {
@@ -49,6 +50,7 @@ async function start() {
   const rebooted: Rebooted[] = []
   const said: string[] = []
   const events: Event[] = []
+  const followed = new Set<string>()
   const reboots = new RebootWatch({
     clock,
     clusters: [{ watch, journals: true, hostOf: (node) => node }],
@@ -60,10 +62,12 @@ async function start() {
       stopOver: ({ node }) => said.push(`${node} is back`),
     },
     history: () => events,
+    newLines: ({ node }) => followed.add(node),
   })
   reboots.start()
   cleanup.push(() => reboots.stop())
-  await expect.poll(() => Object.values(watch.views().views).filter(({ own }) => own !== undefined).length).toBe(4)
+  // What the first read of a journal brings is history.
+  await expect.poll(() => followed.size).toBe(NODES.length)
   return { lab, watch, reboots, rebooted, said, events, clock }
 }
 
