@@ -8,7 +8,7 @@ const TIMES = 10
 const PAIRS = 5
 const PAIRS_OF_SHORT = 21
 const SHORT_MS = 1_000
-const MIN_MS = 50
+const MIN_MS = 100
 const MAX_TOGETHER = 16
 
 /** Something that is done at a size. `prepare` makes ready for one run of it, and answers what is measured. */
@@ -37,7 +37,7 @@ export async function grown({ name, of, usual, prepare }: Sized): Promise<BenchR
   let wanted = PAIRS
   while (pairs.length < wanted) {
     const largeMs = await together(prepare, usual * TIMES, count)
-    // The system counts in steps of some milliseconds.
+    // The system counts in steps of some milliseconds, and one collection of garbage must not decide a pair.
     if (largeMs < MIN_MS && count < MAX_TOGETHER) {
       count *= 4
       continue
