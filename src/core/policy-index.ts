@@ -47,8 +47,8 @@ class PolicyIndex {
 
   outlet({ device, outlet }: DeviceRef): OutletPolicy | undefined {
     const outlets = this.device(device)?.outlets ?? []
-    // A BMC or a plug, of which a site may have thousands, needs no table.
-    return outlets.length <= 1 ? outlets.find((each) => each.outlet === outlet) : outletsByName(outlets).get(outlet)
+    if (outlets.length > FEW_OUTLETS) return outletsByName(outlets).get(outlet)
+    return outlets.find((each) => each.outlet === outlet)
   }
 
   /** The hosts of each cluster, in their order. */
@@ -77,6 +77,8 @@ export function allOutlets({ levels }: Pick<HostPolicy, 'levels'>): readonly Dev
   return refs
 }
 
+/** A BMC, a plug or a small strip, of which a site may have thousands, needs no table. */
+const FEW_OUTLETS = 8
 const outletsByName = memoized((outlets: readonly OutletPolicy[]) => firsts(outlets, ({ outlet }) => outlet))
 
 const NONE: readonly HostPolicy[] = []

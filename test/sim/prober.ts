@@ -1,6 +1,7 @@
 import { REFERENCE } from '../../src/core/evidence/observe.ts'
 import type { Evidence, Says } from '../../src/core/evidence/types.ts'
-import type { HostPolicy, Policy } from '../../src/core/policy.ts'
+import type { Policy } from '../../src/core/policy.ts'
+import { memoized } from '../../src/core/state/derived.ts'
 import type { At } from '../../src/core/time.ts'
 import { findHost, type Look, look, lookAtGateway, type World } from '../../src/lab/world/index.ts'
 
@@ -26,27 +27,21 @@ export function probe(
   const evidence: Evidence[] = []
   for (const host of policy.hosts) {
     if (only !== undefined && !only.includes(host.name)) continue
-    for (const channel of host.channels) evidence.push(ask(world, host, channel, round, lies, at))
+    const there = findHost(world, host.name)
+    for (const { name, proves } of host.channels) {
+      const seen = there === undefined ? SILENCE : look(world, there, name === 'icmp' ? 'icmp' : 'http')
+      evidence.push(evidenceOf(host.name, name, proves, seen, round, lies, at))
+    }
   }
   if (only !== undefined) return evidence
-  for (const { name } of policy.references) {
-    evidence.push(evidenceOf(`${REFERENCE}${name}`, 'icmp', 'kernel', lookAtGateway(world), round, lies, at))
+  for (const name of referencesOf(policy)) {
+    evidence.push(evidenceOf(name, 'icmp', 'kernel', lookAtGateway(world), round, lies, at))
   }
   return evidence
 }
 
-function ask(
-  world: World,
-  host: HostPolicy,
-  channel: HostPolicy['channels'][number],
-  round: number,
-  lies: readonly Lie[],
-  at: At,
-): Evidence {
-  const there = findHost(world, host.name)
-  const seen = there === undefined ? SILENCE : look(world, there, channel.name === 'icmp' ? 'icmp' : 'http')
-  return evidenceOf(host.name, channel.name, channel.proves, seen, round, lies, at)
-}
+/** Made once, as the daemon makes them. */
+const referencesOf = memoized(({ references }: Policy) => references.map(({ name }) => `${REFERENCE}${name}`))
 
 function evidenceOf(
   host: string,

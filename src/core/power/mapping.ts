@@ -30,9 +30,8 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: AnswersBy
   const offAt = operation.allOffAt
   if (offAt === undefined) return
   const outlets = () => operation.legs.map(({ ref }) => outletKey(ref)).join(', ')
-  const own = (byHost.get(operation.target) ?? []).filter(({ sentAt }) =>
-    reached(later(offAt, STILL_ALIVE_AFTER_MS), sentAt),
-  )
+  const drainedAt = later(offAt, STILL_ALIVE_AFTER_MS)
+  const own = (byHost.get(operation.target) ?? []).filter(({ sentAt }) => reached(drainedAt, sentAt))
   if (own.some(({ says, proves }) => says === 'life' && proves !== 'none')) {
     return wrongMapping(draft, operation, `${operation.target} still answers although its outlet ${outlets()} is off.`)
   }

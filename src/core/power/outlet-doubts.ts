@@ -102,8 +102,9 @@ export function remedyFor(code: OutletDoubt['code'], host: string): string {
 /** Names as runs of letters and numbers: `PVE-02 server` is `pve 2 server`. Proxmox VE and PVE are one word. */
 function wordsOf(text: string): string[] {
   const plain = text.normalize('NFKC').toLowerCase()
-  const words = plain.replaceAll(/proxmox(?:[\s_-]*ve(?!\p{L}))?/gu, 'pve').match(/\p{L}+|\p{N}+/gu) ?? []
-  return words.map((word) => word.replace(/^0+(?=\p{N})/u, ''))
+  const short = plain.includes('proxmox') ? plain.replaceAll(/proxmox(?:[\s_-]*ve(?!\p{L}))?/gu, 'pve') : plain
+  const words = short.match(/\p{L}+|\p{N}+/gu) ?? []
+  return words.map((word) => (word.startsWith('0') ? word.replace(/^0+(?=\p{N})/u, '') : word))
 }
 
 const isNumber = (word: string | undefined) => word !== undefined && /^\p{N}/u.test(word)

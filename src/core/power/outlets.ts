@@ -300,10 +300,6 @@ function observeMapping(
   if (legs.length === 0 || legs.some((leg) => leg.device !== device)) return
   const lifeAt = draft.state.hostsNow[host.name]?.lastLifeAt
   if (lifeAt === undefined) return
-  const powerless = (reading: Reading | undefined) =>
-    reading !== undefined &&
-    (reading.state === 'off' || (reading.watts !== undefined && reading.watts < NOTHING_WATTS)) &&
-    reading
   for (const leg of legs) {
     const earlier = powerless(before.readings[leg.outlet])
     const newer = powerless(readings[leg.outlet])
@@ -312,6 +308,11 @@ function observeMapping(
   if (legs.some((leg) => isBeingSwitched(draft.state, outletKey(leg)))) return
   const keys = legs.map(outletKey).join(', ')
   suspectMapping(draft, host.name, `${host.name} answers although outlet ${keys} is off or draws nothing.`)
+}
+
+function powerless(reading: Reading | undefined): Reading | undefined {
+  const drawsNothing = reading?.watts !== undefined && reading.watts < NOTHING_WATTS
+  return reading?.state === 'off' || drawsNothing ? reading : undefined
 }
 
 function observePower(

@@ -28,6 +28,7 @@ export function recover(draft: Draft): void {
   const hosts = state.policy.hosts.filter(({ name }) => !isUneventful(state, name))
   const unresponsive = unresponsiveHosts(state)
   watchStorms(draft, hosts.length, unresponsive)
+  if (hosts.length === 0) return
   const isOffOnPurpose = offOnPurposeIn(draft.state)
   for (const host of hosts) {
     const now = draft.state.hostsNow[host.name]

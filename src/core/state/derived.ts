@@ -30,7 +30,9 @@ export function derived<Rows extends object, Result>(work: (rows: Rows) => Resul
 
 /** Whether something that was worked out of these rows may be asked for again: whoever changes them changes a copy. */
 export function isLookedThrough(rows: object): boolean {
-  return isOfLargeSite(rows) ? largeLookedThrough.has(rows) : slots.some((slot) => slot.rows === rows)
+  if (isOfLargeSite(rows)) return largeLookedThrough.has(rows)
+  for (const slot of slots) if (slot.rows === rows) return true
+  return false
 }
 
 /** The same as `derived` for what is never changed in place, such as a policy or a row: one result for each, while it lives. */
