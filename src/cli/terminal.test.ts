@@ -1,45 +1,12 @@
-import { spawn } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
-import { MAIN } from '../../test/faces/program.ts'
+import { onTerminal, missingTerminal as reason } from '../../test/faces/on-terminal.ts'
 import { type Serving, serving, until } from '../../test/faces/serving.ts'
 import { calm } from '../../test/faces/situation.ts'
 import { ScriptedDevice } from '../power-devices/kasa/testing/scripted-device.ts'
 import { processTerminal } from './terminal.ts'
 
-const SCRIPT = ['/usr/bin/script', '/bin/script'].find(existsSync)
-const reason =
-  SCRIPT === undefined ? 'the program `script` (util-linux), which gives a terminal, is not here' : undefined
 if (reason !== undefined) console.warn(`skipped: commands on a terminal, because ${reason}`)
-
-type OnTerminal = { output: () => string; type: (keys: string) => void; ended: Promise<number | null> }
-
-/** The real program on a pseudo-terminal. */
-function onTerminal(args: readonly string[], env: Readonly<Record<string, string>> = {}): OnTerminal {
-  const words = [process.execPath, '--disable-warning=ExperimentalWarning', MAIN, ...args].map((word) => `'${word}'`)
-  const child = spawn(SCRIPT ?? 'script', ['-qefc', words.join(' '), '/dev/null'], {
-    env: {
-      PATH: process.env.PATH ?? '',
-      NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
-      HOME: '/nonexistent',
-      TERM: 'xterm',
-      TZ: 'UTC',
-      SHELL: '/bin/sh',
-      ...env,
-    },
-    stdio: ['pipe', 'pipe', 'inherit'],
-  })
-  let text = ''
-  child.stdout.setEncoding('utf8').on('data', (chunk) => {
-    text += chunk
-  })
-  return {
-    output: () => text,
-    type: (keys) => child.stdin.write(keys),
-    ended: new Promise((resolve) => child.on('close', resolve)),
-  }
-}
 
 describe.skipIf(reason)('on a terminal', () => {
   let served: Serving

@@ -5,6 +5,10 @@ import type { Arrival } from './lab-channel.ts'
 
 export type Pair = readonly [name: string, words: string]
 
+type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'magenta' | 'cyan'
+/** The command line supplies the colours, because it escapes every control sequence that it did not make itself. */
+export type Paint = (style: Style | undefined, text: string) => string
+
 /** Words that have less room than this stand below their name. */
 const MIN_WORDS = 30
 
@@ -14,15 +18,16 @@ const QUIET = new Set([
   'identity-pinned',
   'configuration-loaded',
   'claim-made',
+  'cycle-planned',
+  'outlets-turning-on',
   'watchdog-stopping',
 ])
 const MARK: Record<Event['severity'], string> = { debug: '·', info: '·', warning: '!', critical: '✖' }
-const COLOUR: Record<Event['severity'], string> = { debug: '2', info: '0', warning: '33', critical: '31;1' }
+const COLOUR = { debug: 'dim', info: undefined, warning: 'yellow', critical: 'red' } as const
 const GOOD = new Set([
   'host-up',
   'host-recovered',
   'cycle-done',
-  'outlets-turning-on',
   'outage-closed',
   'mapping-verified',
   'ups-on-mains',
@@ -35,10 +40,17 @@ function isWaiting({ code, guards }: Event): boolean {
   return code === 'refused' && guards?.some((guard) => guard === 'boot-grace' || guard === 'cycle-in-flight') === true
 }
 
+/** Removes the list of probes and their errors from a sentence. `events` and `explain` still show it. */
+function withoutProbes(sentence: string): string {
+  return sentence.replace(/(?:: | \()(?:tcp|https?):\d+: .*/, '.')
+}
+
 /** Prints what happens, one line each, in the lab's own time. */
 export class Narrator {
+  /** The tour turns this off, because an edit of a message adds nothing to its story. */
+  showsEdits = true
   readonly #write: (text: string) => void
-  readonly #colour: boolean
+  readonly #paint: Paint
   readonly #columns: number
   readonly #startMs: number
   #strangers = new Set<string>()
@@ -46,12 +58,12 @@ export class Narrator {
 
   constructor(options: {
     readonly write: (text: string) => void
-    readonly colour: boolean
+    readonly paint: Paint
     readonly columns: number
     readonly startMs: number
   }) {
     this.#write = options.write
-    this.#colour = options.colour
+    this.#paint = options.paint
     this.#columns = Math.min(options.columns || 120, 120)
     this.#startMs = options.startMs
   }
@@ -64,27 +76,28 @@ export class Narrator {
 
   /** The lab's own words: what was done to it. */
   stage(atMs: number, sentence: string): void {
-    this.#line(atMs, this.#paint('36', '>'), '36', sentence)
+    this.#line(atMs, this.#paint('cyan', '>'), 'cyan', sentence)
   }
 
   narrate(event: Event): void {
     if (QUIET.has(event.code) || isWaiting(event)) return
     if (event.code === 'host-up' && event.host !== undefined && this.#strangers.delete(event.host)) {
       if (this.#strangers.size > 0) return
-      return this.#line(event.at.monoMs, this.#paint('32', '✔'), '', `${list(this.#greeted)} are up.`)
+      return this.#line(event.at.monoMs, this.#paint('green', '✔'), undefined, `${list(this.#greeted)} are up.`)
     }
-    const code = GOOD.has(event.code) ? '32' : COLOUR[event.severity]
+    const style = GOOD.has(event.code) ? 'green' : COLOUR[event.severity]
     const mark = GOOD.has(event.code) ? '✔' : MARK[event.severity]
-    this.#line(event.at.monoMs, this.#paint(code, mark), '', event.sentence)
+    this.#line(event.at.monoMs, this.#paint(style, mark), undefined, withoutProbes(event.sentence))
   }
 
-  /** A message that arrived in the lab's channel. */
+  /** Shows a message that arrived in the lab's channel. */
   arrived(atMs: number, { how, text }: Arrival): void {
-    this.#line(atMs, this.#paint('35', how === 'posted' ? '✉' : '✎'), '35', `discord: ${text}`)
+    if (how === 'changed' && !this.showsEdits) return
+    this.#line(atMs, this.#paint('magenta', how === 'posted' ? '✉' : '✎'), 'magenta', `discord: ${text}`)
   }
 
   heading(text: string): void {
-    this.#write(`\n${this.#paint('1', text)}\n`)
+    this.#write(`\n${this.#paint('bold', text)}\n`)
   }
 
   /** A line as it stands; what is too long for the terminal goes on below, indented as it began. */
@@ -103,19 +116,15 @@ export class Narrator {
     }
   }
 
-  #line(atMs: number, mark: string, colour: string, sentence: string): void {
+  #line(atMs: number, mark: string, style: Style | undefined, sentence: string): void {
     const clock = clockOf(atMs - this.#startMs)
     const indent = ' '.repeat(12)
     const words = wrap(sentence, this.#columns - indent.length, '')
     const text = words
       .split('\n')
-      .map((line) => (colour === '' ? line : this.#paint(colour, line)))
+      .map((line) => this.#paint(style, line))
       .join(`\n${indent}`)
     this.#write(`  ${clock}  ${mark} ${text}\n`)
-  }
-
-  #paint(code: string, text: string): string {
-    return this.#colour && code !== '0' ? `\x1b[${code}m${text}\x1b[0m` : text
   }
 }
 

@@ -26,7 +26,7 @@ import {
   prepareLabDirectory,
   removeLabDirectory,
 } from './lab-directory.ts'
-import { Narrator, type Pair } from './narrator.ts'
+import { Narrator, type Paint, type Pair } from './narrator.ts'
 import { paceOfMachine } from './pace.ts'
 import { type TourEnd, tour } from './tour.ts'
 
@@ -40,7 +40,7 @@ export type LabRunOptions = {
   /** Go on after the tour, until interrupted. */
   readonly stay: boolean
   readonly write: (text: string) => void
-  readonly colour: boolean
+  readonly paint: Paint
   readonly columns: number
 }
 

@@ -24,6 +24,7 @@ const PATIENCE_MS = 40 * 60_000
 export async function tour(tour: Tour): Promise<TourEnd> {
   const seen: Event[] = []
   const unsubscribe = tour.daemon.subscribe((event) => seen.push(event))
+  tour.narrator.showsEdits = false
   try {
     if (!(await allUp(tour))) return ended(tour)
     // The start-up grace has to pass before anything may be switched.
@@ -41,6 +42,7 @@ export async function tour(tour: Tour): Promise<TourEnd> {
     summarise(tour, seen, hungAt)
     return 'done'
   } finally {
+    tour.narrator.showsEdits = true
     unsubscribe()
   }
 }

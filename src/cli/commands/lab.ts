@@ -158,7 +158,7 @@ export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exi
     })
   }
   const { runLab } = await import('../../app/lab/run-lab.ts')
-  const { withOwnColours } = await import('../text/paint.ts')
+  const { painter } = await import('../text/paint.ts')
   const { terminal, env } = cli
   const end = await runLab({
     env,
@@ -166,8 +166,8 @@ export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exi
     strip,
     tour: options.tour,
     stay: options.stay === true,
-    write: (text) => terminal.raw(withOwnColours(text)),
-    colour: terminal.colour,
+    write: (text) => terminal.raw(text),
+    paint: painter(terminal.colour),
     columns: terminal.columns(),
   })
   if (end.ok) return 'ok'

@@ -3,7 +3,7 @@ import { visible } from '../../core/visible.ts'
 
 export { tame } from '../../core/visible.ts'
 
-const CODES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36 } as const
+const CODES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, magenta: 35, cyan: 36 } as const
 export type Style = keyof typeof CODES
 
 export type Paint = (style: Style | undefined, text: string) => string
@@ -12,16 +12,11 @@ export type Paint = (style: Style | undefined, text: string) => string
 const SEAL = randomInt(1_000_000_000, 10_000_000_000)
 const SEALED = new RegExp(`\\u001b\\[${SEAL};(\\d+)m`)
 
-const sealed = (code: number | string) => `\u001b[${SEAL};${code}m`
+const sealed = (code: number) => `\u001b[${SEAL};${code}m`
 
 export function painter(colour: boolean): Paint {
   return (style, text) =>
     colour && style !== undefined && text !== '' ? `${sealed(CODES[style])}${text}${sealed(0)}` : text
-}
-
-/** For text that was painted elsewhere and holds nothing of others. */
-export function withOwnColours(text: string): string {
-  return text.replaceAll(/\p{Cc}\[(\d+)m/gu, (_, code: string) => sealed(code))
 }
 
 /** What may go to a terminal: our own colours, and everything else as text. */
