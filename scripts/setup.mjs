@@ -8,10 +8,8 @@ import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const stamp = `${root}node_modules/.lock-installed`
-const wanted = createHash('sha256')
-  .update(readFileSync(`${root}package-lock.json`))
-  .update(process.arch)
-  .digest('hex')
+const lock = readFileSync(`${root}package-lock.json`, 'utf8')
+const wanted = createHash('sha256').update(lock).update(process.arch).digest('hex')
 
 /** Where npm itself calls us (`npm install -g` of a git address), its own settings would have it install elsewhere, or less. */
 const HERE_AND_WHOLE = [
@@ -23,7 +21,23 @@ const HERE_AND_WHOLE = [
   '--no-audit',
 ]
 
-if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== wanted) process.exitCode = await install()
+const isInstalled = existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted && missingPrograms().length === 0
+if (!isInstalled) process.exitCode = await install()
+
+/**
+ * Returns the missing packages that hold programs for this platform, such as Node. They are optional to npm, which
+ * reports success even if their download failed or was interrupted.
+ */
+function missingPrograms() {
+  const ownLibc = process.report.getReport().header.glibcVersionRuntime === undefined ? 'musl' : 'glibc'
+  const has = (values, value) => [values].flat().includes(value)
+  return Object.entries(JSON.parse(lock).packages)
+    .filter(
+      ([, { os, cpu, libc = ownLibc }]) => has(os, process.platform) && has(cpu, process.arch) && has(libc, ownLibc),
+    )
+    .filter(([path]) => !existsSync(`${root}${path}/package.json`))
+    .map(([path]) => path.replace('node_modules/', ''))
+}
 
 /** Runs `npm ci` to its end, also where we are interrupted: nothing of it is left behind. Answers the exit code. */
 async function install() {
@@ -52,6 +66,13 @@ async function install() {
   if (ended !== undefined) {
     console.error(
       `Set-up failed: 'npm ci' ended with ${ended}. Check the network and the lines above, then run the same command again.`,
+    )
+    return 1
+  }
+  const missing = missingPrograms()
+  if (missing.length > 0) {
+    console.error(
+      `Set-up failed: npm could not install ${missing.join(', ')}. Check the network and the free disk space, then run the same command again.`,
     )
     return 1
   }
