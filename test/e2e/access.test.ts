@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { Caller, FORWARDED, PASSWORD } from '../faces/caller.ts'
@@ -50,8 +50,14 @@ test('accounts are managed before the first start and while it runs, and a sessi
 test('logins cost nothing until they are used, and a thousand wrong passwords cost no round', async (context) => {
   const site = await openSite(context)
   const list = join(site.directory, 'modules')
-  const NODE_OPTIONS = `--import=${new URL('./site/list-modules.ts', import.meta.url)}`
-  const daemon = await site.startWatching({ program: PROGRAM_FROM_SOURCE, env: { NODE_OPTIONS, MODULE_LIST: list } })
+  const stalls = join(site.directory, 'stalls')
+  // A busy machine can cost a short round by itself. So rounds are long here, and stalls are judged by their CPU time.
+  site.configure((all) => ({ ...all, rounds: { interval: `${site.here(4_000)}ms`, failureThreshold: 2 } }))
+  const NODE_OPTIONS = ['list-modules', 'note-stalls']
+    .map((name) => `--import=${new URL(`./site/${name}.ts`, import.meta.url)}`)
+    .join(' ')
+  const env = { NODE_OPTIONS, MODULE_LIST: list, STALL_FILE: stalls }
+  const daemon = await site.startWatching({ program: PROGRAM_FROM_SOURCE, env })
   for (const path of ['/metrics', '/healthz', '/api/v1/status']) await daemon.get(path)
   expect(readFileSync(list, 'utf8')).not.toMatch(
     /src\/(?:accounts\/|store\/accounts|http\/(?:access|page|certificate)|api\/session)/,
@@ -61,17 +67,19 @@ test('logins cost nothing until they are used, and a thousand wrong passwords co
   await new Caller(url).session()
   const health = async () => JSON.parse((await daemon.get('/healthz')).text)
   const before = await health()
+  writeFileSync(stalls, '')
   const statuses = new Set<number | undefined>()
   let sent = 0
   const guess = async () => {
-    while (sent++ < 1000) {
-      const caller = new Caller(url, { 'x-forwarded-for': `2001:db8::${sent}` })
+    while (sent++ < 1000 || (await health()).rounds < before.rounds + 2) {
+      const caller = new Caller(url, { 'x-forwarded-for': `2001:db8::${sent.toString(16)}` })
       statuses.add((await caller.logIn('anna', `guess ${sent}`)).status)
     }
   }
   await Promise.all(Array.from({ length: 24 }, guess))
   expect(statuses).toEqual(new Set([401, 429]))
-  expect((await health()).rounds).toBeGreaterThan(before.rounds)
+  const stallsMs = readFileSync(stalls, 'utf8').split('\n').map(Number)
+  expect(Math.max(...stallsMs)).toBeLessThan(site.here(500))
   const late = await daemon.events('code=watchdog-late')
   expect(late.filter(({ sentence }) => sentence.includes('lost'))).toEqual([])
   expect(readFileSync(list, 'utf8')).not.toContain('openid')
