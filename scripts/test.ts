@@ -3,17 +3,27 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { parseCLI } from 'vitest/node'
 import { bringPeers } from './peers.ts'
 import { buildProgram } from './test/built-program.ts'
+import { DEEP, needsPeers, SUITE_VARIABLE, SUITES, testFiles } from './test/suites.ts'
 import { closingLines, type Named, SUMMARY_FILE, type Summary } from './test/summary.ts'
 
 /**
- * What `npm test` runs: the peers, the type check, the lint, all tests; then one line of counts. Arguments go to vitest.
- * The type checks and the lint count as one test each.
+ * Runs one suite of tests, and ends with a line of counts. The first argument names the suite; the others go to vitest.
+ * If they name paths, only those files run, whichever suite they belong to.
  */
 const root = fileURLToPath(new URL('..', import.meta.url))
 const signals = ['SIGINT', 'SIGTERM'] as const
 let stoppedBy: (typeof signals)[number] | undefined
+
+/** These run before the quick suite, and count as one test each. */
+const CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
+  'type check': ['tsc', '--noEmit'],
+  'type check of the page': ['tsc', '-p', 'src/web'],
+  'type check of what drives a browser': ['tsc', '-p', 'test/page'],
+  lint: ['biome', 'check', '.'],
+}
 
 type Ended = { readonly exitCode: number; readonly why: string }
 
@@ -45,7 +55,7 @@ async function vitest(args: readonly string[], env: Record<string, string>): Pro
   const dir = mkdtempSync(join(tmpdir(), 'test-summary-'))
   const file = join(dir, 'summary.json')
   try {
-    const reporters = ['--reporter=default', `--reporter=${join(root, 'scripts/test/reporter.ts')}`]
+    const reporters = ['--reporter=minimal', `--reporter=${join(root, 'scripts/test/reporter.ts')}`]
     const ended = await tool('vitest', ['run', ...reporters, ...args], { ...env, [SUMMARY_FILE]: file })
     const summary = read(file) ?? { passed: 0, failed: [], skipped: [] }
     if (ended.exitCode === 0 || summary.failed.length > 0) return summary
@@ -68,20 +78,25 @@ for (const signal of signals) {
     stoppedBy = signal
   })
 }
-const peers = bringPeers((line) => console.error(line))
-const checks = [
-  { name: 'type check', ended: await tool('tsc', ['--noEmit']) },
-  { name: 'type check of the page', ended: await tool('tsc', ['-p', 'src/web']) },
-  { name: 'type check of what drives a browser', ended: await tool('tsc', ['-p', 'test/page']) },
-  { name: 'lint', ended: await tool('biome', ['check', '.']) },
-]
-const failedChecks: Named[] = checks
-  .filter(({ ended }) => ended.exitCode !== 0)
-  .map(({ name, ended }) => ({ name, why: ended.why }))
-// Source that fails its checks may not build; the tests then run it as it is.
-const BUILT_PROGRAM = failedChecks.length === 0 ? buildProgram() : ''
-await peers
-const tests = await vitest(process.argv.slice(2), { BUILT_PROGRAM })
+const [name, ...args] = process.argv.slice(2)
+const suite = SUITES.find((one) => one === name)
+if (suite === undefined) throw new Error(`The first argument must be one of ${SUITES.join(', ')}.`)
+const { filter: paths } = parseCLI(['vitest', 'run', ...args], { allowUnknownOptions: true })
+const isWhole = paths.length === 0
+// Like vitest, this takes a path to select every file whose name contains it.
+const isNamed = (file: string) => paths.some((path) => join(root, file).includes(path.replace(/^\.\/|:\d+$/g, '')))
+const files = isWhole ? testFiles(suite) : testFiles().filter(isNamed)
+const isQuick = isWhole && suite === 'quick'
+
+const checks = isQuick ? Object.entries(CHECKS) : []
+if (checks.length > 0) console.log('Checking types and lint.')
+const checked = checks.map(async ([name, [program, ...words]]) => ({ name, ...(await tool(program, words)) }))
+if (!isQuick && files.some(needsPeers)) await bringPeers((line) => console.error(line))
+const failedChecks: Named[] = (await Promise.all(checked)).filter(({ exitCode }) => exitCode !== 0)
+// Without a build the tests run the source. That is quicker for a few files, and source that fails its checks may not build.
+const BUILT_PROGRAM = isWhole && failedChecks.length === 0 && !stoppedBy ? buildProgram() : ''
+const deeper = suite === 'deep' ? Object.assign({}, ...Object.values(DEEP), process.env) : {}
+const tests = await vitest(args, { ...deeper, BUILT_PROGRAM, [SUITE_VARIABLE]: isWhole ? suite : '' })
 const summary: Summary = {
   passed: tests.passed + checks.length - failedChecks.length,
   failed: [...failedChecks, ...tests.failed],

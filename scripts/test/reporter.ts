@@ -4,12 +4,33 @@ import { type Named, SUMMARY_FILE, type Summary } from './summary.ts'
 
 type ConsoleLog = Parameters<NonNullable<Reporter['onUserConsoleLog']>>[0]
 
+const PROGRESS_EVERY_MS = 15_000
+
 /**
- * Writes down what came of the run, for the closing lines. A test that cannot run here says why by `context.skip(note)`
+ * Prints the progress of the run, and records its results for the closing lines. A test that cannot run here says why by `context.skip(note)`
  * or, where a whole `describe` is skipped, by a console warning of its file that begins with "skipped".
  */
 export default class SummaryReporter implements Reporter {
   readonly #warnings = new Map<string, string[]>()
+  readonly #startMs = performance.now()
+  #files = 0
+  #filesDone = 0
+  #shownMs = performance.now()
+
+  onTestRunStart(files: readonly unknown[]): void {
+    this.#files = files.length
+    console.log(`Running ${files.length} test ${files.length === 1 ? 'file' : 'files'}.`)
+  }
+
+  onTestModuleEnd(): void {
+    this.#filesDone += 1
+    const nowMs = performance.now()
+    if (nowMs - this.#shownMs < PROGRESS_EVERY_MS) return
+    this.#shownMs = nowMs
+    console.log(
+      `  ${this.#filesDone} of ${this.#files} files done after ${Math.round((nowMs - this.#startMs) / 1000)} s`,
+    )
+  }
 
   onUserConsoleLog({ content }: ConsoleLog): void {
     for (const [, reason = '', file = ''] of content.matchAll(/^\W*skip\w*\W*(.*)\n {2}in (.*)$/gim)) {

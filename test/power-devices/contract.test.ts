@@ -1,8 +1,13 @@
 import { describe, expect, type TestContext, test } from 'vitest'
+import { SUITE_VARIABLE } from '../../scripts/test/suites.ts'
 import { REGISTRIES } from '../../src/app/registry.ts'
 import { advanceTo } from '../../src/lab/world/index.ts'
 import { HOLD_MS, Rig, type RigOptions } from './rig.ts'
-import { LOGIN, SUBJECTS, type Subject } from './subjects.ts'
+import { SUBJECTS as ALL_SUBJECTS, LOGIN, type Subject } from './subjects.ts'
+
+// The subjects that need a test peer belong to the system suite, and the others to the quick one.
+const suite = process.env[SUITE_VARIABLE]
+const SUBJECTS = ALL_SUBJECTS.filter((subject) => !suite || suite === ('missing' in subject ? 'system' : 'quick'))
 
 const ONE_CYCLE = ['0 off by command', '0 on by command']
 const OTHER_DEVICE = { kind: 'swap-identity', strip: 'strip', deviceId: 'B2'.repeat(20) } as const
@@ -25,7 +30,7 @@ async function holding(context: TestContext, subject: Subject, options?: RigOpti
 }
 
 test('every registered driver is held to the contract', () => {
-  expect(new Set(SUBJECTS.map(({ driver }) => driver))).toEqual(new Set(Object.keys(REGISTRIES.drivers)))
+  expect(new Set(ALL_SUBJECTS.map(({ driver }) => driver))).toEqual(new Set(Object.keys(REGISTRIES.drivers)))
 })
 
 // Most of the time goes into waiting for timeouts and retries.

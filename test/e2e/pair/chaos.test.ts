@@ -5,7 +5,13 @@ import { expect, test } from 'vitest'
 import { missingPeers } from '../../peers/find-peer.ts'
 
 const FAULTS = Number(process.env.PAIR_FAULTS ?? 25)
-const SEED = process.env.PAIR_SEED ?? '1'
+const SEED = Number(process.env.PAIR_SEED ?? 1)
+/** Many faults are split into runs with seeds of their own, so that a failure can be repeated within minutes. */
+const MAX_FAULTS_PER_RUN = 100
+const RUNS = Array.from({ length: Math.ceil(FAULTS / MAX_FAULTS_PER_RUN) }, (_, index) => ({
+  faults: Math.min(MAX_FAULTS_PER_RUN, FAULTS - index * MAX_FAULTS_PER_RUN),
+  seed: SEED + index,
+}))
 const PROGRAM = fileURLToPath(new URL('./chaos-program.ts', import.meta.url))
 /** Whatever is started in there ends with the program. */
 const NAMESPACES = ['--net', '--pid', '--mount-proc', '--kill-child']
@@ -24,14 +30,14 @@ function cannot(): string | undefined {
 const reason = cannot()
 if (reason !== undefined) console.warn(`skipped: three watchdogs under partitions: ${reason}`)
 
-test.skipIf(reason)(
-  `through ${FAULTS} partitions, kills and pauses each outage gets one OFF, and every outlet comes on`,
-  { timeout: 600_000 + FAULTS * 60_000 },
-  async ({ signal }) => {
-    const line = [...NAMESPACES, process.execPath, PROGRAM, `${FAULTS}`, SEED]
+test.skipIf(reason).for(RUNS)(
+  'through $faults partitions, kills and pauses each outage gets one OFF, and every outlet comes on (seed $seed)',
+  { timeout: 600_000 + Math.min(FAULTS, MAX_FAULTS_PER_RUN) * 60_000 },
+  async ({ faults, seed }, { signal }) => {
+    const line = [...NAMESPACES, process.execPath, PROGRAM, `${faults}`, `${seed}`]
     const { stdout, stderr } = await promisify(execFile)('unshare', line, { signal, killSignal: 'SIGKILL' })
     const { outages, leaders, ...seen } = JSON.parse(stdout)
-    console.log(`${FAULTS} faults in ${outages.length} outages, under ${leaders} different leaders`)
+    console.log(`${faults} faults in ${outages.length} outages, under ${leaders} different leaders`)
     const cuts = outages.map((host: string) => `${host} hung`)
     expect(seen, stderr).toEqual({ cuts, offs: outages.length, twoHands: [], notUp: [], owing: 0, crashes: [] })
     expect(leaders).toBeGreaterThan(1)

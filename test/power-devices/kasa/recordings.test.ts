@@ -14,7 +14,9 @@ import { kasaBench, never } from './bench.ts'
 /* Recordings of real devices are python-kasa's, under the GPL, and are not part of this repository. */
 
 const EXCERPTS = join(import.meta.dirname, '../../../../shared/data/kasa')
-const { KASA_FIXTURES, KASA_PYTHON } = process.env
+const { KASA_FIXTURES = '', KASA_PYTHON } = process.env
+const hasFixtures = existsSync(KASA_FIXTURES)
+if (!hasFixtures) console.warn('skipped: set KASA_FIXTURES to the folder tests/fixtures of python-kasa')
 const hasExcerpts = existsSync(EXCERPTS)
 if (!hasExcerpts) console.warn('skipped: recorded TP-Link devices: ../shared/data/kasa is missing')
 if (!KASA_PYTHON) console.warn('skipped: set KASA_PYTHON to a Python that has python-kasa')
@@ -60,11 +62,15 @@ describe.skipIf(!hasExcerpts)('recorded answers', () => {
   })
 })
 
-describe.skipIf(!KASA_FIXTURES)('every recording in KASA_FIXTURES', () => {
+describe.skipIf(!hasFixtures)('every recording in KASA_FIXTURES', () => {
   const scripted = deviceBench()
-  const files = (family: string) => (KASA_FIXTURES ? globSync(`${family}/*.json`, { cwd: KASA_FIXTURES }) : [])
+  const files = (family: string) => (hasFixtures ? globSync(`${family}/*.json`, { cwd: KASA_FIXTURES }) : [])
   const isSwitch = (file: string) => /\/(?:EP|ES|HS|KP|KS|P\d|S5|TP|TS)/.test(file)
   type Json = ReturnType<typeof read>
+
+  test('the folder holds recordings of both families', () => {
+    for (const family of ['smart', 'iot']) expect(files(family)).not.toEqual([])
+  })
 
   function replay(recording: Json, { method, params }: Json, relay = recording.get_device_info): Json {
     if (method === 'control_child') {
@@ -80,7 +86,7 @@ describe.skipIf(!KASA_FIXTURES)('every recording in KASA_FIXTURES', () => {
   }
 
   function load(file: string) {
-    const recording = read(KASA_FIXTURES ?? '', file)
+    const recording = read(KASA_FIXTURES, file)
     scripted.device.answer = (message) => (file.startsWith('iot') ? recording : replay(recording, message))
     return { recording, device: connect(scripted) }
   }

@@ -1,0 +1,33 @@
+name: Deep tests
+
+on:
+  schedule:
+    - cron: '23 2 * * 6'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: deep-tests-${{ github.ref }}
+
+jobs:
+  tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    # As in tests.yml: these tests need root and namespaces of their own.
+    container:
+      image: node:24-bookworm
+      options: --privileged
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - name: Get python-kasa's recordings of real devices
+        uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          repository: python-kasa/python-kasa
+          sparse-checkout: tests/fixtures
+          path: .cache/python-kasa
+          persist-credentials: false
+      - run: npm run test:deep

@@ -1,0 +1,69 @@
+import { globSync, readFileSync } from 'node:fs'
+import { dirname, join, matchesGlob } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+const root = fileURLToPath(new URL('../..', import.meta.url))
+
+export const SUITES = ['quick', 'system', 'deep'] as const
+export type Suite = (typeof SUITES)[number]
+
+/** The variable that tells vitest.config.ts which suite runs. Without it, every test file can be selected. */
+export const SUITE_VARIABLE = 'TEST_SUITE'
+
+/** `npm test` runs these files, except the slow ones below and those that need a test peer. */
+const QUICK = [
+  'src/**',
+  'test/*',
+  'test/{faces,golden,guests,pair,power-devices,scripts}/**',
+  'test/sim/**/{stories,scenarios,renamed-host,short}.test.ts',
+  'test/e2e/{recovery,tour}.test.ts',
+]
+
+/** These start the program dozens of times, or work through very large inputs. */
+const SLOW = [
+  'src/cli/{alerts,clusters,commands,first-steps,node-watchdog,proxmox,switching,updates,ups,why}.test.ts',
+  'src/app/configuration/read-apart.test.ts',
+  'src/http/access/access.test.ts',
+  'src/http/hooks/hooks-fuzz.test.ts',
+  'src/store/**/*.property.test.ts',
+  'test/golden/config/released.test.ts',
+  'test/guests/cost.test.ts',
+]
+
+/** This file is in both suites: `system` runs it for the drivers that need a test peer, and `quick` for the others. */
+export const CONTRACTS = 'test/power-devices/contract.test.ts'
+
+/** The files of `npm run test:deep`, each with the variables that turn on its longest tests. */
+export const DEEP: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'test/e2e/pair/chaos.test.ts': { PAIR_FAULTS: '1000' },
+  'test/e2e/rolling-update.test.ts': { HUNG_REBOOT: '1' },
+  'test/patching/playbooks.test.ts': { PATCHING_FAULTS: '1' },
+  'test/peers/guest-watchdog.test.ts': { GUEST_SYSTEMD: '1' },
+  'test/peers/updates/boot-loaders.test.ts': { BOOT_LOADERS: '1' },
+  'test/power-devices/kasa/recordings.test.ts': { KASA_FIXTURES: join(root, '.cache/python-kasa/tests/fixtures') },
+}
+
+export const matches = (file: string, patterns: readonly string[]) => patterns.some((one) => matchesGlob(file, one))
+
+/** Returns the test files of a suite, or all of them, relative to the root. `system` has whatever `quick` does not. */
+export function testFiles(suite?: string): string[] {
+  if (suite === 'deep') return Object.keys(DEEP)
+  const all = globSync('{src,test}/**/*.test.ts', { cwd: root }).sort()
+  if (!suite) return all
+  const isQuick = (file: string) => matches(file, QUICK) && !matches(file, SLOW) && !needsPeers(file)
+  return all.filter((file) => file === CONTRACTS || isQuick(file) === (suite === 'quick'))
+}
+
+/** Reports whether a test file looks for a test peer, either itself or through the test code that it imports. */
+export function needsPeers(file: string): boolean {
+  const reached = new Set([file])
+  for (const one of reached) {
+    for (const [, path = ''] of readFileSync(join(root, one), 'utf8').matchAll(
+      /^(?:import|export|\}).* '(\..*\.ts)'$/gm,
+    )) {
+      const imported = join(dirname(one), path)
+      if (imported.startsWith('test/')) reached.add(imported)
+    }
+  }
+  return reached.has('test/peers/find-peer.ts')
+}

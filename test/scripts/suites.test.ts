@@ -1,0 +1,38 @@
+import { spawnSync } from 'node:child_process'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { CONTRACTS, DEEP, needsPeers, testFiles } from '../../scripts/test/suites.ts'
+
+const root = join(import.meta.dirname, '../..')
+
+test('every test file is in the quick or the system suite, and only the driver contracts are in both', () => {
+  expect([...testFiles('quick'), ...testFiles('system')].sort()).toEqual([...testFiles(), CONTRACTS].sort())
+})
+
+test('a file needs test peers if it, or test code that it imports, looks for one', () => {
+  expect(needsPeers('src/probes/icmp.test.ts')).toBe(true)
+  expect(needsPeers('test/faces/rules.test.ts')).toBe(true)
+  expect(needsPeers('test/e2e/recovery.test.ts')).toBe(false)
+})
+
+test.for(Object.entries(DEEP))('%s reads the variables that the deep suite sets', ([file, variables]) => {
+  for (const name of Object.keys(variables)) expect(readFileSync(join(root, file), 'utf8')).toContain(name)
+})
+
+test.for([
+  ['nothing', 0],
+  ['test', 1],
+  ['run test:system', 1],
+] as const)('when `npm %s` fails, .ci/run still runs both suites, and exits with %i', ([failing, status], context) => {
+  const folder = mkdtempSync(join(tmpdir(), 'ci-run-'))
+  context.onTestFinished(() => rmSync(folder, { recursive: true }))
+  cpSync(join(root, '.ci'), join(folder, '.ci'), { recursive: true })
+  writeFileSync(join(folder, 'npm'), `#!/bin/sh\necho "$*"\n[ "$*" != '${failing}' ]\n`, { mode: 0o755 })
+  const env = { PATH: `${folder}:${process.env.PATH}` }
+  expect(spawnSync('sh', [join(folder, '.ci/run')], { env, encoding: 'utf8' })).toMatchObject({
+    status,
+    stdout: 'test\nrun test:system\n',
+  })
+})
