@@ -27,6 +27,14 @@ describe.skipIf(reason)('the ipmi driver', () => {
     expect(await device.turnOff('', never, 60_000)).toMatchObject({ value: { state: 'off' } })
   })
 
+  test.for(['unused', 'limited', 'ignored'] as const)(
+    'a BMC whose suite 3 is %s is read with 17',
+    async (otherSuite) => {
+      const device = await open({ cipher: 17, otherSuite }, { timeout: '13s' })
+      expect(await device.identify(never)).toMatchObject({ value: { transport: 'IPMI 2.0 with cipher suite 17' } })
+    },
+  )
+
   test('a slow agent has to start in time, can be stopped, and may finish later', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'slow-agent-'))
     onTestFinished(() => rmSync(dir, { recursive: true }))
@@ -49,6 +57,7 @@ describe.skipIf(reason)('the ipmi driver', () => {
     ['a busy BMC, which keeps its identity,', { guidStatus: 0xc0 }, {}, 'agent-failed', 'Node busy'],
     ['a user who may only read', { privilege: 2 }, {}, 'credentials-refused', 'privilege'],
     ['a cipher suite that is disabled', { cipher: 17 }, { cipher: 3 }, 'protocol-unsupported', 'set cipher'],
+    ['an unused suite', { cipher: 17, otherSuite: 'unused' }, { cipher: 3 }, 'protocol-unsupported', 'set cipher'],
     ['a password that is too long', {}, { password: { env: 'LONG_IPMI_PASSWORD' } }, 'credentials-refused', '20 bytes'],
     ['a missing ipmitool', {}, { ipmitool: '/nonexistent' }, 'agent-failed', 'package ipmitool'],
     ['a missing agent', {}, { agent: '/nonexistent' }, 'agent-failed', 'fence-agents'],

@@ -23,6 +23,7 @@ const INVALID_COMMAND = 0xc1
 /** A BMC that speaks enough IPMI 2.0 for the real ipmitool. Its chassis is the first outlet of a strip. */
 export class IpmiServer extends SwitchServer implements Bmc {
   cipher: Bmc['cipher'] = 3
+  otherSuite: Bmc['otherSuite'] = 'unknown'
   privilege = 3
   /** The completion code of Get System GUID. */
   guidStatus = OK

@@ -7,13 +7,22 @@ const SUITES = {
   17: { algorithms: [3, 4, 1], hash: 'sha256', checkBytes: 16 },
 }
 const PAYLOAD = { openSession: 0x10, rakp1: 0x12, rakp3: 0x14, sealedMessage: 0xc0 }
-const STATUS = { ok: 0, unauthorizedRole: 0x0a, unauthorizedName: 0x0d, badIntegrity: 0x0f, noMatchingSuite: 0x11 }
+const STATUS = {
+  ok: 0,
+  invalidRole: 0x09,
+  unauthorizedRole: 0x0a,
+  unauthorizedName: 0x0d,
+  badIntegrity: 0x0f,
+  noMatchingSuite: 0x11,
+}
 const HEADER_BYTES = 12
 const MAX_SESSIONS = 16
 
 export type Bmc = {
   readonly login: Login | undefined
   readonly cipher: keyof typeof SUITES
+  /** How it turns down the other suite. A suite may be listed, and yet be unused or limited in the table of privileges. */
+  readonly otherSuite: 'unknown' | 'unused' | 'limited' | 'ignored'
   /** The highest level of its user: 2 user, 3 operator, 4 administrator. */
   readonly privilege: number
   readonly guid: Buffer
@@ -22,6 +31,7 @@ export type Bmc = {
 type Session = {
   readonly consoleId: Buffer
   sequence: number
+  readonly isLimited: boolean
   challenge?: { proof: Buffer; key: Buffer; random: Buffer }
   key?: Buffer
 }
@@ -40,7 +50,10 @@ export class RmcpSessions {
   answer(packet: Buffer, serve: (message: Buffer) => Buffer): Buffer | undefined {
     const type = packet.readUInt8(1)
     const payload = packet.subarray(HEADER_BYTES, HEADER_BYTES + packet.readUInt16LE(10))
-    if (type === PAYLOAD.openSession) return frame(type + 1, this.#open(payload))
+    if (type === PAYLOAD.openSession) {
+      const opened = this.#open(payload)
+      return opened && frame(type + 1, opened)
+    }
     const session = this.#sessions.get(
       type === PAYLOAD.sealedMessage ? packet.readUInt32LE(2) : payload.readUInt32LE(4),
     )
@@ -58,12 +71,15 @@ export class RmcpSessions {
     return this.#mac(key, ...parts).subarray(0, SUITES[this.#bmc.cipher].checkBytes)
   }
 
-  #open(request: Buffer): Buffer {
-    const session = { consoleId: request.subarray(4, 8), sequence: 0 }
+  #open(request: Buffer): Buffer | undefined {
     const matches = SUITES[this.#bmc.cipher].algorithms.every(
       (algorithm, index) => request[12 + 8 * index] === algorithm,
     )
-    if (!matches) return reply(request, session, STATUS.noMatchingSuite)
+    const session = { consoleId: request.subarray(4, 8), sequence: 0, isLimited: !matches }
+    const refusal = matches ? undefined : this.#bmc.otherSuite
+    if (refusal === 'ignored') return undefined
+    if (refusal === 'unknown') return reply(request, session, STATUS.noMatchingSuite)
+    if (refusal === 'unused') return reply(request, session, STATUS.invalidRole)
     this.#lastId += 1
     this.#sessions.set(this.#lastId, session).delete(this.#lastId - MAX_SESSIONS)
     const id = Buffer.alloc(4)
@@ -74,7 +90,8 @@ export class RmcpSessions {
   #challenge(session: Session, request: Buffer): Buffer {
     const { login, privilege, guid } = this.#bmc
     if (request.subarray(28).toString() !== login?.username) return reply(request, session, STATUS.unauthorizedName)
-    if ((request.readUInt8(24) & 0x0f) > privilege) return reply(request, session, STATUS.unauthorizedRole)
+    if (session.isLimited || (request.readUInt8(24) & 0x0f) > privilege)
+      return reply(request, session, STATUS.unauthorizedRole)
     const [theirs, ours] = [request.subarray(8, 24), randomBytes(16)]
     const roleAndName = Buffer.concat([request.subarray(24, 25), request.subarray(27)])
     const sign = (...parts: Buffer[]) => this.#mac(login.password, ...parts, roleAndName)

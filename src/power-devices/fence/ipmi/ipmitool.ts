@@ -8,29 +8,38 @@ import type { IpmiSettings } from './driver.ts'
 /** Left to itself ipmitool asks the BMC for its suites, which costs ten seconds with one that does not answer that. */
 const USUAL_CIPHERS = [3, 17]
 const MAX_PASSWORD_BYTES = 20
+const LACKS_PRIVILEGE = 'its user lacks the privilege to control power, or the cipher suite is limited to a lower one'
 
 /** What ipmitool 1.8.19 prints with `-v`; it exits with 1 for all of them. */
 const FAILURES: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
   [/RAKP 2 HMAC is invalid/, 'credentials-refused', 'it refuses the password'],
   [/unauthorized name/, 'credentials-refused', 'it does not know the username'],
+  [/insufficient resources/, 'refused', 'it has no free session'],
+  // No user is named when a session is opened, so "invalid role" at that step is about the suite.
   [
-    /(?:unauthorized|invalid) role|Privilege Level to \w+ failed:/,
-    'credentials-refused',
-    'its user lacks the privilege to control power',
-  ],
-  [
-    /invalid \w+ algorithm|no matching cipher suite/,
+    /Error in open session response|invalid \w+ algorithm|no matching cipher suite|is not what we requested/,
     'protocol-unsupported',
     'it refuses the cipher suite: set cipher to one that is enabled in the BMC',
   ],
-  [/insufficient resources/, 'refused', 'it has no free session'],
+  [/(?:unauthorized|invalid) role|Privilege Level to \w+ failed:/, 'credentials-refused', LACKS_PRIVILEGE],
   [
     /Get Auth Capabilities error|no response from RAKP/,
     'unreachable',
     'no reply: check the address, and that IPMI over LAN is enabled in the BMC',
   ],
   [/Unable to send RAW command .*rsp=0x(?:c1|d4)/, 'not-supported', 'it does not offer the command'],
+  // It has answered the greeting, or the line above about no reply would have matched.
+  [
+    /Unable to establish IPMI v2/,
+    'protocol-unsupported',
+    'it opens no session: check that IPMI 2.0 is enabled in the BMC, and set cipher to a suite that it offers',
+  ],
 ]
+
+/** A BMC keeps a highest privilege for each suite, so a refused privilege may be granted with the other one. */
+function mayBeTheSuite(answer: Outcome<string>): boolean {
+  return !answer.ok && (answer.error.code === 'protocol-unsupported' || answer.error.sentence === LACKS_PRIVILEGE)
+}
 
 /** Asks a BMC questions, and learns its cipher suite. The password is passed in the environment. */
 export class Ipmitool {
@@ -56,9 +65,12 @@ export class Ipmitool {
     const paused = this.#pause.holds(password)
     if (paused !== undefined) return failed('credentials-refused', paused)
     let answer = await this.#run(command, password, signal)
-    if (!answer.ok && answer.error.code === 'protocol-unsupported' && this.#settings.cipher === undefined) {
-      this.cipher = USUAL_CIPHERS.find((other) => other !== this.cipher) as number
-      answer = await this.#run(command, password, signal)
+    if (this.#settings.cipher === undefined && mayBeTheSuite(answer)) {
+      const first = this.cipher
+      this.cipher = USUAL_CIPHERS.find((other) => other !== first) as number
+      const second = await this.#run(command, password, signal)
+      if (!second.ok && second.error.code === 'protocol-unsupported') this.cipher = first
+      else answer = second
     }
     if (answer.ok) this.#pause.accepted()
     else if (answer.error.code === 'credentials-refused') this.#pause.refused(password)
