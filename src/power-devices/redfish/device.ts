@@ -22,6 +22,7 @@ type Settings = RedfishSettings & { readonly port: number }
 const NO_RESET = failed('not-supported', 'its system has no ComputerSystem.Reset action')
 const LOGIN_REFUSED = 'it refuses the username and password'
 const MAX_SYSTEMS_NAMED = 16
+const MAX_REDIRECTS = 3
 
 /** Only a path is followed, so that no answer can send the password elsewhere. */
 const path = z.string().regex(/^\/[!-~]*$/)
@@ -41,10 +42,11 @@ const computerSystem = z.object({
   Actions: z.object({ '#ComputerSystem.Reset': resetAction.optional() }).optional(),
 })
 
-/** `PoweringOn` and `PoweringOff` are neither yet. */
+/** `PoweringOn` and `PoweringOff` are neither yet. Not all firmware keeps to the schema's capitals. */
 function stateOf(powerState: string | undefined): OutletReading['state'] {
-  if (powerState === 'On' || powerState === 'Paused') return 'on'
-  return powerState === 'Off' ? 'off' : 'unknown'
+  const state = powerState?.toLowerCase()
+  if (state === 'on' || state === 'paused') return 'on'
+  return state === 'off' ? 'off' : 'unknown'
 }
 
 export function createRedfish(name: string, settings: Settings): PowerDevice {
@@ -95,7 +97,11 @@ class Redfish implements DeviceProtocol {
     const { target, 'ResetType@Redfish.AllowableValues': allowed } = this.#reset
     const on = allowed.includes('ForceOn') && !allowed.includes('On') ? 'ForceOn' : 'On'
     const type = state === 'on' ? on : 'ForceOff'
-    const answer = await this.#withLogin(target, call, JSON.stringify({ ResetType: type }))
+    let answer = await this.#withLogin(target, call, JSON.stringify({ ResetType: type }))
+    // A BMC may list its types in a separate ActionInfo resource, or nowhere.
+    if (type === 'On' && allowed.length === 0 && answer.ok && answer.value.status === 400) {
+      answer = await this.#withLogin(target, call, JSON.stringify({ ResetType: 'ForceOn' }))
+    }
     if (!answer.ok) return answer
     const { status } = answer.value
     if (status < 300) return DONE
@@ -106,13 +112,18 @@ class Redfish implements DeviceProtocol {
     const now = await this.look({ signal: call.signal })
     if (now.ok && now.value.outlets[0]?.state === state) return DONE
     const reason = /"MessageId"\s*:\s*"([\w.]{1,100})"/.exec(answer.value.text)?.[1]
-    return failed('refused', `it answers ${type} with HTTP ${status}${reason ? ` (${reason})` : ''}`, status >= 500)
+    // 302 and 303 may point to the result of a command that was accepted.
+    const mayHaveLanded = status >= 500 || status === 302 || status === 303
+    return failed('refused', `it answers ${type} with HTTP ${status}${reason ? ` (${reason})` : ''}`, mayHaveLanded)
   }
 
   /** The root is public, so its success says nothing about the login, and no password goes to what is not a BMC. */
   async #readRoot(call: Call): Promise<Outcome<z.output<typeof serviceRoot>>> {
     const answer = await this.#request('/redfish/v1/', call)
     if (answer.ok && answer.value.status === 401) return this.#get('/redfish/v1/', serviceRoot, call)
+    if (answer.ok && !this.#settings.https && String(answer.value.headers.location).startsWith('https:')) {
+      return failed('refused', 'it redirects to HTTPS: remove `https: false`, and check the port')
+    }
     if (!answer.ok && /certificate|CERT|UNABLE_TO_VERIFY/.test(answer.error.sentence)) {
       return failed(
         answer.error.code,
@@ -143,17 +154,35 @@ class Redfish implements DeviceProtocol {
     return answer
   }
 
-  #request(resource: string, call: Call, login: object = {}, body?: string): Promise<Outcome<HttpAnswer>> {
+  async #request(resource: string, call: Call, login: object = {}, body?: string): Promise<Outcome<HttpAnswer>> {
     const { address, port, https, tls, timeout } = this.#settings
-    const url = originOf(address, port, https ? 'https' : 'http') + resource
+    let url = originOf(address, port, https ? 'https' : 'http') + resource
     const headers = {
       Accept: 'application/json',
       'OData-Version': '4.0',
       ...(body && { 'Content-Type': 'application/json' }),
       ...login,
     }
-    return httpRequest({ url, headers, body, tls, timeoutMs: timeout }, call)
+    for (let redirects = 0; ; redirects += 1) {
+      const answer = await httpRequest({ url, headers, body, tls, timeoutMs: timeout }, call)
+      const next = answer.ok && redirects < MAX_REDIRECTS && redirectOf(answer.value, url, body !== undefined)
+      if (!next) return answer
+      url = next
+    }
   }
+}
+
+/**
+ * Returns where to repeat a request that was redirected, as by firmware that insists on a trailing slash. The result
+ * always has the configured scheme, address and port. A command is only repeated at the same resource, so that no
+ * redirect can switch another system.
+ */
+function redirectOf({ status, headers }: HttpAnswer, url: string, isCommand: boolean): string | undefined {
+  if (![301, 302, 307, 308].includes(status) || typeof headers.location !== 'string') return undefined
+  const [from, to] = [new URL(url), URL.parse(headers.location, url)]
+  if (to === null || to.pathname === from.pathname) return undefined
+  const isSameResource = to.pathname.replace(/\/$/, '') === from.pathname.replace(/\/$/, '')
+  return isSameResource || (!isCommand && to.origin === from.origin) ? from.origin + to.pathname : undefined
 }
 
 const idOf = (resource: string) => deviceText(posix.basename(resource))

@@ -46,6 +46,33 @@ test('a BMC that knows only ForceOn is turned on, and its refusal to do so twice
   expect(await device.turnOn('', never)).toMatchObject({ value: { state: 'on' } })
 })
 
+test('a BMC that knows only ForceOn and does not list its types is turned on', async () => {
+  const Actions = { '#ComputerSystem.Reset': { target: '/redfish/v1/Systems/Node1/Actions/ComputerSystem.Reset' } }
+  const { device, turnOff } = await open({ resetTypes: ['ForceOn', 'ForceOff'], overrides: { Actions } })
+  await turnOff()
+  expect(await device.turnOn('', never)).toMatchObject({ value: { state: 'on' } })
+})
+
+test.for(['', `https://${ADDRESS}:1`])('redirects to "%s" with a trailing slash stay on the BMC', async (origin) => {
+  const { turnOff } = await open({ redirect: (path) => (path.endsWith('/') ? undefined : `${origin}${path}/`) })
+  expect(await turnOff()).toMatchObject({ value: { state: 'off' } })
+})
+
+test.for<[string, RedfishServer['redirect']]>([
+  ['to another server', (path) => (path.endsWith('Systems') ? `https://${ADDRESS}:1/other` : undefined)],
+  ['in a circle', (path) => (path.endsWith('/') ? path.slice(0, -1) : `${path}/`)],
+  ['of a command to another system', (path) => (/1\/Actions/.test(path) ? path.replace('Node1', 'Node2') : undefined)],
+])('a redirect %s is reported, and nothing is switched', async ([, redirect]) => {
+  const { turnOff, powers } = await open({ redirect, systemCount: 2 }, { system: 'Node1' })
+  expect(await turnOff()).toMatchObject(failure('refused', 'HTTP 308'))
+  expect(powers()).toEqual([true, true])
+})
+
+test.for(['ON', 'off'])('the power state %s is understood in any case', async (PowerState) => {
+  const { device } = await open({ overrides: { PowerState } })
+  expect(await device.read('', never)).toMatchObject({ value: { state: PowerState.toLowerCase() } })
+})
+
 test.for(['PoweringOff', 'PoweringOn', null])('the power state %s is neither on nor off', async (PowerState) => {
   const { device } = await open({ overrides: { PowerState } })
   expect(await device.read('', never)).toMatchObject({ value: { state: 'unknown' } })

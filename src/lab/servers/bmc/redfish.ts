@@ -35,6 +35,8 @@ export class RedfishServer extends HttpSwitchServer {
   ]
   /** Properties that replace those of a system. */
   overrides: Readonly<Record<string, unknown>> = {}
+  /** Returns where a path is redirected to with HTTP 308, or undefined if it is served. */
+  redirect: (path: string) => string | undefined = () => undefined
   /** Requests that have carried a login, right or wrong. */
   logins = 0
   readonly #secureContext = createSecureContext({ cert: LAB_CERTIFICATE, key: LAB_KEY })
@@ -56,6 +58,8 @@ export class RedfishServer extends HttpSwitchServer {
     const { method, url, headers } = request
     const path = url.pathname.replace(/\/$/, '')
     if (headers.authorization !== undefined) this.logins += 1
+    const location = this.redirect(url.pathname)
+    if (location !== undefined) return { status: 308, headers: { location }, body: '' }
     if (method !== (path.endsWith(RESET) ? 'POST' : 'GET')) return error(405, 'OperationNotAllowed')
     if (path === '/redfish/v1') return { body: this.#root() }
     if (!this.#admits(headers.authorization)) {
