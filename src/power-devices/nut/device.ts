@@ -31,6 +31,12 @@ const CODES: Readonly<Record<NutFailure, DeviceErrorCode>> = {
   refused: 'refused',
 }
 
+/**
+ * The driver bcmxcp has its own words, and its older versions write `On` and `Off`. All others, such as `pendingOn`,
+ * `cycling`, `lockon` and `failed and closed`, do not show a relay that can be relied on, and count as unknown.
+ */
+const STATUS = /^(on|off)(?:\/closed|\/open| with pending)?$/
+
 type Variables = ReadonlyMap<string, string | undefined>
 
 export function createNutOutlets(name: string, settings: NutOutletSettings): PowerDevice {
@@ -116,9 +122,10 @@ class NutProtocol implements DeviceProtocol {
     if (doubt !== undefined && (doubt.status !== status || performance.now() >= doubt.untilMs))
       this.#doubts.delete(outlet)
     const alias = this.#first(`outlet.${outlet}.desc`, `outlet.${outlet}.name`)
-    if (this.#doubts.has(outlet) || (status !== 'on' && status !== 'off')) return { outlet, alias, state: 'unknown' }
+    const state = STATUS.exec(status?.toLowerCase() ?? '')?.[1]
+    if (this.#doubts.has(outlet) || (state !== 'on' && state !== 'off')) return { outlet, alias, state: 'unknown' }
     const watts = Number(this.#first(`outlet.${outlet}.realpower`))
-    return { outlet, alias, state: status, watts: Number.isFinite(watts) && watts >= 0 ? watts : undefined }
+    return { outlet, alias, state, watts: Number.isFinite(watts) && watts >= 0 ? watts : undefined }
   }
 
   #instantCommand(call: Call, ...words: readonly string[]): Promise<Outcome<void>> {
