@@ -1,10 +1,10 @@
-import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { cpSync, globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, describe, expect, test } from 'vitest'
-import { parseAllDocuments } from 'yaml'
+import { parse, parseAllDocuments, stringify } from 'yaml'
 import { executable } from '../../scripts/peers/unpack.ts'
 import { prometheusRule } from '../../scripts/prometheus-rule.ts'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
@@ -25,6 +25,27 @@ for (const [, path, text] of page.matchAll(/```\w+\n# (\w+\/[\w.]+)\n(.*?)```/gs
   writeFileSync(join(home, path), text)
 }
 
+cpSync(join(home, 'home/kasa.env'), join(home, 'three/kasa.env'))
+cpSync(join(manifests, 'overlays/watchdog-pair/config.yaml'), join(home, 'three/config.yaml'))
+for (const name of ['ca.crt', 'tls.crt', 'tls.key']) writeFileSync(join(home, 'three', name), name)
+
+/** Debian 12 has kubectl 1.20, which knows only the deprecated fields. It builds a copy that is translated to them. */
+const translated = mkdtempSync(join(tmpdir(), 'watchdog-kubernetes-'))
+afterAll(() => rmSync(translated, { recursive: true, force: true }))
+cpSync(home, translated, { recursive: true })
+const kustomizations = globSync('**/kustomization.yaml', { cwd: home })
+for (const path of kustomizations) {
+  const { resources, patches = [], secretGenerator = [], ...rest } = parse(readFileSync(join(home, path), 'utf8'))
+  const old = {
+    ...rest,
+    bases: resources.filter((name) => !name.endsWith('.yaml')),
+    resources: resources.filter((name) => name.endsWith('.yaml')),
+    patchesStrategicMerge: patches.map((patch) => patch.path),
+    secretGenerator: secretGenerator.map(({ envs, ...generator }) => ({ ...generator, env: envs?.[0] })),
+  }
+  writeFileSync(join(translated, path), stringify(old))
+}
+
 const own = peer('kubectl')
 const installed = (process.env.PATH ?? '')
   .split(':')
@@ -33,9 +54,13 @@ const installed = (process.env.PATH ?? '')
 const kubectls = [...new Set(['path' in own ? own.path : [], installed ?? []].flat())]
 const why = kubectls.length > 0 ? '' : `: ${own.missing}`
 
+const tooOld = kubectls.filter((kubectl) => /v1\.20\./.test(String(execFileSync(kubectl, ['version', '--client']))))
+
 function build(kubectl, folder) {
-  const text = execFileSync(kubectl, ['kustomize', folder], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] })
-  return parseAllDocuments(text).map((document) => document.toJS())
+  const path = tooOld.includes(kubectl) ? folder.replace(home, translated) : folder
+  const { stdout, stderr, status } = spawnSync(kubectl, ['kustomize', path], { encoding: 'utf8' })
+  expect({ stderr, status }).toEqual({ stderr: '', status: 0 })
+  return parseAllDocuments(stdout).map((document) => document.toJS())
 }
 
 const folders = [
@@ -43,6 +68,7 @@ const folders = [
   ...readdirSync(join(manifests, 'overlays')).map((name) => join(manifests, 'overlays', name)),
   join(home, 'home'),
   join(home, 'relays'),
+  join(home, 'three'),
 ]
 const objectsIn = (folder) => build(kubectls[0], folder)
 const named = (objects, kind, name) =>
@@ -74,6 +100,10 @@ test('the schemas find a value and a field that the API server would refuse', as
   const service = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'a' } }
   const wrong = [{ ports: [{ port: 'x' }] }, { selektor: {} }].map((spec) => ({ ...service, spec }))
   expect((await complaints(wrong)).join()).toMatch(/port must be integer.*selektor"' does not exist/s)
+})
+
+test.for(kustomizations)('%s has no field that a current kubectl warns about', (path) => {
+  expect(readFileSync(join(home, path), 'utf8')).not.toMatch(/^(?:bases|patches\w+|commonLabels|vars|imageTags):/m)
 })
 
 describe.skipIf(why !== '')(`the manifests${why}`, () => {
@@ -129,6 +159,16 @@ describe.skipIf(why !== '')(`the manifests${why}`, () => {
     const { mountPath } = containerOf(objects).volumeMounts.find(({ name }) => name === 'etcd')
     expect(configuration.pair.tls.keyFile).toBe(`${mountPath}/tls.key`)
   })
+
+  test('no folder that the page applies puts a placeholder into a Secret, by any kubectl here', () => {
+    const applied = [...page.matchAll(/kubectl apply -k ([\w/-]+)/g)].map(([, folder]) =>
+      join(home, folder.startsWith('deploy/') ? 'proxmox-watchdog' : '', folder),
+    )
+    expect(applied).toContain(join(home, 'three'))
+    const built = kubectls.flatMap((kubectl) => applied.flatMap((folder) => build(kubectl, folder)))
+    const secrets = built.filter(({ kind }) => kind === 'Secret')
+    expect(JSON.stringify(secrets)).not.toMatch(new RegExp(`REPLACE-ME|${btoa('REPLACE-ME')}`))
+  }, 60_000)
 
   test('each relay has a configuration that names the other by its service', () => {
     const objects = objectsIn(join(manifests, 'relay'))

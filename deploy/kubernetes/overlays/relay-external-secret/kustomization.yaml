@@ -2,7 +2,6 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: proxmox-watchdog
-bases:
-  - ../../relay/objects
 resources:
+  - ../../relay/objects
   - external-secret.yaml

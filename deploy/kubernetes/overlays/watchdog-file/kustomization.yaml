@@ -2,12 +2,12 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: proxmox-watchdog
-bases:
+resources:
   - ../../watchdog
 configMapGenerator:
   - name: watchdog-config
     behavior: replace
     files:
       - config.yaml
-patchesStrategicMerge:
-  - patch.yaml
+patches:
+  - path: patch.yaml

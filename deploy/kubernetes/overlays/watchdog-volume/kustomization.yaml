@@ -2,9 +2,8 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: proxmox-watchdog
-bases:
-  - ../../watchdog
 resources:
+  - ../../watchdog
   - claim.yaml
-patchesStrategicMerge:
-  - patch.yaml
+patches:
+  - path: patch.yaml
