@@ -46,6 +46,26 @@ export const RECIPES: readonly Recipe[] = [
     python: true,
     check: { args: ['-o', 'metadata'], says: /<resource-agent name="fence_ipmilan"/ },
   },
+  // The agents for rack PDUs, the Net-SNMP programs that they run, and an snmpd that plays the PDU.
+  {
+    name: 'fence_apc_snmp',
+    also: ['fence_eaton_snmp'],
+    packages: [
+      ['fence-agents-apc-snmp', 'fence-agents-eaton-snmp', 'python3-pexpect', 'python3-pycurl'],
+      ['python3-pexpect', 'python3-pycurl'],
+    ],
+    bare: ['fence-agents'],
+    alwaysUnpacked: true,
+    python: true,
+    check: { args: ['-o', 'metadata'], says: /<resource-agent name="fence_apc_snmp"/ },
+  },
+  {
+    name: 'snmpd',
+    also: ['snmpget', 'snmpset', 'snmpwalk'],
+    packages: [['snmpd', 'snmp']],
+    alwaysUnpacked: true,
+    check: { args: ['--version'], says: /NET-SNMP version/ },
+  },
   // The web pages of these, which their dependencies are for, are not what tests look at.
   {
     name: 'prometheus',

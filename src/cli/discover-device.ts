@@ -1,6 +1,7 @@
 import { parseDocument } from 'yaml'
 import { REGISTRIES } from '../app/registry.ts'
 import { SecretMissing, secretsOf } from '../config/secret.ts'
+import { isRecord } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
 import type { DeviceSetup, Inspected, SectionKey, SetupTarget } from '../ports/device-setup.ts'
 import type { DeviceError, DeviceIdentity, Outcome, PowerDriver } from '../ports/power-device.ts'
@@ -85,10 +86,13 @@ function yamlValue(text: string): unknown {
 
 async function ask({ driver, setup }: Kind, target: SetupTarget): Promise<DeviceFound> {
   const own = await setup.section(target)
-  if (!own.ok) return failureOf(own.error)
+  if (!own.ok) return own.error.code === 'not-supported' ? usage(own.error.sentence) : failureOf(own.error)
   const section = [
     ...own.value.filter(({ key }) => !Object.hasOwn(target.overrides, key)),
-    ...Object.entries(target.overrides).map(([key, value]) => ({ key, value })),
+    ...Object.entries(target.overrides).map(([key, value]) => ({
+      key,
+      value: overridden(own.value.find((each) => each.key === key)?.value, value),
+    })),
   ]
   const written = section.flatMap(({ key, value }) => (value === undefined ? [] : [[key, value]]))
   const parsed = (setup.hubSchema ?? driver.schema).safeParse(Object.fromEntries(written))
@@ -101,6 +105,11 @@ async function ask({ driver, setup }: Kind, target: SetupTarget): Promise<Device
   if (missing !== undefined) return usage(`The ${setup.login.secret} is missing: ${missing}.`)
   const seen = await (setup.inspect?.(settings) ?? read({ driver, setup }, settings))
   return seen.ok ? { ok: true, driver, setup, identity: seen.value, section } : failureOf(seen.error)
+}
+
+/** `--set` adds to a map, such as the options of an agent. It replaces any other value, and a reference to a secret. */
+function overridden(own: unknown, given: unknown): unknown {
+  return isRecord(own) && !('env' in own) && isRecord(given) ? { ...own, ...given } : given
 }
 
 function missingSecret(settings: unknown): string | undefined {

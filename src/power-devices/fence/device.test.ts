@@ -135,7 +135,47 @@ describe('an agent that works', () => {
   })
 })
 
+describe('an agent that lists no states', () => {
+  const PDU = `case $action$plug in list-status) printf '1,pve1,UNKNOWN\\n2,nas,UNKNOWN\\n3,,UNKNOWN\\n';;
+    status1) status;; status3) usage 'Failed: Unable to obtain correct plug status';; *) state=off; status;; esac`
+  const runs = () => readFileSync(join(dir, 'inputs'), 'utf8').match(/action=/g)?.length
+  const outlets = [
+    { outlet: '1', alias: 'pve1', state: 'on' },
+    { outlet: '2', alias: 'nas', state: 'off' },
+    { outlet: '3', state: 'unknown' },
+  ]
+
+  test('is asked for each outlet once in a check, and again in the next', async () => {
+    fakeAgent(PDU)
+    const pdu = await device()
+    expect(await pdu.identify(never)).toMatchObject({ value: { outlets } })
+    expect(await pdu.readAll(never)).toEqual({ ok: true, value: outlets })
+    expect(runs()).toBe(4)
+    writeFileSync(join(dir, 'state'), 'off')
+    expect(await pdu.readAll(never)).toMatchObject({ value: [{ state: 'off' }, {}, {}] })
+  })
+
+  test('and says OFF for an outlet that it does not have is not believed', async () => {
+    fakeAgent(PDU)
+    const pdu = await device()
+    await pdu.identify(never)
+    expect(errorOf(await pdu.read('9', never)).code).toBe('no-such-outlet')
+    expect(await pdu.read('nas', never)).toMatchObject({ value: { state: 'off' } })
+  })
+
+  test('is not asked for further outlets once the device is gone', async () => {
+    fakeAgent(`[ $action = status ] && usage 'Returned 1: Timeout: No Response from 127.0.0.1:161.'; ${PDU}`)
+    expect(errorOf(await (await device()).readAll(never)).code).toBe('unreachable')
+    expect(runs()).toBe(2)
+  })
+})
+
 describe('an agent that lies', () => {
+  test('ends with 0 and says UNKNOWN: that is not ON', async () => {
+    fakeAgent(`echo 'Status: UNKNOWN'`)
+    expect(await (await device()).read('', never)).toMatchObject({ value: { state: 'unknown' } })
+  })
+
   test('reports success while the status stays', async () => {
     fakeAgent(`case $action in status) status;; *) echo Success;; esac`)
     expect(errorOf(await (await device()).turnOff('', never))).toEqual({

@@ -1,6 +1,7 @@
 import { basename } from 'node:path'
 import {
   type DeviceError,
+  type DeviceErrorCode,
   type DeviceIdentity,
   deviceFailure,
   type Outcome,
@@ -15,6 +16,13 @@ import { type AgentRun, agentError, outletsOf, stateOf, unknownOptions } from '.
 
 const MAX_OUTPUT_BYTES = 256 * 1024
 const KILL_GRACE_MS = 1000
+/** How long `identify` may ask outlets for their states one by one. A power cycle or a person is waiting for it. */
+const IDENTIFY_STATES_WITHIN_MS = 8000
+/** A check calls `readAll` right after `identify`. Within this time, the outlets are not asked a second time. */
+const SAME_CHECK_WITHIN_MS = 1000
+
+/** After these failures it is pointless to ask for the next outlet. */
+const OF_WHOLE_DEVICE: readonly DeviceErrorCode[] = ['unreachable', 'timeout', 'credentials-refused', 'aborted']
 
 /** The options by which agents learn what they talk to, and which of it. */
 const ADDRESS_OPTIONS = ['ip', 'ipaddr', 'address', 'hostname', 'devices', 'device', 'ipport', 'port', 'plug'] as const
@@ -27,6 +35,10 @@ export class FenceDevice implements PowerDevice {
   readonly name: string
   readonly driver = 'fence'
   readonly #settings: FenceSettings
+  /** The most recent list of an agent that lists no states. Empty for other agents. */
+  #stateless: readonly OutletReading[] = []
+  /** The states that `identify` has just asked for. Any further run of the agent discards them. */
+  #identified: { readonly outlets: readonly OutletReading[]; readonly atMs: number } | undefined
 
   constructor(name: string, settings: FenceSettings) {
     this.name = name
@@ -44,8 +56,9 @@ export class FenceDevice implements PowerDevice {
       return typeof value === 'string' || typeof value === 'number' ? [`${key}=${publicAddress(String(value))}`] : []
     })
     const model = basename(agent)
-    const found = await this.readAll(signal)
-    if (!found.ok) {
+    const found = await this.#readOutlets(IDENTIFY_STATES_WITHIN_MS, signal)
+    if (found.ok) this.#identified = { outlets: found.value, atMs: performance.now() }
+    else {
       // An agent that cannot list, and whose status wants an outlet, still shows by `monitor` whether the device is there.
       if (found.error.code !== 'refused') return found
       const monitor = await this.#run('monitor', '', signal)
@@ -56,8 +69,19 @@ export class FenceDevice implements PowerDevice {
     return { ok: true, value: { deviceId, model, transport: 'fence agent', outlets: found.ok ? found.value : [] } }
   }
 
+  readAll(signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>> {
+    const identified = this.#identified
+    const { timeout } = this.#settings
+    this.#identified = undefined
+    const isSameCheck = identified !== undefined && performance.now() - identified.atMs < SAME_CHECK_WITHIN_MS
+    return isSameCheck && this.#stateless.length > 0
+      ? this.#askEach(identified.outlets, timeout, signal)
+      : this.#readOutlets(timeout, signal)
+  }
+
   /** By `list-status` or `list`; a device of one outlet (a BMC) by `status`, its outlet being the empty string. */
-  async readAll(signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>> {
+  async #readOutlets(statesWithinMs: number, signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>> {
+    this.#stateless = []
     for (const action of ['list-status', 'list'] as const) {
       const run = await this.#run(action, '', signal)
       if ('error' in run) return deviceFailure(run.error)
@@ -68,18 +92,46 @@ export class FenceDevice implements PowerDevice {
         return deviceFailure(error)
       }
       const outlets = outletsOf(run.outcome.stdout)
-      if (outlets.length > 0) return { ok: true, value: outlets }
-      break
+      if (outlets.length === 0) break
+      if (outlets.some(({ state }) => state !== 'unknown')) return { ok: true, value: outlets }
+      this.#stateless = outlets
+      return this.#askEach([], statesWithinMs, signal)
     }
     const single = await this.read('', signal)
     return single.ok ? { ok: true, value: [single.value] } : single
+  }
+
+  /**
+   * The agents for SNMP PDUs and NETIO list every outlet as UNKNOWN, and give its state only to `status`. This asks for
+   * the outlets that follow `known`, one at a time, since some devices allow only one session. Outlets that are not
+   * reached within `withinMs` are left out, and the caller reads the one that it needs.
+   */
+  async #askEach(
+    known: readonly OutletReading[],
+    withinMs: number,
+    signal: AbortSignal,
+  ): Promise<Outcome<readonly OutletReading[]>> {
+    const endMs = performance.now() + withinMs
+    const readings = [...known]
+    for (const listed of this.#stateless.slice(known.length)) {
+      if (performance.now() >= endMs) break
+      const read = await this.read(listed.outlet, signal)
+      if (!read.ok && OF_WHOLE_DEVICE.includes(read.error.code)) return read
+      readings.push(read.ok ? read.value : listed)
+    }
+    return { ok: true, value: readings }
   }
 
   async read(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>> {
     const run = await this.#run('status', outlet, signal)
     if ('error' in run) return deviceFailure(run.error)
     const state = stateOf(run.outcome)
-    if (state !== undefined) return { ok: true, value: { outlet, state } }
+    if (state === 'off' && isMissingNumber(outlet, this.#stateless)) {
+      const sentence = `${basename(run.agent)} does not list an outlet ${outlet}: check the outlet's number`
+      return deviceFailure({ code: 'no-such-outlet', sentence, mayHaveLanded: false })
+    }
+    const listed = this.#stateless.find((each) => each.outlet === outlet)
+    if (state !== undefined) return { ok: true, value: { ...listed, outlet, state } }
     if (!succeeded(run)) return deviceFailure(agentError(run))
     const sentence = `${basename(run.agent)} (status) contradicts itself: exit code 0 means ON, its output says OFF`
     return deviceFailure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
@@ -120,6 +172,7 @@ export class FenceDevice implements PowerDevice {
 
   async #run(action: AgentAction, outlet: string, signal: AbortSignal): Promise<AgentRun | { error: DeviceError }> {
     const { agent, plugOption, timeout } = this.#settings
+    this.#identified = undefined
     const input = agentInput(this.#settings, action, outlet)
     if ('problem' in input) {
       return {
@@ -144,6 +197,13 @@ export class FenceDevice implements PowerDevice {
     }
     return { agent, action, outcome, secrets: input.secrets, switches }
   }
+}
+
+/** `fence_apc_snmp` reports every answer but "on" as OFF, including the "no such instance" of SNMP v2c and v3. */
+function isMissingNumber(outlet: string, listed: readonly OutletReading[]): boolean {
+  const isNumber = (text: string) => /^\d+$/.test(text)
+  const isAnotherNumber = (each: OutletReading) => isNumber(each.outlet) && Number(each.outlet) !== Number(outlet)
+  return isNumber(outlet) && listed.length > 0 && listed.every(isAnotherNumber)
 }
 
 function succeeded(run: AgentRun): boolean {

@@ -62,4 +62,5 @@ export const fenceDriver = {
     const { FenceDevice } = await import('./device.ts')
     return new FenceDevice(name, settings)
   },
+  setup: async () => (await import('./setup.ts')).setup,
 } satisfies PowerDriver<FenceSettings>

@@ -5,7 +5,7 @@ import type { FenceSettings } from './driver.ts'
 export type AgentAction = 'on' | 'off' | 'status' | 'monitor' | 'list' | 'list-status'
 
 /** Options that hold a secret, also where it stands in the configuration as it is. */
-const SECRET_OPTION = /pass|secret|token|community|api.?key/i
+export const SECRET_OPTION = /pass|secret|token|community|api.?key/i
 
 /** What is written to an agent's standard input, and the secret values in it, none of which may ever be shown. */
 export type AgentInput = { readonly text: string; readonly secrets: readonly string[] }

@@ -9,9 +9,10 @@ const MAX_OUTLETS = 1024
  * What `status` said: exit code 0 is ON, 2 is OFF. But 2 is also how programs refuse their arguments, and a false OFF
  * would pass for a verified one: with words that speak against it, it is no answer (undefined).
  */
-export function stateOf(outcome: ChildOutcome): 'on' | 'off' | undefined {
+export function stateOf(outcome: ChildOutcome): OutletReading['state'] | undefined {
   if (outcome.end.kind !== 'exited' || outcome.timedOut || outcome.aborted) return undefined
-  const said = /\bstatus:\s*(on|off)\b/i.exec(outcome.stdout)?.[1]?.toLowerCase()
+  const said = /\bstatus:\s*(on|off|unknown)\b/i.exec(outcome.stdout)?.[1]?.toLowerCase()
+  if (said === 'unknown') return [0, 2].includes(outcome.end.exitCode) ? 'unknown' : undefined
   if (outcome.end.exitCode === 0) return said === 'off' ? undefined : 'on'
   if (outcome.end.exitCode !== 2 || said === 'on') return undefined
   if (said === 'off') return 'off'
@@ -63,6 +64,24 @@ const BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = {
 /** Most agents end with 1 whatever went wrong: their own message says more. */
 const BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceErrorCode; readonly hint?: string }[] = [
   { says: /have to set login password|correct privileges/i, code: 'credentials-refused' },
+  // The SNMP agents pass on the words of Net-SNMP, followed by the call to read the help.
+  {
+    says: /Returned \d+: .*(?:Timeout|Unknown host)/,
+    code: 'unreachable',
+    hint: 'check the address and the community: a PDU does not answer a wrong community',
+  },
+  { says: /Authentication failure|Unknown user name|Decryption error|authorizationError/, code: 'credentials-refused' },
+  {
+    says: /Reason: \(?(?:noAccess|notWritable|noSuchName|readOnly)/,
+    code: 'refused',
+    hint: 'check that the outlet exists, and that the community or user has write access',
+  },
+  { says: /Cannot run command \S*snmp(?:get|set|walk)/, code: 'agent-failed', hint: 'install the package snmp' },
+  {
+    says: /in eaton_set_device.*KeyError/s,
+    code: 'protocol-unsupported',
+    hint: 'the agent does not know this model: for an ePDU G3 or later, use the nut driver',
+  },
   { says: /Please use '-h' for usage|^usage:|Unrecognised action/im, code: 'refused' },
   { says: /Connection timed out|Timed out waiting to power/i, code: 'timeout' },
   {
