@@ -5,7 +5,7 @@ export type SocketRoute = {
 }[RouteName]
 
 export type PortRule = {
-  /** `viewer` includes this machine itself, unless `http.read` is `login`. */
+  /** `viewer` includes this machine itself, unless `http.read` is `login` or `http.url` names another host. */
   readonly needs: 'viewer' | 'operator' | 'socket'
   /** For a change whose body has no `by`: what the caller asked for, in the event that names them. */
   readonly asks?: string

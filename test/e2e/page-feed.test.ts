@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
 import { type HostHistory, PAGE_PATHS, type Update } from '../../src/api/page.ts'
+import { addToken } from '../../src/app/access/manage.ts'
+import { Caller } from '../faces/caller.ts'
 import { firing, fromAlertmanager, openAlertSite } from './site/alert-site.ts'
 
 test('history is kept before any page is open, and notifications link to the card at the address in force', async (context) => {
@@ -15,7 +17,9 @@ test('history is kept before any page is open, and notifications link to the car
     })
   configure('https://example.org/dog/')
   const daemon = await site.start()
-  const get = async <T>(path: string): Promise<T> => JSON.parse((await daemon.get(path)).text)
+  const added = addToken(site.stateDirectory, { name: 'page', role: 'viewer' })
+  const viewer = new Caller(`http://${site.address}:8000`, { authorization: `Bearer ${added.ok && added.token}` })
+  const get = async <T>(path: string): Promise<T> => JSON.parse((await viewer.call(path)).text)
   await expect.poll(async () => (await get<{ rounds: number }>('/api/v1/health')).rounds).toBeGreaterThan(2)
   expect((await get<HostHistory>(PAGE_PATHS.history.replace(':host', 'nas'))).timesS.length).toBeGreaterThan(1)
 

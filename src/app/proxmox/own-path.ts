@@ -4,7 +4,7 @@ import { statfsSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Configuration } from '../../config/configuration.ts'
-import { isOpenToNetwork } from '../../config/risks/plain.ts'
+import { openToNetworkAt } from '../../config/risks/plain.ts'
 import { SecretMissing } from '../../config/secret.ts'
 import type { OwnPath, Relied } from '../../core/audit/types.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
@@ -133,5 +133,6 @@ function bracketed(text: string): string {
 }
 
 function openApiOf(http: Configuration['http']): OwnPath['openApi'] {
-  return isOpenToNetwork(http) ? { where: `port ${http.port}`, withPage: http.read === 'everybody' } : undefined
+  const where = openToNetworkAt(http)
+  return where === undefined ? undefined : { where, withPage: http.read === 'everybody' }
 }

@@ -93,14 +93,23 @@ function staysHere(host: string, { ownAddresses = [] }: Pick<Surroundings, 'ownA
   return LOOPBACK.test(host) || ownAddresses.includes(host.replace(/^\[|\]$/g, ''))
 }
 
-/** Whether other machines can use the read-only API without a login. */
-export function isOpenToNetwork({ listen, read }: Configuration['http']): boolean {
-  return read !== 'login' && !LOOPBACK.test(listen)
+/** Where other machines can use the read-only API without a login, or undefined if they cannot. */
+export function openToNetworkAt({ listen, port, read, url }: Configuration['http']): string | undefined {
+  if (read === 'login') return undefined
+  if (!LOOPBACK.test(listen)) return `port ${port}`
+  return url === undefined || LOOPBACK.test(new URL(url).hostname) ? undefined : url
 }
 
 /** What others can read at our port, and the tokens that they send there. */
 export const apiOpen: RiskRule = ({ http, alerting }: Configuration): Risk[] => {
-  if (LOOPBACK.test(http.listen)) return []
+  const where = openToNetworkAt(http)
+  if (LOOPBACK.test(http.listen)) {
+    if (where === undefined) return []
+    const sentence = `Whoever reaches ${where} (http.url) can read the hosts, outlets and alerts without a login, unless the proxy there asks for one.`
+    return [
+      { code: 'api-open', sentence, remedy: 'Set `http: { read: login }`, and add a user with `users add NAME`.' },
+    ]
+  }
   const { hooks, relay, expectations } = alerting
   const callers = [
     ...(hooks === undefined ? [] : ['hooks']),
@@ -113,7 +122,7 @@ export const apiOpen: RiskRule = ({ http, alerting }: Configuration): Risk[] => 
     sentence: `Whoever reaches port ${http.port} of this machine can read its hosts, outlets and alerts without a login (http.listen is ${http.listen}).`,
     remedy: 'Set `http: { read: login }`, or `http: { listen: 127.0.0.1 }` where only this machine asks.',
   }
-  const open = isOpenToNetwork(http) ? [read] : []
+  const open = where === undefined ? [] : [read]
   if (callers.length === 0 || http.tls !== undefined) return open
   const sent: Risk = {
     code: 'secret-in-clear',

@@ -39,3 +39,14 @@ it.each([
   const loaded = load(http)
   expect(loaded.ok && apiOpen(loaded.configuration, {}).map(({ code }) => code)).toEqual(codes)
 })
+
+it.each([
+  ['url: "https://watchdog.example.org"', ['api-open']],
+  ['url: "http://192.0.2.5", read: everybody', ['api-open']],
+  ['url: "https://watchdog.example.org", read: login', []],
+  ['url: "http://localhost:8000"', []],
+  ['url: "http://[::1]:8000"', []],
+])('a port on loopback with %s has the risks %j', (http, codes) => {
+  const loaded = load(`listen: 127.0.0.1, ${http}`)
+  expect(loaded.ok && apiOpen(loaded.configuration, {}).map(({ code }) => code)).toEqual(codes)
+})

@@ -38,7 +38,9 @@ const openId = section({
     .refine((url) => isPlainUrl(url) && HTTPS_OR_LOOPBACK.test(url), 'an address with https:// is expected')
     .describe('The issuer, exactly as the provider gives it. Plain HTTP is accepted only on this machine.'),
   clientId: text.describe('The client that is registered there.'),
-  clientSecret: secret().describe('Its secret, sent as `client_secret_basic`.'),
+  clientSecret: secret().describe(
+    'Its secret, sent as `client_secret_basic`, or as `client_secret_post` if the provider refuses its encoded characters there.',
+  ),
   label: text.default('single sign-on').describe('The name of the provider on the login button.'),
   scopes: texts.default(['profile', 'email', 'groups']).describe('The scopes to ask for, besides `openid`.'),
   groupsClaim: text.default('groups').describe('The claim with the groups, in the ID token or the user info.'),
@@ -53,12 +55,14 @@ export const http = section({
     .refine(isPlainUrl, 'an address such as https://watchdog.example.org is expected, without login, query or fragment')
     .transform((url) => new URL(url).href.replace(/\/+$/, ''))
     .optional()
-    .describe('The address at which people open the page. Notifications link to it.'),
+    .describe(
+      'The address at which people open the page. Notifications link to it. Unless it names `localhost` or a loopback address, this machine needs a login like any other.',
+    ),
   read: z
     .enum(['local', 'everybody', 'login'])
     .default('local')
     .describe(
-      'Who may read without a login. `local`: this machine may read the page; the read-only API, /metrics and /pve are open to everybody. `everybody`: the page is, too. `login`: all of them need a login or a token.',
+      'Who may read without a login. `local`: this machine may read the page, unless `url` names another host; the read-only API, /metrics and /pve are open to everybody. `everybody`: the page is, too. `login`: all of them need a login or a token.',
     ),
   tls: tls
     .optional()

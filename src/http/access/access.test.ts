@@ -73,6 +73,33 @@ describe('reading', () => {
     expect(await local(headers).status(PAGE)).toBe(401)
   })
 
+  it.each(['https://watchdog.example.org', 'http://192.0.2.5:8000', 'http://localhost.example.org'])(
+    'with http.url %s this machine needs a login too, since a bare proxy looks the same',
+    async (url) => {
+      served.configure({ url })
+      const refusal = { status: 401, text: expect.stringContaining('proxmox-watchdog users add NAME') }
+      const inspecting = Object.entries(PORT_RULES).filter(([, { needs }]) => needs === 'viewer')
+      const closed = pathsOf((route) => inspecting.some(([name]) => ROUTES[name as SocketRoute] === route))
+      for (const path of [PAGE, ...closed]) expect(await local().call(path), path).toMatchObject(refusal)
+      expect((await local().session()).mayRead).toBe(false)
+      for (const path of OPEN) expect(await local().status(path), path).toBe(200)
+      expect(await script('viewer').status(PAGE)).toBe(200)
+      served.configure({ url, read: 'everybody' })
+      expect([await local().status(PAGE), await local().status('/api/v1/audit')]).toEqual([200, 401])
+    },
+  )
+
+  it.each(['http://localhost:8000', 'https://127.0.0.1/watchdog', 'http://[::1]:8000'])(
+    'with http.url %s this machine reads the page until a reload names another host',
+    async (url) => {
+      served.configure({ url })
+      const stream = await fetch(`${served.url}/api/v1/page/stream`)
+      expect(stream.status).toBe(200)
+      served.configure({ url: 'https://watchdog.example.org' })
+      await stream.text()
+    },
+  )
+
   it('another machine is not believed about its address or its Host', () => {
     const from = (remoteAddress: string, headers = {}, httpVersion = '1.1') =>
       ({ socket: { remoteAddress }, httpVersion, headers: { host: 'localhost', ...headers } }) as IncomingMessage
@@ -82,6 +109,7 @@ describe('reading', () => {
     const chain = { 'x-forwarded-for': '192.0.2.1, 192.0.2.2' }
     expect(sourceOf(from('10.0.0.5', chain), false)).toBe('10.0.0.5')
     expect(sourceOf(from('10.0.0.5', chain), true)).toBe('192.0.2.2')
+    expect(sourceOf(from('::1', { 'x-forwarded-for': 'any words' }), true)).toBe('::1')
   })
 
   it('`everybody` opens the page, but not what contacts nodes', async () => {
@@ -286,6 +314,20 @@ describe('a proxy', () => {
     ])
     configure('shared', ['*'])
     expect(await role('')).toBe('viewer')
+  })
+
+  it('a user in no group reads nothing, and nor does a request that names no user', async () => {
+    configure('shared')
+    expect(await through('anna', 'guests').status(PAGE)).toBe(401)
+    configure('shared', ['*'])
+    expect(await through('', 'admins').status(PAGE)).toBe(401)
+  })
+
+  it('only a caller with the secret is taken for the proxy, whose X-Forwarded-For is believed', async () => {
+    configure('shared')
+    const logins = await served.access.logins()
+    const shown = ['shared', 'guess', undefined].map((secret) => logins.isFromProxy({ header: () => secret }))
+    expect(shown).toEqual([true, false, false])
   })
 
   it('the proxy’s user needs a CSRF token too, and any name fits into an order', async () => {

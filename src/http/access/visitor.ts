@@ -30,10 +30,11 @@ export function credentialsOf(context: Context, { access }: Gate): Credentials {
 }
 
 export function identifyVisitor(context: Context, gate: Gate, shown = credentialsOf(context, gate)): Visitor {
-  const isLocal = isThisMachine(context.env.incoming) && !isFromOtherSite(context)
+  const looksLocal = isThisMachine(context.env.incoming) && !isFromOtherSite(context)
+  const isLocal = () => looksLocal && !namesOtherHost(gate.access.settings().url)
   const isOpen = () => {
     const { read } = gate.access.settings()
-    return read === 'everybody' || (read === 'local' && isLocal)
+    return read === 'everybody' || (read === 'local' && isLocal())
   }
   const identified = gate.logins.identify(shown)
   const { identity } = identified
@@ -41,7 +42,7 @@ export function identifyVisitor(context: Context, gate: Gate, shown = credential
     ...identified,
     by: identity && byOf(identity),
     mayRead: identity !== undefined || isOpen(),
-    mayInspect: identity !== undefined || (isOpen() && isLocal),
+    mayInspect: identity !== undefined || (isOpen() && isLocal()),
     mayAct: identity?.role === 'operator',
     mayStillRead: () => isOpen() || gate.logins.identify(shown).identity !== undefined,
   }
@@ -68,6 +69,14 @@ export function isThisMachine({ socket, headers, httpVersion }: IncomingMessage)
   return !isForwarded && LOOPBACK_ADDRESS.test(socket.remoteAddress ?? '') && LOOPBACK_HOST.test(headers.host ?? '')
 }
 
+/**
+ * Whether `http.url` suggests a proxy in front of the port. A proxy on this machine may leave no trace in a request:
+ * nginx 1.29.7 and later with a bare `proxy_pass` speaks HTTP/1.1, rewrites Host and adds no header.
+ */
+function namesOtherHost(url: string | undefined): boolean {
+  return url !== undefined && !LOOPBACK_HOST.test(new URL(url).host)
+}
+
 /** `same-site` is another port or subdomain, to which browsers do send our cookies. */
 export function isFromOtherSite(context: Context): boolean {
   return ['cross-site', 'same-site'].includes(context.req.header('sec-fetch-site') ?? '')
@@ -80,9 +89,12 @@ export function sourceOf({ socket, headers }: IncomingMessage, isOurProxy: boole
   return isIP(last) !== 0 && (isOurProxy || LOOPBACK_ADDRESS.test(peer)) ? last : peer
 }
 
+const LOGIN_NEEDED =
+  'This needs a login, or an API token for scripts. Add one on the watchdog’s machine: `proxmox-watchdog users add NAME` or `proxmox-watchdog tokens add NAME`.'
+
 export function loginNeeded(context: Context, { problem }: Visitor): Response {
   context.header('www-authenticate', 'Bearer realm="proxmox-watchdog"')
-  return errorAnswer(context, 'unauthorized', problem ?? 'This needs a login, or an API token for scripts.')
+  return errorAnswer(context, 'unauthorized', problem ?? LOGIN_NEEDED)
 }
 
 /** The refusal of a call that a browser may have been tricked into; undefined where it is the visitor's own. */
