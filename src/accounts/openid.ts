@@ -43,12 +43,14 @@ export class OpenId {
   }
 
   finish(settings: OpenIdSettings, callback: URL, attempt: string) {
-    return this.#withProvider(settings, async (provider): Promise<Person> => {
-      const tokens = await client.authorizationCodeGrant(provider, callback, {
-        expectedState: derive(attempt, 'state'),
-        expectedNonce: derive(attempt, 'nonce'),
-        pkceCodeVerifier: derive(attempt, 'verifier'),
-      })
+    return this.#withProvider(settings, async (provider, login): Promise<Person> => {
+      const tokens = await login.send(() =>
+        client.authorizationCodeGrant(provider, callback, {
+          expectedState: derive(attempt, 'state'),
+          expectedNonce: derive(attempt, 'nonce'),
+          pkceCodeVerifier: derive(attempt, 'verifier'),
+        }),
+      )
       // With an expected nonce the library insists on an ID token.
       const id = tokens.claims() as client.IDToken
       // Many providers keep all but the subject out of it.
@@ -65,7 +67,7 @@ export class OpenId {
   /** Discovery is not cached: it finds a dead provider before a person is sent there. */
   async #withProvider<Value>(
     { issuer, clientId, clientSecret }: OpenIdSettings,
-    use: (provider: client.Configuration) => Promise<Value>,
+    use: (provider: client.Configuration, login: ClientLogin) => Promise<Value>,
   ): Promise<Result<Value, OpenIdFailure>> {
     if (this.#calls >= MAX_OPENID_CALLS) {
       return failure('unreachable', `${MAX_OPENID_CALLS} logins are already waiting for ${issuer}.`)
@@ -74,17 +76,55 @@ export class OpenId {
     let provider: client.Configuration | undefined
     try {
       const url = new URL(issuer)
-      provider = await client.discovery(url, clientId, undefined, client.ClientSecretBasic(clientSecret.reveal()), {
+      const login = new ClientLogin(clientId, clientSecret.reveal())
+      provider = await client.discovery(url, clientId, undefined, login.authenticate, {
         timeout: TIMEOUT_S,
         // The configuration allows plain HTTP only on this machine.
         execute: url.protocol === 'http:' ? [client.allowInsecureRequests] : [],
       })
-      return { ok: true, ...(await use(provider)) }
+      return { ok: true, ...(await use(provider, login)) }
     } catch (error) {
       const code = provider === undefined ? 'unreachable' : 'refused'
       return failure(code, `A login through ${issuer} failed: ${reasonOf(error)}.`)
     } finally {
       this.#calls -= 1
+    }
+  }
+}
+
+/**
+ * Sends the client's id and secret to the token endpoint. RFC 6749, 2.3.1 has both form-encoded inside basic authentication,
+ * but some providers do not decode them. Dashes, dots and underscores, which openid-client would encode, are therefore
+ * sent as they are, and both kinds of provider read them alike.
+ */
+class ClientLogin {
+  readonly #secret: string
+  readonly #basic: string
+  readonly #isEncoded: boolean
+  #isInForm = false
+
+  constructor(id: string, secret: string) {
+    this.#secret = secret
+    this.#basic = `${encodeURIComponent(id)}:${encodeURIComponent(secret)}`
+    this.#isEncoded = this.#basic !== `${id}:${secret}`
+  }
+
+  readonly authenticate: client.ClientAuth = (server, metadata, body, headers) => {
+    if (this.#isInForm) client.ClientSecretPost(this.#secret)(server, metadata, body, headers)
+    else headers.set('authorization', `Basic ${btoa(this.#basic)}`)
+  }
+
+  /** If the provider refuses a login that had to be encoded, it is sent once more in the form, which all providers decode. */
+  async send<Value>(request: () => Promise<Value>): Promise<Value> {
+    try {
+      return await request()
+    } catch (error) {
+      const mayBeMisread =
+        error instanceof client.WWWAuthenticateChallengeError ||
+        (error instanceof client.ResponseBodyError && error.error !== 'invalid_grant')
+      if (!this.#isEncoded || !mayBeMisread) throw error
+      this.#isInForm = true
+      return request()
     }
   }
 }

@@ -13,12 +13,18 @@ const FORM =
   '<!doctype html><html lang="en"><title>Log in</title><form method="post"><input name="login" aria-label="Name"><button type="submit">Continue</button></form>'
 
 /** npm's oidc-provider on loopback. Those in `groups` log in by their name alone; anybody else is denied. */
-export async function startOpenIdProvider(options: { redirectUri: string; groups: Record<string, string[]> }) {
-  const { redirectUri, groups } = options
+export async function startOpenIdProvider(options: {
+  redirectUri: string
+  groups: Record<string, string[]>
+  clientId?: string
+  clientSecret?: string
+  /** It takes the id and the secret of basic authentication as they are, without decoding them. */
+  isLiteral?: boolean
+}) {
+  const { redirectUri, groups, clientId = 'watchdog', clientSecret = randomUUID() } = options
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   const issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  const [clientId, clientSecret] = ['watchdog', randomUUID()]
   const provider = new Provider(issuer, {
     clients: [{ client_id: clientId, client_secret: clientSecret, redirect_uris: [redirectUri] }],
     jwks: { keys: [generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ format: 'jwk' })] },
@@ -48,9 +54,15 @@ export async function startOpenIdProvider(options: { redirectUri: string; groups
     })
   }
   const serve = provider.callback()
-  server.on('request', (incoming, outgoing) =>
-    (incoming.url?.startsWith('/interaction/') ? interact : serve)(incoming, outgoing),
-  )
+  /** How the client authenticated in each request for a token. */
+  const logins: ('basic' | 'form')[] = []
+  server.on('request', (incoming, outgoing) => {
+    const basic = /^Basic (.*)/.exec(incoming.headers.authorization ?? '')?.[1]
+    if (incoming.url === '/token') logins.push(basic === undefined ? 'form' : 'basic')
+    // Encoding it once more cancels the decoding that oidc-provider does.
+    if (options.isLiteral && basic) incoming.headers.authorization = `Basic ${btoa(atob(basic).replaceAll('%', '%25'))}`
+    return (incoming.url?.startsWith('/interaction/') ? interact : serve)(incoming, outgoing)
+  })
   const close = () => new Promise<void>((resolve) => server.close(() => resolve()).closeAllConnections())
-  return { issuer, clientId, clientSecret, close }
+  return { issuer, clientId, clientSecret, logins, close }
 }

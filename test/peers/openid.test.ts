@@ -92,6 +92,19 @@ it('a wrong client secret is named in the log, and not shown', async () => {
   expect(served.notices.join()).not.toContain('mistyped')
 })
 
+it.each([
+  { clientId: '0a1b-2c3d_4.e', clientSecret: 'se-sa_me.~1', isLiteral: true, logins: ['basic'] },
+  { clientId: '1234@home', clientSecret: 'se+sa/me==', isLiteral: true, logins: ['basic', 'form'] },
+  { clientId: 'urn:dog', clientSecret: 'se+sa me:%41', isLiteral: false, logins: ['basic'] },
+])('the client $clientId logs in by $logins (provider does not decode: $isLiteral)', async ({ logins, ...client }) => {
+  await provider.close()
+  const redirectUri = served.url + OPENID_CALLBACK_PATH
+  provider = await startOpenIdProvider({ redirectUri, groups: { admin: ['admins'] }, ...client })
+  configure()
+  await follow(await callbackFor('admin'))
+  expect([(await browser.session()).user?.name, provider.logins]).toEqual(['admin', logins])
+})
+
 it('a login that starts under another name moves to http.url, once', async () => {
   browser.headers.host = 'localhost'
   const moved = await follow(OPENID_START_PATH)
