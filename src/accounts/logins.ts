@@ -99,7 +99,14 @@ export class LoginService implements Logins {
     const found = this.#parts.store.token(digest(token))
     if (!found.ok) return { problem: this.#unreadable(found) }
     if (found.value === undefined) return { problem: 'This API token is wrong or was removed.' }
-    return { identity: { name: found.value.name, role: found.value.role, via: 'token' } }
+    const { name, role, expiresMs } = found.value
+    if (expiresMs !== undefined && expiresMs <= this.#parts.clock.now().wallMs) {
+      const expired = `The API token ${name} expired at ${new Date(expiresMs).toISOString()}.`
+      const problem = `${expired} Replace it with \`tokens remove ${name}\` and \`tokens add ${name}\`.`
+      this.#warn('token', problem)
+      return { problem }
+    }
+    return { identity: { name, role, via: 'token' } }
   }
 
   #bySession(session: string): Identified {

@@ -4,6 +4,7 @@ import { failure } from '../core/result.ts'
 import type { Role } from '../ports/access.ts'
 import type { AccountKind } from '../ports/account-store.ts'
 import type { StoreFailureCode, StoreResult } from '../store/failure.ts'
+import { durationOf } from './arguments.ts'
 import { askSecret } from './ask.ts'
 import { type Cli, fail } from './cli.ts'
 import { stateDirectory } from './client.ts'
@@ -31,11 +32,15 @@ export function setPassword(cli: Cli, name: string): Promise<Exit> {
   })
 }
 
-export function addToken(cli: Cli, name: string, role: Role): Promise<Exit> {
+export async function addToken(cli: Cli, name: string, role: Role, expires?: string): Promise<Exit> {
+  const lasting = expires === undefined ? undefined : await durationOf('--expires', expires)
+  if (lasting?.ok === false) return fail(cli, lasting)
+  const expiresMs = lasting && Date.now() + lasting.ms
   return inDirectory(cli, (directory) => {
-    const added = manage.addToken(directory, { name, role })
+    const added = manage.addToken(directory, { name, role, expiresMs })
     if (!added.ok) return added
     cli.terminal.err(`Send this ${role} token as "Authorization: Bearer TOKEN". It cannot be shown again.`)
+    if (expiresMs !== undefined) cli.terminal.err(`It expires at ${new Date(expiresMs).toISOString()}.`)
     cli.terminal.raw(`${added.token}\n`)
     return added
   })
@@ -55,17 +60,27 @@ export function list(cli: Cli, kind: AccountKind, json: boolean): Promise<Exit> 
   return inDirectory(cli, (directory) => {
     const found = manage.listAccounts(directory, kind)
     if (!found.ok) return found
-    const shown = found.value.map(({ name, role, createdMs }) => ({
+    const shown = found.value.map(({ name, role, createdMs, expiresMs }) => ({
       name,
       role,
       created: new Date(createdMs).toISOString(),
+      expires: expiresMs === undefined ? undefined : new Date(expiresMs).toISOString(),
     }))
-    const rows = shown.map(({ name, role, created }) => [name, role, created.slice(0, 10)])
+    const hasExpiry = shown.some(({ expires }) => expires !== undefined)
+    const columns = hasExpiry ? [...COLUMNS, { title: 'EXPIRES' }] : COLUMNS
+    const rows = shown.map(({ name, role, created, expires }) =>
+      [name, role, created.slice(0, 10), expiryText(expires)].slice(0, columns.length),
+    )
     if (json) cli.terminal.out(JSON.stringify({ [`${kind}s`]: shown }, null, 2))
     else if (rows.length === 0) cli.terminal.out(`There are no ${kind}s in ${directory}. Add one: ${kind}s add NAME`)
-    else cli.terminal.out(table(COLUMNS, rows, canvasOf(cli.terminal)).join('\n'))
+    else cli.terminal.out(table(columns, rows, canvasOf(cli.terminal)).join('\n'))
     return found
   })
+}
+
+function expiryText(expires: string | undefined): string {
+  if (expires === undefined) return 'never'
+  return `${expires.slice(0, 10)}${Date.parse(expires) <= Date.now() ? ' (expired)' : ''}`
 }
 
 const EXITS: Partial<Record<StoreFailureCode, Exit>> = { invalid: 'usage', exists: 'no', missing: 'no' }

@@ -10,6 +10,8 @@ export type Account = {
   /** Of the password or the token. */
   readonly hash: string
   readonly createdMs: number
+  /** When a token stops working. Undefined if it never does. */
+  readonly expiresMs?: number
 }
 
 export type StoredSession = {

@@ -30,9 +30,16 @@ const MIGRATIONS: readonly Migration[] = [
         expires_ms integer not null
       ) strict;`,
   },
+  { version: 2, name: 'token expiry', sql: 'alter table account add column expires_ms integer' },
 ]
 
-const ACCOUNTS = 'select kind, name, role, hash, created_ms as createdMs from account'
+/**
+ * A file stays at schema 1 until a token with an expiry is added. Logins therefore need no write after an upgrade, which
+ * a full disk would refuse, and an older version refuses only a file whose expiry it would ignore.
+ */
+const ON_OPENING = MIGRATIONS.slice(0, 1)
+
+type AccountRow = Omit<Account, 'createdMs' | 'expiresMs'> & { created_ms: number; expires_ms?: number | null }
 
 /**
  * `accounts.sqlite` in the state directory. It is apart from the state, which one process locks for itself: accounts can
@@ -52,45 +59,48 @@ export class AccountFile implements AccountStore {
   }
 
   list(kind: AccountKind) {
-    return this.#rows<Account>(`${ACCOUNTS} where kind = ? order by name`, kind)
+    return this.#accounts('kind = ? order by name', kind)
   }
 
   user(name: string) {
-    return this.#row<Account>(`${ACCOUNTS} where kind = 'user' and name = ?`, name)
+    return first(this.#accounts("kind = 'user' and name = ?", name))
   }
 
   token(hash: string) {
-    return this.#row<Account>(`${ACCOUNTS} where kind = 'token' and hash = ?`, hash)
+    return first(this.#accounts("kind = 'token' and hash = ?", hash))
   }
 
-  add({ kind, name, role, hash, createdMs }: Account) {
-    const sql = 'insert into account values (?, ?, ?, ?, ?) on conflict do nothing'
-    return this.#write(sql, kind, name, role, hash, createdMs)
+  add({ kind, name, role, hash, createdMs, expiresMs }: Account) {
+    const values = [kind, name, role, hash, createdMs]
+    const insert = 'insert into account (kind, name, role, hash, created_ms'
+    if (expiresMs === undefined) return this.#write(`${insert}) values (?, ?, ?, ?, ?) on conflict do nothing`, values)
+    const sql = `${insert}, expires_ms) values (?, ?, ?, ?, ?, ?) on conflict do nothing`
+    return this.#write(sql, [...values, expiresMs], MIGRATIONS)
   }
 
   setPassword(name: string, hash: string) {
-    return this.#write("update account set hash = ? where kind = 'user' and name = ?", hash, name)
+    return this.#write("update account set hash = ? where kind = 'user' and name = ?", [hash, name])
   }
 
   remove(kind: AccountKind, name: string) {
-    return this.#write('delete from account where kind = ? and name = ?', kind, name)
+    return this.#write('delete from account where kind = ? and name = ?', [kind, name])
   }
 
   session(hash: string) {
     const sql = 'select hash, name, via, basis, expires_ms as expiresMs from session where hash = ?'
-    return this.#row<StoredSession>(sql, hash)
+    return first(this.#rows<StoredSession>(sql, hash))
   }
 
   addSession({ hash, name, via, basis, expiresMs }: StoredSession, nowMs: number) {
     const prune = `delete from session where expires_ms <= ? or rowid in
       (select rowid from session where name = ? and via = ? order by rowid desc limit -1 offset ?)`
-    const pruned = this.#write(prune, nowMs, name, via, MAX_SESSIONS_PER_USER - 1)
+    const pruned = this.#write(prune, [nowMs, name, via, MAX_SESSIONS_PER_USER - 1])
     if (!pruned.ok) return pruned
-    return this.#write('insert into session values (?, ?, ?, ?, ?)', hash, name, via, basis, expiresMs)
+    return this.#write('insert into session values (?, ?, ?, ?, ?)', [hash, name, via, basis, expiresMs])
   }
 
   removeSession(hash: string) {
-    return this.#write('delete from session where hash = ?', hash)
+    return this.#write('delete from session where hash = ?', [hash])
   }
 
   close(): void {
@@ -98,9 +108,15 @@ export class AccountFile implements AccountStore {
     this.#open = undefined
   }
 
-  #row<Row>(sql: string, key: string): StoreResult<{ value: Row | undefined }> {
-    const found = this.#rows<Row>(sql, key)
-    return found.ok ? { ok: true, value: found.value[0] } : found
+  #accounts(where: string, key: string): StoreResult<{ value: Account[] }> {
+    const found = this.#rows<AccountRow>(`select * from account where ${where}`, key)
+    if (!found.ok) return found
+    const value = found.value.map(({ created_ms, expires_ms, ...account }) => ({
+      ...account,
+      createdMs: created_ms,
+      expiresMs: expires_ms ?? undefined,
+    }))
+    return { ok: true, value }
   }
 
   #rows<Row>(sql: string, key: string): StoreResult<{ value: Row[] }> {
@@ -113,14 +129,16 @@ export class AccountFile implements AccountStore {
     }
   }
 
-  /** Answers whether a row was changed. */
-  #write(sql: string, ...values: SQLInputValue[]): StoreResult<{ value: boolean }> {
+  /** Returns whether a row was changed. `needs` lists the migrations without which `sql` cannot run. */
+  #write(sql: string, values: SQLInputValue[], needs: readonly Migration[] = []): StoreResult<{ value: boolean }> {
     try {
       ensureDirectory(this.#directory)
       // SQLite would create it readable by others.
       closeSync(openSync(this.#file, 'a', 0o600))
       const opened = this.#connect()
-      return opened.ok ? { ok: true, value: opened.database.prepare(sql).run(...values).changes > 0 } : opened
+      if (!opened.ok) return opened
+      const ready = migrate(opened.database, needs)
+      return ready.ok ? { ok: true, value: opened.database.prepare(sql).run(...values).changes > 0 } : ready
     } catch (error) {
       return this.#failed(error, 'written')
     }
@@ -137,7 +155,7 @@ export class AccountFile implements AccountStore {
     this.#open = { database, inode }
     const found = schemaVersion(database)
     const accepted = found.version === 0 ? undefined : acceptSchema(this.#file, found, MIGRATIONS.length)
-    const ready = accepted?.ok === false ? accepted : migrate(database, MIGRATIONS)
+    const ready = accepted?.ok === false ? accepted : migrate(database, ON_OPENING)
     if (ready.ok) return { ok: true, database }
     this.close()
     return ready
@@ -149,4 +167,8 @@ export class AccountFile implements AccountStore {
     if (why.code !== 'corrupt') return why
     return { ...why, sentence: `${why.sentence} Restore it, or move it away and add the accounts again.` }
   }
+}
+
+function first<Row>(found: StoreResult<{ value: Row[] }>): StoreResult<{ value: Row | undefined }> {
+  return found.ok ? { ok: true, value: found.value[0] } : found
 }

@@ -19,7 +19,7 @@ export async function addUser(directory: string, { password, ...user }: Named & 
 }
 
 /** The token itself is known only to the caller. */
-export function addToken(directory: string, named: Named): StoreResult<{ token: string }> {
+export function addToken(directory: string, named: Named & Pick<Account, 'expiresMs'>): StoreResult<{ token: string }> {
   const token = TOKEN_PREFIX + randomSecret()
   const added = add(directory, { ...named, kind: 'token', hash: digest(token) })
   return added.ok ? { ok: true, token } : added

@@ -33,8 +33,9 @@ export function tokensCommand(cli: Cli): Command {
     .description('create a token and print it, this once')
     .argument('<name>', 'what uses it; events show this name')
     .addOption(roleOption('viewer'))
-    .action(async (name: string, { role }: { role: Role }) =>
-      cli.end(await (await actions()).addToken(cli, name, role)),
+    .option('--expires <duration>', 'how long it is valid, such as 90d; by default until it is removed')
+    .action(async (name: string, { role, expires }: { role: Role; expires?: string }) =>
+      cli.end(await (await actions()).addToken(cli, name, role, expires)),
     )
   return withRemoveAndList(tokens, cli, 'token')
 }

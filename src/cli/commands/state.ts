@@ -22,13 +22,35 @@ export function stateCommand(cli: Cli): Command {
 
 async function backup(cli: Cli, file: string): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
-  const { resolve } = await import('node:path')
+  const { dirname, resolve } = await import('node:path')
   const found = await clientOf(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('backup', { body: { file: resolve(file) }, timeoutMs: BACKUP_TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply.exit === 'no' ? { ...reply, exit: 'cannotCreate' } : reply)
   cli.terminal.out(`The state was copied to ${reply.value.file}.`)
+  cli.terminal.err('To come back on a new machine you also need these, which the copy does not hold:')
+  for (const line of await leftOut(dirname(found.client.path))) cli.terminal.err(`  - ${line}`)
   return 'ok'
+}
+
+/** These are the files of the state directory that a new machine needs besides the state itself. */
+const BESIDE_THE_STATE = {
+  'accounts.sqlite': 'users and API tokens',
+  known_hosts: 'the SSH host keys of the nodes',
+}
+
+async function leftOut(directory: string): Promise<string[]> {
+  const { readdir } = await import('node:fs/promises')
+  const { join } = await import('node:path')
+  // A directory that cannot be listed may hold all of them.
+  const present = await readdir(directory).catch(() => Object.keys(BESIDE_THE_STATE))
+  return [
+    'the configuration file, and the environment variables of the service',
+    'the files that they name: secrets, SSH keys, certificates and scripts',
+    ...Object.entries(BESIDE_THE_STATE)
+      .filter(([name]) => present.includes(name))
+      .map(([name, what]) => `${join(directory, name)}: ${what}`),
+  ]
 }
 
 async function exportTo(cli: Cli, file: string | undefined): Promise<Exit> {
