@@ -1,0 +1,30 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { EMPTY_SNAPSHOT, initialState } from '../../core/state/initial.ts'
+import type { Input, State } from '../../core/state/types.ts'
+import { POLICY } from '../testing/fakes.ts'
+import { ManualClock } from '../testing/manual-clock.ts'
+import { Election } from './election.ts'
+import { Pair } from './pair.ts'
+import type { PairParts } from './parts.ts'
+
+test('an operation counts as possibly late until etcd confirms the term after the last of its OFFs', async () => {
+  const clock = new ManualClock()
+  const off = { op: 'off', intent: 'cycle' }
+  const withOut = (commands: object) => ({ ...initialState(EMPTY_SNAPSHOT, POLICY, clock.now()), commands }) as State
+  let state = withOut({ first: off, second: off })
+  const pair = new Pair({ clock, settings: { name: 'a' }, state: () => state, position: { load: () => {} } } as unknown as PairParts)
+  const asked = vi.spyOn(Election.prototype, 'refusal')
+  onTestFinished(() => asked.mockRestore())
+  pair.refusal()
+  const election = asked.mock.contexts[0] as Election
+  Object.assign(election, { term: { permit: async () => ({ ok: true }), put: () => {} } })
+  election.debts.permitted('cycle')
+  const isLateAfter = async (command: string, stillOut: object) => {
+    pair.decide(state, { kind: 'command-result', command, result: { ok: true } } as unknown as Input, clock.now())
+    state = withOut(stillOut)
+    await clock.settle()
+    return election.debts.mayBeLate.has('cycle')
+  }
+  expect(await isLateAfter('first', { second: off })).toBe(true)
+  expect(await isLateAfter('second', {})).toBe(false)
+})

@@ -1,0 +1,65 @@
+import { expect, test, vi } from 'vitest'
+import { HEAD, LEADER } from '../../core/pair/records.ts'
+import { MAX_BATCH_ROWS } from '../../core/pair/rows.ts'
+import type { SharedStore, SharedWrite } from '../../ports/pair.ts'
+import { ManualClock } from '../testing/manual-clock.ts'
+import type { PairParts } from './parts.ts'
+import { Term } from './term.ts'
+
+/** Returns a term whose transactions wait until the test answers them. */
+function openTerm() {
+  const clock = new ManualClock()
+  const writes: SharedWrite[] = []
+  const waiting: ((outcome: Awaited<ReturnType<SharedStore['write']>>) => void)[] = []
+  const write: SharedStore['write'] = (asked) => {
+    writes.push(asked)
+    return new Promise((resolve) => waiting.push(resolve))
+  }
+  const parts = { clock, store: { write }, settings: { name: 'a' }, sideRows: { owns: () => false, read: () => {} } }
+  const onLost = vi.fn()
+  const term = new Term(parts as unknown as PairParts, {
+    entries: new Map([[LEADER, 'a']]),
+    anchor: { pairMs: 0, at: clock.now(), isGuess: false },
+    count: 0,
+    whole: true,
+    onLost,
+    onTrouble: () => {},
+  })
+  const answer = (found?: Map<string, string>) => {
+    waiting.shift()?.({ ok: true, isWritten: found === undefined, found: found ?? new Map() })
+    return clock.settle()
+  }
+  return { term, writes, answer, onLost }
+}
+
+test('a permit waits until the last batch of rows is in etcd', async () => {
+  const { term, answer } = openTerm()
+  for (let row = 0; row <= MAX_BATCH_ROWS; row += 1) term.put(`rows/${row}`, row)
+  const permitted = vi.fn()
+  void term.permit().then(permitted)
+  await answer()
+  expect(permitted).not.toHaveBeenCalled()
+  await answer()
+  expect(permitted).toHaveBeenCalledWith({ ok: true })
+})
+
+test('a row that changes while it is being copied is copied again', async () => {
+  const { term, writes, answer } = openTerm()
+  term.put('rows/1', 1)
+  void term.permit()
+  term.put('rows/1', 2)
+  void term.permit()
+  await answer()
+  expect(writes.map(({ put }) => new Map(put).get('rows/1'))).toEqual(['1', '2'])
+})
+
+test('a term ends when a successor has written, and then asks etcd nothing more', async () => {
+  const { term, writes, answer, onLost } = openTerm()
+  const permit = term.permit()
+  const head = new Map(writes[0]?.put).get(HEAD) ?? ''
+  await answer(new Map(Object.entries({ [LEADER]: 'b', [HEAD]: head })))
+  expect(onLost).toHaveBeenCalledWith('Its lease has expired.')
+  const again = term.permit()
+  expect(writes).toHaveLength(1)
+  expect([(await permit).ok, (await again).ok]).toEqual([false, false])
+})

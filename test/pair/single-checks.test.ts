@@ -1,0 +1,115 @@
+import { expect, test } from 'vitest'
+import { judgeDebt } from '../../src/core/pair/debts.ts'
+import { decidePaired } from '../../src/core/pair/decide.ts'
+import { fitterOf, sightingsOf } from '../../src/core/pair/members.ts'
+import { anchored, localInstant } from '../../src/core/pair/pair-time.ts'
+import type { Head, Member } from '../../src/core/pair/records.ts'
+import type { PairInput } from '../../src/core/pair/types.ts'
+import { outletKey, type PowerOperation } from '../../src/core/power/types.ts'
+import { Draft } from '../../src/core/state/draft.ts'
+import { roundOf } from '../../src/core/state/initial.ts'
+import type { State } from '../../src/core/state/types.ts'
+import { later } from '../../src/core/time.ts'
+import { NOON } from '../faces/clock.ts'
+import { calm, cycling, hostNow } from '../faces/situation.ts'
+
+const CYCLE = Object.values(cycling().intents)[0]!
+const OUTLET = CYCLE.legs[0]!.ref
+const HOUR_MS = 3_600_000
+
+function judged(state: State, isInformed = true) {
+  const debt = { ...OUTLET, intent: CYCLE.id, target: 'pve2', reason: '', offAt: later(NOON, -HOUR_MS), holdMs: 1000 }
+  return judgeDebt(state, debt, { isInformed, mayBeLate: false }, NOON)
+}
+
+const during = (changes: Partial<PowerOperation>) => ({
+  ...cycling(),
+  intents: { [CYCLE.id]: { ...CYCLE, mustBeOnBy: later(NOON, -1), ...changes } },
+})
+
+test('a former leader leaves the ON to a known leader until it is overdue', () => {
+  const inTime = during({ mustBeOnBy: later(NOON, 1000) })
+  expect([judged(inTime), judged(during({})), judged(inTime, false)]).toEqual(['wait', 'pay', 'pay'])
+})
+
+test('a former leader does not turn on an outlet that another operation holds off', () => {
+  expect([judged(during({ id: 'another' })), judged(during({ kind: 'off' }))]).toEqual(['forget', 'forget'])
+})
+
+test('a former leader leaves off what a person turned off, unless the leader may have lost rows', () => {
+  const state = structuredClone(calm())
+  Object.assign(state.outlets, { [outletKey(OUTLET)]: { personOffSince: NOON } })
+  expect(judged(state)).toBe('forget')
+  const draft = new Draft(state, NOON)
+  draft.putMeta({ forcedDryRun: 'etcd was restored.' })
+  expect(judged(draft.state)).toBe('pay')
+})
+
+const FOLLOWER = { role: 'follower', policy: { witnesses: 1, aloneForMs: 0, whenAlone: 'hold' }, vantages: {} } as const
+const TAKEOVER = {
+  pair: { ...FOLLOWER, role: 'leader' },
+  takeover: { name: 'b', from: 'a', leaseMs: 15_000, breadcrumbs: [] },
+} as const
+
+const decided = (state: State, input: Partial<PairInput>, now = NOON) =>
+  decidePaired(state, { kind: 'pair', pair: FOLLOWER, ...input }, now).state
+
+test('an instance that has stood still drops its verdicts, whether etcd or its own clock shows it', () => {
+  const isDown = (state: State) => state.hostsNow.pve2?.verdict === 'down'
+  const state = calm({ hostsNow: { pve2: hostNow('pve2', 'down', 8) } })
+  const fresh = [decided(state, {}), decided(state, TAKEOVER)]
+  const stale = [decided(state, { stoodStill: true }), decided(state, TAKEOVER, later(NOON, HOUR_MS))]
+  expect([...fresh, ...stale].map(isDown)).toEqual([true, true, false, false])
+})
+
+test('a successor does not trust its own reading of an outlet that the former leader was switching', () => {
+  const { readings } = decided({ ...cycling(), devicesNow: calm().devicesNow }, TAKEOVER).devicesNow[OUTLET.device]!
+  expect(Object.keys(calm().devicesNow[OUTLET.device]!.readings).filter((outlet) => !(outlet in readings))).toEqual([
+    OUTLET.outlet,
+  ])
+})
+
+test('a follower writes none of the rows that a single instance writes at its start', () => {
+  const state = decided(calm(), {})
+  const breadcrumbs = [{ ...OUTLET, intent: 'lost', target: 'pve2', reason: '', offAt: NOON, holdMs: 1000 }]
+  expect(decidePaired(state, { kind: 'marks-found', breadcrumbs }, NOON).state.intents).toEqual({})
+})
+
+test('a witness reports nothing from an old round, and reports life after one reply of the kernel', () => {
+  const state = calm({ hostsNow: { pve2: { ...hostNow('pve2', 'down', 8), wedgedRounds: 1 } } })
+  const after = (ms: number) => sightingsOf(state, later(roundOf(state).at, ms), () => ({ loss: 0 }))
+  expect(after(2 * state.policy.intervalMs)).toEqual({ pve2: { verdict: 'wedged', loss: 0 } })
+  expect(after(2 * state.policy.intervalMs + 1)).toEqual({})
+})
+
+test('the lead is not handed to an observer, nor to an instance with a problem of its own', () => {
+  const member = (problems: string[], observer = false) => ({ problems, observer }) as unknown as Member
+  const others = [member([], true), member(['cannot write its state']), member(['cannot reach a'])]
+  expect(fitterOf(member(['cannot reach a', 'cannot reach b']), others)).toBe(others[2])
+})
+
+const NOW = { bootId: 'this', monoMs: 60_000, wallMs: 9 * HOUR_MS }
+const HEAD = { pairMs: HOUR_MS, wallMs: NOW.wallMs } as Head
+
+test('an instant counts as from an earlier boot if it precedes this boot or rests on a guess', () => {
+  const bootOf = (agoMs: number, isGuess: boolean) =>
+    localInstant(HOUR_MS - agoMs, { pairMs: HOUR_MS, at: NOW, isGuess }, NOW).bootId
+  expect([bootOf(1000, false), bootOf(1000, true), bootOf(61_000, false)]).toEqual([
+    'this',
+    'before-this-boot',
+    'before-this-boot',
+  ])
+})
+
+test('pair time that has run ahead of the leader is set back, so that no hold is cut short', () => {
+  const ahead = { pairMs: HOUR_MS + 30_000, at: NOW, isGuess: false }
+  expect([anchored(ahead, HEAD, NOW, 30_000).pairMs, anchored(ahead, HEAD, NOW, 29_000).pairMs]).toEqual([
+    ahead.pairMs,
+    HOUR_MS,
+  ])
+})
+
+test('pair time from an earlier boot is a guess until a leader is heard', () => {
+  const known = { pairMs: HOUR_MS, at: { ...NOW, bootId: 'earlier' }, isGuess: false }
+  expect([anchored(known, HEAD, NOW, undefined).isGuess, anchored(known, HEAD, NOW, 0).isGuess]).toEqual([true, false])
+})
