@@ -2,6 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { needsOf } from '../../src/core/audit/access/features.ts'
 import { failure } from '../../src/core/result.ts'
 import type { GuestSoftware } from '../../src/lab/world/cluster/guest-system.ts'
+import { addTask } from '../../src/lab/world/cluster/tasks.ts'
 import { type GuestSite, openGuestSite, RECOVERY, type SiteSpec, WATCHDOG, WEB } from './site.ts'
 
 const ORDER = { guest: 'web', by: 'anna' }
@@ -126,4 +127,11 @@ test.for<[string, string, (site: GuestSite) => unknown]>([
     return failure('timeout', 'No reply.')
   })
   expect(await tested(site)).toMatchObject({ value: { state, ...saying(words) } })
+})
+
+test('a test hangs no VM on which a task runs', async () => {
+  const site = await openGuestSite(GUARDED)
+  addTask(site.lab.world, site.cluster, { node: 'pve1', type: 'qmmove', id: '100', forMs: 3_600_000 })
+  expect(await site.commands.test({ ...ORDER, confirm: 'web' })).toMatchObject({ ok: false, ...saying('qmmove') })
+  expect(site.system().frozen).toBeUndefined()
 })

@@ -2,6 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { siteHold } from '../../src/core/guests/recover.ts'
 import type { PowerRequest } from '../../src/core/power/types.ts'
 import { failure } from '../../src/core/result.ts'
+import { Draft } from '../../src/core/state/draft.ts'
 import type { State } from '../../src/core/state/types.ts'
 import { addTask } from '../../src/lab/world/cluster/tasks.ts'
 import { NOON } from '../faces/clock.ts'
@@ -62,6 +63,7 @@ test.for<[string, string, Happening]>([
   ['another guest hangs too', 'several-hang', (site) => site.hang(DB)],
   ['another guest begins to hang a minute later', 'several-hang', (site) => site.pass(1).then(() => site.hang(DB))],
   ['another guest has an I/O error', 'several-hang', halt('io-error', DB)],
+  ['the QEMU of another guest does not answer', 'several-hang', halt('blocked', DB)],
   ['recovery is paused', 'paused', handsOff('*', 'operator')],
   ['its node is being updated', 'paused', handsOff('pve1', 'update')],
   [
@@ -156,6 +158,81 @@ test.for<[string, Happening]>([
   expect([looked.mock.calls.length, resets(site)]).toEqual([1, 0])
 })
 
+type Look = Extract<Awaited<ReturnType<GuestSite['parts']['watch']['lookAtGuest']>>, { ok: true }>['value']
+
+/** Lets a VM hang until its last look, and calls `happen` while that look waits for its reply. */
+async function lastLook(happen: (site: GuestSite, look: Look) => unknown, spec?: SiteSpec) {
+  const site = await hung(spec)
+  const { watch } = site.parts
+  const look = watch.lookAtGuest.bind(watch)
+  const looked = vi.spyOn(watch, 'lookAtGuest').mockImplementation(async (...asked) => {
+    const found = structuredClone(await look(...asked))
+    if (found.ok) await happen(site, found.value)
+    return found
+  })
+  for (let poll = 0; poll < 2 * ENOUGH && looked.mock.calls.length === 0; poll += 1) await site.pass(0.5)
+  expect(looked).toHaveBeenCalledOnce()
+  return site
+}
+
+const listedAs =
+  (changes: object) =>
+  ({ parts }: GuestSite) => {
+    const model = parts.model()
+    const guests = model.guests.map((guest) => (guest.id === WEB ? { ...guest, ...changes } : guest))
+    vi.spyOn(parts, 'model').mockReturnValue({ ...model, guests })
+  }
+
+test('a VM is reset after a last look of 30 seconds, and not after a longer one', async () => {
+  expect(resets(await lastLook((site) => site.advance(30_000)))).toBe(1)
+  const site = await lastLook((site) => site.advance(30_001))
+  expect(resets(site)).toBe(0)
+  expect(site.said('guest-hung')).toEqual([expect.stringContaining('(last-look): pve1 answers too slowly')])
+})
+
+test.for<[string, string, (site: GuestSite, look: Look) => unknown]>([
+  ['cannot read the tasks', 'last-look', (_, look) => Object.assign(look, { tasks: undefined })],
+  [
+    'cannot read its status',
+    'last-look',
+    ({ parts }) => vi.spyOn(parts.vms, 'sample').mockResolvedValue(failure('timeout', 'No reply.')),
+  ],
+  ['finds a disk on an inactive storage', 'storage', (_, look) => Object.assign(look.config, { storages: ['gone'] })],
+  ['finds a task that only the cluster lists', 'task', listedAs({ task: { type: 'qmigrate' } })],
+])('a VM is not reset if the last look %s', async ([, code, happen]) => {
+  const site = await lastLook(happen)
+  expect([resets(site), site.said('guest-hung')]).toEqual([0, [expect.stringContaining(`Not reset (${code})`)]])
+})
+
+test('a VM that has moved to another node by the last look is not reset', async () => {
+  expect(resets(await lastLook(listedAs({ node: 'pve2' }), { nodes: ['pve1', 'pve2'] }))).toBe(0)
+})
+
+test('no reset is decided once the watchdog is stopping', async () => {
+  const stopping = new AbortController()
+  const site = await lastLook(() => stopping.abort(), { parts: { signal: stopping.signal } })
+  expect([resets(site), site.said('guest-recovering')]).toEqual([0, []])
+})
+
+test.for<[string, Happening]>([
+  [
+    'answers a probe',
+    ({ parts }) => vi.spyOn(parts, 'probe').mockImplementation(async ({ id }) => ({ answered: [id], dead: [] })),
+  ],
+  ['loses its storage', ({ lab }) => lab.act({ kind: 'hang', host: 'nas' })],
+])('a VM that %s just after the decision to reset it is not reset', async ([, happen]) => {
+  const site = await hung()
+  const { watch } = site.parts
+  const refresh = watch.refresh.bind(watch)
+  // Only the last look asks for the HA state.
+  vi.spyOn(watch, 'refresh').mockImplementation(async (sections) => {
+    if (sections.includes('ha')) await happen(site)
+    return refresh(sections)
+  })
+  await site.pass(ENOUGH)
+  expect(resets(site)).toBe(0)
+})
+
 test('when the others come back, a VM that still hangs gets its full time again', async () => {
   const site = await hung()
   await site.hang(DB)
@@ -226,4 +303,22 @@ test('no guest is reset in a power failure, or where it is recovered as a host',
   expect(siteHold(state, 'pve1', undefined, NOON)).toBeUndefined()
   expect(siteHold(failing, 'pve1', undefined, NOON)?.code).toBe('power-failure')
   expect(siteHold(state, 'pve1', 'pve2', NOON)?.code).toBe('has-power-device')
+})
+
+test.for(['pve1', 'web'])('a pause of %s holds back a guest that is itself a host', (target) => {
+  const request = { id: 'r', target, purpose: 'operator', goal: 'hands-off', blocks: ['recovery'] }
+  const state = calm({ claims: { r: request as unknown as PowerRequest } })
+  expect(siteHold(state, 'pve1', 'web', NOON)?.code).toBe('paused')
+})
+
+test('no guest is reset from the first second on battery, or in a forced dry run', () => {
+  const state = calm()
+  const policy = { ...state.policy, ups: { units: [{ name: 'rack' }] } }
+  const upsUnits = { rack: { supply: 'battery', heardAt: NOON } }
+  expect(siteHold({ ...state, policy, upsUnits } as unknown as State, 'pve1', undefined, NOON)?.code).toBe(
+    'power-failure',
+  )
+  const draft = new Draft(state, NOON)
+  draft.putMeta({ forcedDryRun: 'The state was lost.' })
+  expect(siteHold(draft.state, 'pve1', undefined, NOON)?.code).toBe('dry-run')
 })

@@ -12,7 +12,12 @@ test('an operation counts as possibly late until etcd confirms the term after th
   const off = { op: 'off', intent: 'cycle' }
   const withOut = (commands: object) => ({ ...initialState(EMPTY_SNAPSHOT, POLICY, clock.now()), commands }) as State
   let state = withOut({ first: off, second: off })
-  const pair = new Pair({ clock, settings: { name: 'a' }, state: () => state, position: { load: () => {} } } as unknown as PairParts)
+  const pair = new Pair({
+    clock,
+    settings: { name: 'a' },
+    state: () => state,
+    position: { load: () => {} },
+  } as unknown as PairParts)
   const asked = vi.spyOn(Election.prototype, 'refusal')
   onTestFinished(() => asked.mockRestore())
   pair.refusal()
