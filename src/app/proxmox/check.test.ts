@@ -16,13 +16,18 @@ const key = selfSigned('pve')
 const SECRET = '11111111-2222-3333-4444-555555555555'
 const golden = (name: string) => new URL(`../../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 
+/** The wall clock stands still on both sides, so that a slow test is not taken for a wrong clock. */
+const WALL_MS = Date.UTC(2026, 0, 1)
+const system = new SystemClock()
+const clock = { pace: 1, now: () => ({ ...system.now(), wallMs: WALL_MS }), sleep: system.sleep }
+
 const open: PveServer[] = []
 afterEach(async () => {
   for (const each of open.splice(0)) await each.close()
 })
 
 async function server(node: string, changes: (asked: Asked) => Answer | undefined = () => undefined) {
-  const now = { headers: { date: new Date().toUTCString() } }
+  const now = { headers: { date: new Date(WALL_MS).toUTCString() } }
   const script = pveNode(node, changes)
   const each = await new PveServer(key, (asked) => {
     const answer = script(asked)
@@ -51,7 +56,6 @@ const steady = (text: string) =>
     .replaceAll(/(?:[0-9A-F]{2}:){31}[0-9A-F]{2}/g, 'AB:CD:...')
     .replaceAll(/clock off by -?[01] s/g, 'clock off by 0 s')
 
-const clock = new SystemClock()
 const text = async (...args: Parameters<typeof configured>) =>
   `${steady(renderProxmoxCheck(await checkCluster(configured(...args), clock), { paint: painter(false), columns: 0 }))}\n`
 
@@ -96,7 +100,7 @@ describe('proxmox check', () => {
     const good = await server('pve2', permissions(AUDITS))
     const late = await server('pve1', (asked) => {
       const answer = permissions(AUDITS)(asked) ?? pveNode('pve1')(asked)
-      return answer && { ...answer, headers: { date: new Date(Date.now() - 90_000).toUTCString() } }
+      return answer && { ...answer, headers: { date: new Date(WALL_MS - 90_000).toUTCString() } }
     })
     const endpoints = [
       { url: refused.url },

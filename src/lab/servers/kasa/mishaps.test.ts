@@ -4,6 +4,9 @@ import { cleanUp, codes, failure, isOn, OK, relay, SYSINFO, shaken, start, xorCl
 
 afterEach(cleanUp)
 
+/** Only a request that is expected to time out gets a short time. */
+const timeoutFor = (outcome: string) => (outcome === 'TIMEOUT' ? 1_000 : undefined)
+
 describe('mishaps', () => {
   test.each<[string, Mishap, string, boolean]>([
     ['a lost command', { kind: 'lose-command', count: 1 }, 'ECONNRESET', true],
@@ -16,7 +19,7 @@ describe('mishaps', () => {
     lab.strip('strip').plan(mishap)
     const client = await shaken(lab)
     await client.query(SYSINFO)
-    expect(await failure(client.send(relay(0, 0), {}, 300))).toBe(outcome)
+    expect(await failure(client.send(relay(0, 0), {}, timeoutFor(outcome)))).toBe(outcome)
     expect(isOn(lab, 0)).toBe(on)
     const again = await shaken(lab)
     expect(await again.query(relay(1, 0))).toEqual(OK)
@@ -24,17 +27,22 @@ describe('mishaps', () => {
   })
 
   test('a late command lands when nobody expects it', async () => {
-    const lab = await start({ timeScale: 1000 })
+    let nowMs = 0
+    const lab = await start({ realMs: () => nowMs })
     lab.strip('strip').plan({ kind: 'late-command', count: 1, delayMs: 300_000 })
     lab.strip('strip').plan({ kind: 'repeat-command', count: 1, delayMs: 300_000 })
     const client = await shaken(lab)
     expect(await failure(client.send(relay(0, 0)))).toBe('ECONNRESET')
     expect(isOn(lab, 0)).toBe(true)
-    expect(await lab.until((state) => !state.hosts[0]!.hasPower, 5000)).toBe(true)
+    nowMs += 300_000
+    expect(lab.state().hosts[0]!.hasPower).toBe(false)
     const again = await shaken(lab)
     await again.query(relay(1, 0))
     await lab.act({ kind: 'person-switches', strip: 'strip', outlet: 1, on: true })
-    expect(await lab.until((state) => !state.strips[0]!.outlets[1]!.on, 5000)).toBe(true)
+    expect(isOn(lab, 1)).toBe(true)
+    nowMs += 300_000
+    lab.catchUp()
+    expect(isOn(lab, 1)).toBe(false)
   })
 
   test.each<[Garbage, string]>([
@@ -50,7 +58,7 @@ describe('mishaps', () => {
     const lab = await start()
     lab.strip('strip').plan({ kind: 'garbage-answer', count: 1, garbage })
     const client = await shaken(lab)
-    const sent = client.send(relay(0, 0), {}, 300)
+    const sent = client.send(relay(0, 0), {}, timeoutFor(outcome))
     const result = await failure(sent)
     if (garbage === 'not-http') expect(result).toMatch(/^HPE_/)
     else expect(result).toBe(outcome)

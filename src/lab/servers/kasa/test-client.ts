@@ -23,7 +23,7 @@ export function post(
   body: Buffer,
   headers: Record<string, string> = {},
   agent: Agent | false = false,
-  timeoutMs = 2000,
+  timeoutMs = 60_000,
 ): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     const asked = request(url, { method: 'POST', agent, headers: { 'Content-Length': body.length, ...headers } })
@@ -99,7 +99,7 @@ export class TestKlapClient {
   }
 
   /** The raw HTTP answer to one request with the next sequence number. */
-  async send(message: unknown, headers: Record<string, string> = {}, timeoutMs = 2000): Promise<HttpAnswer> {
+  async send(message: unknown, headers: Record<string, string> = {}, timeoutMs = 60_000): Promise<HttpAnswer> {
     this.sequence = this.sequence === 2147483647 ? -2147483648 : this.sequence + 1
     const url = `${this.base}/app/request?seq=${this.sequence}`
     return post(url, this.body(message), { Cookie: this.cookie, ...headers }, this.#agent, timeoutMs)
