@@ -10,7 +10,7 @@ import { type Path, valueAt } from './path.ts'
 import { resolveCluster } from './proxmox.ts'
 import type { Registries } from './registry.ts'
 import type { ParsedFile } from './schema/configuration.ts'
-import { host as hostSchema } from './schema/hosts.ts'
+import { host as hostSchema, sharedNodeFindings } from './schema/hosts.ts'
 import type { ParsedDevice } from './schema/power-devices.ts'
 import type { ProbeEntry } from './schema/probes.ts'
 import { resolveUpdates, updatesFindings } from './updates.ts'
@@ -49,6 +49,7 @@ export function resolveConfiguration(
   const findings = [
     ...watched.flatMap(repeatedProbes),
     ...nodesFindings(parsed),
+    ...sharedNodeFindings(parsed.hosts),
     ...upsFindings(parsed),
     ...updatesFindings(parsed),
     ...shortInterval(parsed.rounds.intervalMs, slowestProbe(watched, registries), intervalGiven),

@@ -39,10 +39,15 @@ export type Policy = {
   readonly updates?: UpdatesPolicy
 }
 
+/** The value of `hosts[].node` for a machine that is not a Proxmox node. */
+export const NO_NODE = 'none'
+
 export type HostPolicy = {
   readonly name: string
   readonly address: string
   readonly cluster: string
+  /** The name of its Proxmox node, or `NO_NODE`. If it is missing, the node is found by name or address. */
+  readonly node?: string
   /** Its probes by name, such as `icmp`, `https:8006`; each with what it can prove at best. */
   readonly channels: readonly { readonly name: string; readonly proves: 'kernel' | 'userland' | 'none' }[]
   /** Devices of one level act together; the next level is the fallback. Empty: the host is only watched. */

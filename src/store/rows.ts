@@ -30,6 +30,7 @@ const hosts = z.looseObject({
   lockout: noted.optional(),
   cycleTimes: z.array(at).readonly(),
   bootGraceUntil: at.optional(),
+  backAt: at.optional(),
   waking: z.looseObject({ since: at, purpose: z.enum(['recovery', 'operator']), sentAt: at.optional() }).optional(),
   mappingSuspect: noted.optional(),
   mappingVerifiedAt: at.optional(),
@@ -151,7 +152,9 @@ const alerts = z.looseObject({
     .optional(),
   flapping: z.boolean().optional(),
   resolvedAt: z.array(at).readonly().optional(),
-  raised: z.looseObject({ holds: z.boolean(), sentence: z.string() }).optional(),
+  raised: z
+    .looseObject({ holds: z.boolean(), sentence: z.string(), labels: z.record(z.string(), z.string()).optional() })
+    .optional(),
 })
 
 const ask = z.looseObject({

@@ -7,6 +7,7 @@ import { createNodeShell } from '../../ssh/node-shell.ts'
 import { SystemClock } from '../system-clock.ts'
 import { configuredClusters } from './configured.ts'
 import { gatherAudit } from './gather-audit.ts'
+import { byNodeName, HostMatching } from './host-matching.ts'
 
 const LIMIT_MS = 20_000
 const STEP_MS = 200
@@ -16,14 +17,17 @@ export async function auditOffline(configuration: Configuration): Promise<readon
   const clock = new SystemClock()
   const configured = configuredClusters(configuration)
   const watches = configured.map(({ settings }) => watchCluster(settings, { clock, random: Math.random }))
-  const shells = configured.flatMap(({ settings, ssh }) =>
-    ssh === undefined ? [] : [createNodeShell(settings.cluster, ssh)],
-  )
+  const matching = new HostMatching(clock, () => configuration)
+  const shells = configured.flatMap(({ settings: { cluster }, ssh }, index) => {
+    const hostOf = (node: string) => matching.hostOf(cluster, node, watches[index]?.views())
+    return ssh === undefined ? [] : [byNodeName(createNodeShell(cluster, ssh), hostOf)]
+  })
   try {
+    if (configured.length > 0) await matching.resolve()
     for (let waited = 0; waited < LIMIT_MS && !watches.every(isSeen); waited += STEP_MS) await clock.sleep(STEP_MS)
     // Their settings are read of guests that are known: for the one that runs the watchdog.
     await Promise.all(watches.map((watch) => watch.refresh(['guests'])))
-    return audit(await gatherAudit({ configuration, clock, watches, shells, disarmed: [] }))
+    return audit(await gatherAudit({ configuration, clock, watches, shells, matching, disarmed: [] }))
   } finally {
     await Promise.all(watches.map((watch) => watch.close()))
   }

@@ -30,6 +30,7 @@ import { ownAddresses } from '../configuration/surroundings.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
 import { gatherAudit } from './gather-audit.ts'
 import { GuestService } from './guest-service.ts'
+import { HostMatching } from './host-matching.ts'
 import { NetconsoleService } from './netconsole-service.ts'
 import { NodeWatchdogService } from './node-watchdog-service.ts'
 
@@ -56,6 +57,7 @@ export class ClusterService {
   /** Made with the first watches: a monitor without clusters would end what an earlier process began about them. */
   #disarms: ClusterMonitor | undefined
   readonly #clues: NodeClues
+  readonly #matching: HostMatching
   readonly #guests: GuestService
   readonly #netconsole: NetconsoleService
   readonly #nodeWatchdogs: NodeWatchdogService
@@ -70,13 +72,21 @@ export class ClusterService {
     this.#clusters = configuredClusters(configuration)
     this.#watches = new Watches(clock, gate)
     this.#clues = new NodeClues(clock)
+    this.#matching = new HostMatching(clock, () => this.#configuration)
     this.#guests = new GuestService({
       ...parts,
       configuration: () => this.#configuration,
       hostOf: (cluster, node) => this.hostOf(cluster, node),
     })
     this.#netconsole = new NetconsoleService({ clock, tails, log })
-    this.#nodeWatchdogs = new NodeWatchdogService({ clock, store, feed, gate, watches: () => this.#watches.all() })
+    this.#nodeWatchdogs = new NodeWatchdogService({
+      clock,
+      store,
+      feed,
+      gate,
+      watches: () => this.#watches.all(),
+      hostOf: (cluster, node) => this.hostOf(cluster, node),
+    })
   }
 
   async start(): Promise<void> {
@@ -150,6 +160,7 @@ export class ClusterService {
         clock: this.#parts.clock,
         watches: this.#watches.all(),
         shells,
+        matching: this.#matching,
         disarmed: disarms.rows(),
         guestTracks: (cluster) => this.#guests.monitorOf(cluster)?.tracks.all,
         alerting: this.#parts.alerting(),
@@ -165,7 +176,8 @@ export class ClusterService {
         feed,
         feeds: () => feedsOf(state()),
         alerts: () => state().alerts,
-        hostsOf: (cluster) => this.#configuration.hosts.filter((host) => host.cluster === cluster),
+        hostsOf: (cluster) => this.#matching.hostsOf(cluster),
+        outsiders: () => this.#matching.outsiders(),
         ownAddresses,
         hostsInHands: () => hostsInHands(state()),
         powerFailure: (cluster) => powerPlanAtWork(state(), cluster),
@@ -235,13 +247,7 @@ export class ClusterService {
 
   /** Our name of a node. */
   hostOf(cluster: string, node: string): string | undefined {
-    const hosts = this.#configuration.hosts.filter((host) => host.cluster === cluster)
-    const byName = hosts.find(({ name }) => name === node)
-    if (byName !== undefined) return byName.name
-    const views = Object.values(this.#watches.of(cluster)?.views().views ?? {})
-    const members = views.flatMap(({ status }) => status?.value.members ?? [])
-    const ip = members.find(({ name }) => name === node)?.ip
-    return hosts.find(({ address }) => address === ip)?.name
+    return this.#matching.hostOf(cluster, node, this.#watches.of(cluster)?.views())
   }
 
   #history(window: RebootWindow): readonly Event[] {

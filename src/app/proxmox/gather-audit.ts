@@ -1,6 +1,6 @@
 import type { Configuration } from '../../config/configuration.ts'
 import type { AuditedCluster, AuditInput, UpsStage } from '../../core/audit/types.ts'
-import { hostsByNode } from '../../core/cluster/feeds.ts'
+import { hostsByNode } from '../../core/cluster/matching.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { GuestTrack } from '../../core/guests/types.ts'
 import type { DisarmRow } from '../../core/node-watchdog/types.ts'
@@ -14,6 +14,7 @@ import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import { trustOf } from './check-endpoint.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
+import type { HostMatching } from './host-matching.ts'
 import { ownPath } from './own-path.ts'
 
 export type GatherParts = {
@@ -21,6 +22,7 @@ export type GatherParts = {
   readonly clock: Clock
   readonly watches: readonly ClusterWatch[]
   readonly shells: readonly NodeShell[]
+  readonly matching: HostMatching
   readonly disarmed: readonly DisarmRow[]
   /** Of the running watchdog. */
   readonly alerting?: AlertingStatus
@@ -66,10 +68,7 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
     vms && auditGuests(vms, model.guests, parts.guestTracks?.(cluster)),
   ])
   const had = permissions.ok ? permissions.value : undefined
-  const hosts = hostsByNode(
-    model.nodes,
-    parts.configuration.hosts.filter((host) => host.cluster === cluster),
-  )
+  const hosts = hostsByNode(model.nodes, parts.matching.hostsOf(cluster))
   const upsStages = stagesOf(
     parts.configuration,
     siteOf(model, (node) => hosts.get(node), had),

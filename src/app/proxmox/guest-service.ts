@@ -2,6 +2,7 @@ import type { Configuration } from '../../config/configuration.ts'
 import { USUAL_POLL_MS } from '../../core/cluster/freshness.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import { siteHold } from '../../core/guests/recover.ts'
+import { feedsOf } from '../../core/state/initial.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
 import { GuestMonitor } from '../../engine/guests/monitor.ts'
 import { GuestProbes, hostOfGuest } from '../../engine/guests/probes.ts'
@@ -85,7 +86,11 @@ export class GuestService {
       probe: (guest, known) => this.#probes.probe(guest, known, signal),
       siteHold: (guest) => {
         const own = hostOfGuest(configuration().hosts, guest, monitor.tracks.of(guest.id).record.run.answeredAt ?? [])
-        return siteHold(state(), hostOf(cluster, guest.node) ?? guest.node, own?.name, clock.now())
+        const host = hostOf(cluster, guest.node)
+        // A node without a host may be any of the unmatched hosts, so a pause of one of them holds its guests.
+        const unmatched = Object.keys(feedsOf(state()).peers[cluster]?.unmatched ?? {})
+        const names = host !== undefined ? [host] : [guest.node, ...unmatched]
+        return names.map((name) => siteHold(state(), name, own?.name, clock.now())).find((hold) => hold !== undefined)
       },
     })
     const ended = monitor.run()

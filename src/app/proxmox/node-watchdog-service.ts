@@ -9,6 +9,7 @@ import type { NodeShell } from '../../ports/node-shell.ts'
 import type { Gate } from '../../ports/pair.ts'
 import { createNodeShell } from '../../ssh/node-shell.ts'
 import type { ConfiguredCluster } from './configured.ts'
+import { byNodeName } from './host-matching.ts'
 
 export type NodeWatchdogServiceParts = {
   readonly clock: Clock
@@ -17,6 +18,7 @@ export type NodeWatchdogServiceParts = {
   readonly gate?: Gate
   readonly feed: (input: Input) => void
   readonly watches: () => readonly ClusterWatch[]
+  readonly hostOf: (cluster: string, node: string) => string | undefined
 }
 
 const CODES = {
@@ -55,8 +57,9 @@ export class NodeWatchdogService {
   }
 
   use(clusters: readonly ConfiguredCluster[]): void {
-    this.#shells = clusters.flatMap(({ settings, ssh }) =>
-      ssh === undefined ? [] : [createNodeShell(settings.cluster, ssh, { gate: this.#parts.gate })],
+    const { gate, hostOf } = this.#parts
+    this.#shells = clusters.flatMap(({ settings: { cluster }, ssh }) =>
+      ssh === undefined ? [] : [byNodeName(createNodeShell(cluster, ssh, { gate }), (node) => hostOf(cluster, node))],
     )
   }
 

@@ -1,4 +1,6 @@
 import { z } from 'zod'
+import { NO_NODE } from '../../core/policy.ts'
+import type { Finding } from '../checks/finding.ts'
 import type { Registries } from '../registry.ts'
 import { entryName, macAddress, networkAddress, port } from '../values.ts'
 import { outletNumber } from './power-devices.ts'
@@ -32,6 +34,11 @@ export function host(probes: Registries['probes']) {
       .describe(
         'Hosts of one cluster are judged together: when too many stop responding at once, the cause is rarely the hosts.',
       ),
+    node: entryName()
+      .optional()
+      .describe(
+        'Name of its Proxmox node, or `none` if it is not one. Needed only if neither its name nor its address identifies the node.',
+      ),
     probes: probeList(probes, DEFAULT_HOST_PROBES).describe(
       'The probes of each round: names of kinds, or maps of a kind to its settings. Any reply counts as a sign of life.',
     ),
@@ -56,6 +63,23 @@ export function host(probes: Registries['probes']) {
     offHoldMs: offHold().optional().describe('Overrides `recovery.offHold` for this host.'),
     bootGraceMs: bootGrace().optional().describe('Overrides `recovery.bootGrace` for this host.'),
     onWedged: onWedged.optional().describe('Overrides `recovery.onWedged` for this host.'),
+  })
+}
+
+/** Refuses two hosts of one cluster that name the same node. */
+export function sharedNodeFindings(hosts: readonly { name: string; cluster: string; node?: string }[]): Finding[] {
+  const owners = new Map<string, string>()
+  return hosts.flatMap(({ name, cluster, node }, index) => {
+    if (node === undefined || node === NO_NODE) return []
+    const key = `${cluster}/${node.toLowerCase()}`
+    const owner = owners.get(key)
+    if (owner !== undefined) {
+      return [
+        { path: ['hosts', index, 'node'], message: `host ${owner} is already node ${node}; correct one of the two` },
+      ]
+    }
+    owners.set(key, name)
+    return []
   })
 }
 

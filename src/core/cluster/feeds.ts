@@ -3,6 +3,7 @@ import { type At, later } from '../time.ts'
 import type { CleanStop } from './clean-stops.ts'
 import { USUAL_POLL_MS } from './freshness.ts'
 import { haTransition } from './ha-transition.ts'
+import { type ClusterHost, hostsByNode, unmatchedHosts } from './matching.ts'
 import { judgeCluster } from './model.ts'
 import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
 import { wordOn } from './peers-word.ts'
@@ -10,12 +11,13 @@ import { storageTrouble } from './storage-trouble.ts'
 import type { ClusterViews } from './types.ts'
 import { uncutTasks } from './uncut-tasks.ts'
 
-/** A host of ours, as far as it must be known to find the node that it is. */
-export type ClusterHost = { readonly name: string; readonly address: string }
-
 /** What others know: clean stops by node, from its journal or from signs of the cluster. */
 export type PeersBeside = { readonly cleanStops?: Readonly<Record<string, CleanStop>>; readonly pollMs?: number }
-export type PeersSources = PeersBeside & { readonly views: ClusterViews }
+export type PeersSources = PeersBeside & {
+  readonly views: ClusterViews
+  /** Hosts that are configured in no watched cluster. */
+  readonly outsiders?: readonly ClusterHost[]
+}
 
 /** What the guards ask for; undefined until a node has reported its view. */
 export function peersView(
@@ -32,7 +34,7 @@ export function peersOf(
   model: ClusterModel,
   hosts: readonly ClusterHost[],
   ownAddresses: readonly string[],
-  { cleanStops = {}, views: raw }: PeersSources,
+  { cleanStops = {}, views: raw, outsiders }: PeersSources,
 ): PeersView | undefined {
   const { views, believed, doubt } = model.agreement
   const at = believed === undefined ? lastAt(Object.values(views)) : views[believed]?.at
@@ -46,8 +48,16 @@ export function peersOf(
   const stops = cleanStopsOfGone(cleanStops, model.nodes)
   const isStopped = (node: string) => stops[node]?.kind === 'shut-down'
   const words = model.nodes.map(({ name }) => [name, wordOn(name, model, raw, (node) => hostOf.get(node), isStopped)])
+  const renamed = [...hostOf].filter(([node, host]) => node !== host).map(([node, host]) => [host, node])
+  const unmatched = unmatchedHosts(model, hosts, outsiders)
+  const ownNodes = model.guests.filter((guest) => isUs(guest, ownAddresses)).map(({ node }) => node)
   return {
     at,
+    ...(renamed.length > 0 && { nodeNames: Object.fromEntries(renamed) }),
+    ...(unmatched.size > 0 && {
+      unmatched: Object.fromEntries(unmatched),
+      ownNodeWithoutHost: ownNodes.find((node) => !hostOf.has(node)),
+    }),
     quorate: believed !== undefined,
     nodes: named(() => true),
     members: named(({ online }) => online === true),
@@ -60,7 +70,7 @@ export function peersOf(
     tasks: byHost(uncutTasks(model)),
     cleanStops: byHost(stops),
     inMaintenance: named(({ inMaintenance }) => inMaintenance),
-    carriesUs: toHosts(model.guests.filter((guest) => isUs(guest, ownAddresses)).map(({ node }) => node)),
+    carriesUs: toHosts(ownNodes),
     boots: byHost(bootsOf(model.nodes)),
     size: model.nodes.length,
     words: byHost(Object.fromEntries(words)),
@@ -84,31 +94,6 @@ function cleanStopsOfGone(stops: Readonly<Record<string, CleanStop>>, nodes: rea
 function lastAt(views: readonly { readonly at?: At; readonly ageMs?: number }[]): At | undefined {
   const reported = views.filter(({ at }) => at !== undefined)
   return reported.sort((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]?.at
-}
-
-/** By name, else by the address that the cluster knows it by. */
-export function hostsByNode(nodes: readonly NodeModel[], hosts: readonly ClusterHost[]): ReadonlyMap<string, string> {
-  const found = new Map<string, string>()
-  for (const { name } of nodes) {
-    const host = hosts.find((each) => each.name.toLowerCase() === name.toLowerCase())
-    if (host !== undefined) found.set(name, host.name)
-  }
-  const taken = new Set(found.values())
-  for (const { name, ip } of nodes) {
-    const host = found.has(name) || ip === undefined ? undefined : hosts.find(({ address }) => address === ip)
-    if (host !== undefined && !taken.has(host.name)) found.set(name, host.name)
-  }
-  return found
-}
-
-/** Which nodes the hosts of these names are. */
-export function nodesOf(
-  names: readonly string[],
-  nodes: readonly NodeModel[],
-  hosts: readonly ClusterHost[],
-): readonly string[] {
-  if (names.length === 0) return []
-  return [...hostsByNode(nodes, hosts)].filter(([, host]) => names.includes(host)).map(([node]) => node)
 }
 
 /** A guest that is known to be stopped may have our address, too: a copy of us, or what we were moved from. */

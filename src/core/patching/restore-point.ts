@@ -1,3 +1,4 @@
+import { whyUnmatched } from '../cluster/matching.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import { spell } from '../phrase.ts'
 import type { Result } from '../result.ts'
@@ -40,9 +41,11 @@ export function patchingHeld(state: State, host: string | undefined, now: At): s
   // Guests migrate during a host update, also to and from other hosts.
   const update = requests.find(({ purpose }) => purpose === 'update')
   if (update !== undefined) return `Host ${update.target} is being updated.`
+  // A node without a host may be any of the unmatched hosts.
+  const mayBeHost = (name: string) => (host === undefined ? whyUnmatched(state, name) !== undefined : name === host)
   const hold = requests.find(
     ({ goal, target, blocks }) =>
-      goal === 'hands-off' && (target === '*' || target === host) && blocks.includes('update'),
+      goal === 'hands-off' && (target === '*' || mayBeHost(target)) && blocks.includes('update'),
   )
   if (hold === undefined) return undefined
   const what = hold.purpose === 'maintenance' ? `${hold.target} was put in maintenance` : 'The watchdog was paused'

@@ -23,6 +23,8 @@ export type HostRecord = {
   /** When cycles of this host began, newest last, at most 32: for the rolling day. */
   readonly cycleTimes: readonly At[]
   readonly bootGraceUntil?: At
+  /** When it first replied after its outlet was last turned on. */
+  readonly backAt?: At
   /** It was turned on and has not replied yet: it gets Wake-on-LAN packets. */
   readonly waking?: { readonly since: At; readonly purpose: 'recovery' | 'operator'; readonly sentAt?: At }
   /** Why the mapping of host and outlet is not trusted; cleared by a verified cycle or by hand. */
@@ -191,6 +193,12 @@ export type PeersView = {
   readonly quorate: boolean
   /** Hosts that are nodes of the cluster, there or away. */
   readonly nodes: readonly string[]
+  /** The node of each host whose name differs from its node's. */
+  readonly nodeNames?: Readonly<Record<string, string>>
+  /** Hosts that may be nodes but are not matched to one, each with a sentence that says what to configure. */
+  readonly unmatched?: Readonly<Record<string, string>>
+  /** The node that runs the watchdog's guest, if it may be one of the unmatched hosts. */
+  readonly ownNodeWithoutHost?: string
   /** Hosts that the quorate view sees as members. */
   readonly members: readonly string[]
   /** Who disagrees with whom, where the views do. */
@@ -355,6 +363,8 @@ export type Input =
       /** Which one, such as a channel; empty where there is only one. */
       readonly subject: string
       readonly holds: boolean
+      /** Labels that the subject does not imply. An alert keeps those that it fired with. */
+      readonly labels?: Readonly<Record<string, string>>
       /** Why it holds, or how it ended. For people, without secrets. */
       readonly sentence: string
     }

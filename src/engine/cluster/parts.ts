@@ -1,7 +1,7 @@
 import type { AlertRecord } from '../../core/alerts/own/types.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { Clues } from '../../core/cluster/conditions/rule.ts'
-import type { ClusterHost } from '../../core/cluster/feeds.ts'
+import type { ClusterHost } from '../../core/cluster/matching.ts'
 import type { Feeds, Input } from '../../core/state/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -24,6 +24,8 @@ export type ClusterMonitorParts = {
   /** The core's rows of alerts: which of ours were said to hold, across restarts, too. */
   readonly alerts: () => Readonly<Record<string, AlertRecord>>
   readonly hostsOf: (cluster: string) => readonly ClusterHost[]
+  /** Hosts that can be power-cycled and are configured in no watched cluster. */
+  readonly outsiders?: () => readonly ClusterHost[]
   /** Addresses of this machine. */
   readonly ownAddresses: () => readonly string[]
   /** Hosts in maintenance, being updated, off on order or by the plan for power failures. */

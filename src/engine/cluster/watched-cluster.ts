@@ -2,7 +2,8 @@ import type { BootMemory } from '../../core/cluster/boots.ts'
 import { watchBoots } from '../../core/cluster/boots.ts'
 import { allStops, type CleanStop, goneCleanly, type StopSigns, watchStops } from '../../core/cluster/clean-stops.ts'
 import { type Episodes, type Finding, judgeConditions, type OpenAlert } from '../../core/cluster/conditions/judge.ts'
-import { nodesOf, peersOf } from '../../core/cluster/feeds.ts'
+import { peersOf } from '../../core/cluster/feeds.ts'
+import { nodesOf } from '../../core/cluster/matching.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { PeersView } from '../../core/state/types.ts'
@@ -72,6 +73,7 @@ export class WatchedCluster {
     const fromJournals = parts.cleanStops?.(name) ?? {}
     const peers = peersOf(model, hosts, parts.ownAddresses(), {
       views: this.#cluster.watch.views(),
+      outsiders: parts.outsiders?.(),
       cleanStops: allStops(goneCleanly(this.#stops), fromJournals),
     })
     const powerFailure = parts.powerFailure?.(name)

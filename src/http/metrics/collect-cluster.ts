@@ -1,6 +1,6 @@
 import { CLUSTER_ALERTS, clusterLabels } from '../../core/alerts/own/cluster-table.ts'
-import { nodesOf } from '../../core/cluster/feeds.ts'
 import { whyNotReplicated } from '../../core/cluster/guest-duty.ts'
+import { matchedHosts, nodesOf } from '../../core/cluster/matching.ts'
 import type { ClusterModel, NodeModel } from '../../core/cluster/model-types.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
 import type { State } from '../../core/state/types.ts'
@@ -105,7 +105,7 @@ function collectStorages({ cluster, storages }: ClusterModel, put: Put): void {
 function nodesInHands({ cluster, nodes }: ClusterModel, state: State): readonly string[] {
   const hosts = state.policy.hosts.filter((host) => host.cluster === cluster)
   const names = hosts.filter((host) => isInHands(state, host)).map(({ name }) => name)
-  return nodesOf(names, nodes, hosts)
+  return nodesOf(names, nodes, matchedHosts(state, cluster))
 }
 
 function collectReplication(model: ClusterModel, inHands: readonly string[], put: Put): void {

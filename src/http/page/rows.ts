@@ -31,10 +31,11 @@ import { deviceState, outletRemarks } from '../../api/words/power.ts'
 import { hostRemarks, rankOf } from '../../api/words/status.ts'
 import { summaryOf } from '../../core/alerts/incidents/incident.ts'
 import { ALERT_SEVERITIES, type Incident } from '../../core/alerts/types.ts'
-import { hostsByNode } from '../../core/cluster/feeds.ts'
+import { hostsByNode, matchedHosts } from '../../core/cluster/matching.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { hostWatts } from '../../core/host-watts.ts'
 import { hostOf } from '../../core/power/arbiter.ts'
+import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { clusterOf, FULL_RATIO, guestsBriefOf } from '../views/cluster.ts'
@@ -57,7 +58,7 @@ export function byTone(one: { readonly tone: Tone }, other: { readonly tone: Ton
 
 export function hostRows(daemon: Daemon, status: Status, models: readonly ClusterModel[], now: At): HostRow[] {
   const state = daemon.state()
-  const nodes = nodesByHost(status.hosts, models)
+  const nodes = nodesByHost(state, models)
   const handsOff = status.requests.filter(({ goal }) => goal === 'hands-off')
   const held = new Set(handsOff.map(({ purpose, target }) => `${purpose} ${target}`))
   return status.hosts
@@ -93,9 +94,8 @@ function toneOf({ verdict, failures, lockout, mapping }: Host): Tone {
   return failures > 0 || lockout !== undefined || mapping.suspect !== undefined ? 'warning' : 'ok'
 }
 
-function nodesByHost(hosts: readonly Host[], models: readonly ClusterModel[]): Map<string, string> {
-  const inCluster = Map.groupBy(hosts, ({ cluster }) => cluster)
-  const pairs = models.flatMap(({ cluster, nodes }) => [...hostsByNode(nodes, inCluster.get(cluster) ?? [])])
+function nodesByHost(state: State, models: readonly ClusterModel[]): Map<string, string> {
+  const pairs = models.flatMap(({ cluster, nodes }) => [...hostsByNode(nodes, matchedHosts(state, cluster))])
   return new Map(pairs.map(([node, host]) => [host, node]))
 }
 

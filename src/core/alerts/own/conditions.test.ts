@@ -2,7 +2,9 @@ import { describe, expect, test } from 'vitest'
 import { ago, MINUTE } from '../../../../test/faces/clock.ts'
 import { type Example, playExample } from '../../../../test/own-alerts/example.ts'
 import type { Rig } from '../../../../test/own-alerts/rig.ts'
-import type { Pin, RoundNow } from '../../state/types.ts'
+import { peersView } from '../../cluster/feeds.ts'
+import { lab, NOW } from '../../cluster/testing/lab.ts'
+import type { PeersView, Pin, RoundNow } from '../../state/types.ts'
 import { conditionOf } from './conditions.ts'
 import { type ConditionName, OWN_ALERTS } from './table.ts'
 import { upsConditions } from './ups-conditions.ts'
@@ -31,6 +33,12 @@ const guestHung = (rig: Rig, holds: boolean, sentence: string) =>
 const leftDisarmed = (rig: Rig, holds: boolean, sentence: string) =>
   rig.change(undefined, { kind: 'observed', name: 'WatchdogNodeLeftDisarmed', subject: 'home/pve1', holds, sentence })
 
+function feedUnmatched(rig: Rig, unmatched: Record<string, string>) {
+  const view = peersView(lab(), [], [], NOW) as PeersView
+  const feeds = { peers: { home: { ...view, unmatched } }, peersConfigured: ['home'], peersAsked: { home: 3 } }
+  return rig.change((draft) => draft.put('feeds', 'feeds', { key: 'feeds', ...feeds }))
+}
+
 const EXAMPLES: readonly Example[] = [
   {
     name: 'ProxmoxHostDown',
@@ -42,6 +50,14 @@ const EXAMPLES: readonly Example[] = [
     why: 'No reply in 3 rounds (icmp: 0.4 ms and https:8006: HTTP 200). It is not power-cycled now: Paused by root.',
     end: (rig) => rig.host('pve2', { verdict: 'up' }),
     over: 'pve2 answers again after 20 min (2 power cycles).',
+  },
+  {
+    name: 'ProxmoxHostUnmatched',
+    labels: host,
+    begin: (rig) => feedUnmatched(rig, { pve2: 'Set hosts[].node.' }),
+    why: 'Set hosts[].node. Until then it is not power-cycled automatically.',
+    end: (rig) => feedUnmatched(rig, {}),
+    over: 'pve2 is now matched to its node, or is known not to be a node.',
   },
   {
     name: 'ProxmoxHostWedged',

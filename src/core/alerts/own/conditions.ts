@@ -1,6 +1,7 @@
 import type { Condition } from './condition.ts'
 import { deviceConditions } from './device-conditions.ts'
 import { hostConditions } from './host-conditions.ts'
+import { hostUnmatched } from './host-unmatched.ts'
 import { operationConditions } from './operation-conditions.ts'
 import { observedConditions, siteConditions } from './site-conditions.ts'
 import { type ConditionName, OWN_ALERTS } from './table.ts'
@@ -10,6 +11,7 @@ import { upsConditions } from './ups-conditions.ts'
 
 const ALL: Record<ConditionName, Condition> = {
   ...hostConditions,
+  ProxmoxHostUnmatched: hostUnmatched,
   ...operationConditions,
   ...deviceConditions,
   ...upsConditions,

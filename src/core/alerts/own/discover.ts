@@ -1,5 +1,6 @@
 import { policyIndex } from '../../policy-index.ts'
 import { outletDoubts } from '../../power/outlet-doubts.ts'
+import { feedsOf } from '../../state/initial.ts'
 import { operationsIn } from '../../state/rows.ts'
 import type { HostNow } from '../../state/types.ts'
 import { liveOutage } from '../../ups/battery/supply.ts'
@@ -22,6 +23,7 @@ const WHILE_DEAD = known([
 /** What its record says, whether it answers or not. */
 const BY_NAMES = known(['OutletNameMismatch', 'OutletMissing'])
 const ON_RECORD = [...known(['ProxmoxMaxPowerCycles', 'OutletMappingSuspect']), ...BY_NAMES]
+const OF_MATCHING = known(['ProxmoxHostUnmatched'])
 const OF_DEVICES = known([
   'PowerDeviceUnreachable',
   'PowerDeviceCredentialsRefused',
@@ -70,6 +72,9 @@ export function discover(sight: Sight): void {
       case 'pins':
         discoverNames(sight, change.key)
         break
+      case 'feeds':
+        discoverUnmatched(sight)
+        break
       case 'roundNow':
         discoverSite(sight)
         break
@@ -97,6 +102,7 @@ export function discoverAll(sight: Sight): void {
   discoverOperations(sight)
   discoverSite(sight)
   discoverForcedDryRun(sight)
+  discoverUnmatched(sight)
   for (const name in hosts) discoverRecord(sight, name)
   for (const name in hostsNow) discoverDead(sight, name)
   for (const name in devicesNow) discoverDevice(sight, name)
@@ -152,6 +158,12 @@ function discoverRecord(sight: Sight, host: string): void {
   if (!sight.isFreshStart && hosts[host] === sight.before.hosts[host]) return
   openWhatHolds(sight, ON_RECORD, host)
   if (hostsNow[host] !== undefined && hostsNow[host]?.verdict !== 'up') openWhatHolds(sight, WHILE_DEAD, host)
+}
+
+function discoverUnmatched(sight: Sight): void {
+  for (const { unmatched } of Object.values(feedsOf(sight.state).peers)) {
+    for (const host in unmatched) openWhatHolds(sight, OF_MATCHING, host)
+  }
 }
 
 function discoverDevice(sight: Sight, device: string): void {

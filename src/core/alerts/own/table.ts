@@ -250,6 +250,15 @@ export const OWN_ALERTS = {
     forMs: 0,
     keepFiringMs: 0,
   },
+  ProxmoxHostUnmatched: {
+    severity: 'warning',
+    about: 'host',
+    kind: 'condition',
+    means:
+      'A host may be a Proxmox node but is not matched to one. It is not power-cycled automatically until `hosts[].node` is set.',
+    forMs: 10_000,
+    keepFiringMs: 0,
+  },
   ProxmoxRecoveryHeld: {
     severity: 'critical',
     about: 'host',

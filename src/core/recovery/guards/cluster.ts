@@ -1,4 +1,6 @@
+import { whyUnmatched } from '../../cluster/matching.ts'
 import { list, spell } from '../../phrase.ts'
+import { NO_NODE } from '../../policy.ts'
 import { policyIndex } from '../../policy-index.ts'
 import type { Purpose } from '../../power/types.ts'
 import { feedsOf, metaOf } from '../../state/initial.ts'
@@ -19,6 +21,8 @@ const OF_LIVING: readonly Purpose[] = ['recovery', 'update']
 /** Guards about what the cluster's own members say. They rest where Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
   { code: 'peers-unknown', purposes: ['recovery', 'update'], check: peersUnknown },
+  // The power failure plan needs no view of the cluster, but `peers-see-it` could never hold for an unmatched host.
+  { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => whyUnmatched(state, host.name) },
   { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: whenHeard(peersSeeIt) },
   { code: 'split-brain-risk', purposes: OF_LIVING, check: whenHeard((view) => view.viewsDisagree) },
   {
@@ -80,6 +84,9 @@ type Hearing =
 
 function hear(situation: Situation): Hearing {
   const { state, host, now } = situation
+  if (host.node === NO_NODE) return { from: 'nobody' }
+  const unmatched = whyUnmatched(state, host.name)
+  if (unmatched !== undefined) return { from: 'unheard', sentence: unmatched }
   const { peers, peersConfigured } = feedsOf(state)
   const view = peers[host.cluster]
   if (view === undefined) {

@@ -64,7 +64,14 @@ function protectedOutlet({ state, host, self }: Situation): string | undefined {
   return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected: it is switched only by hand with --protected.`
 }
 
-function runsHere({ state, host }: Situation): string | undefined {
+function runsHere({ state, host, purpose }: Situation): string | undefined {
+  // Automatic cycles of an unmatched host are held by `peers-unknown`, which does not apply to an operator.
+  for (const { unmatched, ownNodeWithoutHost: node } of purpose === 'operator'
+    ? Object.values(feedsOf(state).peers)
+    : []) {
+    if (node === undefined || unmatched === undefined || !Object.hasOwn(unmatched, host.name)) continue
+    return `The guest in which the watchdog runs is on node ${node}, which may be ${host.name}. ${unmatched[host.name]}`
+  }
   if (feedsOf(state).peers[host.cluster]?.carriesUs.includes(host.name) === true) {
     return `The guest in which the watchdog runs is on ${host.name}.`
   }

@@ -1,0 +1,48 @@
+import { expect, it, vi } from 'vitest'
+import { sharedNodeFindings } from '../../config/schema/hosts.ts'
+import { lab } from '../../core/cluster/testing/lab.ts'
+import { ManualClock } from '../../engine/testing/manual-clock.ts'
+import type { NodeShell } from '../../ports/node-shell.ts'
+import { byNodeName, HostMatching } from './host-matching.ts'
+
+const attic = { name: 'attic', address: 'attic.example', cluster: 'home', levels: [] }
+const site = {
+  hosts: [attic, { ...attic, name: 'pve1', address: '10.0.0.3', node: 'pve3' }],
+  proxmox: [{ cluster: 'home' }],
+}
+
+it('matches by the resolved address, keeps it while the name service is down, and follows a change', async () => {
+  const clock = new ManualClock()
+  const answers = [['10.0.0.2'], [], ['10.0.0.9']]
+  const matching = new HostMatching(
+    clock,
+    () => site,
+    async () => answers.shift() ?? [],
+  )
+  for (const expected of ['attic', 'attic', undefined]) {
+    await matching.resolve()
+    expect(matching.hostOf('home', 'pve2', lab())).toBe(expected)
+    await clock.pass(60_000)
+  }
+})
+
+it('sends an SSH action for a node to its host, and not to a host that only has its name', () => {
+  const matching = new HostMatching(
+    new ManualClock(),
+    () => site,
+    async () => [],
+  )
+  const look = vi.fn<NodeShell['look']>()
+  const inner: NodeShell = { cluster: 'home', reaches: (name) => name === 'pve1', look, act: vi.fn() }
+  const shell = byNodeName(inner, (node) => matching.hostOf('home', node, lab()))
+  expect(['pve1', 'pve3'].map((node) => shell.reaches(node))).toEqual([false, true])
+  void shell.look('pve3')
+  expect(look).toHaveBeenCalledWith('pve1', undefined)
+})
+
+it('refuses a configuration in which two hosts of a cluster name the same node', () => {
+  const hosts = ['pve1', 'none', 'none', 'PVE1'].map((node, index) => ({ name: `h${index}`, cluster: 'home', node }))
+  expect(sharedNodeFindings([...hosts, { name: 'far', cluster: 'office', node: 'pve1' }])).toMatchObject([
+    { path: ['hosts', 3, 'node'] },
+  ])
+})

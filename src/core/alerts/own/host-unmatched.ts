@@ -1,0 +1,23 @@
+import { whyUnmatched } from '../../cluster/matching.ts'
+import { feedsOf } from '../../state/initial.ts'
+import { sinceStartMs } from '../../state/since.ts'
+import type { Condition } from './condition.ts'
+
+/** If no cluster is announced this long after a start, none is configured any more. */
+const ANNOUNCED_WITHIN_MS = 60_000
+
+export const hostUnmatched: Condition = {
+  isTouched: (before, after) => before.feeds !== after.feeds || feedsOf(after).peersAsked === undefined,
+  judge(sight, host) {
+    const { state, now } = sight
+    if (sight.host(host) === undefined) return 'ended'
+    if (whyUnmatched(state, host) !== undefined) return 'holds'
+    // After a restart the alert must not resolve merely because the clusters have not been read yet.
+    const { peers, peersConfigured, peersAsked } = feedsOf(state)
+    const isEarly = peersAsked === undefined && sinceStartMs(state, now) < ANNOUNCED_WITHIN_MS
+    return isEarly || peersConfigured.some((cluster) => peers[cluster] === undefined) ? 'unsure' : 'over'
+  },
+  summary: (_sight, host) => `${host} is not matched to a Proxmox node`,
+  why: ({ state }, host) => `${whyUnmatched(state, host)} Until then it is not power-cycled automatically.`,
+  end: (_sight, host) => `${host} is now matched to its node, or is known not to be a node.`,
+}

@@ -1,0 +1,122 @@
+import { list } from '../phrase.ts'
+import { NO_NODE } from '../policy.ts'
+import { policyIndex } from '../policy-index.ts'
+import { feedsOf } from '../state/initial.ts'
+import type { State } from '../state/types.ts'
+
+/** What is needed to find the Proxmox node of a host. */
+export type ClusterHost = {
+  readonly name: string
+  readonly address: string
+  /** The configured `hosts[].node`. */
+  readonly node?: string
+  /** The IP addresses that `address` resolved to, if it is a name. */
+  readonly resolved?: readonly string[]
+}
+
+type Node = { readonly name: string; readonly ip?: string }
+
+/**
+ * Returns the name of each node's host. Every feature uses this one matching. The rules are tried in order, and a rule pairs
+ * a node with a host only if neither has a second candidate.
+ */
+export function hostsByNode(nodes: readonly Node[], hosts: readonly ClusterHost[]): ReadonlyMap<string, string> {
+  const found = new Map<string, string>()
+  const taken = new Set<string>()
+  const pair = (among: readonly ClusterHost[], fits: (host: ClusterHost, node: Node) => boolean) => {
+    const free = among.filter(({ name }) => !taken.has(name))
+    const pairs = nodes
+      .filter(({ name }) => !found.has(name))
+      .flatMap((node) => free.filter((host) => fits(host, node)).map((host) => ({ node: node.name, host: host.name })))
+    for (const { node, host } of pairs) {
+      if (pairs.filter((other) => other.node === node || other.host === host).length > 1) continue
+      found.set(node, host)
+      taken.add(host)
+    }
+  }
+  const automatic = hosts.filter(({ node }) => node === undefined)
+  pair(hosts, ({ node }, { name }) => node !== NO_NODE && isSame(node, name))
+  pair(automatic, (host, { name }) => host.name === name)
+  pair(automatic, (host, { name }) => isSame(host.name, name))
+  pair(automatic, ({ address }, { ip }) => isSame(address, ip))
+  if (found.size === nodes.length) return found
+
+  // An address that several hosts share, such as that of a proxy, identifies none of them.
+  const ownerOf = new Map(nodes.map((node) => [node, only(hosts.filter((host) => hasAddress(host, node)))]))
+  const byAddress = (host: ClusterHost, node: Node) => ownerOf.get(node) === host
+  const contradicts = (fits: typeof byAddress, host: ClusterHost, node: Node) =>
+    !fits(host, node) && nodes.some((other) => fits(host, other))
+  pair(automatic, (host, node) => byAddress(host, node) && !contradicts(hasShortName, host, node))
+  pair(automatic, (host, node) => hasShortName(host, node) && !contradicts(byAddress, host, node))
+  return found
+}
+
+const isSame = (a: string | undefined, b: string | undefined) => a !== undefined && a.toLowerCase() === b?.toLowerCase()
+const only = <T>(all: readonly T[]) => (all.length === 1 ? all[0] : undefined)
+
+function hasAddress({ address, resolved = [] }: ClusterHost, { ip }: Node): boolean {
+  return isSame(address, ip) || resolved.some((each) => isSame(each, ip))
+}
+
+function hasShortName({ name, address }: ClusterHost, node: Node): boolean {
+  return [name, address].some((full) => !/^[\d.]+$/.test(full) && isSame(full.split('.')[0], node.name))
+}
+
+/** Returns the nodes of the hosts with these names. */
+export function nodesOf(
+  names: readonly string[],
+  nodes: readonly Node[],
+  hosts: readonly ClusterHost[],
+): readonly string[] {
+  if (names.length === 0) return []
+  return [...hostsByNode(nodes, hosts)].filter(([, host]) => names.includes(host)).map(([node]) => node)
+}
+
+/** The hosts of a cluster with the nodes that the guards were given, for callers that cannot resolve names themselves. */
+export function matchedHosts(state: State, cluster: string): readonly ClusterHost[] {
+  const { nodeNames = {} } = feedsOf(state).peers[cluster] ?? {}
+  const hosts = policyIndex(state.policy).clusters.get(cluster) ?? []
+  return hosts.map((host) => (Object.hasOwn(nodeNames, host.name) ? { ...host, node: nodeNames[host.name] } : host))
+}
+
+/**
+ * Finds the hosts that may be nodes of this cluster but are not matched to one, each with a sentence that says what to
+ * configure. `outsiders` are hosts whose `cluster` has no entry under `proxmox`, perhaps because the key was forgotten.
+ */
+export function unmatchedHosts(
+  { cluster, nodes }: { readonly cluster: string; readonly nodes: readonly Node[] },
+  hosts: readonly ClusterHost[],
+  outsiders: readonly ClusterHost[] = [],
+): ReadonlyMap<string, string> {
+  const hostOf = hostsByNode(nodes, hosts)
+  const matched = new Set(hostOf.values())
+  const free = nodes.filter(({ name }) => !hostOf.has(name))
+  const freeNames = list(free.map(({ name }) => name))
+  const unmatched = new Map<string, string>()
+  for (const { name, node } of hosts) {
+    if (matched.has(name) || node === NO_NODE || (node === undefined && free.length === 0)) continue
+    const problem =
+      node === undefined
+        ? `${name} matches no node of cluster ${cluster}, and no host matches ${freeNames}.`
+        : `${name} is configured as node ${node}, but cluster ${cluster} has no such node.`
+    unmatched.set(name, `${problem} Set hosts[].node to the name of its node, or to none.`)
+  }
+  for (const host of outsiders) {
+    if (host.node === NO_NODE) continue
+    const node = free.find((each) => isSame(host.node, each.name) || hasShortName(host, each) || hasAddress(host, each))
+    if (node === undefined) continue
+    unmatched.set(
+      host.name,
+      `${host.name} looks like node ${node.name} of cluster ${cluster}, but is configured in another cluster. Set hosts[].cluster to ${cluster}, or hosts[].node to none.`,
+    )
+  }
+  return unmatched
+}
+
+/** Says why a host may be a node that it is not matched to. Returns undefined if there is no such doubt. */
+export function whyUnmatched(state: State, host: string): string | undefined {
+  for (const { unmatched } of Object.values(feedsOf(state).peers)) {
+    if (unmatched !== undefined && Object.hasOwn(unmatched, host)) return unmatched[host]
+  }
+  return undefined
+}
