@@ -3,8 +3,9 @@ import type { DevicePolicy, HostPolicy, OutletPolicy } from '../policy.ts'
 import { policyIndex } from '../policy-index.ts'
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
-import { recordOf } from '../state/initial.ts'
+import { recordOf, roundOf } from '../state/initial.ts'
 import { operationsIn } from '../state/rows.ts'
+import { sinceMs } from '../state/since.ts'
 import type { DeviceNow, Input, OutletRecord, Pin, State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
 import { downByPlan } from '../ups/hosts/progress.ts'
@@ -18,6 +19,8 @@ const HIGH_POWER_AFTER_MS = 300_000
 const REPORT_AFTER_FAILURES = 2
 /** Less than this is nothing: meters show a few tenths of a watt at no load. */
 const NOTHING_WATTS = 1
+/** Meters do not say when they measured, and some are refreshed only every few minutes. */
+const METER_LAG_MS = 15 * 60_000
 
 export function deviceOf(state: State, device: string): DevicePolicy | undefined {
   return policyIndex(state.policy).device(device)
@@ -304,10 +307,26 @@ function observeMapping(
     const earlier = powerless(before.readings[leg.outlet])
     const newer = powerless(readings[leg.outlet])
     if (!earlier || !newer || lifeAt.monoMs <= earlier.at.monoMs || lifeAt.monoMs >= newer.at.monoMs) return
+    if ((earlier.state !== 'off' || newer.state !== 'off') && meterMayLag(draft, host)) return
   }
   if (legs.some((leg) => isBeingSwitched(draft.state, outletKey(leg)))) return
   const keys = legs.map(outletKey).join(', ')
   suspectMapping(draft, host.name, `${host.name} answers although outlet ${keys} is off or draws nothing.`)
+}
+
+/**
+ * Whether a meter may still show what it measured before the host was switched on or started. Waiting is harmless: a wrong
+ * outlet that draws nothing feeds no other machine.
+ */
+function meterMayLag({ state, now }: Draft, { name }: HostPolicy): boolean {
+  const { bootGraceUntil, backAt, outage } = recordOf(state, name)
+  const seen = state.hostsNow[name]
+  if (bootGraceUntil !== undefined || seen?.verdict === 'down') return true
+  // The first verdict of this process does not mean that the host has just started.
+  const hasReturned =
+    seen !== undefined && elapsedMs(roundOf(state).startedAt, seen.verdictSince) > 2 * state.policy.intervalMs
+  const starts = [backAt, outage?.recoveredAt, hasReturned ? seen.verdictSince : undefined]
+  return starts.some((at) => at !== undefined && sinceMs(state, at, now) < METER_LAG_MS)
 }
 
 function powerless(reading: Reading | undefined): Reading | undefined {

@@ -69,7 +69,7 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
     record.verifying === undefined &&
     operationOn(draft.state, host.name) === undefined
   ) {
-    draft.putRecord(host.name, { bootGraceUntil: undefined })
+    draft.putRecord(host.name, { bootGraceUntil: undefined, backAt: draft.now })
     const { mappingSuspect, outage, bootGraceUntil } = record
     if (outage?.cycledBy !== undefined && mappingSuspect === undefined && !reached(bootGraceUntil, draft.now)) {
       proveOutlets(draft, host.name, outage.cycledBy)
