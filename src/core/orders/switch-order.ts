@@ -1,16 +1,17 @@
 import type { Refusal } from '../codes.ts'
 import { clause, spell } from '../phrase.ts'
 import type { HostPolicy } from '../policy.ts'
+import { allOutlets } from '../policy-index.ts'
 import { hostOf, ON_REQUEST_MS, OUTLET, operationOn, subjectOf } from '../power/arbiter.ts'
 import { deviceOf, hostsOn, offOnPurpose, outletOf } from '../power/outlets.ts'
-import { endRequest, makeRequest } from '../power/requests.ts'
+import { endRequest, makeRequest, requestsOn } from '../power/requests.ts'
 import { type DeviceRef, outletKey, type PowerRequest } from '../power/types.ts'
 import { beginWaking } from '../power/wake-on-lan.ts'
 import { refusalsFor } from '../recovery/guards/evaluate.ts'
 import type { Draft } from '../state/draft.ts'
-import { roundOf } from '../state/initial.ts'
+import { feedsOf, roundOf } from '../state/initial.ts'
 import type { Order } from '../state/types.ts'
-import { later } from '../time.ts'
+import { elapsedMs, later, reached } from '../time.ts'
 import { answer, refuse, unknownHost } from './answer.ts'
 
 type SwitchOrder = Extract<Order, { order: 'switch' }>
@@ -35,6 +36,7 @@ export function switchOrder(draft: Draft, order: SwitchOrder): void {
   if (order.goal === 'on' && missing !== undefined && !isOffByUs(draft, target)) {
     return refuse(draft, order, missing.code, missing.sentence, target)
   }
+  if (order.goal === 'on' && host !== undefined && isDownWithPower(draft, host)) return start(draft, order, host)
   if (order.goal === 'on') return turnOn(draft, order, target)
   if (refusals.length > 0) {
     const [first] = refusals as [Refusal]
@@ -105,7 +107,46 @@ function isOffByUs({ state }: Draft, target: string): boolean {
   return operationOn(state, target) !== undefined || (subject !== undefined && offOnPurpose(state, subject))
 }
 
-/** A host without a power device can only be woken. */
+/**
+ * Whether an ON would do nothing for a host that is not running. If in doubt the ON is sent: a reading from before the host
+ * stopped responding counts only if it was shut down cleanly, since somebody may have turned the outlet off meanwhile.
+ */
+function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
+  const { state, now } = draft
+  const seen = state.hostsNow[host.name]
+  if (seen === undefined || isOffByUs(draft, host.name)) return false
+  if (requestsOn(state, host.name).some(({ goal }) => goal === 'off')) return false
+  const isShutDown = feedsOf(state).peers[host.cluster]?.cleanStops[host.name]?.kind === 'shut-down'
+  if (seen.verdict !== 'down' && !(isShutDown && seen.failures > 0)) return false
+  // A BMC that reports the machine as off can start it.
+  if (allOutlets(host).some((ref) => state.outlets[outletKey(ref)]?.personOffSince !== undefined)) return false
+  const { intervalMs, deviceCheckMs } = state.policy
+  return (host.levels[0] ?? []).every(({ device, outlet }) => {
+    const { reachable, identityOk, readings } = state.devicesNow[device] ?? {}
+    const reading = readings?.[outlet]
+    if (reachable !== true || identityOk === false || reading?.state !== 'on') return false
+    if (elapsedMs(reading.at, now) > 2 * deviceCheckMs) return false
+    return isShutDown || seen.lastLifeAt === undefined || elapsedMs(seen.lastLifeAt, reading.at) > intervalMs
+  })
+}
+
+/** Starts a host whose outlets are already on. Its power is never cut without an order that says so. */
+function start(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
+  const { name } = host
+  if (host.wakeOnLan !== undefined) {
+    draft.putRecord(name, { bootGraceUntil: later(draft.now, host.bootGraceMs) })
+    return wake(draft, order, host)
+  }
+  const grace = draft.state.hosts[name]?.bootGraceUntil
+  const booting =
+    grace === undefined || reached(grace, draft.now)
+      ? ''
+      : ' It was switched on a short while ago and may still be booting.'
+  const sentence = `${name} is not responding, but its power is already on and it has no wakeOnLan setting.${booting} Starting it takes a power cycle: proxmox-watchdog outlets cycle ${name}.`
+  refuse(draft, order, 'needs-cycle', sentence, name)
+}
+
+/** Wakes a host that has no power device, or whose power is already on. */
 function wake(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
   if (host.wakeOnLan === undefined) {

@@ -53,6 +53,11 @@ export function ActionOptions({ action, set, refusal }: Props) {
               />
             )}
           </div>
+          {refusal === 'needs-cycle' && (
+            <button type="button" onClick={() => set(switching(action.target, 'cycle'))}>
+              Power-cycle instead
+            </button>
+          )}
           {(action.protected || refusal === 'protected-outlet') && (
             <Checkbox
               label="Switch it although it is protected"

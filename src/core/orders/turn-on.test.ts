@@ -1,0 +1,45 @@
+import { describe, expect, it } from 'vitest'
+import { ago, MINUTE, NOON } from '../../../test/faces/clock.ts'
+import { calm, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
+import type { HostPolicy } from '../policy.ts'
+import { decide } from '../state/decide.ts'
+import type { State } from '../state/types.ts'
+
+function turnOn(host: Partial<HostPolicy> = {}, over: Partial<State> = {}) {
+  const hosts = POLICY.hosts.map((each) => (each.name === 'pve4' ? { ...each, ...host } : each))
+  const hostsNow = { ...calm().hostsNow, pve4: hostNow('pve4', 'down', 8) }
+  const state = calm({ policy: { ...POLICY, mode: 'dry-run', hosts }, hostsNow, ...over })
+  const order = { order: 'switch', by: 'anna', target: 'pve4', goal: 'on', reason: 'work', protected: false } as const
+  const { effects, state: after } = decide(state, { kind: 'operator', order }, NOON)
+  return { answer: effects.find(({ kind }) => kind === 'answer'), effects, operations: Object.values(after.intents) }
+}
+
+describe('turning on a host that is down while its outlet is on', () => {
+  it('is refused with the offer of a power cycle', () => {
+    expect(turnOn()).toMatchObject({
+      answer: { ok: false, code: 'needs-cycle', sentence: expect.stringContaining('outlets cycle pve4') },
+      operations: [],
+    })
+  })
+
+  it('wakes it if it has Wake-on-LAN', () => {
+    const result = turnOn({ wakeOnLan: { mac: '02:00:00:00:00:04', broadcast: '192.0.2.255', port: 9 } })
+    expect(result).toMatchObject({ answer: { ok: true, sentence: 'pve4 is being woken.' }, operations: [] })
+    expect(result.effects).toContainEqual(expect.objectContaining({ kind: 'wake-on-lan', host: 'pve4' }))
+  })
+
+  it('starts it by a BMC that reports it as off', () => {
+    const bmc = { device: 'strip', outlet: '3' }
+    const outlets = { 'strip/3': { key: 'strip/3', lastState: 'off', personOffSince: ago(MINUTE) } } as const
+    const { operations } = turnOn({ levels: [[{ device: 'strip', outlet: '5' }], [bmc]] }, { outlets })
+    expect(operations).toMatchObject([{ kind: 'on', legs: [{ ref: bmc }] }])
+  })
+
+  it.each([
+    ['is old', stripNow({ readings: { 5: { state: 'on', at: ago(5 * MINUTE) } } })],
+    ['is unknown', stripNow({ readings: { 5: { state: 'unknown', at: NOON } } })],
+    ['comes from a device that no longer responds', stripNow({ reachable: false })],
+  ])('still sends the ON if the reading %s', (_, strip) => {
+    expect(turnOn({}, { devicesNow: { strip } }).operations).toMatchObject([{ kind: 'on' }])
+  })
+})
