@@ -32,20 +32,20 @@ export class ObservedAlerts {
     const before = this.#said
     this.#said = new Map([...before].filter(([key]) => known.has(key)))
     for (const finding of findings) {
-      const { name, subject, holds, sentence } = finding
+      const { holds, sentence } = finding
       const key = keyOf(finding)
       if (!holds) {
         this.#said.delete(key)
         firing.delete(key)
         before.delete(key)
-        this.#parts.feed({ kind: 'observed', name, subject, holds, sentence })
+        this.#parts.feed({ kind: 'observed', ...finding })
         continue
       }
       const said = before.get(key)
       this.#said.set(key, sentence)
       // What fires has been reported: its words stay. What waits may still change them.
       if (said === sentence || (said !== undefined && firing.has(key))) continue
-      this.#parts.feed({ kind: 'observed', name, subject, holds, sentence })
+      this.#parts.feed({ kind: 'observed', ...finding })
     }
   }
 

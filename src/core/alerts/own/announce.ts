@@ -64,9 +64,9 @@ function forgetProcess(sight: Sight): void {
   }
 }
 
-function observe(sight: Sight, { name, subject, holds, sentence }: Extract<Input, { kind: 'observed' }>): void {
+function observe(sight: Sight, { name, subject, holds, sentence, labels }: Extract<Input, { kind: 'observed' }>): void {
   if (OWN_ALERTS[name]?.kind !== 'observed' || isDisabled(sight, name)) return
-  if (holds) raise(sight, name, subject, sentence)
+  if (holds) raise(sight, name, subject, sentence, labels)
   else lower(sight, name, subject, sentence)
 }
 

@@ -1,7 +1,7 @@
 import { spell } from '../../phrase.ts'
 import { type At, later } from '../../time.ts'
 import { fingerprintOf } from '../fingerprint.ts'
-import type { AlertUpdate } from '../types.ts'
+import type { AlertUpdate, Labels } from '../types.ts'
 import type { Sight } from './condition.ts'
 import { nameOf } from './condition.ts'
 import { conditionOf, type Known } from './conditions.ts'
@@ -31,11 +31,11 @@ function pending(sight: Sight, name: ConditionName, subject: string, known: Aler
 }
 
 /** Somebody says that it holds. */
-export function raise(sight: Sight, name: ConditionName, subject: string, sentence: string): void {
+export function raise(sight: Sight, name: ConditionName, subject: string, sentence: string, labels?: Labels): void {
   const key = `${name}/${subject}`
   const known = sight.state.alerts[key]
   if (isDisabled(sight, name)) return
-  const raised = { holds: true, sentence }
+  const raised = { holds: true, sentence, ...(labels && { labels }) }
   if (known === undefined || known.state === 'quiet') {
     sight.draft.put('alerts', key, { ...pending(sight, name, subject, known), raised })
   } else if (known.raised?.holds !== true || (known.state === 'pending' && known.raised.sentence !== sentence)) {
@@ -98,7 +98,7 @@ function waitOrFire(sight: Sight, known: Known, record: AlertRecord, steps: Step
     return sight.draft.wakeIn(leftMs)
   }
   const { name, condition } = known
-  const labels = labelsOf(sight, name, record.subject)
+  const labels = { ...labelsOf(sight, name, record.subject), ...record.raised?.labels }
   const flapping = known.alert.everyTime !== true && flaps(sight, record)
   const fired = {
     labels,

@@ -66,7 +66,7 @@ export type AlertRecord = {
   /** When it resolved lately, newest last. */
   readonly resolvedAt?: readonly At[]
   /** Of what is raised or observed: whether it holds, and what was said of it. */
-  readonly raised?: { readonly holds: boolean; readonly sentence: string }
+  readonly raised?: { readonly holds: boolean; readonly sentence: string; readonly labels?: Labels }
 }
 
 /**

@@ -20,7 +20,9 @@ const backupFailed: Rule = {
       if (lastBackup === undefined || lastBackup.ok || !isRepeated(guest, model)) return []
       const { node, endS, status } = lastBackup
       const sentence = `The last backup of ${guestName(guest)} on ${node} failed: ${status || 'no reason was logged'}`
-      return [{ subject: id, sentence, rests: isBackupUnread(model.tasks, endS) ? unread : undefined }]
+      return [
+        { subject: id, sentence, labels: { node }, rests: isBackupUnread(model.tasks, endS) ? unread : undefined },
+      ]
     })
     const nodes = model.brokenBackups.map(({ node, endS, status }) => ({
       subject: node,

@@ -23,6 +23,7 @@ export type Finding = {
   readonly subject: string
   readonly holds: boolean
   readonly sentence: string
+  readonly labels?: Held['labels']
 }
 
 /** An alert that was said to hold and not yet to be over. */
@@ -94,7 +95,13 @@ function findingsOf(
     // What fires goes on: it was no noise. What only waits to fire begins again.
     return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: held.rests }]
   }
-  const holds: Finding = { name, subject, holds: true, sentence: held.sentence }
+  const holds: Finding = {
+    name,
+    subject,
+    holds: true,
+    sentence: held.sentence,
+    ...(held.labels && { labels: held.labels }),
+  }
   const isNext = open !== undefined && held.episode !== undefined && before !== undefined && before !== held.episode
   return isNext ? [{ name, subject, holds: false, sentence: 'It happened again.' }, holds] : [holds]
 }

@@ -1,4 +1,5 @@
 import type { ClusterAlert } from '../../alerts/own/cluster-table.ts'
+import type { Labels } from '../../alerts/types.ts'
 import type { RebootVerdict } from '../../reboots/types.ts'
 import type { At } from '../../time.ts'
 import type { BootMemory } from '../boots.ts'
@@ -30,6 +31,8 @@ export type Held = {
   readonly subject: string
   /** For people. It changes only when what it says does: no ages. */
   readonly sentence: string
+  /** Labels that the subject does not imply. */
+  readonly labels?: Labels
   /** Why it is not an alert for now, such as a backup in progress: what fires goes on, and nothing begins. */
   readonly rests?: string
   /** What is reported again each time although it never ceased: the event that it comes from. */

@@ -1,0 +1,91 @@
+import type { Clues } from '../../src/core/cluster/conditions/rule.ts'
+import {
+  config,
+  guest,
+  job,
+  type LabSpec,
+  NOW,
+  NOW_S,
+  read,
+  storage,
+  task,
+} from '../../src/core/cluster/testing/lab.ts'
+import {
+  allAlone,
+  allOld,
+  cutOff3,
+  failedDump,
+  five,
+  onboot,
+  stopped,
+  verdict,
+} from '../../src/core/cluster/testing/situations.ts'
+
+/** Each shape of subject that an alert can have, by what the alert is about. */
+export const SUBJECTS: Readonly<Record<string, readonly string[]>> = {
+  host: ['pve2'],
+  target: ['pve2', 'outlet:strip/3'],
+  outlet: ['strip/3'],
+  device: ['strip'],
+  cluster: ['home'],
+  probe: ['icmp'],
+  channel: ['phone', ''],
+  ups: ['rack'],
+  instance: ['second'],
+  watchdog: [''],
+  node: ['home/pve1', 'home'],
+  guest: ['home/qemu/100', 'home'],
+  'guest-or-node': ['home/qemu/100', 'home/pve1'],
+  storage: ['home/pve1/local', 'home/nfs'],
+  job: ['home/100-0'],
+}
+
+const guests = [guest(100, 'pve1')]
+const everywhere = (more: Parameters<typeof storage>[2]) =>
+  ['pve1', 'pve2'].map((node) => storage(node, 'nfs', { shared: true, ...more }))
+const log = { whole: true, guests: { 100: { ok: false, why: 'no space left' } } }
+const service = (state: string) => ({ sid: 'vm:100', node: 'pve1', state, requestState: 'started' })
+
+/** A rule about a cluster chooses its subject, and with it the labels. So these alerts are also compared by situation. */
+export const SITUATIONS: Readonly<Record<string, readonly [LabSpec, Clues?]>> = {
+  'a node is cut off': [{ specs: cutOff3 }],
+  'no node has quorum': [{ specs: allAlone }],
+  'no node reports': [{ specs: allOld }],
+  'one node does not report': [{ specs: { pve2: { ageS: 200 } } }],
+  'the QDevice is lost': [{ nodes: five, view: { qdevice: read({ state: 'failed', words: 'failed' }) } }],
+  'a guest is down': [{ guests: [stopped], configs: onboot }],
+  'a guest is locked': [{ guests: [guest(100, 'pve1', { lock: 'backup' })], configs: { 'qemu/100': config() } }],
+  'a guest is tagged maintenance': [{ guests: [guest(100, 'pve1', { tags: ['maintenance'] })], configs: onboot }],
+  'a local storage is full': [{ storages: [storage('pve1', 'local', { usedBytes: 91 })] }],
+  'a shared storage is full': [{ storages: everywhere({ usedBytes: 99 }) }],
+  'a local storage is inactive': [{ storages: [storage('pve1', 'zfs', { status: 'inactive' })] }],
+  'a shared storage is inactive': [{ storages: everywhere({ status: 'inactive' }) }],
+  'the backup of one guest fails': [{ guests, tasks: [failedDump] }],
+  'a backup job reaches no guest': [{ tasks: [{ ...failedDump, id: '' }] }],
+  'a guest fails in a backup job': [
+    { guests, tasks: [task('vzdump', 'pve1', '', { endS: NOW_S - 10, status: 'job errors', log })] },
+  ],
+  'a guest is in no backup job': [
+    {
+      guests,
+      view: {
+        backups: read({
+          jobs: [{ id: 'b', enabled: true }],
+          notBackedUp: [{ id: 'qemu/100', vmid: 100, name: 'g100' }],
+        }),
+      },
+    },
+  ],
+  'a replication fails': [{ replication: [job('100-0', 'pve1', { failures: 2, error: 'no route' })] }],
+  'a replication is overdue': [{ replication: [job('100-0', 'pve1', { lastSyncS: NOW_S - 4000 })] }],
+  'HA gives up': [{ guests, ha: { services: [service('error')] } }],
+  'HA fences': [{ guests, ha: { services: [service('fence')], nodeStates: { pve1: 'fence' } } }],
+  'a node is about to be reset': [{}, { fences: { pve1: { at: NOW, sentence: 'Its watchdog expires.' } } }],
+  'a node has rebooted': [{}, { reboots: { pve1: { at: NOW, verdict: verdict('unknown') } } }],
+  'a certificate expires': [
+    { nodes: ['pve1'], view: { certificates: read([{ file: 'pve-ssl.pem', notAfterS: NOW_S + 86_400 }]) } },
+  ],
+  'the token is refused': [
+    { nodes: ['pve1'], view: { errors: { tasks: { at: NOW, code: 'forbidden', sentence: 'Refused.' } } } },
+  ],
+}
