@@ -5,19 +5,103 @@ SETTINGS=/etc/default/$NAME
 
 read_settings() {
   . "$LIB/defaults"
-  # shellcheck source=/dev/null
-  [ ! -e "$SETTINGS" ] || . "$SETTINGS"
+  [ ! -e "$SETTINGS" ] || eval "$(settings_text)"
+  GATE_STORAGES=$(spaced "$GATE_STORAGES")
+  GATE_TRUENAS=$(spaced "$GATE_TRUENAS")
+  GATE_PORTS=$(spaced "$GATE_PORTS")
+  RESCUE_IGNORE=$(spaced "$RESCUE_IGNORE")
+  # A URL may contain commas, so only those at its end separate.
+  GATE_URLS=$(printf '%s ' "$GATE_URLS" | tr '\t\n' '  ' | sed -E 's#[,;]+( |https?://)# \1#g; s/ +/ /g; s/^ | $//g')
+}
+
+# Prints the file without the byte order mark and the line ends that editors on other systems write.
+settings_text() {
+  sed '1s/^\xef\xbb\xbf//; s/\r*$//; s/\r/\n/g' "$SETTINGS"
+}
+
+# LIST. Prints it with single spaces in place of commas, semicolons, tabs and line breaks.
+spaced() {
+  printf '%s' "$1" | tr -s ',;\t\n ' ' ' | sed 's/^ //; s/ $//'
+}
+
+# Refuses assignments that the shell would read differently than they look, before any of them runs.
+# The messages do not quote values, since a URL may hold a secret.
+check_assignments() {
+  settings_text | awk -v file="$SETTINGS" -v single="'" '
+    function refuse(problem) { print file ", line " first ": " problem "."; exit 1 }
+    function needs_quotes(cause) { refuse("the value of " name " has " cause "; put the whole value in single quotes") }
+    # Follows a value to its end. `quote` and `continued` carry over to the next line.
+    function scan(text,    at, char, rest) {
+      continued = 0
+      for (at = 1; at <= length(text); at++) {
+        char = substr(text, at, 1); rest = substr(text, at + 1)
+        if ((char rest) ~ /^(\342\200|\302[\240\253\264\273])/)
+          refuse(name " has a typographic quote, dash or space; type it again in a plain text editor")
+        if (quote == single) { if (char == quote) quote = "" }
+        else if (char == "\\") { continued = rest == ""; at++ }
+        else if (char == "`" || (char == "$" && rest ~ /^\(/)) { quote = ""; return }
+        else if (char == "$" && match(rest, /^[A-Za-z0-9_]+/)) {
+          if (!(substr(rest, 1, RLENGTH) in assigned)) needs_quotes("a $ that names no setting")
+        }
+        else if (quote != "") { if (char == quote) quote = "" }
+        else if (char == single || char == "\"") quote = char
+        else if ((char rest) ~ /^[ \t]*(;+[ \t]*)?$|^;*[ \t]+#|^[ \t]*;[ \t]*(;|fi|else|esac)([ \t]|$)/) return
+        else if ((char rest) ~ /^[ \t;]+[A-Z_]+=/ && begin(substr(text, at))) return
+        else if (char ~ /[ \t]/) needs_quotes("a space outside quotes")
+        else if (char ~ /[&|;<>()]/) needs_quotes("an unquoted " char)
+      }
+    }
+    function begin(text) {
+      sub(/^[ \t;]*((export|readonly)[ \t]+)?/, "", text)
+      if (text ~ /^(set[ \t]+|\$)[A-Za-z_]+[ \t]*=/) refuse("write NAME=VALUE, with nothing before the name")
+      if (!match(text, /^[A-Za-z_][A-Za-z0-9_-]*/)) return 0
+      name = substr(text, 1, RLENGTH); text = substr(text, RLENGTH + 1)
+      if (text !~ /^=/) {
+        if (text ~ /^[ \t]*(\+?=|:)/ || (name in shipped && text != "")) refuse("write " name "=VALUE, without spaces around the =")
+        return 0
+      }
+      # A variable of its own is allowed where the file uses it.
+      if (!(name in shipped) && whole !~ "[$][{]?" name "[^A-Za-z0-9_]") refuse("there is no setting " name)
+      assigned[name]
+      scan(substr(text, 2))
+      return 1
+    }
+    # Of two lines for one setting the later counts. That loses a list, or a line that was added above the shipped one.
+    function check_repeat(line,    key) {
+      key = line; sub(/=.*/, "", key)
+      if (!(key in shipped)) return
+      if (key in earlier && earlier[key] != line && earlier[key] != shipped[key] && line !~ "[$][{]?" key &&
+        (line == shipped[key] || key ~ /^GATE_(STORAGES|URLS|TRUENAS|PORTS)$|^RESCUE_IGNORE$/))
+        refuse(key " is set twice, and the first value would be lost; keep one line")
+      earlier[key] = line
+    }
+    FNR == NR { if (match($0, /^[A-Z_]+=/)) { name = substr($0, 1, RLENGTH - 1); shipped[name] = $0; assigned[name] }; next }
+    { lines[++count] = $0; if ($0 !~ /^[ \t]*#/) whole = whole $0 "\n" }
+    END {
+      for (row = 1; row <= count; row++) {
+        if (quote != "" || continued) { scan(lines[row]); continue }
+        first = row
+        if (begin(lines[row])) check_repeat(lines[row])
+      }
+      if (quote != "") refuse("Syntax error: a quote in or before " name " is not closed")
+    }
+  ' "$LIB/defaults" -
 }
 
 # Prints the first problem and fails. In a subshell, since a syntax error ends the shell that reads it.
 check_settings() (
-  complaint=$(read_settings 2>&1) || complaint=${complaint:-$SETTINGS cannot be read.}
-  [ -z "$complaint" ] || { echo "${complaint#"$0": }" | head -n 1; exit 1; }
+  if [ -e "$SETTINGS" ]; then
+    if [ ! -f "$SETTINGS" ] || [ ! -r "$SETTINGS" ]; then echo "$SETTINGS cannot be read."; exit 1; fi
+    [ "$(tr -cd '\000' <"$SETTINGS" | wc -c)" = 0 ] || expected 'the encoding' 'UTF-8, not UTF-16 (Unicode on Windows)'
+    check_assignments || exit 1
+  fi
+  complaint=$(read_settings 2>&1) || complaint=${complaint:-it cannot be read.}
+  [ -z "$complaint" ] || { printf '%s: %s\n' "$SETTINGS" "${complaint#*eval: }" | head -n 1; exit 1; }
   read_settings
-  [ ! -e "$SETTINGS" ] || awk -F = '
-    FNR == NR { known[$1] }
-    /^[A-Za-z_]+=/ && !($1 in known) { print FILENAME ": there is no setting " $1 "."; exit 1 }
-  ' "$LIB/defaults" "$SETTINGS" || exit 1
+  case $GATE_STORAGES in *[!A-Za-z0-9._\ -]*) expected GATE_STORAGES 'a list of storage names' ;; esac
+  case $RESCUE_IGNORE in *[!A-Za-z0-9._:\ -]*) expected RESCUE_IGNORE 'a list of interface names' ;; esac
+  case $GATE_TRUENAS in *[!]A-Za-z0-9._:/@%[\ -]*) expected GATE_TRUENAS 'a list of addresses' ;; esac
+  case $GATE_PORTS in *[!]A-Za-z0-9._:%[\ -]*) expected GATE_PORTS 'a list of HOST:PORT' ;; esac
   number GATE_INTERVAL "$GATE_INTERVAL" 1 60
   number GATE_TIMEOUT "$GATE_TIMEOUT" 1 3600
   number RESCUE_GRACE "$RESCUE_GRACE" 0 600
