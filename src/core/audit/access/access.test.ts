@@ -90,6 +90,16 @@ describe('the privileges of the features', () => {
     expect(surplus(['views', 'updates'], all)).toEqual({ 'Sys.Modify': ['/'], 'Permissions.Modify': ['/'] })
   })
 
+  it('include all that the patching guide grants, and no more', () => {
+    const guests = ['VM.Audit', 'VM.Snapshot', 'VM.PowerMgmt', 'VM.Backup']
+    const guide = { '/vms': guests, '/vms/101': guests, '/storage/pbs': ['Datastore.Audit', 'Datastore.AllocateSpace'] }
+    expect(surplus(['views'], { '/vms': ['VM.Audit', 'VM.Snapshot'] })).toEqual({})
+    expect(surplus(['views'], guide)).toEqual({})
+    expect(surplus(['views'], { ...guide, '/vms': [...guests, 'VM.Allocate'] })).toEqual({ 'VM.Allocate': ['/vms'] })
+    expect(surplus(['views'], { '/vms': ['VM.Backup'] })).toEqual({ 'VM.Backup': ['/vms'] })
+    expect(surplus(['views'], { '/': ['VM.Snapshot'] })).toEqual({ 'VM.Snapshot': ['/'] })
+  })
+
   it('of Proxmox 8 have their own name for the agent, and another way to run replication', () => {
     const had = (major: number) => afterwards(roleCommands(request(['views', 'agent', 'power'], major)))
     expect(had(8)['/vms']).toEqual(['VM.Audit', 'VM.Monitor', 'VM.PowerMgmt'])

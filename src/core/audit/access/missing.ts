@@ -49,6 +49,21 @@ function had(path: string, permissions: Permissions): readonly string[] {
 const DANGEROUS =
   /^(?:Permissions\.Modify|User\.Modify|Realm\.|Group\.|Sys\.(?:Modify|Console|PowerMgmt|Incoming|AccessNetwork)|VM\.(?:Allocate|Clone|Config|Console|Migrate|PowerMgmt|Snapshot|Backup|Replicate|Monitor|GuestAgent\.(?:File|Unrestricted))|Datastore\.Allocate|Pool\.Allocate|SDN\.Allocate|Mapping\.Modify)/
 
+/**
+ * What docs/automated-patching-guide.md grants: snapshots, rollbacks, and seeing backups. Patching has no key in the
+ * configuration, so a token that may take snapshots counts as set up for it.
+ */
+const PATCHING: readonly Need[] = [
+  { path: '/vms', anyOf: ['VM.Snapshot', 'VM.PowerMgmt', 'VM.Backup'], below: true },
+  { path: '/storage', anyOf: ['Datastore.AllocateSpace'], below: true },
+]
+
+/** The guide grants nothing on `/`: a token that may take snapshots there is an administrator's. */
+function isForPatching(permissions: Permissions): boolean {
+  const inherits = had('/', permissions).includes('VM.Snapshot')
+  return !inherits && Object.values(permissions).some((privileges) => privileges.includes('VM.Snapshot'))
+}
+
 /** What is had and no wanted feature asks for, where it can do harm: privilege to the paths on which it is had. */
 export function surplus(
   features: readonly ProxmoxFeature[],
@@ -56,6 +71,7 @@ export function surplus(
   major?: number,
 ): Readonly<Record<string, readonly string[]>> {
   const needs = features.flatMap((feature) => needsOf(feature, major))
+  if (isForPatching(permissions)) needs.push(...PATCHING)
   const found: Record<string, string[]> = {}
   for (const [path, privileges] of Object.entries(permissions)) {
     for (const privilege of privileges) {
