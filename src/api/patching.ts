@@ -12,6 +12,7 @@ const patchedGuest = z.strictObject({
   held: z.int().min(0).optional().describe('packages that apt held back'),
   reboot: z.enum(['done', 'due']).optional(),
   wayBack: line(600).optional().describe('how to undo the change'),
+  skipped: line(200).optional().describe('why it cannot be patched'),
 })
 
 export const patchReport = z.strictObject({

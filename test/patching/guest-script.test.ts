@@ -96,6 +96,24 @@ describe.skipIf(reason)('the script that patches a guest, with real apt and dpkg
     await guest.must('rm -r /etc/apt/sources.list.d/bad.list /var/lib/guest-patching')
   })
 
+  test('only dist-upgrade removes a package that is in the way, and only autoremove one that is unused', async () => {
+    const installed = () => guest.must('ls /usr/share/made')
+    const made = (name: string, version: string, fields = {}) =>
+      repository.publish({ name, version, fields, files: { [`/usr/share/made/${name}-${version}`]: '' } })
+    for (const name of ['tool', 'rival', 'unused']) made(name, '1')
+    await guest.must('cd /srv/packages; dpkg -i tool_1.deb rival_1.deb unused_1.deb; apt-mark auto unused')
+    made('tool', '2', { Conflicts: 'rival' })
+    expect(await script('prepare', 'UPGRADE_MODE=full')).toEqual(says(1, 'upgrade or dist-upgrade'))
+    expect(await script('prepare')).toEqual(says(0, '"packages": 0, "held": 1'))
+    expect(await script('prepare', 'UPGRADE_MODE=dist-upgrade')).toEqual(says(0, 'Remove: rival'))
+    expect(await script('upgrade', 'UPGRADE_MODE=dist-upgrade')).toMatchObject({ code: 0 })
+    expect(await installed()).toBe('tool-2\nunused-1')
+    expect(await script('prepare', 'AUTOREMOVE=true')).toEqual(says(0, 'Remove: unused'))
+    expect(await script('upgrade', 'AUTOREMOVE=true')).toMatchObject({ code: 0 })
+    expect(await installed()).toBe('tool-2')
+    await guest.must('rm -r /var/lib/guest-patching')
+  })
+
   test('a Docker container that an update broke fails the check, also in the next run', async () => {
     await guest.must(`printf '#!/bin/sh\\ncat /run/docker-$1\\n' >/usr/bin/docker; chmod +x /usr/bin/docker
       echo 1 >/run/docker-ps

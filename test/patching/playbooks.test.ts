@@ -248,4 +248,14 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
     expect(output).toMatch(/@docker_vms:\n.*apps1/)
     expect(output).not.toContain('WARNING')
   })
+
+  test('guests that cannot be patched are skipped, by their system or after a look, and the run goes on', async () => {
+    await apps.must('mv /usr/bin/apt-get /usr/bin/apt-get.away')
+    const known = { all: { hosts: { dns: { proxmox_unpatchable: 'its system is alpine' } } } }
+    writeFileSync(file('alpine.yml'), stringify(known))
+    const inventories = ['inventory/watchdog.sh', file('patching.yml'), file('alpine.yml')]
+    const { code, output, summary } = await patch({}, ...inventories.flatMap((each) => ['-i', each]))
+    expect(summary, output).toContain('Skipped: dns (its system is alpine), apps (it has no apt).')
+    expect(code).toBe(0)
+  })
 })

@@ -8,6 +8,7 @@ lxc_containers:
 docker_vms:
   vars:
     ansible_user: debian
+    autoremove: true
 
 all:
   hosts:

@@ -8,9 +8,10 @@ export function patchStateOf({ state }: Guest, run: PatchRunAnswer): string {
   return state.replace('-', ' ')
 }
 
-export function patchDetailOf({ step, packages = 0, held = 0, reboot }: Guest): string {
+export function patchDetailOf({ step, skipped, packages = 0, held = 0, reboot }: Guest): string {
   return [
     step,
+    skipped,
     packages > 0 ? count(packages, 'package') : undefined,
     held > 0 ? `${held} held back` : undefined,
     reboot && { done: 'rebooted', due: 'reboot due' }[reboot],

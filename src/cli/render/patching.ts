@@ -15,6 +15,7 @@ const STYLES = {
   unchanged: undefined,
   failed: 'red',
   'rolled-back': 'red',
+  skipped: 'yellow',
   unknown: 'red',
 } as const
 

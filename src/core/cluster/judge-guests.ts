@@ -45,6 +45,7 @@ export function judgeGuests(sources: GuestSources): readonly GuestModel[] {
         ageMs: resources.ageMs,
         ha: service && { state: service.state, requestState: service.requestState },
         onboot: known?.config.onboot,
+        ostype: known?.config.ostype,
         order: known?.config.order,
         upS: known?.config.upS,
         downS: known?.config.downS,

@@ -116,6 +116,7 @@ export type GuestModel = {
   /** As HA has it: its state and what was asked of it; undefined where HA does not manage it. */
   readonly ha?: { readonly state: string; readonly requestState?: string }
   readonly onboot?: boolean
+  readonly ostype?: string
   readonly order?: number
   readonly upS?: number
   readonly downS?: number

@@ -323,6 +323,8 @@ export type Certificate = {
 
 export type GuestConfig = {
   readonly onboot: boolean
+  /** Such as `alpine` for a container, or `win11` for a VM. */
+  readonly ostype?: string
   readonly order?: number
   readonly upS?: number
   readonly downS?: number

@@ -10,6 +10,9 @@ export type InventoryHost = {
 /** Docker gives its bridges the first address of these networks, on every machine alike. */
 const DOCKER_BRIDGE = /^172\.(?:1[7-9]|2\d|3[01])\.0\.1$/
 
+/** The values of `ostype` (pct.conf(5), qm.conf(5)) that rule out apt with systemd. */
+const UNPATCHABLE = /^(?:alpine|archlinux|centos|devuan|fedora|gentoo|nixos|opensuse|solaris|w\w+)$/
+
 /** The guests as Ansible hosts, in the order of patching: canaries first, the guest that runs the watchdog last. */
 export function inventoryOf(
   clusters: readonly Pick<ClusterModel, 'cluster' | 'guests'>[],
@@ -42,6 +45,7 @@ export function inventoryOf(
           proxmox_vmid: guest.vmid,
           proxmox_kind: guest.type,
           proxmox_tags: guest.tags.map(plain),
+          ...(UNPATCHABLE.test(guest.ostype ?? '') ? { proxmox_unpatchable: `its system is ${guest.ostype}` } : {}),
         },
       }
     })

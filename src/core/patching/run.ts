@@ -1,7 +1,16 @@
 import { count, spell } from '../phrase.ts'
 import { type At, elapsedMs } from '../time.ts'
 
-export const PATCH_STATES = ['waiting', 'running', 'updated', 'unchanged', 'failed', 'rolled-back', 'unknown'] as const
+export const PATCH_STATES = [
+  'waiting',
+  'running',
+  'updated',
+  'unchanged',
+  'failed',
+  'rolled-back',
+  'unknown',
+  'skipped',
+] as const
 export type PatchState = (typeof PATCH_STATES)[number]
 
 export type PatchedGuest = {
@@ -15,6 +24,8 @@ export type PatchedGuest = {
   readonly reboot?: 'done' | 'due'
   /** How to undo the change, while that is possible. */
   readonly wayBack?: string
+  /** Why it cannot be patched, such as `it has no apt`. */
+  readonly skipped?: string
 }
 
 /** What Ansible says of a run. Each guest replaces what was known of it, so a report can be repeated. */
@@ -55,7 +66,7 @@ export function withReport(run: PatchRun | undefined, report: PatchReport, now: 
   }
 }
 
-const isDone = ({ state }: PatchedGuest) => state === 'updated' || state === 'unchanged'
+const isDone = ({ state }: PatchedGuest) => state === 'updated' || state === 'unchanged' || state === 'skipped'
 
 const MAX_NAMED = 10
 const MAX_EXPLAINED = 3
@@ -65,7 +76,9 @@ export function summaryOf({ state, guests, error, startedAt, reportedAt }: Patch
   const progress = `${guests.filter(isDone).length} of ${count(guests.length, 'guest')}`
   if (state === 'running') return `Guest patching is running: ${progress} done.`
   const named = (label: string, fits: (guest: PatchedGuest) => boolean) => {
-    const names = guests.filter(fits).map(({ name }) => name)
+    const names = guests
+      .filter(fits)
+      .map(({ name, skipped }) => (skipped === undefined ? name : `${name} (${skipped})`))
     const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : ''
     return names.length === 0 ? undefined : `${label}: ${names.slice(0, MAX_NAMED).join(', ')}${more}.`
   }
@@ -81,6 +94,7 @@ export function summaryOf({ state, guests, error, startedAt, reportedAt }: Patch
     named('Rebooted', (guest) => isDone(guest) && guest.reboot === 'done'),
     named('Reboot due', (guest) => isDone(guest) && guest.reboot === 'due'),
     named('Packages held back', ({ held = 0 }) => held > 0),
+    named('Skipped', (guest) => guest.state === 'skipped'),
     named('Not touched', (guest) => guest.state === 'waiting'),
     state === 'failed' ? 'To continue, fix the cause and run patch-guests again.' : undefined,
   ]

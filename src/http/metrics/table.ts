@@ -544,7 +544,7 @@ export const METRICS = {
   },
   proxmox_watchdog_patching_guests: {
     type: 'gauge',
-    help: 'Guests of the current or last run of patching: waiting, running, updated, unchanged, failed, rolled-back or unknown.',
+    help: 'Guests of the current or last run of patching: waiting, running, updated, unchanged, failed, rolled-back, unknown or skipped.',
     labels: ['state'],
   },
   proxmox_watchdog_patching_last_success_timestamp_seconds: {

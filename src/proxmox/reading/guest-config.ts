@@ -10,6 +10,7 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
   const watchdog = maybeText(given.watchdog)
   return {
     onboot: flag(given.onboot),
+    ...(typeof given.ostype === 'string' && { ostype: given.ostype }),
     agent: flag(settings(text(given.agent), 'enabled').enabled),
     addresses: addressesOfConfig(given),
     storages: storagesOfConfig(given),

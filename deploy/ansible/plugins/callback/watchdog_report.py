@@ -24,8 +24,8 @@ post = run_path(str(Path(__file__).parents[1] / "watchdog_socket.py"))["post"]
 TIMEOUT_SECONDS = 15
 # Keeps a report below the watchdog's limit of 64 KiB.
 GUESTS_PER_REPORT = 10
-MAX_LENGTHS = {"name": 255, "step": 200, "error": 600, "wayBack": 600}
-REPORTED_FACTS = ("state", "packages", "held", "reboot", "wayBack")
+MAX_LENGTHS = {"name": 255, "step": 200, "error": 600, "wayBack": 600, "skipped": 200}
+REPORTED_FACTS = ("state", "packages", "held", "reboot", "wayBack", "skipped")
 # All of a URL but its scheme and host may be a secret, and reports are shown without a login.
 URL = re.compile(r"(?<=://)(?:[^/\s]*@)?([^/?#\s]*)\S*")
 
@@ -121,7 +121,8 @@ class CallbackModule(CallbackBase):
         return self._guests.setdefault(name, {"name": name, "state": "waiting"})
 
     def _finish(self, guest):
-        guest.update(state="updated" if guest["name"] in self._changed else "unchanged", step="")
+        state = "updated" if guest["name"] in self._changed else "unchanged"
+        guest.update(state="skipped" if guest.get("skipped") else state, step="")
         guest.pop("error", None)
 
     def _send(self):

@@ -3,6 +3,11 @@
 auto_reboot: false
 reboot_timeout_seconds: 600
 
+# `dist-upgrade` also installs updates that need other packages to be removed.
+upgrade_mode: upgrade
+# Remove packages that nothing needs any more, such as old kernels.
+autoremove: false
+
 # A shell command, run in the guest as root, that succeeds while its service works.
 service_check: ""
 service_check_timeout_seconds: 120

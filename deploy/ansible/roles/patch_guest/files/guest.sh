@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs in the guest, as root. The last line of output is JSON after a success, and a sentence after a failure.
 #
-#   survey    refreshes the package lists and says what is due
+#   survey    refreshes the package lists and says what is due, or why this guest is skipped
 #   prepare   the same; also downloads, and checks that the guest is fit to be upgraded
 #   upgrade   notes what runs, and installs in a unit that outlives the connection; status 3: nothing was changed
 #   check     waits until all of that runs again and SERVICE_CHECK succeeds
@@ -18,6 +18,19 @@ log=/var/log/guest-patching.log
 die() {
   printf '%s\n' "$*"
   exit 1
+}
+
+# `upgrade`, unlike `dist-upgrade`, never removes a package.
+: "${UPGRADE_MODE:=upgrade}" "${AUTOREMOVE:=false}"
+case $UPGRADE_MODE in
+  upgrade) mode_option=--with-new-pkgs may_remove=false ;;
+  dist-upgrade) mode_option='' may_remove=true ;;
+  *) die "upgrade_mode is $UPGRADE_MODE. Set it to upgrade or dist-upgrade." ;;
+esac
+
+skip() {
+  printf 'Skipped: %s.\n{"packages": 0, "held": 0, "unfinished": false, "reboot": "", "skipped": "%s"}\n' "$1" "$1"
+  exit 0
 }
 
 errors() {
@@ -71,23 +84,26 @@ own_check() {
 }
 
 survey() {
-  if ! command -v apt-get >/dev/null || [ ! -d /run/systemd/system ]; then
-    die 'Only guests with apt and systemd can be patched. Give this one the tag no-patch.'
-  fi
+  # Some distributions have an apt-get for RPM packages.
+  { command -v apt-get && command -v dpkg-query; } >/dev/null || skip 'it has no apt'
+  [ -d /run/systemd/system ] || skip 'it does not run systemd'
   ! systemctl is-active --quiet "$unit" || die "An earlier upgrade is still running as $unit.service: see $log."
   need_space
   fetch update
   half_done=$(dpkg-query -W -f '${db:Status-Abbrev} ${Package}\n' | awk '/^.[HUFWt]/ { printf " %s", $2 }')
-  plan=$(apt-get --simulate --with-new-pkgs upgrade 2>&1) || [ -n "$half_done" ] ||
+  plan=$(apt-get --simulate ${mode_option:+"$mode_option"} "$UPGRADE_MODE" 2>&1) || [ -n "$half_done" ] ||
     die "apt cannot plan the upgrade: $(printf '%s\n' "$plan" | errors)"
-  packages=$(printf '%s\n' "$plan" | grep -c '^Inst ')
+  unused=
+  [ "$AUTOREMOVE" = false ] || unused=$(apt-get --simulate autoremove 2>/dev/null)
+  changes=$(printf '%s\n' "$plan" "$unused" | sed -n 's/^Inst //p; s/^Remv /Remove: /p' | awk '!seen[$0]++')
+  packages=$(printf '%s' "$changes" | grep -c .)
   held=$(printf '%s\n' "$plan" | sed -n 's/.* and \([0-9]*\) not upgraded.*/\1/p')
   unfinished=false
   [ -z "$half_done" ] && [ ! -e "$expected" ] || unfinished=true
   reboot=$(reboot_state)
 
   if [ "$1" = prepare ] && [ "$packages" -gt 0 ] && [ -z "$half_done" ]; then
-    fetch upgrade --with-new-pkgs --download-only
+    fetch "$UPGRADE_MODE" ${mode_option:+"$mode_option"} --download-only
     need_space
   fi
   # After a failed run, this upgrade may be the repair.
@@ -95,20 +111,26 @@ survey() {
     trouble=$(own_check)
     [ -z "$trouble" ] || die "Before anything was installed, $trouble"
   fi
-  printf '%s\n' "$plan" | sed -n 's/^Inst //p'
+  [ -z "$changes" ] || printf '%s\n' "$changes"
   [ -z "$half_done" ] || echo "Half installed:$half_done"
   [ ! -e "$expected" ] || echo 'The check of an earlier run.'
   [ -z "$reboot" ] || echo 'A reboot.'
   printf '{"packages": %d, "held": %d, "unfinished": %s, "reboot": "%s"}\n' "$packages" "${held:-0}" "$unfinished" "$reboot"
 }
 
-# A changed configuration file is kept. `upgrade`, unlike `dist-upgrade`, never removes a package.
+# A changed configuration file is kept.
+change() {
+  apt-get -qy -o Acquire::http::Timeout=30 -o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0 -o APT::Keep-Downloaded-Packages=false \
+    -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
+}
+
 install_packages() {
   exec >"$log" 2>&1
   # A package that still fails here may have a fixed version below.
   dpkg --force-confdef --force-confold --configure -a
-  apt-get -qy -o Acquire::http::Timeout=30 -o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0 -o APT::Keep-Downloaded-Packages=false \
-    -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold --with-new-pkgs --fix-broken --no-remove upgrade
+  # apt itself keeps the running kernel and the newest one from autoremove.
+  change ${mode_option:+"$mode_option"} --fix-broken -o "APT::Get::Remove=$may_remove" "$UPGRADE_MODE" &&
+    { [ "$AUTOREMOVE" = false ] || change autoremove; }
   echo $? >"/run/$unit.status"
 }
 
@@ -117,7 +139,8 @@ start_unit() {
   { mkdir -p "$state" && cp "$0" "$state/guest.sh"; } || die "$state cannot be written."
   [ -e "$expected" ] || running >"$expected" || die "$expected cannot be written."
   rm -f "/run/$unit.status"
-  systemd-run --quiet --collect --unit "$unit" --property KillMode=process sh "$state/guest.sh" install || exit
+  systemd-run --quiet --collect --unit "$unit" --property KillMode=process \
+    --setenv "UPGRADE_MODE=$UPGRADE_MODE" --setenv "AUTOREMOVE=$AUTOREMOVE" sh "$state/guest.sh" install || exit
 }
 
 # Ansible calls this again after a lost connection.
@@ -130,7 +153,7 @@ upgrade() {
     sleep 1
   done
   if [ "$(cat "/run/$unit.status")" != 0 ]; then
-    ! grep -qE '^(Preparing to unpack|Setting up) ' "$log" || die "The upgrade failed (see $log): $(errors <"$log")"
+    ! grep -qE '^(Preparing to unpack|Setting up|Removing) ' "$log" || die "The upgrade failed (see $log): $(errors <"$log")"
     printf 'Nothing was installed: %s\n' "$(errors <"$log")"
     exit 3
   fi

@@ -19,6 +19,8 @@
         ansible_ssh_retries: "{{ reconnect_attempts }}"
       environment:
         DEADLINE: "{{ upgrade_timeout_seconds | int }}"
+        UPGRADE_MODE: "{{ upgrade_mode }}"
+        AUTOREMOVE: "{{ autoremove | bool | lower }}"
       ignore_unreachable: true
       register: patch_guest_upgrade
 
