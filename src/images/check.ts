@@ -1,6 +1,6 @@
 import type { CheckedImage, ImageReport, Remark } from '../core/images/types.ts'
 import { findImages, type Source } from './files/find.ts'
-import { fullName, isVersion, newerTag, parseReference, type Reference, registryName, split } from './reference.ts'
+import { fullName, isVersion, parseReference, type Reference, registryName, split, updatesOf } from './reference.ts'
 import { Registry, type RegistryAccess } from './registry.ts'
 
 export type CheckRequest = {
@@ -18,16 +18,22 @@ export const MAX_IMAGES = 2_000
 const MAX_SHOWN_LENGTH = 400
 const REGISTRIES_AT_ONCE = 4
 
-type Used = { readonly image: string; readonly places: string[]; readonly parsed: ReturnType<typeof parseReference> }
+type Used = {
+  readonly image: string
+  readonly places: string[]
+  readonly parsed: ReturnType<typeof parseReference>
+  /** Set only if every use is in doubt. */
+  doubt?: string
+}
 type Verdict = Omit<CheckedImage, 'image' | 'places'>
 
 /** Finds the references in the files, and asks each registry once for each of them. */
 export async function checkImages(request: CheckRequest): Promise<ImageReport> {
   const { used, skipped, unread } = gather(request)
   const images: CheckedImage[] = []
-  const valid = used.flatMap(({ parsed, ...use }) => {
-    if (!parsed.ok) images.push({ ...use, state: 'missing', why: parsed.sentence })
-    return parsed.ok ? [{ use, reference: parsed.reference }] : []
+  const valid = used.flatMap(({ parsed, doubt, ...use }) => {
+    if (!parsed.ok) images.push({ ...use, ...weighed({ state: 'missing', why: parsed.sentence }, doubt) })
+    return parsed.ok ? [{ use, doubt, reference: parsed.reference }] : []
   })
   const pausedUntilMs: Record<string, number> = {}
   const waiting = Map.groupBy(valid, ({ reference }) => reference.registry).entries()
@@ -36,8 +42,8 @@ export async function checkImages(request: CheckRequest): Promise<ImageReport> {
       const settings = request.registries.filter(({ registry }) => registryName(registry) === name)
       const access: RegistryAccess = Object.assign({}, ...settings, { registry: name })
       const registry = await Registry.open(access, request.pausedUntilMs?.[name])
-      for (const { use, reference } of uses) {
-        const verdict = await ask(registry, reference, request.updates)
+      for (const { use, doubt, reference } of uses) {
+        const verdict = weighed(await ask(registry, reference, request.updates), doubt)
         images.push({ ...use, ...verdict, link: registry.link(reference.repository) })
       }
       if (registry.pausedUntilMs > Date.now()) pausedUntilMs[name] = registry.pausedUntilMs
@@ -47,13 +53,19 @@ export async function checkImages(request: CheckRequest): Promise<ImageReport> {
   return { images: images.sort((a, b) => (a.image < b.image ? -1 : 1)), skipped, unread, pausedUntilMs }
 }
 
+/** An image is missing only if it is certain to be pulled. */
+function weighed(verdict: Verdict, doubt: string | undefined): Verdict {
+  if (verdict.state !== 'missing' || doubt === undefined) return verdict
+  return { state: 'unknown', why: `${verdict.why} It may never be pulled, though: ${doubt}.` }
+}
+
 function gather({ sources, ignore }: CheckRequest): { used: Used[]; skipped: Remark[]; unread: Remark[] } {
   const patterns = ignore.map((text) => new RegExp(`^${text.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '.*')}$`))
   const isIgnored = (text: string) => patterns.some((pattern) => pattern.test(text))
   const { found, unread } = findImages(sources, isIgnored)
   const used = new Map<string, Used>()
   const skipped: Remark[] = []
-  for (const { text, file, line, skip } of found) {
+  for (const { text, file, line, skip, doubt } of found) {
     const place = `${file}:${line}`
     const parsed = parseReference(text)
     const shown = text.slice(0, MAX_SHOWN_LENGTH)
@@ -61,8 +73,10 @@ function gather({ sources, ignore }: CheckRequest): { used: Used[]; skipped: Rem
     if ([shown, image].some((each) => isIgnored(each) || isIgnored(split(each).name))) continue
     const use = used.get(image)
     if (skip !== undefined) skipped.push({ place, why: `${shown} ${skip}.` })
-    else if (use !== undefined) use.places.push(place)
-    else if (used.size < MAX_IMAGES) used.set(image, { image, places: [place], parsed })
+    else if (use !== undefined) {
+      use.places.push(place)
+      use.doubt &&= doubt
+    } else if (used.size < MAX_IMAGES) used.set(image, { image, places: [place], parsed, doubt })
     else {
       unread.push({ place, why: `Only the first ${MAX_IMAGES} images are checked. Name fewer folders.` })
       break
@@ -79,18 +93,31 @@ async function ask(
   const pulled = await registry.manifest(repository, pin ?? tag ?? '')
   if (!pulled.ok) return { state: 'unknown', why: pulled.sentence }
   if (!pulled.exists) return { state: 'missing', why: `The registry does not have this ${pin ? 'digest' : 'tag'}.` }
-  if (!updates || tag === undefined) return { state: 'exists' }
+  if (!updates) return { state: 'exists' }
+  if (tag === undefined) return { state: 'exists', updatesUnknown: 'It has no tag to compare.' }
   const head = pin === undefined ? pulled : await registry.manifest(repository, tag)
   const current =
     head.ok && head.exists && head.digest === undefined ? await registry.pullDigest(repository, tag) : head
   const listed = isVersion(tag) ? await registry.tags(repository) : undefined
   const digest = current.ok ? current.digest : undefined
   const failure = [current, listed].find((each) => each?.ok === false)
+  const isPinOutdated = pin === undefined || digest === undefined ? undefined : pin !== digest
+  const { newerTag, closerTags, unclearTag } = updatesOf(tag, listed?.ok ? listed.tags : [])
+  const isTagGone = head.ok && !head.exists
+  const reasons = [
+    failure?.sentence,
+    isTagGone && 'The registry no longer has its tag.',
+    listed?.ok && !listed.tags.includes(tag) && 'The list of tags is incomplete: it lacks this one.',
+    unclearTag && `${unclearTag} has a higher number, but may be another variant or a stray tag.`,
+    listed === undefined && pin === undefined && 'Its tag is not a version, and no digest is pinned.',
+  ]
   return {
     state: 'exists',
     digest,
-    isPinOutdated: pin === undefined || digest === undefined ? undefined : pin !== digest,
-    newerTag: listed?.ok ? newerTag(tag, listed.tags) : undefined,
+    isPinOutdated,
+    newerTag,
+    closerTags,
+    updatesUnknown: newerTag !== undefined || isPinOutdated ? undefined : reasons.find(Boolean) || undefined,
     why: failure && `Updates are unknown: ${failure.sentence}`,
   }
 }

@@ -66,23 +66,64 @@ export function isVersion(tag: string): boolean {
   return VERSION.test(tag) && !COMMIT.test(tag)
 }
 
+/** The digits in these words name a processor, not a version. */
+const NUMBER_OR_PROCESSOR =
+  /(?<![a-z])(?:arm(?:32|64)?(?:v\d+)?|amd64(?:v\d)?|aarch64|x86(?:[-_]64)?|x64|i[36]86|ppc64|s390|riscv64|mips64)|(\d+)/gi
+const PRERELEASE =
+  /(?<![a-z])(?:rc|alpha|beta|dev|pre|preview|nightly|snapshot|test|unstable|canary)(?![a-z])|\d[ab]\d/i
+/** Projects skip a major version or two. A longer jump is more often a tag from an older way of numbering. */
+const MAX_MAJOR_STEP = 3
+
+const shapeOf = (tag: string) => tag.replace(NUMBER_OR_PROCESSOR, (word, digits) => (digits ? '#' : word))
+const numbersOf = (tag: string) =>
+  [...tag.matchAll(NUMBER_OR_PROCESSOR)].flatMap(([, each]) => (each ? Number(each) : []))
+const versionOf = (tag: string) => /\d+(?:\.\d+)*/.exec(tag)?.[0].split('.').map(Number) ?? []
+/** Compares as many numbers as both have. */
+const compare = (a: readonly number[], b: readonly number[]) =>
+  a.map((number, index) => number - (b[index] ?? number)).find((each) => each !== 0) ?? 0
+
+export type Updates = {
+  readonly newerTag?: string
+  /** The newest tags of the same minor and major version, if `newerTag` is not one of them. */
+  readonly closerTags?: readonly string[]
+  /** If there is no `newerTag`: a tag with a higher version that may or may not be an update. */
+  readonly unclearTag?: string
+}
+
 /**
- * The highest of `tags` above `tag` that differs from it in its numbers only. So `1.27-alpine` leads to `1.29-alpine`, and
- * never to `1.29`, `1.29.1-alpine` or a release candidate.
+ * Looks among `tags` for those above `tag` that differ from it in their numbers only. So `1.27-alpine` leads to
+ * `1.29-alpine`, and never to `1.29`, `1.29.1-alpine`, a release candidate or another processor.
  */
-export function newerTag(tag: string, tags: readonly string[]): string | undefined {
-  const shapeOf = (text: string) => text.replace(/\d+/g, '#')
-  const numbersOf = (text: string) => (text.match(/\d+/g) ?? []).map(Number)
-  const shape = shapeOf(tag)
-  const digits = String(numbersOf(tag)[0]).length
-  let newest = tag
-  for (const other of tags) {
-    if (shapeOf(other) !== shape) continue
-    const [theirs, ours] = [numbersOf(other), numbersOf(newest)]
-    // Many repositories also have dates as tags: 20250108 does not follow 3.
-    if (String(theirs[0]).length > digits + 1) continue
-    const difference = theirs.map((number, index) => number - (ours[index] ?? 0)).find((each) => each !== 0)
-    if (difference !== undefined && difference > 0) newest = other
+export function updatesOf(tag: string, tags: readonly string[]): Updates {
+  const [shape, ours] = [shapeOf(tag), numbersOf(tag)]
+  const [major = 0, minor] = ours
+  const higher = tags
+    .filter((other) => shapeOf(other) === shape)
+    .map((text) => ({ text, numbers: numbersOf(text) }))
+    .filter(({ numbers }) => compare(numbers, ours) > 0)
+    .sort((a, b) => compare(a.numbers, b.numbers))
+  const majorOf = (each?: { numbers: number[] }) => each?.numbers[0] ?? major
+  const jump = higher.findIndex((each, index) => majorOf(each) - majorOf(higher[index - 1]) > MAX_MAJOR_STEP)
+  const steady = jump < 0 ? higher : higher.slice(0, jump)
+  // Many repositories also have dates as tags: 20250108 does not follow 3.
+  const isNear = (number: number) => String(number).length <= String(major).length + 1
+  // Build numbers and dates grow in steps of any size.
+  const isCounter = versionOf(tag).length === 1 || major > 9_999
+  const newerTag = (isCounter ? higher.filter((each) => isNear(majorOf(each))) : steady).at(-1)?.text
+  if (newerTag === undefined) {
+    const isAbove = (other: string) => {
+      const version = versionOf(other)
+      const isComparable = version.length > 1 || (isCounter && isNear(version[0] ?? 0))
+      return isComparable && isVersion(other) && !PRERELEASE.test(other) && compare(version, versionOf(tag)) > 0
+    }
+    return { unclearTag: higher.find((each) => !isCounter || isNear(majorOf(each)))?.text ?? tags.findLast(isAbove) }
   }
-  return newest === tag ? undefined : newest
+  const series = higher.filter((each) => majorOf(each) === major)
+  const closer = [series.findLast(({ numbers }) => numbers[1] === minor), series.at(-1), steady.at(-1)]
+  const closerTags = [...new Set(closer.flatMap((each) => (each && each.text !== newerTag ? each.text : [])))]
+  return { newerTag, closerTags: closerTags.length > 0 ? closerTags : undefined }
+}
+
+export function newerTag(tag: string, tags: readonly string[]): string | undefined {
+  return updatesOf(tag, tags).newerTag
 }

@@ -1,4 +1,4 @@
-import { type CheckedImage, hasUpdate, type ImageReport } from '../../core/images/types.ts'
+import { type CheckedImage, hasUpdate, type ImageReport, newerTagsOf } from '../../core/images/types.ts'
 import { count } from '../../core/phrase.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, tame } from '../text/paint.ts'
@@ -12,18 +12,26 @@ export function renderImages({ images, skipped, unread }: ImageReport, isAll: bo
     ...details.flatMap((detail) => (detail === undefined ? [] : [`${INDENT}${tame(detail)}`])),
   ]
   const listed = (label: string, style: Style, some: readonly CheckedImage[]) =>
-    some.flatMap((each) => entry(label, style, each.image, [each.why, ...updatesOf(each), ...each.places]))
+    some.flatMap((each) =>
+      entry(label, style, each.image, [
+        each.why ?? (each.updatesUnknown && `Updates are unknown. ${each.updatesUnknown}`),
+        ...updatesOf(each),
+        ...each.places,
+      ]),
+    )
   const { exists = [], missing = [], unknown = [] } = Object.groupBy(images, ({ state }) => state)
   const outdated = exists.filter(hasUpdate)
+  const unclear = exists.filter(({ updatesUnknown }) => updatesUnknown !== undefined)
   const lines = [
     ...listed('missing', 'red', missing),
     ...listed('cannot tell', 'yellow', unknown),
     ...unread.flatMap(({ place, why }) => entry('cannot tell', 'yellow', place, [why])),
+    ...listed('cannot tell', 'yellow', unclear),
     ...listed('update', 'yellow', outdated),
     ...listed(
       'exists',
       'green',
-      exists.filter((each) => !hasUpdate(each) && (isAll || each.why !== undefined)),
+      exists.filter((each) => isAll && !hasUpdate(each) && each.updatesUnknown === undefined),
     ),
     ...(isAll ? skipped : []).flatMap(({ place, why }) => entry('skipped', 'dim', why, [place])),
   ]
@@ -32,6 +40,7 @@ export function renderImages({ images, skipped, unread }: ImageReport, isAll: bo
       ? 'No image references to check.'
       : `${count(images.length, 'image')}: ${exists.length} found, ${missing.length} missing, ${unknown.length} unknown.`,
     outdated.length > 0 && `${count(outdated.length, 'has', 'have')} an update.`,
+    unclear.length > 0 && `Updates are unknown for ${unclear.length}.`,
     unread.length > 0 && `${count(unread.length, 'source')} could not be read.`,
     skipped.length > 0 && `${skipped.length} skipped${isAll ? '' : ' (see --all)'}.`,
   ]
@@ -39,7 +48,7 @@ export function renderImages({ images, skipped, unread }: ImageReport, isAll: bo
 }
 
 function updatesOf(image: CheckedImage): (string | undefined)[] {
-  const { newerTag, isPinOutdated, digest, link } = image
+  const { isPinOutdated, digest, link } = image
   if (!hasUpdate(image)) return []
-  return [newerTag && `${newerTag} is available.`, isPinOutdated ? `Its tag now points to ${digest}.` : undefined, link]
+  return [newerTagsOf(image), isPinOutdated ? `Its tag now points to ${digest}.` : undefined, link]
 }

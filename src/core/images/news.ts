@@ -1,6 +1,6 @@
-import type { CheckedImage, ImageReport } from './types.ts'
+import { type CheckedImage, type ImageReport, newerTagsOf } from './types.ts'
 
-type Known = Pick<CheckedImage, 'image' | 'digest' | 'newerTag'> & { readonly isMissing: boolean }
+type Known = Pick<CheckedImage, 'image' | 'digest' | 'newerTag' | 'closerTags'> & { readonly isMissing: boolean }
 
 /** What earlier checks found, so that nothing is reported twice. */
 export type ImageMemory = {
@@ -37,25 +37,30 @@ export function newsOf(report: ImageReport, before: ImageMemory): { news: ImageN
     const { image, state, why } = checked
     const last = known.get(image)
     if (state !== 'missing' && why !== undefined) fail(image, why, REGISTRY_FAILURES_TO_REPORT)
+    // The digest of a tag such as `latest` is compared between checks, so only an unclear version is worth a message.
+    else if (checked.updatesUnknown !== undefined && /:v?\d[^/]*$/.test(image) && !image.includes('@'))
+      fail(`Updates of ${image}`, checked.updatesUnknown, REGISTRY_FAILURES_TO_REPORT)
     news.push(...changesOf(checked, last))
     kept.set(image, {
       image,
       isMissing: state === 'unknown' ? last?.isMissing === true : state === 'missing',
       digest: checked.digest ?? last?.digest,
       newerTag: checked.newerTag ?? last?.newerTag,
+      closerTags: checked.newerTag === undefined ? last?.closerTags : checked.closerTags,
     })
   }
   return { news, memory: { images: [...kept.values()], failures: [...failures] } }
 }
 
 function changesOf(checked: CheckedImage, last: Known | undefined): ImageNews[] {
-  const { image, places, state, why, digest, newerTag, link } = checked
+  const { image, places, state, why, digest, link } = checked
   const more = places.length > 1 ? ` and ${places.length - 1} more` : ''
   const where = `Used in ${places[0]}${more}.${link === undefined ? '' : ` ${link}`}`
   if (state === 'missing')
     return last?.isMissing ? [] : [{ code: 'image-missing', sentence: `${image} is missing. ${why} ${where}` }]
   const updates: string[] = []
-  if (newerTag !== undefined && newerTag !== last?.newerTag) updates.push(`${newerTag} is available.`)
+  const newer = newerTagsOf(checked)
+  if (newer !== undefined && newer !== newerTagsOf(last ?? {})) updates.push(newer)
   // The first digest of a tag without a pin is only noted: nobody knows which one is running.
   const isBehind = checked.isPinOutdated ?? last?.digest !== undefined
   if (isBehind && digest !== undefined && digest !== last?.digest) updates.push(`Its tag now points to ${digest}.`)

@@ -1,4 +1,4 @@
-/** `missing`: the registry says so, or no registry could have such a reference. `unknown`: the registry did not say. */
+/** `missing`: the registry says so, or no registry could have such a reference. `unknown`: the registry did not say, or the image may never be pulled. */
 export const IMAGE_STATES = ['exists', 'missing', 'unknown'] as const
 
 /** One reference to a container image, and what its registry said. */
@@ -15,6 +15,10 @@ export type CheckedImage = {
   /** It is written `TAG@DIGEST`, and the tag has moved on. */
   readonly isPinOutdated?: boolean
   readonly newerTag?: string
+  /** Smaller steps than `newerTag`: the newest tags of the same minor and major version. */
+  readonly closerTags?: readonly string[]
+  /** Why it cannot be told whether there is an update, if none was found. */
+  readonly updatesUnknown?: string
   /** Where people can see its tags. */
   readonly link?: string
 }
@@ -35,4 +39,12 @@ export type ImageCheck = { readonly checkedMs: number; readonly report: ImageRep
 
 export function hasUpdate({ newerTag, isPinOutdated }: CheckedImage): boolean {
   return newerTag !== undefined || isPinOutdated === true
+}
+
+/** Names the newer tags in a sentence, or returns undefined if there are none. */
+export function newerTagsOf({
+  newerTag,
+  closerTags,
+}: Pick<CheckedImage, 'newerTag' | 'closerTags'>): string | undefined {
+  return newerTag && `${newerTag} is available.${closerTags ? ` Closer to yours: ${closerTags.join(', ')}.` : ''}`
 }

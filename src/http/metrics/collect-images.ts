@@ -6,9 +6,10 @@ export function collectImages(check: ImageCheck | undefined, put: Put): void {
   put('proxmox_watchdog_image_check_timestamp_seconds', {}, check.checkedMs / 1_000)
   put('proxmox_watchdog_image_check_unread', {}, check.report.unread.length)
   for (const checked of check.report.images) {
-    const { image, why } = checked
+    const { image, why, updatesUnknown } = checked
     for (const state of IMAGE_STATES)
       put('proxmox_watchdog_image_state', { image, state }, asNumber(checked.state === state))
-    if (why === undefined) put('proxmox_watchdog_image_update_available', { image }, asNumber(hasUpdate(checked)))
+    if (why === undefined && updatesUnknown === undefined)
+      put('proxmox_watchdog_image_update_available', { image }, asNumber(hasUpdate(checked)))
   }
 }

@@ -1,4 +1,4 @@
-import { expand, type Use, useOf } from './use.ts'
+import { expand, type Use, unsetIn, useOf } from './use.ts'
 
 type Instruction = { readonly name: string; readonly words: readonly string[]; readonly line: number }
 
@@ -9,11 +9,16 @@ export function imagesInDockerfile(text: string): Use[] {
   const stages = new Set(['scratch'])
   const bases: Use[] = []
   const copied: Use[] = []
+  const nested = new Map<string, string[]>()
+  const argumentsOf = (written: string) => [
+    ...new Set(unsetIn(written).flatMap((key) => [key, ...(nested.get(key) ?? [])])),
+  ]
   let hasBegun = false
   for (const { name, words, line } of instructions) {
     // Only an ARG before the first FROM can be used in one.
     if (name === 'ARG' && !hasBegun) {
       for (const [key = '', ...value] of words.map((word) => word.split('='))) {
+        nested.set(key, argumentsOf(value.join('=')))
         if (value.length > 0) defaults.set(key, expand(value.join('='), defaults))
       }
     }
@@ -26,7 +31,8 @@ export function imagesInDockerfile(text: string): Use[] {
       const image = expand(written, defaults)
       // `ARG VERSION=""` leaves the value to --build-arg.
       const isIncomplete = /^$|^[/:]|:-|[:@]$/.test(image)
-      if (!stages.has(image.toLowerCase())) bases.push(useOf(isIncomplete ? written : image, line))
+      if (!stages.has(image.toLowerCase()))
+        bases.push({ ...useOf(isIncomplete ? written : image, line), defaulted: argumentsOf(written) })
       if (stage !== undefined) stages.add(stage.toLowerCase())
       hasBegun = true
     }

@@ -1,12 +1,14 @@
-import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { decodeText } from '../../config/saved-text.ts'
 import type { Remark } from '../../core/images/types.ts'
 import { readWithin } from '../../process/read-within.ts'
 import { joined, split } from '../reference.ts'
+import { imagesInCompose } from './compose.ts'
 import { imagesInDockerfile } from './dockerfile.ts'
+import { type Mentions, mentionsIn } from './mentions.ts'
 import { type Use, useOf } from './use.ts'
-import { imagesInYaml, KUSTOMIZATION, type Kustomization } from './yaml.ts'
+import { imagesInYaml, KUSTOMIZATION, type YamlImages } from './yaml.ts'
 
 /** A file or folder, and how to call it in messages. */
 export type Source = { readonly path: string; readonly name: string }
@@ -18,7 +20,14 @@ const DOCKERFILE = /^(?:Docker|Container)file(?:[-._].+)?$|(?:^|\.)(?:[Dd]ocker|
 const NOT_A_DOCKERFILE = /\.(?:dockerignore|md|ya?ml)$/
 const NOT_SEARCHED = new Set(['.git', '.cache', '.terraform', '.venv', 'node_modules'])
 
-type File = Source & { readonly uses: readonly Use[]; readonly kustomization?: Kustomization }
+/** Files that may name images, in formats that are searched by their words only. */
+const OTHER =
+  /\.(?:json|jsonc|jsonnet|libsonnet|cue|toml|tf|tfvars|hcl|nomad|nix|sh|bash|mk|env|container|image|service|j2|jinja2?|tpl|tmpl|gotmpl|template|bu)$|^\.env|^(?:Make|Jenkins|Tilt|Earth|[Jj]ust)file$/
+/** The forms of `image:` in a template that pull exactly what the values say. */
+const PLAIN_TEMPLATE =
+  /^(?:\{\{\.Values[\w.]*\.registry\}\}\/)?\{\{\.Values[\w.]*\.(?:repository|image)\}\}(?::\{\{(?:default\.Chart\.AppVersion)?\.Values[\w.]*\.(?:tag|imageTag)(?:\|default\.Chart\.AppVersion)?\}\})?$|^\w[^{]*$/
+
+type File = Source & YamlImages
 
 /** Every image reference in the sources. Symbolic links inside them are not followed. */
 export function findImages(
@@ -26,18 +35,21 @@ export function findImages(
   isIgnored: (name: string) => boolean,
 ): { found: Found[]; unread: Remark[] } {
   const files = new Map<string, File>()
+  const mentions = new Map<string, Mentions>()
   const unread: Remark[] = []
-  const search = ({ path, name }: Source) => {
-    if (isIgnored(name)) return
+  const roots = sources.flatMap(({ path }) => {
+    if (!existsSync(path)) return []
+    return realpathSync(statSync(path).isDirectory() ? path : dirname(path))
+  })
+  // A link or a path in a cloned repository could point to the watchdog's own secrets.
+  const beside = (path: string) => {
+    if (!existsSync(path) || !statSync(path).isFile()) return ''
+    const real = realpathSync(path)
+    return roots.some((root) => !/^\.\.(?:\/|$)/.test(relative(root, real))) ? textOf(real) : ''
+  }
+  const attempt = (name: string, work: () => void) => {
     try {
-      if (statSync(path).isDirectory()) {
-        for (const entry of entriesOf(path)) search({ path: join(path, entry), name: join(name, entry) })
-      } else if (isDockerfile(basename(path))) files.set(path, { path, name, uses: imagesInDockerfile(textOf(path)) })
-      else {
-        const read = readYaml(path)
-        if (read.ok) files.set(path, { ...read, path, name })
-        else unread.push({ place: name, why: read.sentence })
-      }
+      work()
     } catch (error) {
       const { code = 'nested too deeply' } = error as NodeJS.ErrnoException
       if (!(error instanceof RangeError) && !Object.hasOwn(error as Error, 'code')) throw error
@@ -46,15 +58,94 @@ export function findImages(
       unread.push({ place: name, why })
     }
   }
-  for (const { path, name } of sources) search({ path: resolve(path), name })
-  return { found: kustomized(files), unread }
+  const search = ({ path, name }: Source, isTemplate: boolean, isNamed = false) =>
+    attempt(name, () => {
+      if (isIgnored(name)) return
+      const [stats, base] = [statSync(path), basename(path)]
+      if (stats.isDirectory()) {
+        const isOfChart = isTemplate || (base === 'templates' && existsSync(join(path, '../Chart.yaml')))
+        for (const entry of entriesOf(path)) search({ path: join(path, entry), name: join(name, entry) }, isOfChart)
+        return
+      }
+      const isParsed = !isTemplate && (isNamed || YAML.test(base) || KUSTOMIZATION.test(base) || isDockerfile(base))
+      if (!isParsed && stats.size > MAX_FILE_BYTES) {
+        files.set(path, { path, name, uses: [{ text: base, line: 1, skip: 'is too large to be searched' }] })
+        return
+      }
+      const text = isParsed ? textOf(path) : textIfReadable(path)
+      mentions.set(name, mentionsIn(text))
+      if (!isParsed) return
+      const read = isDockerfile(base)
+        ? { ok: true as const, uses: imagesInDockerfile(text) }
+        : readYaml(path, text, beside)
+      if (read.ok) files.set(path, { ...read, path, name })
+      else unread.push({ place: name, why: read.sentence })
+    })
+  for (const { path, name } of sources) search({ path: resolve(path), name }, false, true)
+  const projects = [...files].flatMap(([path, { compose }]) =>
+    compose?.services.length || compose?.includes.length ? [[path, compose] as const] : [],
+  )
+  const variablesAt = (path: string) => {
+    let text = ''
+    attempt(path, () => {
+      text = beside(path)
+    })
+    return text
+  }
+  for (const [path, uses] of imagesInCompose(new Map(projects), variablesAt)) {
+    const file = files.get(path)
+    if (file !== undefined) files.set(path, { ...file, uses: [...uses, ...file.uses] })
+  }
+  const found = doubted(kustomized(files), files, mentions)
+  return { found: [...found, ...unchecked(found, files, mentions)], unread }
+}
+
+/** Marks the references that another file may build, replace or give other variables. */
+function doubted(found: Found[], files: ReadonlyMap<string, File>, mentions: ReadonlyMap<string, Mentions>): Found[] {
+  const setters = new Map<string, string[]>()
+  const suppliers = new Map<string, string>()
+  for (const [file, { variables, supplied }] of mentions) {
+    for (const name of new Set(variables)) setters.set(name, [file, ...(setters.get(name) ?? []).slice(0, 1)])
+    for (const name of supplied) suppliers.set(name, file)
+  }
+  for (const { name: file, replaced = [] } of files.values()) for (const name of replaced) suppliers.set(name, file)
+  const built = new Set(found.filter(({ skip }) => skip === 'is built locally').map(({ text }) => text))
+  return found.map((use) => {
+    const supplier = suppliers.get(split(use.text).name)
+    const doubts = [
+      use.doubt,
+      supplier && `${supplier} builds or replaces it`,
+      built.has(use.text) ? 'a Compose file builds it' : undefined,
+      ...(use.defaulted ?? []).map((name) => {
+        const setter = setters.get(name)?.find((file) => file !== use.file)
+        return setter && `${setter} sets ${name}`
+      }),
+    ]
+    return { ...use, doubt: doubts.find(Boolean) }
+  })
+}
+
+/** Returns what looks like an image and was not understood as one. */
+function unchecked(found: Found[], files: ReadonlyMap<string, File>, mentions: ReadonlyMap<string, Mentions>): Found[] {
+  const checked = new Set(found.map(({ text }) => text))
+  const parsed = new Map([...files.values()].map((file) => [file.name, file]))
+  return [...mentions].flatMap(([file, { uses }]) => {
+    const { uses: own = [], kustomization } = parsed.get(file) ?? {}
+    const byLine = Map.groupBy(own, ({ line }) => line)
+    const overrides = new Set(kustomization?.overrides.flatMap(({ name, newName }) => [name, newName]))
+    const isKnown = ({ text, line }: Use) =>
+      checked.has(text) ||
+      overrides.has(text) ||
+      byLine.get(line)?.some((use) => text.includes('$') || use.text.includes(text))
+    return uses.filter((use) => !isKnown(use)).map((use) => ({ ...use, file }))
+  })
 }
 
 function entriesOf(folder: string): string[] {
   const entries = readdirSync(folder, { withFileTypes: true }).filter((entry) => {
-    if (entry.isFile()) return YAML.test(entry.name) || isDockerfile(entry.name)
-    const isOfChart = entry.name === 'templates' && existsSync(join(folder, 'Chart.yaml'))
-    return entry.isDirectory() && !NOT_SEARCHED.has(entry.name) && !isOfChart
+    if (entry.isFile())
+      return [YAML, KUSTOMIZATION, OTHER].some((form) => form.test(entry.name)) || isDockerfile(entry.name)
+    return entry.isDirectory() && !NOT_SEARCHED.has(entry.name)
   })
   return entries.map(({ name }) => name).sort()
 }
@@ -63,15 +154,38 @@ function isDockerfile(name: string): boolean {
   return DOCKERFILE.test(name) && !NOT_A_DOCKERFILE.test(name)
 }
 
-function readYaml(path: string): ReturnType<typeof imagesInYaml> {
-  const [name, text] = [basename(path), textOf(path)]
-  if (!/image|container|services|docker:/i.test(text) && !KUSTOMIZATION.test(name)) return { ok: true, uses: [] }
-  const beside = (other: string) => {
-    const file = join(dirname(path), other)
-    // A link in a cloned repository could point to the watchdog's own secrets.
-    return lstatSync(file, { throwIfNoEntry: false })?.isFile() ? textOf(file) : ''
+function readYaml(path: string, text: string, read: (path: string) => string): ReturnType<typeof imagesInYaml> {
+  const name = basename(path)
+  if (!/image|container|services|docker:|^include:/im.test(text) && !KUSTOMIZATION.test(name))
+    return { ok: true, uses: [] }
+  const beside = (other: string) => read(join(dirname(path), other))
+  return imagesInYaml({ name, text, beside, chartDoubt: () => chartDoubt(path, read) })
+}
+
+/** Templates are not rendered, so a file of values is taken at its word only if they use it in the plain way. */
+function chartDoubt(path: string, read: (path: string) => string): string | undefined {
+  const folder = dirname(path)
+  if (!existsSync(join(folder, 'Chart.yaml'))) return undefined
+  if (existsSync(join(folder, '../../Chart.yaml'))) return 'the parent chart may replace it'
+  const others = entriesOf(folder).filter((name) => /values/i.test(name) && YAML.test(name) && name !== 'values.yaml')
+  const isDefault = basename(path) === 'values.yaml'
+  const replacing = others.find((name) => /\b(?:tag|repository|registry):/.test(read(join(folder, name))))
+  if (isDefault && replacing !== undefined) return `${replacing} may replace it`
+  if (!isDefault && /registry: *["']?\w/i.test(read(join(folder, 'values.yaml')))) return 'values.yaml names a registry'
+  const templates = join(folder, 'templates')
+  const names = existsSync(templates) ? readdirSync(templates, { recursive: true, encoding: 'utf8' }) : []
+  const images = names.flatMap((name) => [...read(join(templates, name)).matchAll(/\bimage:(.*)/g)])
+  const isPlain = images.every(([, image = '']) => PLAIN_TEMPLATE.test(image.replace(/[\s"']|\| *quote/g, '')))
+  return isPlain ? undefined : 'the templates of the chart put the reference together in their own way'
+}
+
+/** A file that is searched for words only, such as a private .env, does not make the check incomplete. */
+function textIfReadable(path: string): string {
+  try {
+    return textOf(path)
+  } catch {
+    return ''
   }
-  return imagesInYaml({ name, text, beside })
 }
 
 function textOf(path: string): string {
@@ -82,10 +196,15 @@ function textOf(path: string): string {
 function kustomized(files: ReadonlyMap<string, File>): Found[] {
   const resourcesOf = ({ path, kustomization }: File) =>
     (kustomization?.resources ?? []).flatMap((resource) =>
-      ['', 'kustomization.yaml', 'kustomization.yml'].flatMap(
+      ['', 'kustomization.yaml', 'kustomization.yml', 'Kustomization'].flatMap(
         (name) => files.get(resolve(path, '..', resource, name)) ?? [],
       ),
     )
+  const patchesOf = ({ path, kustomization }: File) =>
+    (kustomization?.patches ?? []).flatMap((patch) => files.get(resolve(path, '..', patch)) ?? [])
+  // A component changes the resources of the kustomization that lists it.
+  const isImageComponent = ({ kustomization: each }: File) =>
+    each?.resources.length === 0 && (each.overrides.length > 0 || each.setsImages || each.patches.length > 0)
   const built = new Map<File, Found[]>()
   const build = (file: File): Found[] => {
     const known = built.get(file)
@@ -93,10 +212,19 @@ function kustomized(files: ReadonlyMap<string, File>): Found[] {
     // Ends a cycle.
     built.set(file, [])
     const own = file.uses.map((use) => ({ ...use, file: file.name }))
-    built.set(file, overridden([...new Set([...own, ...resourcesOf(file).flatMap(build)])], file))
+    const patches = patchesOf(file)
+    const isPatched =
+      file.kustomization?.setsImages ||
+      patches.some(({ path }) => /\bimage\b|newTag/.test(textIfReadable(path))) ||
+      resourcesOf(file).some(isImageComponent)
+    const doubt = `${file.name} may replace it`
+    const inherited = resourcesOf(file).flatMap((resource) =>
+      isPatched && !isImageComponent(resource) ? build(resource).map((use) => ({ ...use, doubt })) : build(resource),
+    )
+    built.set(file, overridden([...new Set([...own, ...inherited, ...patches.flatMap(build)])], file))
     return build(file)
   }
-  const included = new Set([...files.values()].flatMap(resourcesOf))
+  const included = new Set([...files.values()].flatMap((file) => [...resourcesOf(file), ...patchesOf(file)]))
   const tops = [...files.values()].filter((file) => !included.has(file)).flatMap(build)
   const inCycles = [...included].flatMap((file) => (built.has(file) ? [] : build(file)))
   return [...new Set([...tops, ...inCycles])]

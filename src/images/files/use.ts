@@ -1,5 +1,14 @@
-/** A reference as a file has it. `skip` says why no registry is to be asked, and follows the reference in a sentence. */
-export type Use = { readonly text: string; readonly line: number; readonly skip?: string }
+/** A reference as a file has it. */
+export type Use = {
+  readonly text: string
+  readonly line: number
+  /** Why no registry is to be asked. It follows the reference in a sentence. */
+  readonly skip?: string
+  /** Why another image may be pulled in its place. The registry is asked, but its "no" proves nothing. */
+  readonly doubt?: string
+  /** Variables whose defaults it was put together with. */
+  readonly defaulted?: readonly string[]
+}
 
 export type Variables = ReadonlyMap<string, string>
 
@@ -22,7 +31,18 @@ export function expand(text: string, variables: Variables): string {
   return expanded
 }
 
+/** Returns the variables that `text` uses and `variables` lacks. */
+export function unsetIn(text: string, variables: Variables = new Map()): string[] {
+  return [...text.matchAll(/\$\{?(\w+)/g)].map(([, name = '']) => name).filter((name) => !variables.get(name))
+}
+
+/** What a script or a tool such as ko or Istio replaces before anything is pulled. */
+const PLACEHOLDER =
+  /^(?:[A-Z_-]+|auto)(?::|$)|^ko:\/\/|<.*>|__[A-Z_]+__|%\w+%|@\w+@|#\{|:(?:[A-Z]+_)*(?:TAG|VERSION)$|placeholder|(?:replace|change)[-_]?me/
+
 export function useOf(text: string, line: number, skip?: string): Use {
   if (text.includes('ENC[')) return { text: 'The image', line, skip: 'is encrypted by SOPS' }
+  if (!/[${]/.test(text) && (PLACEHOLDER.test(text) || /PLACEHOLDER|REPLACE|CHANGE/.test(text)))
+    return { text, line, skip: skip ?? 'is a placeholder' }
   return { text, line, skip: skip ?? (/\$|\{[{%]/.test(text) ? 'has a variable that the files do not set' : undefined) }
 }

@@ -1,21 +1,30 @@
-import { parseEnv } from 'node:util'
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments, visit } from 'yaml'
 import type { Result } from '../../core/result.ts'
 import { joined, split } from '../reference.ts'
-import { expand, type Use, useOf } from './use.ts'
+import type { Compose } from './compose.ts'
+import { type Use, useOf } from './use.ts'
 
 /** An entry of `images` in a kustomization: it changes the references of that name in the resources. */
 export type Override = Readonly<Record<'name' | 'newName' | 'newTag' | 'digest', string>> & { readonly line: number }
-export type Kustomization = { readonly resources: readonly string[]; readonly overrides: readonly Override[] }
+export type Kustomization = {
+  readonly resources: readonly string[]
+  readonly overrides: readonly Override[]
+  /** Files that patch the resources. */
+  readonly patches: readonly string[]
+  /** Whether a patch or replacement in the file itself sets an image. */
+  readonly setsImages: boolean
+}
 
 export type YamlFile = {
   readonly name: string
   readonly text: string
   /** The text of another file in its folder; empty where there is none. */
   readonly beside: (name: string) => string
+  /** Why the chart in its folder may not pull images as its values name them. */
+  readonly chartDoubt: () => string | undefined
 }
 
-export const KUSTOMIZATION = /^kustomization\.ya?ml$/
+export const KUSTOMIZATION = /^kustomization\.ya?ml$|^Kustomization$/
 
 /** What people fill with keys of their own, and what describes fields instead of setting them. */
 const NOT_IMAGES = new Set([
@@ -34,8 +43,16 @@ const NOT_IMAGES = new Set([
 ])
 const MAX_MERGE_DEPTH = 4
 
+export type YamlImages = {
+  readonly uses: readonly Use[]
+  readonly kustomization?: Kustomization
+  readonly compose?: Compose
+  /** Names of images that Flux or Argo CD replaces. */
+  readonly replaced?: readonly string[]
+}
+
 /** The images of Kubernetes objects, Compose files, Helm values and GitHub workflows. `image` in other YAML is a picture. */
-export function imagesInYaml(file: YamlFile): Result<{ uses: Use[]; kustomization?: Kustomization }> {
+export function imagesInYaml(file: YamlFile): Result<YamlImages> {
   const read = documentsOf(file.text)
   if (!read.ok) {
     if (!/(?<!\$)\{[{%]/.test(file.text)) return read
@@ -43,29 +60,43 @@ export function imagesInYaml(file: YamlFile): Result<{ uses: Use[]; kustomizatio
   }
   const [first] = read.documents
   if (first !== undefined && KUSTOMIZATION.test(file.name))
-    return { ok: true, uses: [], kustomization: kustomizationOf(first) }
+    return { ok: true, uses: [], kustomization: kustomizationOf(first, file.text) }
   const uses = read.documents.flatMap((root) => {
-    if (root.at('apiVersion').text && root.at('kind').text) return inValues(root, { isChart: false })
+    if (root.at('apiVersion').text && root.at('kind').text) {
+      const isCustom = root.at('apiVersion').text.includes('.')
+      return inValues(root, { isChart: false, isCustom })
+    }
     if (/values/i.test(file.name)) return inValues(root, chartOf(root, file))
-    return [...inCompose(root, file), ...inWorkflow(root)]
+    return inWorkflow(root)
   })
-  return { ok: true, uses }
+  const isCompose = first !== undefined && !first.at('kind').text && !/values/i.test(file.name)
+  const replaced = read.documents
+    .flatMap((root) => [root.at('spec'), root.at('spec').at('source').at('kustomize')])
+    .flatMap((each) => each.at('images').values())
+    .map((each) => split(each.at('name').text || each.text.replace(/=.*/, '')).name)
+  return { ok: true, uses, replaced, compose: isCompose ? composeOf(first) : undefined }
 }
 
-function inCompose(root: Value, { beside }: YamlFile): Use[] {
+function composeOf(root: Value): Compose {
+  const texts = (value: Value) => [value, ...value.values()].map(({ text }) => text).filter(Boolean)
   const services = root
     .at('services')
+    .entries()
+    .map(([name, service]) => {
+      const [image, base] = [service.at('image'), service.at('extends')]
+      const isLocal = service.at('build').exists || ['never', 'build'].includes(service.at('pull_policy').text)
+      const extended = { file: base.at('file').text, service: base.text || base.at('service').text }
+      return { name, image: image.text, line: image.line, isLocal, base: base.exists ? extended : undefined }
+    })
+  const includes = root
+    .at('include')
     .values()
-    .filter((service) => service.at('image').text)
-  const variables = new Map(
-    Object.entries(parseEnv(services.length > 0 ? beside('.env') : '') as Record<string, string>),
-  )
-  const built = new Set(services.filter((service) => service.at('build').exists).map((each) => each.at('image').text))
-  return services.map((service) => {
-    const { text, line } = service.at('image')
-    const isLocal = built.has(text) || service.at('pull_policy').text === 'never'
-    return useOf(expand(text, variables), line, isLocal ? 'is built locally' : undefined)
-  })
+    .flatMap((each) => {
+      const folder = each.at('project_directory').text
+      const envFiles = [...(folder ? [`${folder}/.env`] : []), ...texts(each.at('env_file'))]
+      return (each.text ? [each.text] : texts(each.at('path'))).map((path) => ({ path, envFiles }))
+    })
+  return { services, includes }
 }
 
 function inWorkflow(root: Value): Use[] {
@@ -79,25 +110,40 @@ function inWorkflow(root: Value): Use[] {
 }
 
 /** In the values of a chart a missing tag is the chart's to choose; elsewhere it is `latest`. */
-type Defaults = { readonly isChart: boolean; readonly tag?: string; readonly registry?: string }
+type Defaults = {
+  readonly isChart: boolean
+  readonly tag?: string
+  readonly registry?: string
+  readonly isCustom?: boolean
+  readonly doubt?: string
+}
 
-function chartOf(values: Value, { beside }: YamlFile): Defaults {
+function chartOf(values: Value, { name, beside, chartDoubt }: YamlFile): Defaults {
   const chart = documentsOf(beside('Chart.yaml'))
-  const tag = chart.ok ? chart.documents[0]?.at('appVersion').text : undefined
-  return { isChart: true, tag, registry: values.at('global').at('imageRegistry').text }
+  const version = chart.ok ? chart.documents[0]?.at('appVersion').text : undefined
+  // Another file of values gets what it leaves out from values.yaml.
+  const tag = /^values\.ya?ml$/.test(name) ? version : undefined
+  const global = values.at('global')
+  const hasRegistry = global.at('image').at('registry').text || global.at('registry').text || global.at('hub').text
+  const doubt = chartDoubt() ?? (hasRegistry ? 'the chart has a global registry' : undefined)
+  return { isChart: true, tag, registry: global.at('imageRegistry').text, doubt }
 }
 
 /** Anywhere in an object: operators, Flux and Argo CD keep images and whole Helm values in fields of their own. */
-function inValues(holder: Value, defaults: Defaults, isList = false): Use[] {
+function inValues(holder: Value, outer: Defaults, isList = false): Use[] {
+  const defaults = holder.at('enabled').isFalse ? { ...outer, doubt: 'its part of the chart is not enabled' } : outer
   return holder.entries().flatMap(([key, value]) => {
     if (NOT_IMAGES.has(key)) return []
     if (key === 'image' && value.text) return [inParts(value, holder, defaults)]
-    const repository = value.at('repository')
+    const [repository, tag] = [value.at('repository'), value.at('tag')]
     if ((isList || /image$/i.test(key)) && repository.text)
       return [inParts(repository, value, { ...defaults, isChart: true })]
+    if (/image$/i.test(key) && tag.text && !value.at('image').text)
+      return [useOf(`The tag ${tag.text}`, tag.line, 'belongs to an image that the chart names')]
     // An alias is looked at where its anchor is. A chart's version is that of its main image only.
     const isChart = defaults.isChart || key.startsWith('values')
-    return value.isAlias ? [] : inValues(value, { isChart, registry: defaults.registry }, key === 'images')
+    const isCustom = defaults.isCustom && !/containers$/i.test(key)
+    return value.isAlias ? [] : inValues(value, { ...defaults, tag: undefined, isChart, isCustom }, key === 'images')
   })
 }
 
@@ -105,18 +151,31 @@ function inParts(named: Value, parts: Value, defaults: Defaults): Use {
   if (parts.at('imagePullPolicy').text === 'Never') return useOf(named.text, named.line, 'is never pulled')
   // Policies, such as Kyverno's, match images under the same key.
   if (/[*?]|^!/.test(named.text)) return useOf(named.text, named.line, 'is a pattern')
-  if (!defaults.isChart) return useOf(named.text, named.line)
   const written = split(named.text)
+  if (!defaults.isChart) {
+    const isPartial = defaults.isCustom && !written.tag && !written.digest
+    const doubt = isPartial ? 'an operator may complete it, or it is not a container image' : defaults.doubt
+    return { ...useOf(named.text, named.line), doubt }
+  }
   const registry = parts.at('registry').text && (defaults.registry || parts.at('registry').text)
   const digest = written.digest || parts.at('digest').text
   const tag = written.tag || parts.at('tag').text || parts.at('imageTag').text || (digest ? '' : defaults.tag)
   const text = joined({ name: registry ? `${registry}/${written.name}` : written.name, tag, digest })
-  return useOf(text, named.line, tag || digest ? undefined : 'gets its tag from the chart')
+  const isElsewhere = defaults.registry && !registry
+  const doubt = defaults.doubt ?? (isElsewhere ? 'the chart has a global registry' : undefined)
+  return { ...useOf(text, named.line, tag || digest ? undefined : 'gets its tag from the chart'), doubt }
 }
 
-function kustomizationOf(root: Value): Kustomization {
+function kustomizationOf(root: Value, text: string): Kustomization {
+  const listed = (...keys: string[]) =>
+    keys
+      .flatMap((key) => root.at(key).values())
+      .map((each) => each.text || each.at('path').text)
+      .filter(Boolean)
   return {
-    resources: ['resources', 'bases', 'components'].flatMap((key) => root.at(key).values()).map(({ text }) => text),
+    resources: listed('resources', 'bases', 'components'),
+    patches: listed('patches', 'patchesStrategicMerge', 'patchesJson6902', 'replacements', 'transformers'),
+    setsImages: /\bimage["']?:|[/.]image\b(?![-/.:])/.test(text),
     overrides: root
       .at('images')
       .values()
@@ -173,6 +232,10 @@ class Value {
   get text(): string {
     const text = isScalar(this.#node) ? String(this.#node.value ?? '').trim() : ''
     return ['null', '~', 'true', 'false'].includes(text) ? '' : text
+  }
+
+  get isFalse(): boolean {
+    return isScalar(this.#node) && this.#node.value === 'false'
   }
 
   get line(): number {

@@ -1,0 +1,61 @@
+import { split } from '../reference.ts'
+import type { Use } from './use.ts'
+
+/** What a file of any format says about images, judged by its words alone. */
+export type Mentions = {
+  /** Words that look like image references. */
+  readonly uses: readonly Use[]
+  /** Variables that it sets, which may replace a default in another file. */
+  readonly variables: readonly string[]
+  /** Names of images that it builds or replaces. */
+  readonly supplied: readonly string[]
+}
+
+const WORD = /(?:\$?\{\{[^{}\n]{0,200}\}\}|\$\{[^{}\n]{0,200}\}|[^\s"'`,;=\\[\](){}])+/g
+const MAX_WORD_LENGTH = 400
+const QUALIFIED = /^(?:[\w-]+(?:\.[\w-]+)+(?::\d+)?|[\w-]+:\d+|localhost)\/[a-z0-9][\w./-]*:[\w${]|^[\w./:-]+@sha256:/
+const OF_KNOWN_REGISTRY = /^(?:docker\.io|ghcr\.io|quay\.io|lscr\.io|gcr\.io|registry\.k8s\.io)\/\w/
+const TAGGED = /^[a-z][\w./-]*:[\w${][^/]*$/
+const NAMESPACED = /^\w[\w.:-]*\/\w[\w./:-]*$/
+const VERSIONED = /^[a-z][\w-]*\/[a-z][\w-]*:(?:v?\d[\w.-]*|latest)$/
+const USUAL_TAG = /:(?:v?\d|\$|latest|stable|edge|alpine|slim|main)/
+const FILE = /\.(?:png|jpe?g|gif|svg|webp|ico|qcow2|img|iso|raw|gz|xz|zst)$/i
+const IMAGE_KEY = /image(?:[-_]?(?:name|ref|url|uri))?:?$|^(?:FROM|container:?)$/i
+const COMMAND = /\b(?:docker|podman|nerdctl|crictl)(?: container| image)? (?:run|pull|create)\b/
+const BUILDS = /\b(?:docker|podman|buildah|nerdctl)(?: buildx| image)? (?:build|bud|tag)\b|\bset image\b/
+
+export function mentionsIn(text: string): Mentions {
+  const uses: Use[] = []
+  const supplied: string[] = []
+  const isSkaffold = /^apiVersion: *skaffold/m.test(text)
+  let command = ''
+  let before = ''
+  for (const [index, line] of text.split('\n').entries()) {
+    if (/^\s*(?:#(?! *syntax=)|\/\/)/.test(line)) continue
+    command = `${command.endsWith('\\') ? command.slice(0, MAX_WORD_LENGTH) : ''}${line.trimEnd()}`
+    const [runs, builds] = [COMMAND.test(command), BUILDS.test(command)]
+    for (const { 0: written, index: at } of line.matchAll(WORD)) {
+      // Lists and the `name:` and `value:` of a variable stand between a key and its image.
+      if (/^(?:-|:|name:|value:|default:?)$/.test(written) || written.length > MAX_WORD_LENGTH) continue
+      const word = written.replace(/^docker:\/\//, '')
+      const isNamed = IMAGE_KEY.test(before) || before === 'images:' || word !== written
+      // Other arguments, such as `-e LOGIN=admin:secret`, must not be printed.
+      const isArgument =
+        runs &&
+        line[at - 1] !== '=' &&
+        USUAL_TAG.test(word) &&
+        !/^(?:-[a-ce-hj-su-z]|--(?:volume|user|env|add-host|label|network))$/.test(before)
+      const isImage =
+        [QUALIFIED, OF_KNOWN_REGISTRY, VERSIONED].some((form) => form.test(word)) ||
+        ((isNamed || isArgument) && TAGGED.test(word)) ||
+        ((isNamed || before === 'repository:') && NAMESPACED.test(word))
+      if (isImage && !FILE.test(word) && !word.includes('ENC'))
+        uses.push({ text: word, line: index + 1, skip: 'looks like an image, but is in a place that is not checked' })
+      if ((builds && (isImage || /^(?:-t|--tag|image)$/.test(before))) || (isSkaffold && isNamed))
+        supplied.push(split(word).name)
+      before = written
+    }
+  }
+  const variables = [...text.matchAll(/(?<![\w${]|ARG )([A-Z][A-Z0-9_]{0,99})(?:=\S|: +\S| +[?:]?= )/g)]
+  return { uses, supplied, variables: variables.map(([, name = '']) => name) }
+}
