@@ -113,7 +113,8 @@ export function updatesOf(tag: string, tags: readonly string[]): Updates {
   if (newerTag === undefined) {
     const isAbove = (other: string) => {
       const version = versionOf(other)
-      const isComparable = version.length > 1 || (isCounter && isNear(version[0] ?? 0))
+      const [first = 0] = version
+      const isComparable = isCounter ? isNear(first) : version.length > 1 && first - major <= MAX_MAJOR_STEP
       return isComparable && isVersion(other) && !PRERELEASE.test(other) && compare(version, versionOf(tag)) > 0
     }
     return { unclearTag: higher.find((each) => !isCounter || isNear(majorOf(each)))?.text ?? tags.findLast(isAbove) }
