@@ -30,6 +30,7 @@ import type {
   StoredEvent,
 } from '../ports/daemon.ts'
 import type { GuestWatchdogs } from '../ports/guest-watchdog.ts'
+import type { NodeAccess } from '../ports/host-updater.ts'
 import type { NodeWatchdogs } from '../ports/node-watchdog.ts'
 import type { PairFace } from '../ports/pair.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
@@ -51,6 +52,7 @@ export type DaemonParts = {
   readonly store: Store
   readonly breadcrumbs: BreadcrumbFolder
   readonly assembly: Assembly
+  readonly nodeAccess?: NodeAccess
   /** Loaded only where `pair` is configured. */
   readonly PairService?: typeof PairService
   /** Reads the configuration again; answers what is in force then, or why it is refused. */
@@ -126,6 +128,7 @@ export class RunningDaemon implements Daemon {
       {
         clock,
         tails: store.tails,
+        nodeAccess: parts.nodeAccess,
         gate: this.pair,
         store: store.alerts,
         alerting: () => this.#alerts.path.status(),

@@ -7,6 +7,7 @@ import { USUAL_STATE_DIRECTORY } from '../config/locate.ts'
 import type { Problem } from '../config/problem.ts'
 import type { Http } from '../http/serve.ts'
 import type { Clock } from '../ports/clock.ts'
+import type { NodeAccess } from '../ports/host-updater.ts'
 import { type BreadcrumbFolder, breadcrumbsIn } from '../store/breadcrumbs.ts'
 import type { StoreFailure } from '../store/failure.ts'
 import { acquireLock, type StateLock } from '../store/lock.ts'
@@ -28,6 +29,8 @@ export type StartOptions = {
   readonly loadAgain?: (signal: AbortSignal) => Promise<ReadAgain>
   readonly clock: Clock
   readonly log: Log
+  /** The lab passes its simulated nodes, so that the watchdog never runs ssh there. */
+  readonly nodeAccess?: NodeAccess
   readonly onFatal: (sentence: string) => void
 }
 
@@ -178,6 +181,7 @@ async function createDaemon(
     clock,
     store,
     breadcrumbs,
+    nodeAccess: options.nodeAccess,
     assembly: await assemble(configuration, clock),
     PairService: configuration.pair && (await import('./pair/pair-service.ts')).PairService,
     reassemble: async (signal) => reassemble(await loadAgain(signal), configuration, clock),

@@ -1,7 +1,6 @@
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Result } from '../../src/core/result.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import { DeviceQueues } from '../../src/engine/device-queues.ts'
 import { Engine } from '../../src/engine/engine.ts'
@@ -10,12 +9,11 @@ import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
 import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
+import { SimulatedNodes } from '../../src/lab/servers/simulated-nodes.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
 import type { Cluster } from '../../src/lab/world/index.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import type { HostUpdater } from '../../src/ports/host-updater.ts'
 import { watchCluster } from '../../src/proxmox/watch.ts'
-import { HostInside } from '../sim/updates/host-inside.ts'
 import { GUESTS, type SiteOptions, updateSite } from '../sim/updates/site.ts'
 
 const NETWORK = await claimNetwork()
@@ -57,20 +55,7 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
     timeoutMs: 60_000,
   } as const
   const watch = watchCluster(settings, { clock: clockOf(5_000), random: () => 0 })
-  const around = {
-    get nowMs() {
-      return nowMs
-    },
-    act: lab.act.bind(lab),
-  }
-  const insides = new Map(cluster.nodes.map((node) => [node.name, new HostInside(around, node)]))
-  const inside = (node: string) => insides.get(node) as HostInside
-  const updater: HostUpdater = {
-    cluster: 'main',
-    inspect: async (node, unit) => overSsh(inside(node).inspect(unit)),
-    check: async (node, securityOnly) => overSsh(inside(node).check(securityOnly)),
-    act: async (node, action) => overSsh(inside(node).act(action)),
-  }
+  const updater = new SimulatedNodes(lab).updater('main')
   const clock = clockOf(-1)
   const engine: Engine = new Engine({
     clock,
@@ -106,12 +91,6 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
   engine.start([])
   await expect.poll(() => Object.values(watch.views().views).filter(({ updates }) => updates).length, PATIENT).toBe(2)
   return { lab, cluster, loop, runs, nowMs: () => nowMs }
-}
-
-function overSsh<Value>(result: Result<Value>) {
-  return result.ok
-    ? result
-    : ({ ok: false, sentence: result.sentence, code: 'failed', mayHaveHappened: false } as const)
 }
 
 test('a window starts one run, which migrates VMs and containers away and back through the API', PATIENT, async () => {

@@ -32,6 +32,7 @@ export function labConfiguration(
     `  - { name: gateway, address: ${gateway.address}, probes: [{ tcp: { port: ${gateway.port}, ${timeout(PROBE_TIMEOUT_MS)} } }] }`,
     stringify({ powerDevices: power }, { aliasDuplicateObjects: false }).trimEnd(),
     ...proxmox(lab, paths.apiToken),
+    ...updates(lab),
     ...ups(lab, paths.upsPassword),
     'channels:',
     `  - { name: discord, type: discord, webhook: { file: ${paths.webhook} }, ${timeout(CHANNEL_TIMEOUT_MS)} }`,
@@ -111,6 +112,10 @@ function proxmox(lab: Lab, tokenFile: string): string[] {
             `  - cluster: ${nodeHosts[0]?.cluster}`,
             `    token: { id: "${LAB_API_TOKEN.id}", secret: { file: ${tokenFile} } }`,
             `    tls: { fingerprint: "${new X509Certificate(LAB_CERTIFICATE).fingerprint256}" }`,
+            // In lab time: a real second at full pace, and more when a busy machine slows the lab down.
+            '    timeout: 30s',
+            // The lab's watchdog never runs ssh. A command that is given this file finds no key, and the lab on that port.
+            `    ssh: { keyFile: /dev/null, port: ${nodeHosts[0]?.bannerPort} }`,
             '    endpoints:',
             ...nodeHosts.map(({ name, address, httpsPort }) => {
               return `      - { node: ${name}, url: "https://${address}:${httpsPort}" }`
@@ -118,6 +123,13 @@ function proxmox(lab: Lab, tokenFile: string): string[] {
           ]
         }),
       ]
+}
+
+/** Two guests have local disks, which have to be copied. A node boots in under two minutes, so five count as hung. */
+function updates(lab: Lab): string[] {
+  return lab.world.clusters.length === 0
+    ? []
+    : ['updates: { localDisks: copy, onHungReboot: cycle, rebootDeadline: 5m }']
 }
 
 /** The nodes go in the two default stages; the NAS stays as long as the battery does. */

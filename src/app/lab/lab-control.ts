@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
 import { z } from 'zod'
 import type { Lab } from '../../lab/servers/index.ts'
+import type { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import type { Action } from '../../lab/world/index.ts'
 import { CHANNEL_ORDERS, type ChannelOrder, type LabChannel } from './lab-channel.ts'
 
@@ -10,6 +11,8 @@ const ACTION = z.discriminatedUnion('kind', [
     kind: z.enum(['hang', 'wedge', 'cut-net', 'heal', 'shutdown', 'press-power-button', 'partition', 'rejoin']),
     host: z.string(),
   }),
+  z.strictObject({ kind: z.literal('break-boot'), host: z.string(), boots: z.literal(1) }),
+  z.strictObject({ kind: z.literal('new-updates') }),
   z.strictObject({ kind: z.enum(['guest-stop', 'guest-start', 'guest-hang']), guest: z.string() }),
   z.strictObject({ kind: z.enum(['storage-full', 'storage-freed']), storage: z.string() }),
   z.strictObject({ kind: z.enum(['qdevice-down', 'qdevice-up', 'backup-fail', 'backup-ok']) }),
@@ -26,12 +29,15 @@ const ANSWER = z.strictObject({ ok: z.boolean(), sentence: z.string() })
 
 const MAX_BYTES = 4096
 
-/** What may be ordered from the lab: something in its world, or of its channel. */
-export type LabOrder = Action | { readonly kind: ChannelOrder }
+/** What may be ordered from the lab: something in its world, of its channel, or new updates. */
+export type LabOrder = Action | { readonly kind: ChannelOrder } | { readonly kind: 'new-updates' }
 
 /** Serves orders to the lab on a Unix socket of this user. */
-export function serveLabControl(lab: Lab, channel: LabChannel, socket: string): Promise<Server> {
-  const carryOut = (order: LabOrder) => (isForChannel(order) ? channel.order(order.kind) : lab.act(order))
+export function serveLabControl(lab: Lab, channel: LabChannel, nodes: SimulatedNodes, socket: string): Promise<Server> {
+  const carryOut = (order: LabOrder) => {
+    if (order.kind === 'new-updates') return nodes.releaseUpdates()
+    return isForChannel(order) ? channel.order(order.kind) : lab.act(order)
+  }
   const server = createServer((incoming, outgoing) => void take(carryOut, incoming, outgoing))
   return new Promise((resolve, reject) => {
     server.once('error', reject)

@@ -6,6 +6,7 @@ import { outletKey } from '../../core/power/types.ts'
 import type { CodedFailure, Result } from '../../core/result.ts'
 import type { Event } from '../../core/state/types.ts'
 import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, LabFault, startLab } from '../../lab/servers/index.ts'
+import { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import type { StripKind } from '../../lab/servers/switches/kinds.ts'
 import { homeLabWithUps } from '../../lab/world/index.ts'
 import { addUser } from '../access/manage.ts'
@@ -64,6 +65,7 @@ export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
     await Promise.all([
       import('../proxmox/cluster-service.ts'),
       import('../ups/ups-service.ts'),
+      import('../updates/update-service.ts'),
       import('../../http/serve.ts'),
       import('../../http/access/guarded-app.ts'),
       import('../../accounts/logins.ts'),
@@ -160,11 +162,13 @@ async function runIn(
   const user = await addUser(paths.state, { name: PAGE_USER, password: site.password, role: 'operator' })
   if (!user.ok) return { ok: false, code: 'cannot-start', sentence: `The lab cannot start: ${user.sentence}` }
   const narrator = new Narrator({ ...options, startMs: clock.now().monoMs })
+  const nodes = new SimulatedNodes(lab)
   const started = await startDaemon({
     // The lab never takes over what the environment says of real machines.
     load: () =>
       loadConfiguration({ file: paths.configuration, text: readFileSync(paths.configuration, 'utf8'), env: {} }),
     clock,
+    nodeAccess: nodes,
     log: createLog('silent'),
     onFatal: () => interrupted.abort(),
   })
@@ -176,7 +180,7 @@ async function runIn(
       sentence: `The lab cannot start: ${problems}${started.sentences.join(' ')}`,
     }
   }
-  const control = await serveLabControl(lab, channel, paths.socket)
+  const control = await serveLabControl(lab, channel, nodes, paths.socket)
   channel.onArrival((arrival) => narrator.arrived(clock.now().monoMs, arrival))
   started.daemon.subscribe((event: Event) => narrator.narrate(event))
   try {
@@ -216,6 +220,7 @@ const HINTS = [
   ['cluster', 'nodes, quorum, HA, guests; lab partition pve1 to see it change'],
   ['lab guest app3 stop', 'or: lab storage nas full, lab qdevice down, lab backup fail'],
   ['lab mains off', 'the UPS carries them; ups status, ups plan; lab mains on'],
+  ['updates run', 'updates the nodes one by one; try updates plan or lab hang-reboot pve2 first'],
   ['lab discord down', 'or: ratelimit, up: alerts wait, and none is lost'],
   ['alerts list', 'what is firing, and who was notified'],
 ] as const

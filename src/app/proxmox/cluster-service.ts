@@ -20,6 +20,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { StoredEvent } from '../../ports/daemon.ts'
 import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
+import type { NodeAccess } from '../../ports/host-updater.ts'
 import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
@@ -38,6 +39,7 @@ export type ClusterServiceParts = {
   readonly clock: Clock
   readonly configuration: Configuration
   readonly tails: JournalTails
+  readonly nodeAccess?: NodeAccess
   /** Missing on an instance that runs alone. */
   readonly gate?: Gate
   /** Where the small durable records are. */
@@ -66,11 +68,11 @@ export class ClusterService {
   #reboots: RebootWatch | undefined
 
   constructor(parts: ClusterServiceParts) {
-    const { clock, configuration, tails, log, store, feed, gate } = parts
+    const { clock, configuration, tails, log } = parts
     this.#parts = parts
     this.#configuration = configuration
     this.#clusters = configuredClusters(configuration)
-    this.#watches = new Watches(clock, gate)
+    this.#watches = new Watches(clock, parts.gate)
     this.#clues = new NodeClues(clock)
     this.#matching = new HostMatching(clock, () => this.#configuration)
     this.#guests = new GuestService({
@@ -80,10 +82,7 @@ export class ClusterService {
     })
     this.#netconsole = new NetconsoleService({ clock, tails, log })
     this.#nodeWatchdogs = new NodeWatchdogService({
-      clock,
-      store,
-      feed,
-      gate,
+      ...parts,
       watches: () => this.#watches.all(),
       hostOf: (cluster, node) => this.hostOf(cluster, node),
     })

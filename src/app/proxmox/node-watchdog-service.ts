@@ -5,6 +5,7 @@ import { DisarmService, keptDisarms } from '../../engine/node-watchdog/disarm-se
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { NodeAccess } from '../../ports/host-updater.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { Gate } from '../../ports/pair.ts'
 import { createNodeShell } from '../../ssh/node-shell.ts'
@@ -16,6 +17,7 @@ export type NodeWatchdogServiceParts = {
   /** Where the deadlines are remembered. */
   readonly store: Pick<AlertStore, 'transact'>
   readonly gate?: Gate
+  readonly nodeAccess?: NodeAccess
   readonly feed: (input: Input) => void
   readonly watches: () => readonly ClusterWatch[]
   readonly hostOf: (cluster: string, node: string) => string | undefined
@@ -57,9 +59,14 @@ export class NodeWatchdogService {
   }
 
   use(clusters: readonly ConfiguredCluster[]): void {
-    const { gate, hostOf } = this.#parts
+    const { gate, hostOf, nodeAccess } = this.#parts
     this.#shells = clusters.flatMap(({ settings: { cluster }, ssh }) =>
-      ssh === undefined ? [] : [byNodeName(createNodeShell(cluster, ssh, { gate }), (node) => hostOf(cluster, node))],
+      ssh === undefined
+        ? []
+        : [
+            nodeAccess?.shell(cluster) ??
+              byNodeName(createNodeShell(cluster, ssh, { gate }), (node) => hostOf(cluster, node)),
+          ],
     )
   }
 

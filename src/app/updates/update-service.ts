@@ -2,6 +2,7 @@ import type { Configuration } from '../../config/configuration.ts'
 import { matchedLabels, matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import type { Incident } from '../../core/alerts/types.ts'
 import { UpdateLoop, type UpdateLoopParts } from '../../engine/updates/update-loop.ts'
+import type { NodeAccess } from '../../ports/host-updater.ts'
 import { createHostUpdater } from '../../ssh/updates/host-updater.ts'
 import { minuteOfWeek, ownTimeZone } from '../alerting/local-time.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
@@ -14,6 +15,7 @@ export type UpdateServiceParts = Pick<
   /** The one in force. */
   readonly configuration: () => Configuration
   readonly firing: () => readonly Incident[]
+  readonly nodeAccess?: NodeAccess
 }
 
 /** Rolling updates, wired to SSH, the alert path and the local time. */
@@ -23,7 +25,9 @@ export function createUpdateService({ configuration, firing, ...parts }: UpdateS
     ownAddresses,
     updaters: () =>
       configuredClusters(configuration()).flatMap(({ settings, ssh }) =>
-        ssh === undefined ? [] : [createHostUpdater(settings.cluster, ssh)],
+        ssh === undefined
+          ? []
+          : [parts.nodeAccess?.updater(settings.cluster) ?? createHostUpdater(settings.cluster, ssh)],
       ),
     blockingAlerts: () => blockingAlerts(configuration().updates?.blockingAlerts ?? [], firing()),
     minuteOfWeek() {

@@ -59,6 +59,8 @@ export function labCommand(cli: Cli): Command {
     storageCommand,
     guestCommand,
     backupCommand,
+    updatesCommand,
+    hangRebootCommand,
   ]
   for (const command of more) lab.addCommand(command(cli))
   return lab
@@ -142,6 +144,19 @@ function backupCommand(cli: Cli): Command {
     .description('the backup of every guest runs now, and fails or works; so do those that follow')
     .addArgument(new Argument('<how>').choices(['fail', 'ok']))
     .action(async (how: 'fail' | 'ok') => cli.end(await order(cli, { kind: `backup-${how}` })))
+}
+
+function updatesCommand(cli: Cli): Command {
+  return new Command('new-updates')
+    .description('a new kernel and a security update are released, so that there is something to update again')
+    .action(async () => cli.end(await order(cli, { kind: 'new-updates' })))
+}
+
+function hangRebootCommand(cli: Cli): Command {
+  return new Command('hang-reboot')
+    .description('the next reboot of a host hangs in its kernel, until the watchdog power-cycles it')
+    .argument('<host>', '', inLowerCase)
+    .action(async (host: string) => cli.end(await order(cli, { kind: 'break-boot', host, boots: 1 })))
 }
 
 export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exit> {

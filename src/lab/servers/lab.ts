@@ -127,6 +127,11 @@ export class Lab {
     })
   }
 
+  /** Calls `watcher` after each change of the world, for as long as the lab runs. */
+  onChange(watcher: () => void): void {
+    this.#watchers.add(watcher)
+  }
+
   /** Closes every socket and ends every child. May be called again. */
   stop(): Promise<void> {
     this.#stopped = true

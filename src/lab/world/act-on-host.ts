@@ -26,7 +26,7 @@ export function actOnHost(world: World, host: Host, action: HostAction): ActResu
       return holdButton(world, host)
     case 'break-boot':
       host.failingBoots = action.boots
-      return done(`the next ${action.boots} boots of ${host.name} will hang`)
+      return done(`the next ${action.boots === 1 ? 'boot' : `${action.boots} boots`} of ${host.name} will hang`)
     case 'set-boot-time':
       host.kernelMs = Math.round((action.bootMs * host.kernelMs) / host.bootMs)
       host.bootMs = action.bootMs

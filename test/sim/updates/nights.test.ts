@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { hasStopped } from '../../../src/core/updates/live.ts'
+import { NEW_KERNEL } from '../../../src/lab/world/host-inside.ts'
 import type { Action } from '../../../src/lab/world/index.ts'
 import { realCore } from '../core.ts'
 import { MINUTE, SECOND } from '../setup.ts'
-import { NEW_KERNEL } from './host-inside.ts'
 import { demandRestored } from './safety.ts'
 import { UpdateNight } from './update-night.ts'
 

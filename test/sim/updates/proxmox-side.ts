@@ -11,6 +11,7 @@ import { Refusal } from '../../../src/lab/servers/pve/refusal.ts'
 import { type Route, routeOf } from '../../../src/lab/servers/pve/routes.ts'
 import { Wall } from '../../../src/lab/servers/pve/wall.ts'
 import { stepCluster } from '../../../src/lab/world/cluster/step.ts'
+import { answers } from '../../../src/lab/world/host-inside.ts'
 import type { Cluster, ClusterNode, Guest } from '../../../src/lab/world/index.ts'
 import { readCeph } from '../../../src/proxmox/reading/ceph.ts'
 import { readGuestConfig } from '../../../src/proxmox/reading/guest-config.ts'
@@ -110,10 +111,6 @@ export class ProxmoxSide {
     const parameters = { ...given, ...route.inPath }
     return route.answer({ ...CALL, world: this.#sim.world, cluster, node, version: cluster.version, parameters })
   }
-}
-
-export function answers({ host }: ClusterNode): boolean {
-  return host.state === 'up' && !host.netCut
 }
 
 function messageOf(error: unknown): string {

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
+import { NEW_KERNEL, OLD_KERNEL } from '../../../src/lab/world/host-inside.ts'
 import { MINUTE } from '../setup.ts'
-import { NEW_KERNEL, OLD_KERNEL } from './host-inside.ts'
 import type { Stories } from './stories.ts'
 
 const PVE1 = { only: ['pve1'] }

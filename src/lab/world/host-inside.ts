@@ -1,21 +1,29 @@
-import { failure, type Result } from '../../../src/core/result.ts'
-import type { HostAction, HostFacts, HostProblem, PendingUpgrade, UpgradeUnit } from '../../../src/core/updates/host.ts'
-import type { Action, ClusterNode } from '../../../src/lab/world/index.ts'
-import { MINUTE } from '../setup.ts'
-import { answers } from './proxmox-side.ts'
+import { failure, type Result } from '../../core/result.ts'
+import type { HostAction, HostFacts, HostProblem, PendingUpgrade, UpgradeUnit } from '../../core/updates/host.ts'
+import type { Action } from './actions.ts'
+import type { Node as ClusterNode } from './cluster/types.ts'
 
 export const OLD_KERNEL = '6.14.8-2-pve'
 export const NEW_KERNEL = '6.14.11-4-pve'
-const KERNEL = 'proxmox-kernel-6.14'
-const SECURITY = 'libssl3'
+export const KERNEL = 'proxmox-kernel-6.14'
+export const SECURITY = 'libssl3'
 
 type Around = { readonly nowMs: number; act(action: Action): unknown }
 
-/** apt, dpkg and the boot loader of a simulated node. Its public fields are what a story may set. */
+/** Returns whether the node answers over the network, by its API or by SSH. */
+export function answers({ host }: ClusterNode): boolean {
+  return host.state === 'up' && !host.netCut
+}
+
+/** Simulates apt, dpkg and the boot loader of a node. Tests and the lab set its public fields. */
 export class HostInside {
   packages = [KERNEL, SECURITY]
+  /** The versions that apt reports for a package. One that is not listed goes from 1 to 2. */
+  versions: Readonly<Record<string, { readonly from: string; readonly to: string }>> = {}
+  /** The kernel that the package `KERNEL` installs. */
+  offeredKernel = NEW_KERNEL
   installedKernel = OLD_KERNEL
-  upgradeMs = MINUTE
+  upgradeMs = 60_000
   problems: readonly HostProblem[] = []
   rebootReasons: readonly string[] = []
   servicesDown: readonly string[] = []
@@ -54,7 +62,8 @@ export class HostInside {
       this.rebootReasons = []
       this.runningKernel = this.#oneShot ?? this.fallbackKernel ?? this.installedKernel
       this.#oneShot = undefined
-      if (this.newKernelHangs && this.runningKernel === NEW_KERNEL) this.#around.act({ kind: 'hang', host: name })
+      if (this.newKernelHangs && this.runningKernel === this.offeredKernel)
+        this.#around.act({ kind: 'hang', host: name })
     }
     if (this.dpkg === undefined || host.state === 'hung') return
     if (host.state === 'up' && this.#around.nowMs < this.dpkg.endsMs) return
@@ -63,7 +72,7 @@ export class HostInside {
     this.dpkg = undefined
     this.units.set(unit, { state: sentence === undefined ? 'done' : 'failed', sentence })
     if (sentence !== undefined) return
-    if (packages.includes(KERNEL)) this.installedKernel = NEW_KERNEL
+    if (packages.includes(KERNEL)) this.installedKernel = this.offeredKernel
     this.packages = this.packages.filter((each) => !packages.includes(each))
   }
 
@@ -84,8 +93,8 @@ export class HostInside {
 
   check(securityOnly: boolean): Result<{ pending: PendingUpgrade }> {
     const names = this.#pending(securityOnly)
-    const packages = names.map((name) => ({ name, from: '1', to: '2' }))
-    const rebootReasons = names.includes(KERNEL) ? [`kernel ${NEW_KERNEL}`] : []
+    const packages = names.map((name) => ({ name, from: '1', to: '2', ...this.versions[name] }))
+    const rebootReasons = names.includes(KERNEL) ? [`kernel ${this.offeredKernel}`] : []
     return this.#refusal(this.aptError) ?? { ok: true, pending: { packages, rebootReasons, problems: [] } }
   }
 

@@ -1,0 +1,118 @@
+import type { Result } from '../../core/result.ts'
+import type { HostUpdater, NodeAccess } from '../../ports/host-updater.ts'
+import type { NodeShell, ShellFailure } from '../../ports/node-shell.ts'
+import { answers, HostInside, KERNEL, SECURITY } from '../world/host-inside.ts'
+import type { Action, ClusterNode } from '../world/index.ts'
+import { WatchdogMux } from '../world/watchdog-mux.ts'
+import type { Lab } from './lab.ts'
+
+type SimulatedNode = {
+  readonly cluster: string
+  readonly node: ClusterNode
+  readonly inside: HostInside
+  readonly mux: WatchdogMux
+}
+
+/**
+ * Answers what the watchdog would ask the lab's nodes over SSH, without a connection or a child process. Each node
+ * starts with a new kernel and a security update pending.
+ */
+export class SimulatedNodes implements NodeAccess {
+  readonly #lab: Lab
+  readonly #nodes: readonly SimulatedNode[]
+  #releases = 0
+
+  constructor(lab: Lab) {
+    this.#lab = lab
+    const around = {
+      get nowMs() {
+        return lab.nowMs()
+      },
+      // The world changes at once. The lab has already warned of a socket that cannot follow it.
+      act: (action: Action) => void lab.act(action).catch(() => {}),
+    }
+    this.#nodes = lab.world.clusters.flatMap((cluster) =>
+      cluster.nodes.map((node) => {
+        const inside = new HostInside(around, node)
+        Object.assign(inside, { runningKernel: node.runningKernel, installedKernel: node.runningKernel, packages: [] })
+        return { cluster: cluster.name, node, inside, mux: new WatchdogMux(around, cluster, node) }
+      }),
+    )
+    this.releaseUpdates()
+    lab.onChange(() => this.#follow())
+  }
+
+  /** Offers every node a newer kernel and a newer security update than it has been offered so far. */
+  releaseUpdates(): { readonly ok: boolean; readonly sentence: string } {
+    this.#follow()
+    const busy = this.#nodes.find(({ inside }) => inside.dpkg !== undefined)
+    if (busy !== undefined) {
+      return { ok: false, sentence: `${busy.node.name} is installing updates. Try again when it has finished.` }
+    }
+    this.#releases += 1
+    const kernel = `6.14.11-${4 + this.#releases}`
+    for (const { inside } of this.#nodes) {
+      const ssl = inside.versions[SECURITY]
+      const installedSsl = inside.packages.includes(SECURITY) ? ssl?.from : ssl?.to
+      inside.versions = {
+        [KERNEL]: { from: inside.installedKernel.replace(/-pve$/, ''), to: kernel },
+        [SECURITY]: { from: installedSsl ?? '3.5.1-1', to: `3.5.1-1+deb13u${this.#releases}` },
+      }
+      inside.offeredKernel = `${kernel}-pve`
+      inside.packages = [KERNEL, SECURITY]
+    }
+    this.#follow()
+    return { ok: true, sentence: `kernel ${kernel}-pve and a security update are pending on every node` }
+  }
+
+  updater(cluster: string): HostUpdater {
+    return {
+      cluster,
+      inspect: async (node, unit) => this.#call(cluster, node, ({ inside }) => inside.inspect(unit)),
+      check: async (node, securityOnly) => this.#call(cluster, node, ({ inside }) => inside.check(securityOnly)),
+      act: async (node, action) => this.#call(cluster, node, ({ inside }) => inside.act(action)),
+    }
+  }
+
+  shell(cluster: string): NodeShell {
+    return {
+      cluster,
+      reaches: (node) => this.#find(cluster, node) !== undefined,
+      look: async (node) => this.#call(cluster, node, ({ mux }) => ({ ok: true, facts: mux.facts() })),
+      act: async (node, act) => this.#call(cluster, node, ({ mux }) => mux.act(act)),
+    }
+  }
+
+  #find(cluster: string, name: string): SimulatedNode | undefined {
+    return this.#nodes.find((each) => each.cluster === cluster && each.node.name === name)
+  }
+
+  #call<Value>(
+    cluster: string,
+    name: string,
+    work: (found: SimulatedNode) => Result<Value>,
+  ): Result<Value, ShellFailure> {
+    const failed = (code: ShellFailure['code'], sentence: string): ShellFailure => {
+      return { ok: false, code, sentence, mayHaveHappened: false }
+    }
+    this.#lab.catchUp()
+    const found = this.#find(cluster, name)
+    if (found === undefined) return failed('not-configured', `${name} is not a node of cluster ${cluster} in the lab.`)
+    if (!answers(found.node)) return failed('unreachable', `${name} cannot be reached by SSH.`)
+    const result = work(found)
+    this.#follow()
+    return result.ok ? result : failed('refused', result.sentence)
+  }
+
+  /** Lets each node catch up with its host, and makes the Proxmox API report the same packages and kernels. */
+  #follow(): void {
+    for (const { node, inside } of this.#nodes) {
+      inside.follow()
+      node.updates = Object.entries(inside.versions)
+        .filter(([name]) => inside.packages.includes(name))
+        .map(([name, versions]) => ({ package: name, ...versions }))
+      node.runningKernel = inside.runningKernel
+      node.newestKernel = inside.installedKernel
+    }
+  }
+}

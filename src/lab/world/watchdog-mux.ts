@@ -1,0 +1,90 @@
+import type { InsideFacts } from '../../core/node-watchdog/inside.ts'
+import { failure, type Result } from '../../core/result.ts'
+import type { NodeAct } from '../../ports/node-shell.ts'
+import type { Action } from './actions.ts'
+import type { Cluster, Node } from './cluster/types.ts'
+
+const MUX_PID = 812
+
+type Around = { act(action: Action): unknown }
+
+/** Simulates watchdog-mux and softdog on a node, as they are seen and changed from a shell. */
+export class WatchdogMux {
+  readonly #around: Around
+  readonly #cluster: Cluster
+  readonly #node: Node
+  #bootCount: number
+  #masked = false
+  #runs = true
+  #softdog = true
+
+  constructor(around: Around, cluster: Cluster, node: Node) {
+    this.#around = around
+    this.#cluster = cluster
+    this.#node = node
+    this.#bootCount = node.bootCount
+  }
+
+  facts(): InsideFacts {
+    this.#followBoot()
+    const runs = this.#runs
+    const state = runs ? 'active' : 'inactive'
+    const device = { name: 'watchdog0', identity: 'Software Watchdog', timeoutS: 10, state, nowayout: false }
+    return {
+      root: true,
+      marker: runs && this.#hasClients(),
+      deviceNode: this.#softdog,
+      holders: runs ? [{ device: '/dev/watchdog', pid: MUX_PID, command: 'watchdog-mux' }] : [],
+      devices: this.#softdog ? [device] : [],
+      modules: this.#softdog ? [{ name: 'softdog', parameters: { nowayout: '0', soft_margin: '60' } }] : [],
+      units: {
+        'watchdog-mux': { enabled: this.#masked ? 'masked' : 'static', active: state, pid: runs ? MUX_PID : 0 },
+        'pve-ha-crm': { enabled: 'enabled', active: 'active', pid: MUX_PID + 1 },
+        'pve-ha-lrm': { enabled: 'enabled', active: 'active', pid: MUX_PID + 2 },
+      },
+    }
+  }
+
+  act(act: NodeAct): Result {
+    this.#followBoot()
+    const { name } = this.#node
+    const refuse = (reason: string) => failure('refused', `${name} refused: ${reason}.`)
+    switch (act) {
+      case 'mask-mux':
+      case 'unmask-mux':
+        this.#masked = act === 'mask-mux'
+        break
+      case 'stop-mux':
+        if (this.#runs && this.#hasClients()) return refuse('clients are connected to watchdog-mux')
+        this.#runs = false
+        break
+      case 'start-mux':
+        if (this.#masked && !this.#runs) return refuse('systemd could not start watchdog-mux')
+        this.#runs = true
+        this.#softdog = true
+        break
+      case 'unload-softdog':
+        if (this.#runs) return refuse('a process holds the watchdog device')
+        this.#softdog = false
+        break
+      case 'shut-down':
+        this.#around.act({ kind: 'shutdown', host: name })
+    }
+    return { ok: true }
+  }
+
+  /** An LRM that holds its lock is a client of watchdog-mux, and so is the HA manager while HA is armed. */
+  #hasClients(): boolean {
+    const { lrm, name } = this.#node
+    const { master, armed } = this.#cluster.ha
+    return lrm.state === 'active' || lrm.state === 'lost_agent_lock' || (master === name && armed === 'armed')
+  }
+
+  /** A boot starts watchdog-mux unless it is masked, and watchdog-mux loads softdog. */
+  #followBoot(): void {
+    if (this.#bootCount === this.#node.bootCount) return
+    this.#bootCount = this.#node.bootCount
+    this.#runs = !this.#masked
+    this.#softdog = this.#runs
+  }
+}
