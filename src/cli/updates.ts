@@ -112,7 +112,9 @@ async function follow(cli: Cli, client: Client, afterId: number): Promise<Exit> 
       cli.terminal.out(`\n${renderUpdateRun(live, canvasOf(cli.terminal))}`)
       return live.state === 'finished' ? 'ok' : 'no'
     }
-    if (live.code !== undefined && live.code !== waitsFor) print(new Date().toISOString(), live.sentence)
+    // The events carry the watchdog's time, which in the lab runs faster than ours.
+    const now = new Date(Date.parse(live.started.at) + live.started.agoMs).toISOString()
+    if (live.code !== undefined && live.code !== waitsFor) print(now, live.sentence)
     waitsFor = live.code
   }
   const sentence = 'Stopped following; the update is not aborted. `proxmox-watchdog updates status` shows its progress.'
