@@ -1,4 +1,4 @@
-import { quorumMargin } from '../cluster/margin.ts'
+import { quorumMargin, reportedMargin } from '../cluster/margin.ts'
 import { clause, list } from '../phrase.ts'
 import { finding } from './finding.ts'
 import { fencesItself } from './node-picture.ts'
@@ -22,7 +22,8 @@ export function quorumFindings(audited: AuditedCluster): readonly Finding[] {
       finding('not-seen', sentence, 'Run proxmox-watchdog proxmox check to see which endpoint fails, and why.', about),
     ]
   }
-  const { margin, nodes } = model
+  const { nodes } = model
+  const margin = reportedMargin(model)
   if (margin === undefined) return []
   if (!margin.quorate) {
     const sentence = `Cluster ${cluster} has no quorum: it has ${margin.presentVotes} of ${margin.expectedVotes} votes and needs ${margin.neededVotes}.`

@@ -9,7 +9,7 @@ export type CleanStop = {
   readonly isGuess?: true
 }
 /** By node. Signs that a node is about to go down because somebody wants it to, remembered until it is back. */
-export type StopSigns = Readonly<Record<string, CleanStop & { readonly gone: boolean }>>
+export type StopSigns = Readonly<Record<string, CleanStop & { readonly gone: boolean; readonly byMaintenance?: true }>>
 
 /** A host that was shut down on purpose is given so long before its absence is an alert: it may have been forgotten. */
 export const SHUT_DOWN_MS = 3_600_000
@@ -32,8 +32,11 @@ export function watchStops(before: StopSigns, model: ClusterModel): StopSigns {
     const ageMs = elapsedMs(at, model.at)
     const isBack = known?.gone === true && node.isThere === true && sign === undefined
     const isOver = ageMs > (gone ? FORGET_MS : NOTHING_CAME_MS)
-    if (isBack || (sign === undefined && isOver)) continue
-    after[node.name] = { kind, at, gone }
+    // An LRM that is in maintenance for a reboot stays so until the node is gone. This one was only slow to leave it.
+    const hasLeftMaintenance = known?.byMaintenance && node.isThere === true && node.lrm?.mode === 'active'
+    if (isBack || (sign === undefined && (isOver || hasLeftMaintenance))) continue
+    const byMaintenance = sign === undefined ? known?.byMaintenance : node.lrm?.mode === 'maintenance'
+    after[node.name] = { kind, at, gone, ...(byMaintenance ? { byMaintenance } : {}) }
   }
   return after
 }

@@ -3,6 +3,7 @@ import type { Standing } from './agreement.ts'
 import { type Asked, type Believed, believeOf, type Field } from './believed.ts'
 import type { QuorumMargin } from './margin.ts'
 import type { NodeModel } from './model-types.ts'
+import { maintenancePoint } from './since.ts'
 import {
   type ClusterStatus,
   type HaStatus,
@@ -62,7 +63,7 @@ function judgeNode(name: string, sources: NodeSources): NodeModel {
     lrm,
     inMaintenance: inMaintenance(name, lastHa, isThere),
     isThere,
-    stopping: stoppingOf(name, lastHa, isThere),
+    stopping: stoppingOf(name, lastHa, isThere, isLeavingMaintenance(name, asked)),
     row,
     ...ownOf(asked, view, online, row?.uptimeS),
     errors: view?.errors ?? {},
@@ -99,7 +100,12 @@ function inMaintenance(name: string, ha: HaStatus | undefined, isThere: boolean 
  * restart mode as well when only its own package is updated. Journals know better. Maintenance that nobody asked for is
  * the way into a reboot or a shutdown: it is taken for the one that holds for a boot's time only.
  */
-function stoppingOf(name: string, ha: HaStatus | undefined, isThere: boolean | undefined): NodeModel['stopping'] {
+function stoppingOf(
+  name: string,
+  ha: HaStatus | undefined,
+  isThere: boolean | undefined,
+  isLeaving: boolean,
+): NodeModel['stopping'] {
   const lrm = ha && lrmOf(name, ha)
   if (lrm === undefined) return undefined
   const { mode, state } = lrm
@@ -108,8 +114,18 @@ function stoppingOf(name: string, ha: HaStatus | undefined, isThere: boolean | u
   if (mode === 'restart' || /\bre(?:start|boot) mode\b/.test(words)) return 'rebooting'
   if (mode === 'shutdown' || /\bshutdown (?:mode|request)\b/.test(words)) return 'shut-down'
   const wanted = ha?.maintenanceWanted
-  if (wanted === undefined || wanted.includes(name)) return undefined
+  if (wanted === undefined || wanted.includes(name) || isLeaving) return undefined
   return mode === 'maintenance' || state.startsWith('maintenance') ? 'rebooting' : undefined
+}
+
+/** An LRM needs about 20 s to notice that maintenance was withdrawn (`update_service_status` in PVE/HA/LRM.pm). */
+const LEAVING_MAINTENANCE_MS = 60_000
+
+function isLeavingMaintenance(name: string, { views, now }: Asked): boolean {
+  return Object.values(views.views).some(({ ha }) => {
+    const changedAt = ha?.since?.[maintenancePoint(name)]
+    return changedAt !== undefined && elapsedMs(changedAt, now) < LEAVING_MAINTENANCE_MS
+  })
 }
 
 function lrmOf(name: string, ha: HaStatus) {

@@ -15,6 +15,31 @@ export type QuorumMargin = {
   readonly missingVotes: number
   /** For each node that is there: whether its loss costs quorum. */
   readonly losingCosts: Readonly<Record<string, boolean>>
+  /**
+   * Set if only some nodes lack the QDevice: the margin of the others, which still count its votes. The fields above
+   * are then the margin of the nodes that lack it. Decisions go by those, since such a node loses quorum first.
+   */
+  readonly withQdevice?: QuorumMargin
+}
+
+/** Returns the margin of the cluster as a whole, which is what alerts, metrics and screens report. */
+export function reportedMargin({ margin }: { readonly margin?: QuorumMargin }): QuorumMargin | undefined {
+  return margin?.withQdevice ?? margin
+}
+
+/** As `quorumMargin`, for a QDevice to which `connected` nodes have a connection. Each node has a daemon of its own. */
+export function marginOf(
+  status: ClusterStatus,
+  votes: readonly NodeVotes[] | undefined,
+  qdevice: QDevice | undefined,
+  connected: number,
+): QuorumMargin {
+  const margin = quorumMargin(status, votes, qdevice)
+  // Votes that reach only one node are lost with that node, so they add no margin.
+  if (qdevice?.state !== 'failed' || connected < 2) return margin
+  const others = quorumMargin(status, votes, { ...qdevice, state: 'connected' })
+  const survivesFailures = Math.max(margin.survivesFailures, Math.min(others.survivesFailures, connected - 1))
+  return { ...margin, withQdevice: { ...others, survivesFailures } }
 }
 
 /**

@@ -3,7 +3,7 @@ import { type BootVerdict, judgeBootStart, whyNotWhole } from './boot-start.ts'
 import type { BootMemory, NodeBoot } from './boots.ts'
 import { guestName, isManagedByHa, isSilenced } from './guest-duty.ts'
 import type { ClusterModel, GuestModel, StorageModel } from './model-types.ts'
-import { isRunning } from './tasks.ts'
+import { isRunning, OF_MANY_GUESTS } from './tasks.ts'
 import type { GuestConfig, Task } from './types.ts'
 
 /** What was tried, by node: once a boot and guest, whatever came of it. */
@@ -44,7 +44,7 @@ export function missedStart(before: MissedStarts, model: ClusterModel, boots: Bo
   for (const { name, online, inMaintenance } of model.nodes) {
     const boot = boots[name]
     if (online !== true || inMaintenance || boot === undefined || !boot.caught || !boot.settled) continue
-    if (model.tasks.some((task) => task.node === name && isRunning(task) && OF_ALL.has(task.type))) continue
+    if (model.tasks.some((task) => task.node === name && isRunning(task) && OF_MANY_GUESTS.has(task.type))) continue
     const tried = state[name] ?? { boot: boot.number, tried: [] }
     const next = missedOn(name, boot, model).find(
       (guest) => !tried.tried.includes(guest.id) && isReady(guest, model.storages),
@@ -115,8 +115,6 @@ export function sayStarted({ guest, node }: MissedStart): string {
 export function sayLeft({ guest, node }: MissedStart, why: string): string {
   return `${guestName(guest)} has not run since ${node} booted. The watchdog is not starting it: ${why}.`
 }
-
-const OF_ALL = new Set(['startall', 'stopall', 'migrateall', 'bulkmigrate', 'suspendall'])
 
 function isMissed(guest: GuestModel, { done }: NodeBoot): boolean {
   const { onboot, running, template, id } = guest

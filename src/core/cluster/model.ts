@@ -6,7 +6,7 @@ import { USUAL_POLL_MS } from './freshness.ts'
 import { judgeGuests } from './judge-guests.ts'
 import { judgeNodes } from './judge-nodes.ts'
 import { judgeStorages } from './judge-storages.ts'
-import { quorumMargin } from './margin.ts'
+import { marginOf } from './margin.ts'
 import type { ClusterModel, ReplicationModel, SectionState } from './model-types.ts'
 import { combinedQdevice } from './qdevice.ts'
 import { tasksOf } from './tasks.ts'
@@ -21,14 +21,16 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_M
   const online = new Set(believed?.members.filter((member) => member.online).map(({ name }) => name))
   const isOnline = (node: string) => online.has(node)
   const ha = believe(asked, 'ha')
-  const qdevice = qdeviceOf(asked)
+  const qdevices = qdevicesOf(asked, isOnline)
+  const qdevice = combinedQdevice(qdevices) ?? believe(asked, 'qdevice')
   const resources = believe(asked, 'resources') ?? lastResort(asked, 'resources')
   const backups = believe(asked, 'backups')
   const tasks = tasksOf(asked, isOnline)
   const results = backupsByGuest(tasks)
   const guests = judgeGuests({ asked, resources, isOnline, ha, backups, tasks, results })
   const votes = believe(asked, 'votes')?.value
-  const margin = believed && quorumMargin(believed, votes, qdevice?.value)
+  const connected = qdevices.filter(({ value }) => value.state === 'connected').length
+  const margin = believed && marginOf(believed, votes, qdevice?.value, connected)
   return {
     cluster: views.cluster,
     ownName: views.ownName,
@@ -52,13 +54,12 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_M
   }
 }
 
-/** Of the nodes with quorum, each for itself; else as it was last reported. */
-function qdeviceOf(asked: Asked): Believed<QDevice> | undefined {
-  const reported = Object.values(asked.views.views)
-    .filter(({ node }) => asked.agreement.views[node]?.standing === 'fresh')
+/** What each member reports. The last reading of a node that has left is from its shutdown, which stops the daemon early. */
+function qdevicesOf(asked: Asked, isOnline: (node: string) => boolean): readonly Believed<QDevice>[] {
+  return Object.values(asked.views.views)
+    .filter(({ node }) => isOnline(node) && asked.agreement.views[node]?.standing === 'fresh')
     .flatMap((view) => believeOf(asked, view, 'qdevice') ?? [])
     .filter(({ fresh }) => fresh)
-  return combinedQdevice(reported) ?? believe(asked, 'qdevice')
 }
 
 /** Of those that answer now: of one with quorum, else of one without, whose cluster file system stands still. */

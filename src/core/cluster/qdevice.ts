@@ -2,6 +2,8 @@ import { elapsedMs } from '../time.ts'
 import { saidAtOnce } from './since.ts'
 import type { QDevice, Read } from './types.ts'
 
+export const DAEMON_STOPPED = 'corosync-qdevice is not running there'
+
 export type QDeviceWord = Read<QDevice> & { readonly node: string }
 
 /**
@@ -17,7 +19,7 @@ export function combinedQdevice<W extends QDeviceWord>(readings: readonly W[]): 
     // Where it was just set up or removed, some have not been asked since.
     const device = having.find((other) => saidAtOnce(dead, other, 'qdevice'))
     if (device === undefined) continue
-    return { ...dead, value: { ...device.value, state: 'failed', words: 'corosync-qdevice is not running there' } }
+    return { ...dead, value: { ...device.value, state: 'failed', words: DAEMON_STOPPED } }
   }
   return readings.toSorted((a, b) => elapsedMs(a.at, b.at))[0]
 }

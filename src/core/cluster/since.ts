@@ -1,5 +1,5 @@
 import { type At, elapsedMs } from '../time.ts'
-import type { ClusterStatus, QDevice, Read, Section } from './types.ts'
+import type { ClusterStatus, HaStatus, QDevice, Read, Section } from './types.ts'
 
 /** What a section says that other nodes may contradict, by what it is about. */
 const POINTS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record<string, unknown>>>>> = {
@@ -9,6 +9,12 @@ const POINTS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record
     ...Object.fromEntries(members.map(({ name, online }) => [memberPoint(name), online])),
   }),
   qdevice: ({ state }: QDevice) => ({ qdevice: state === 'none' }),
+  ha: ({ lrms, maintenanceWanted }: HaStatus) =>
+    Object.fromEntries(lrms.map(({ node }) => [maintenancePoint(node), maintenanceWanted?.includes(node) === true])),
+}
+
+export function maintenancePoint(node: string): string {
+  return `maintenance ${node}`
 }
 
 /** Since when it was read at all. */

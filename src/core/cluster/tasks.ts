@@ -32,15 +32,24 @@ export function endedOk({ status = '' }: Task): boolean {
   return status === 'OK' || status.startsWith('WARNINGS')
 }
 
-/** Tasks of a whole node, during which its guests come and go. */
-const OF_NODE = new Set(['startall', 'stopall', 'migrateall', 'suspendall', 'bulkmigrate'])
+/** Tasks during which many guests come and go (PVE/API2/Nodes.pm and PVE/API2/Cluster/BulkAction/Guest.pm). */
+export const OF_MANY_GUESTS: ReadonlySet<string> = new Set([
+  'startall',
+  'stopall',
+  'migrateall',
+  'suspendall',
+  'bulk-start',
+  'bulk-shutdown',
+  'bulk-migrate',
+  'bulk-suspend',
+])
 
 /** The running task that explains what a guest is doing; with `vzdump` of several guests any of the node may be next. */
 export function taskOnGuest(running: readonly Task[], vmid: number, node: string): Task | undefined {
   const own = running.find((task) => isAbout(task, vmid))
   if (own !== undefined) return own
   return running.find(
-    (task) => task.node === node && (OF_NODE.has(task.type) || (task.type === 'vzdump' && task.id === '')),
+    (task) => task.node === node && (OF_MANY_GUESTS.has(task.type) || (task.type === 'vzdump' && task.id === '')),
   )
 }
 

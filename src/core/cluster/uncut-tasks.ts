@@ -18,7 +18,7 @@ const MUST_NOT_BE_CUT: Readonly<Record<string, string>> = {
   vzmigrate: 'a migration',
   hamigrate: 'a migration',
   migrateall: 'a migration of all guests',
-  bulkmigrate: 'a migration of several guests',
+  'bulk-migrate': 'a migration of several guests',
   qmclone: 'a clone',
   vzclone: 'a clone',
   qmmove: 'a disk move',

@@ -1,5 +1,6 @@
 import { CLUSTER_ALERTS, clusterLabels } from '../../core/alerts/own/cluster-table.ts'
 import { whyNotReplicated } from '../../core/cluster/guest-duty.ts'
+import { reportedMargin } from '../../core/cluster/margin.ts'
 import { matchedHosts, nodesOf } from '../../core/cluster/matching.ts'
 import type { ClusterModel, NodeModel } from '../../core/cluster/model-types.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
@@ -28,7 +29,8 @@ export function collectCluster({ watch, model }: SeenCluster, state: State, put:
 }
 
 function collectQuorum(model: ClusterModel, put: Put): void {
-  const { cluster, margin, qdevice, agreement } = model
+  const { cluster, qdevice, agreement } = model
+  const margin = reportedMargin(model)
   const labels = { cluster }
   const lately = Object.values(agreement.views).filter(({ standing }) => standing === 'no-quorum')
   if (margin !== undefined) put('proxmox_watchdog_cluster_quorate', labels, asNumber(margin.quorate))

@@ -1,5 +1,6 @@
 import type { Cluster, ClusterNode, Guest, Guests, GuestsBrief, Quorum, Unread } from '../../api/cluster.ts'
 import type { Trouble } from '../../api/values.ts'
+import { reportedMargin } from '../../core/cluster/margin.ts'
 import type { ClusterModel, GuestModel, NodeModel } from '../../core/cluster/model-types.ts'
 import type { ReadError, Section } from '../../core/cluster/types.ts'
 import { clause, list } from '../../core/phrase.ts'
@@ -52,7 +53,9 @@ function differencesOf({ agreement }: ClusterModel): string[] {
   return [...(splitBrain === undefined ? [] : [splitBrain]), ...differences.map(({ sentence }) => sentence)]
 }
 
-function quorumOf({ margin, qdevice }: ClusterModel): Quorum | undefined {
+function quorumOf(model: ClusterModel): Quorum | undefined {
+  const { qdevice } = model
+  const margin = reportedMargin(model)
   if (margin === undefined) return undefined
   return {
     quorate: margin.quorate,
@@ -198,7 +201,7 @@ const MAX_NAMED = 4
 /** What is wrong with a cluster, the worst first. */
 function clusterTroubles(cluster: Omit<Cluster, 'troubles'>, model: ClusterModel): Trouble[] {
   const all = [
-    ...quorumTroubles(cluster),
+    ...quorumTroubles(cluster, model),
     ...nodeTroubles(cluster),
     ...viewTroubles(model),
     ...serviceTroubles(cluster),
@@ -217,7 +220,7 @@ export function worstFirst(all: readonly Trouble[]): Trouble[] {
   ]
 }
 
-function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'troubles'>): Trouble[] {
+function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'troubles'>, model: ClusterModel): Trouble[] {
   if (nodes.length === 0) return [warning(`Cluster ${name} has not responded yet.`)]
   if (!trusted) {
     const without = nodes.filter(({ standing }) => standing === 'no-quorum').map((node) => node.name)
@@ -233,6 +236,13 @@ function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'trouble
     // A cluster of one node never survives its loss, which is no news.
     ...(survivesFailures === 0 && nodes.length > 1
       ? [warning(`Cluster ${name} cannot survive another failure${whose}.`)]
+      : []),
+    ...(qdevice === 'connected' && model.qdevice?.value.state === 'failed'
+      ? [
+          warning(
+            `${model.qdevice.node} has no connection to the QDevice, and would lose quorum before the other nodes.`,
+          ),
+        ]
       : []),
     ...(qdevice === 'failed'
       ? [

@@ -1,6 +1,7 @@
 import { list } from '../../phrase.ts'
-import type { QuorumMargin } from '../margin.ts'
+import { type QuorumMargin, reportedMargin } from '../margin.ts'
 import type { ClusterModel, NodeModel } from '../model-types.ts'
+import { DAEMON_STOPPED } from '../qdevice.ts'
 import { awayOnPurpose } from './node-rules.ts'
 import { byBelievedView, type Held, type Rule, type Scene } from './rule.ts'
 
@@ -64,7 +65,8 @@ function isAway({ nodes, agreement }: ClusterModel, node: string): boolean {
 const marginZero: Rule = {
   name: 'PveMarginZero',
   holding(scene) {
-    const { margin, nodes } = scene.model
+    const { nodes } = scene.model
+    const margin = reportedMargin(scene.model)
     // A single node has nothing to lose but itself, and two alone never have more: that is no news, and `audit` says it.
     if (margin === undefined || nodes.length < 2 || margin.survivesFailures > 0 || isAllOfTwo(margin, nodes)) return []
     const away = nodes.filter(({ online }) => online === false)
@@ -74,7 +76,7 @@ const marginZero: Rule = {
         subject: CLUSTER,
         sentence: `Cluster ${scene.model.cluster} loses quorum if one more node fails: ${votes}.`,
         // Who reboots a node after the other knows it.
-        rests: away.length === 0 ? undefined : allOnPurpose(away, scene),
+        rests: away.length === 0 ? qdeviceAwayOnPurpose(scene) : allOnPurpose(away, scene),
       },
     ]
   },
@@ -93,18 +95,33 @@ function allOnPurpose(away: readonly NodeModel[], scene: Scene): string | undefi
 
 const qdeviceDown: Rule = {
   name: 'PveQDeviceDown',
-  holding({ model: { qdevice, trusted } }) {
+  holding(scene) {
+    const { qdevice, trusted, margin } = scene.model
     if (!trusted || qdevice?.fresh !== true || qdevice.value.state !== 'failed') return []
     const { host, words } = qdevice.value
+    const effect =
+      margin?.withQdevice === undefined
+        ? 'Its vote is missing, but the cluster still has quorum.'
+        : `Other nodes still count its votes, but ${qdevice.node} does not and would lose quorum before them.`
     return [
       {
         subject: CLUSTER,
-        sentence: `${qdevice.node} has no connection to the QDevice${host === undefined ? '' : ` at ${host}`}: ${firstWords(words)}. Its vote is missing, but the cluster still has quorum.`,
+        sentence: `${qdevice.node} has no connection to the QDevice${host === undefined ? '' : ` at ${host}`}: ${firstWords(words)}. ${effect}`,
+        rests: qdeviceAwayOnPurpose(scene),
       },
     ]
   },
   isKnown: ({ model: { qdevice, trusted } }) => trusted && qdevice?.fresh === true && qdevice.value.state !== 'unknown',
   over: () => 'The QDevice is connected again, or is no longer configured.',
+}
+
+/** A node stops corosync-qdevice as soon as it begins to shut down, and connects it only some time after its boot. */
+function qdeviceAwayOnPurpose({ model, stops, clues }: Scene): string | undefined {
+  if (model.qdevice?.value.state !== 'failed') return undefined
+  const { node, value } = model.qdevice
+  if (hasJustBooted(model, node)) return `${node} has just booted.`
+  const isInHands = value.words === DAEMON_STOPPED && clues.inHands?.includes(node) === true
+  return stops[node] !== undefined || isInHands ? `${node} is being shut down or worked on.` : undefined
 }
 
 /** Without the time of its last poll, which always changes. */
@@ -114,7 +131,9 @@ function firstWords(words: string): string {
 
 const votesMissing: Rule = {
   name: 'PveVotesMissing',
-  holding({ model: { cluster, margin, nodes } }) {
+  holding({ model }) {
+    const { cluster, nodes } = model
+    const margin = reportedMargin(model)
     if (margin === undefined || margin.missingVotes <= 0) return []
     const away = nodes.filter(({ online }) => online === false).map(({ name }) => name)
     const whose = [...away, ...(margin.qdevice === 'failed' ? ['the QDevice'] : [])]

@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest'
+import { watchStops } from './clean-stops.ts'
+import { reportedMargin } from './margin.ts'
+import { judgeCluster } from './model.ts'
+import { readAgain } from './since.ts'
+import { haStatus, type LabSpec, lab, lrm, NOW, nodeStatus, read, task } from './testing/lab.ts'
+import { findingsIn, held } from './testing/scene.ts'
+import { uncutTasks } from './uncut-tasks.ts'
+
+const model = (spec: LabSpec) => judgeCluster(lab(spec), NOW)
+const connected = { qdevice: read({ state: 'connected', algorithm: 'LMS', words: 'Connected' } as const) }
+const stopped = { qdevice: read({ state: 'none', words: 'none' } as const) }
+const STOPPED_ON_PVE2 = { view: connected, specs: { pve2: { view: stopped } } }
+
+test('a QDevice daemon that is stopped on one node of three takes no votes from the cluster', () => {
+  const judged = model(STOPPED_ON_PVE2)
+  expect(reportedMargin(judged)).toMatchObject({ presentVotes: 5, missingVotes: 0, survivesFailures: 1 })
+  expect(held(findingsIn(STOPPED_ON_PVE2))).toEqual(['PveQDeviceDown home'])
+  // pve2 itself would lose quorum with the next node, so nothing may be taken down on purpose.
+  expect(judged.margin).toMatchObject({ qdevice: 'failed', losingCosts: { pve1: true } })
+})
+
+test('the QDevice is not reported for a node that is shutting down, has left or has just booted', () => {
+  const others = { sees: ['pve1', 'pve3'] }
+  const left = { view: connected, specs: { pve1: others, pve3: others, pve2: { view: stopped, ageS: 20 } } }
+  const booted = {
+    view: connected,
+    specs: { pve2: { view: { ...stopped, own: read({ ...nodeStatus(), uptimeS: 30 }) } } },
+  }
+  expect(model(left).qdevice?.value.state).toBe('connected')
+  expect(held(findingsIn(booted))).toEqual([])
+  expect(held(findingsIn({ ...STOPPED_ON_PVE2, tasks: [task('stopall', 'pve2')] }))).toEqual([])
+  expect(held(findingsIn(STOPPED_ON_PVE2, [], { inHands: ['pve2'] }))).toEqual([])
+})
+
+const haWith = (mode: string, maintenanceWanted: string[]) =>
+  haStatus(['pve1', 'pve2', 'pve3'], { lrms: [{ ...lrm('pve2'), mode }], maintenanceWanted })
+
+test('an LRM that still reports a maintenance that was just withdrawn is not rebooting', () => {
+  const withdrawn = (agoS: number) => {
+    const change = readAgain('ha', read(haWith('maintenance', ['pve2']), 200), read(haWith('maintenance', []), agoS))
+    return model({ view: { ha: readAgain('ha', change, read(change.value)) } })
+  }
+  expect(watchStops({}, withdrawn(20))).toEqual({})
+  expect(watchStops({}, withdrawn(90))).toMatchObject({ pve2: { kind: 'rebooting' } })
+})
+
+test('a sign of a reboot ends when the LRM leaves maintenance on a node that never went away', () => {
+  const before = watchStops({}, model({ ha: haWith('maintenance', []) }))
+  expect(before).toMatchObject({ pve2: { kind: 'rebooting' } })
+  expect(watchStops(before, model({ ha: haWith('active', []) }))).toEqual({})
+})
+
+test('a bulk migration must not be cut', () => {
+  expect(uncutTasks(model({ tasks: [task('bulk-migrate', 'pve1')] })).pve1).toMatch(/a migration of several guests/)
+})
