@@ -24,6 +24,7 @@ const hosts = z.looseObject({
       wouldCycles: z.number(),
       wouldCycleAt: at.optional(),
       recoveredAt: at.optional(),
+      relapsedAt: at.optional(),
       cycledBy: z.array(z.string()).readonly().optional(),
     })
     .optional(),

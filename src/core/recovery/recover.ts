@@ -78,7 +78,7 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
   if (record.outage === undefined && record.lockout === undefined) return
   if (record.outage !== undefined && record.outage.recoveredAt === undefined) {
     draft.putRecord(host.name, { outage: { ...record.outage, recoveredAt: draft.now } })
-    const ms = sinceMs(draft.state, record.outage.startedAt, draft.now)
+    const ms = sinceMs(draft.state, record.outage.relapsedAt ?? record.outage.startedAt, draft.now)
     draft.report(
       'host-recovered',
       `${host.name} answers again after ${spell(ms)}${cyclesNote(draft.state, host.name)}.`,
@@ -141,7 +141,8 @@ function openOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
       },
     })
   } else if (outage.recoveredAt !== undefined || outage.verdict !== now.verdict) {
-    draft.putRecord(host.name, { outage: { ...outage, verdict: now.verdict, recoveredAt: undefined } })
+    const relapsedAt = outage.recoveredAt === undefined ? outage.relapsedAt : now.verdictSince
+    draft.putRecord(host.name, { outage: { ...outage, verdict: now.verdict, recoveredAt: undefined, relapsedAt } })
   }
 }
 

@@ -7,6 +7,8 @@ import { toAllOn } from '../power/steps/turning-off.ts'
 import { type Leg, OPERATION_NAMES, outletKey, type PowerOperation } from '../power/types.ts'
 import { adoptProofs } from '../recovery/verification.ts'
 import { elapsedMs, later } from '../time.ts'
+import { currentHost, liveRun } from '../updates/live.ts'
+import { liveOutage } from '../ups/battery/supply.ts'
 import type { Draft } from './draft.ts'
 import { metaOf, roundOf } from './initial.ts'
 import type { FoundBreadcrumb, Input, State } from './types.ts'
@@ -18,7 +20,10 @@ export function takeOver(draft: Draft, { breadcrumbs, storeLost, unreadBreadcrum
   const { epoch } = metaOf(draft.state)
   draft.putMeta({ epoch: epoch + 1, ...(storeLost === undefined ? {} : { forcedDryRun: storeLost }) })
   const open = Object.values(draft.state.intents)
-  draft.report('watchdog-started', `The watchdog started (${draft.state.policy.mode}), ${describeOpen(open)}.`)
+  draft.report(
+    'watchdog-started',
+    `The watchdog started (${draft.state.policy.mode}), ${describeOpen(draft.state, open)}.`,
+  )
   adoptProofs(draft)
   reportOutletDoubts(draft)
   if (storeLost !== undefined) draft.report('store-corrupt', storeLost)
@@ -47,9 +52,15 @@ export function takeBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcr
   draft.wakeIn(0)
 }
 
-function describeOpen(open: readonly PowerOperation[]): string {
-  if (open.length === 0) return 'nothing was in flight'
-  return `taking over ${open.map(({ kind, target, barrier }) => `the ${OPERATION_NAMES[kind]} of ${target} (${barrier})`).join(', ')}`
+function describeOpen(state: State, open: readonly PowerOperation[]): string {
+  const run = liveRun(state)
+  const updated = run && currentHost(run)
+  const work = [
+    ...open.map(({ kind, target, barrier }) => `the ${OPERATION_NAMES[kind]} of ${target} (${barrier})`),
+    ...(updated === undefined ? [] : [`the update of ${updated.host} (${run?.paused ? 'paused' : updated.step})`]),
+    ...(liveOutage(state) === undefined ? [] : ['a power failure']),
+  ]
+  return work.length === 0 ? 'nothing was in flight' : `taking over ${work.join(', ')}`
 }
 
 /**

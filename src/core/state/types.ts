@@ -54,6 +54,8 @@ export type Outage = {
   readonly wouldCycles: number
   readonly wouldCycleAt?: At
   readonly recoveredAt?: At
+  /** When the host last stopped responding, if it had answered again since `startedAt`. */
+  readonly relapsedAt?: At
   readonly limitTold?: boolean
   /** The outlets of its last cycle that was carried to its end. */
   readonly cycledBy?: readonly string[]
