@@ -13,6 +13,7 @@ import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { PowerNight } from '../../test/sim/power/power-night.ts'
 import type { BenchModule, BenchRow } from '../row.ts'
 import { grown, once, type Sized } from './grown.ts'
+import { UPDATE_PLAN } from './update-plan.ts'
 
 const NODES = 5
 /** Of the site that is shut down in a power failure. */
@@ -85,6 +86,7 @@ const PARTS: readonly Sized[] = [
       }
     },
   },
+  UPDATE_PLAN,
   {
     of: 'hosts, ten guests each',
     usual: 4,

@@ -1,6 +1,6 @@
 import type { ClusterAction } from '../core/cluster/actions.ts'
 import type { GuestLook } from '../core/cluster/missed-starts.ts'
-import type { ApiFailure, ClusterViews, Section } from '../core/cluster/types.ts'
+import type { ApiFailure, ClusterViews, Section, StorageStatus } from '../core/cluster/types.ts'
 import type { GuestSnapshot, StoredBackup } from '../core/patching/restore-point.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { Mobility } from '../core/updates/sight.ts'
@@ -97,8 +97,12 @@ export interface ClusterWatch {
   /** Asked at this moment: settings of a guest, and what ran on its node since then, in seconds of the node's clock. */
   lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<GuestLook>>
 
-  /** Asked at this moment: what keeps a guest from being migrated. */
-  mobility(guest: string, node: string, signal?: AbortSignal): Promise<ApiOutcome<Mobility>>
+  /** Asked at this moment: what keeps a guest from being migrated. Calls with the same `batch` read the HA rules once. */
+  mobility(guest: string, node: string, signal?: AbortSignal, batch?: object): Promise<ApiOutcome<Mobility>>
+  /** Asks a node for its storages now, through another node if it has no endpoint. */
+  storages?(node: string, signal?: AbortSignal): Promise<ApiOutcome<readonly StorageStatus[]>>
+  /** Returns the status of a failed task with the reason from its log, or only the status if the log cannot be read. */
+  explainTask?(upid: string, status: string, signal?: AbortSignal): Promise<string>
   restorePoints?(guest: GuestPlace, signal?: AbortSignal): RestorePoints
 
   /** Carries out an action through the API. One of several calls stops at the first that fails. */

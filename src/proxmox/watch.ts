@@ -18,7 +18,15 @@ import { act } from './asking/actions.ts'
 import type { ClusterAsk } from './asking/ask-cluster.ts'
 import { askCluster } from './asking/ask-cluster.ts'
 import { askMobility } from './asking/mobility.ts'
-import { askHistory, askJournal, askPermissions, askWakeAddress, lookAtGuest } from './asking/questions.ts'
+import {
+  askHistory,
+  askJournal,
+  askPermissions,
+  askStorages,
+  askWakeAddress,
+  explainTask,
+  lookAtGuest,
+} from './asking/questions.ts'
 import { restorePoints } from './asking/restore-points.ts'
 import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
@@ -138,8 +146,16 @@ class Watch implements ClusterWatch {
     return lookAtGuest(this.#asking, guest, node, sinceS, signal)
   }
 
-  mobility(guest: string, node: string, signal?: AbortSignal) {
-    return askMobility(this.#asking, guest, node, signal)
+  mobility(guest: string, node: string, signal?: AbortSignal, batch?: object) {
+    return askMobility(this.#asking, guest, node, signal, batch)
+  }
+
+  storages(node: string, signal?: AbortSignal) {
+    return askStorages(this.#asking, node, signal)
+  }
+
+  explainTask(upid: string, status: string, signal?: AbortSignal) {
+    return explainTask(this.#asking, upid, status, signal)
   }
 
   async act(action: ClusterAction, signal?: AbortSignal) {

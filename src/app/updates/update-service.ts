@@ -7,6 +7,7 @@ import { createHostUpdater } from '../../ssh/updates/host-updater.ts'
 import { minuteOfWeek, ownTimeZone } from '../alerting/local-time.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import { configuredClusters } from '../proxmox/configured.ts'
+import { forecastApart } from './forecast-apart.ts'
 
 export type UpdateServiceParts = Pick<
   UpdateLoopParts,
@@ -21,6 +22,7 @@ export type UpdateServiceParts = Pick<
 /** Rolling updates, wired to SSH, the alert path and the local time. */
 export function createUpdateService({ configuration, firing, ...parts }: UpdateServiceParts): UpdateLoop {
   return new UpdateLoop({
+    forecast: forecastApart,
     ...parts,
     ownAddresses,
     updaters: () =>

@@ -78,7 +78,8 @@ function nodeObjections(state: State, { site, node: own }: Scene): Objection[] {
 function quorumObjections({ site: { margin, nodes }, node: { node } }: Scene): Objection[] {
   if (nodes.length === 1) return []
   if (margin.qdevice !== 'none' && margin.qdevice !== 'connected') {
-    return [{ code: 'qdevice', sentence: 'The QDevice is not voting; check pvecm status.' }]
+    const where = margin.withQdevice === undefined ? '' : ' on every node'
+    return [{ code: 'qdevice', sentence: `The QDevice is not voting${where}; check pvecm status.` }]
   }
   if (margin.losingCosts[node] === true) {
     const lasting = margin.missingVotes === 0

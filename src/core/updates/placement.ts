@@ -2,8 +2,9 @@ import { clause, list } from '../phrase.ts'
 import { guestOrders } from '../ups/guests/progress.ts'
 import type { Scene } from './scene.ts'
 import type { Mobility } from './sight.ts'
-import { runningOn, type UpdateGuest, type UpdateNode, type UpdateSite } from './site.ts'
+import { guestsOn, runningOn, type UpdateGuest, type UpdateNode, type UpdateSite } from './site.ts'
 import type { GuestWay, Objection, Placement, UpdatesPolicy } from './types.ts'
+import { volumeRefusal } from './volumes.ts'
 
 export type Placements = { readonly placements: readonly Placement[]; readonly objections: readonly Objection[] }
 
@@ -17,6 +18,9 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
   const freeBytes = new Map(site.nodes.map((each) => [each, budgetBytes(policy, site, each)]))
   const free = (target: UpdateNode) => freeBytes.get(target) ?? 0
   const haBytes = sumBytes(guests.filter(({ ha }) => ha))
+  const budgets = new Map(freeBytes)
+  const services = new Map(site.nodes.map((each) => [each, guestsOn(site, each.node).filter(({ ha }) => ha).length]))
+  const servicesOn = (target: UpdateNode) => services.get(target) ?? 0
   const placed = new Map<UpdateGuest, Placement>()
   const objections: Objection[] = []
   for (const guest of guests.toSorted((a, b) => Number(b.ha) - Number(a.ha) || b.memoryBytes - a.memoryBytes)) {
@@ -42,24 +46,15 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
     }
     // HA's default scheduler counts services, and knows nothing of memory, storage or replication.
     const allowed = others.filter((other) => mobility.value.confinedTo?.includes(other.node) !== false)
-    const isGood = (other: UpdateNode) => refusal(other) === undefined && budgetBytes(policy, site, other) >= haBytes
+    const isGood = (other: UpdateNode) => refusal(other) === undefined && (budgets.get(other) ?? 0) >= haBytes
     const byHa = guest.ha && allowed.every(isGood)
-    const chosen = byHa ? likelyChoiceOfHa(site, allowed, placed) : target
+    const chosen = byHa ? allowed.reduce((best, each) => (servicesOn(each) < servicesOn(best) ? each : best)) : target
+    if (guest.ha) services.set(chosen, servicesOn(chosen) + 1)
     freeBytes.set(chosen, free(chosen) - guest.memoryBytes)
     placed.set(guest, moved(guest, chosen.node, byHa))
   }
   const inOrder = guestOrders(guests).flat()
   return { placements: inOrder.flatMap((guest) => placed.get(guest) ?? []), objections }
-}
-
-function likelyChoiceOfHa(
-  site: UpdateSite,
-  nodes: readonly UpdateNode[],
-  placed: Map<UpdateGuest, Placement>,
-): UpdateNode {
-  const services = ({ node }: UpdateNode) =>
-    site.guests.filter((guest) => guest.ha && (placed.get(guest)?.target ?? guest.node) === node).length
-  return nodes.reduce((best, each) => (services(each) < services(best) ? each : best))
 }
 
 /** By what its guests may take, not by what they use now. */
@@ -89,6 +84,8 @@ function tieOf(policy: UpdatesPolicy, guest: UpdateGuest, mobility: Mobility, sc
   if (tag !== undefined) return `it has the tag ${tag}`
   if (scene.site.nodes.length === 1) return 'there is no other node'
   if (mobility.ties.length > 0) return `it uses ${list(mobility.ties)}`
+  const [refusal] = (mobility.volumes ?? []).flatMap((volume) => volumeRefusal(guest, volume, scene.node) ?? [])
+  if (refusal !== undefined) return refusal
   const local = localStorages(mobility, scene)
   if (local.length === 0 || guest.replicatedTo.length > 0 || policy.localDisks === 'copy') return undefined
   return `it has disks on local storage (${list(local)}), which only updates.localDisks: copy would move`
@@ -100,6 +97,11 @@ function refusalOf(guest: UpdateGuest, mobility: Mobility, target: UpdateNode, f
   if (!takesGuests(target)) return 'is not in service'
   if (guest.ha && mobility.confinedTo?.includes(target.node) === false) return 'is excluded by an HA rule'
   if (replicatedTo.length > 0 && !replicatedTo.includes(target.node)) return 'is not a target of its replication'
+  // Proxmox also holds a VM to jobs that are disabled or being removed (`prepare` in PVE/QemuMigrate.pm).
+  const jobs = guest.guest.startsWith('qemu/') ? (guest.replicationJobs ?? []) : []
+  const job = jobs.find((each) => each.target === target.node)
+  if (job === undefined && jobs.length > 0) return 'is not a target of its replication'
+  if (job?.isRemoved) return 'is the target of a replication job that is marked for removal'
   const missing = mobility.storages.filter((name) => !target.storages.some(({ storage }) => storage === name))
   if (missing.length > 0) return `lacks storage ${list(missing)}`
   if (freeBytes < memoryBytes) return `lacks ${Math.ceil((memoryBytes - freeBytes) / 1024 ** 2)} MiB of memory`

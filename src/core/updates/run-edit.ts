@@ -52,10 +52,11 @@ export class RunEdit {
     this.set({ hosts: this.run.hosts.map((each) => (each.host === name ? { ...each, ...part } : each)) })
   }
 
-  setGuest(move: GuestMove): void {
-    const { guests } = this.host
-    const index = guests.findIndex(({ guest }) => guest === move.guest)
-    this.setHost({ guests: index < 0 ? [...guests, move] : guests.with(index, move) })
+  /** Replaces the moves of the same guests, and appends the others. */
+  setGuests(moves: readonly GuestMove[]): void {
+    if (moves.length === 0) return
+    const all = new Map([...this.host.guests, ...moves].map((move) => [move.guest, move]))
+    this.setHost({ guests: [...all.values()] })
   }
 
   note(sentence: string): void {
@@ -138,15 +139,17 @@ export class RunEdit {
     const { draft, run } = this
     const { host, cluster } = this.host
     const what = describeWork(work, this.host)
-    const last = run.lastAction?.what === what ? run.lastAction : undefined
+    const subject = work.do === 'migrate-guest' ? `${work.guest} from ${work.node}` : undefined
+    const isAgain = run.lastAction?.what === what || (subject !== undefined && run.lastAction?.subject === subject)
+    const last = isAgain ? run.lastAction : undefined
     if (last !== undefined && this.isSettling()) return undefined
     if (last?.result !== undefined && last.attempts >= MAX_ATTEMPTS) {
       const why = last.result.outcome === 'done' ? 'it was accepted, but had no effect' : clause(last.result.sentence)
-      return `Could not ${what}: ${why}.`
+      return `Could not ${last.what}: ${why}.`
     }
     const id = draft.newId('action')
     const attempts = (last?.attempts ?? 0) + 1
-    const lastAction = { id, what, attempts, epoch: metaOf(draft.state).epoch, at: draft.now }
+    const lastAction = { id, what, subject, attempts, epoch: metaOf(draft.state).epoch, at: draft.now }
     this.setHost(marks)
     this.set({ turn: run.turn + 1, waiting: undefined, lastAction })
     draft.effect({ kind: 'update-action', action: { id, cluster, host, work, limitMs: this.#limitMs(work) } })
@@ -176,7 +179,7 @@ export function stopRun(draft: Draft, run: UpdateRun, code: string, sentence: st
   draft.report('update-stopped', `The update has stopped: ${sentence}`, { guards: [code] })
 }
 
-function describeWork(work: UpdateWork, { host, cluster }: HostUpdate): string {
+export function describeWork(work: UpdateWork, { host, cluster }: HostUpdate): string {
   switch (work.do) {
     case 'maintenance':
       return work.enable ? `put ${host} into HA maintenance` : `take ${host} out of HA maintenance`

@@ -42,8 +42,22 @@ export type Mobility = {
   readonly ties: readonly string[]
   /** Storages of its disks. */
   readonly storages: readonly string[]
+  /** Its volumes, including those that only a snapshot or a pending change refers to. */
+  readonly volumes?: readonly Volume[]
   /** Why it cannot go there, by node. */
   readonly refusedBy: Readonly<Record<string, string>>
   /** The nodes to which a strict HA rule or a restricted HA group confines it. */
   readonly confinedTo?: readonly string[]
+}
+
+export type Volume = {
+  /** Such as `local-lvm:vm-100-disk-0`. */
+  readonly id: string
+  readonly storage: string
+  /** The content type that its storage has to allow. */
+  readonly content: 'images' | 'rootdir' | 'iso'
+  /** A snapshot refers to it. The saved memory of a snapshot does not count. */
+  readonly hasSnapshot: boolean
+  /** False if `replicate=0` excludes it from replication. */
+  readonly replicates: boolean
 }

@@ -3,9 +3,10 @@ import { missingFor, type Permissions } from '../audit/access/missing.ts'
 import { isUs } from '../cluster/feeds.ts'
 import type { QuorumMargin } from '../cluster/margin.ts'
 import type { ClusterModel, GuestModel, ReplicationModel } from '../cluster/model-types.ts'
-import { isRunning } from '../cluster/tasks.ts'
-import type { Section } from '../cluster/types.ts'
+import { endedOk, isRunning } from '../cluster/tasks.ts'
+import type { Section, StorageStatus, Task } from '../cluster/types.ts'
 import { uncutTasks } from '../cluster/uncut-tasks.ts'
+import { memoized } from '../state/derived.ts'
 import { type At, elapsedMs } from '../time.ts'
 import { type SiteGuest, siteOf } from '../ups/site.ts'
 
@@ -43,13 +44,30 @@ export type UpdateNode = {
   /** What it uses beyond its guests: its services, Ceph, the ZFS cache. */
   readonly ownMemoryBytes: number
   /** Those that are active. */
-  readonly storages: readonly { readonly storage: string; readonly shared: boolean }[]
+  readonly storages: readonly UpdateStorage[]
+}
+
+export type UpdateStorage = {
+  readonly storage: string
+  readonly shared: boolean
+  readonly type?: string
+  /** The content types that it allows, separated by commas. */
+  readonly content?: string
+  /**
+   * The node itself has just reported it as active. `/cluster/resources` is no proof: it repeats the last good reading
+   * for five minutes, even across a reboot.
+   */
+  readonly confirmed?: boolean
 }
 
 export type UpdateGuest = SiteGuest & {
   /** As configured, however little of it is in use. */
   readonly memoryBytes: number
   readonly replicatedTo: readonly string[]
+  /** All its replication jobs, including those that do not run. */
+  readonly replicationJobs?: readonly { readonly target: string; readonly isRemoved: boolean }[]
+  /** How its last start or migration failed. Set only for a guest of HA, whose tasks the watchdog does not start itself. */
+  readonly lastFailure?: string
   readonly runsWatchdog: boolean
 }
 
@@ -57,6 +75,10 @@ export type SiteSources = {
   readonly hostOf: (node: string) => string | undefined
   readonly ownAddresses: readonly string[]
   readonly permissions?: Permissions
+  /** What each node has answered about its own storages since `readSince`. */
+  readonly ownStorages?: Readonly<Record<string, readonly StorageStatus[] | undefined>>
+  /** The status of failed tasks with the reason from their logs, by task ID. */
+  readonly explained?: ReadonlyMap<string, string>
   /** Readings from before this do not count. */
   readonly readSince: At
 }
@@ -64,7 +86,7 @@ export type SiteSources = {
 const ESSENTIAL: readonly Section[] = ['status', 'resources', 'ha', 'tasks']
 const OF_QUORUM: readonly Section[] = ['votes', 'qdevice']
 /** What is read again for each sight. */
-export const SITE_SECTIONS: readonly Section[] = [...ESSENTIAL, ...OF_QUORUM, 'storage', 'replication', 'ceph']
+export const SITE_SECTIONS: readonly Section[] = [...ESSENTIAL, ...OF_QUORUM, 'replication', 'ceph']
 const REPLICATION_SLACK_S = 600
 
 /** Undefined unless a node with quorum has just reported all that is essential. */
@@ -77,6 +99,8 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
   const { guests, ha, ceph, cephFlags } = siteOf(model, sources.hostOf)
   const judged = new Map(model.guests.map((guest) => [guest.id, guest]))
   const jobs = model.replication.filter(({ idle }) => idle === undefined)
+  const jobsOf = Map.groupBy(model.replication, ({ guest }) => guest)
+  const failures = failedHaTasks(model)
   const cephHangs = model.nodes.some(({ errors }) => errors.ceph?.code === 'timeout')
   const checks = ceph && isNew('ceph') ? (model.ceph?.value.checks ?? []) : ['its status cannot be read']
   const harmless = ['OSDMAP_FLAGS: noout flag', ...(model.ceph?.value.muted ?? []).map((name) => `${name}:`)]
@@ -87,9 +111,16 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
     nodes: nodesOf(model, sources),
     guests: guests.map((guest) => {
       const found = judged.get(guest.guest) as GuestModel
-      const replicatedTo = jobs.filter((job) => job.guest === found.vmid).map(({ target }) => target)
-      const runsWatchdog = isUs(found, sources.ownAddresses)
-      return { ...guest, memoryBytes: found.row.memoryMaxBytes, replicatedTo, runsWatchdog }
+      const own = jobsOf.get(found.vmid) ?? []
+      const failed = failures.get(found.vmid)
+      return {
+        ...guest,
+        memoryBytes: found.row.memoryMaxBytes,
+        replicatedTo: own.filter(({ idle }) => idle === undefined).map(({ target }) => target),
+        replicationJobs: own.map(({ target, idle }) => ({ target, isRemoved: idle === 'being removed' })),
+        lastFailure: failed && (sources.explained?.get(failed.upid) ?? failed.status),
+        runsWatchdog: isUs(found, sources.ownAddresses),
+      }
     }),
     ha: { inUse: ha.services.length > 0, disarmed: ha.disarmed === true, busy: ha.busy },
     tasks: Object.values(uncutTasks(model)),
@@ -99,9 +130,22 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
   }
 }
 
-function nodesOf({ nodes, guests, storages, tasks }: ClusterModel, { hostOf }: SiteSources): UpdateNode[] {
+const MOVES_OR_STARTS = ['qmigrate', 'vzmigrate', 'qmstart', 'vzstart']
+const FAILURE_RECENT_S = 3_600
+
+/** Returns the last migration or start of each guest of HA if it has failed lately, by VMID. */
+export function failedHaTasks({ tasks, ha, at }: ClusterModel): ReadonlyMap<number, Task> {
+  const managed = new Set(ha?.value.services.map(({ sid }) => sid.split(':')[1]))
+  const ended = tasks.filter((task) => MOVES_OR_STARTS.includes(task.type) && managed.has(task.id) && !isRunning(task))
+  const last = new Map(ended.sort((a, b) => (a.endS ?? 0) - (b.endS ?? 0)).map((task) => [Number(task.id), task]))
+  const sinceS = at.wallMs / 1_000 - FAILURE_RECENT_S
+  return new Map([...last].filter(([, task]) => !endedOk(task) && (task.endS ?? 0) >= sinceS))
+}
+
+function nodesOf({ nodes, guests, storages, tasks }: ClusterModel, { hostOf, ownStorages }: SiteSources): UpdateNode[] {
+  const guestsByNode = Map.groupBy(guests, ({ node }) => node)
   return nodes.map(({ name, online, standing, inMaintenance, stopping, row }) => {
-    const running = guests.filter((guest) => guest.node === name && guest.running === true)
+    const running = (guestsByNode.get(name) ?? []).filter((guest) => guest.running === true)
     const guestBytes = running.reduce((sum, guest) => sum + guest.row.memoryBytes, 0)
     return {
       node: name,
@@ -114,7 +158,11 @@ function nodesOf({ nodes, guests, storages, tasks }: ClusterModel, { hostOf }: S
       startsGuests: tasks.some((task) => task.node === name && task.type === 'startall' && isRunning(task)),
       memoryBytes: row?.memoryMaxBytes ?? 0,
       ownMemoryBytes: Math.max(0, (row?.memoryBytes ?? 0) - guestBytes),
-      storages: storages.filter(({ node, active }) => node === name && active === true),
+      storages:
+        ownStorages?.[name]
+          ?.filter(({ enabled, active }) => enabled && active)
+          .map((own) => ({ ...own, confirmed: true })) ??
+        storages.filter(({ node, active }) => node === name && active === true),
     }
   })
 }
@@ -133,7 +181,18 @@ function missingPrivileges({ nodes }: ClusterModel, permissions: Permissions | u
     .map(({ privilege, path }) => `${privilege} on ${path}`)
 }
 
+const byNode = memoized((guests: UpdateSite['guests']) => Map.groupBy(guests, ({ node }) => node))
+const byId = memoized((guests: UpdateSite['guests']) => new Map(guests.map((guest) => [guest.guest, guest])))
+
+export function guestsOn(site: UpdateSite, node: string): readonly UpdateGuest[] {
+  return byNode(site.guests).get(node) ?? []
+}
+
+export function guestIn(site: UpdateSite, id: string): UpdateGuest | undefined {
+  return byId(site.guests).get(id)
+}
+
 /** Guests whose state is unknown count as running. */
 export function runningOn(site: UpdateSite, node: string): readonly UpdateGuest[] {
-  return site.guests.filter((guest) => guest.node === node && guest.running !== false)
+  return guestsOn(site, node).filter((guest) => guest.running !== false)
 }

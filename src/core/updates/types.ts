@@ -107,6 +107,10 @@ export type HostUpdate = {
   /** Active before it was touched, and so expected after a reboot. */
   readonly storages: readonly string[]
   readonly guests: readonly GuestMove[]
+  /** Guests that were stopped before the reboot, which starts them because of `onboot`. Each is shut down again. */
+  readonly keptStopped?: readonly string[]
+  /** One of those could not be shut down. */
+  readonly leftRunning?: true
   /** These three are set before the action is sent, and removed once it is undone. */
   readonly maintenance?: true
   readonly noout?: 'requested' | 'set'
@@ -172,6 +176,8 @@ export type SentAction = {
   readonly id: string
   /** In the imperative. The same words again are another attempt. */
   readonly what: string
+  /** Set for a migration, whose attempts are counted by guest, whatever their targets are. */
+  readonly subject?: string
   readonly attempts: number
   /** Of the process that sent it: another one never gets its result. */
   readonly epoch: number

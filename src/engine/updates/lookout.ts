@@ -1,8 +1,15 @@
 import { judgeCluster } from '../../core/cluster/model.ts'
+import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { failure } from '../../core/result.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { HostSight, UpdateSight, WantedSight } from '../../core/updates/sight.ts'
-import { SITE_SECTIONS, type UpdateSite, updateSiteOf } from '../../core/updates/site.ts'
+import {
+  failedHaTasks,
+  SITE_SECTIONS,
+  type SiteSources,
+  type UpdateSite,
+  updateSiteOf,
+} from '../../core/updates/site.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { HostUpdater } from '../../ports/host-updater.ts'
@@ -21,15 +28,20 @@ export type LookoutParts = {
 
 type Wanted = WantedSight[number]
 type Asked = HostSight['mobility'][string]
+/** The running guests of each cluster by host, read at most once for a look. */
+type GuestLists = Map<string, Promise<ReadonlyMap<string | undefined, readonly GuestModel[]>>>
 
 const HOSTS_AT_ONCE = 8
 /** Without it, draining a host would ask about every guest again after each migration. */
 const MOBILITY_KEPT_MS = 2 * 60_000
+const MAX_LOGS_PER_LOOK = 5
 
 /** Reads what an update wants to see. The clusters come last, so that they are fresh however long the rest took. */
 export class Lookout {
   readonly #parts: LookoutParts
   readonly #mobility = new Map<string, { readonly at: At; readonly asked: Asked }>()
+  /** By cluster and task ID, so that the log of a failed task is read once. */
+  readonly #explained = new Map<string, ReadonlyMap<string, string>>()
 
   constructor(parts: LookoutParts) {
     this.#parts = parts
@@ -43,9 +55,13 @@ export class Lookout {
   async look(wanted: WantedSight, signal: AbortSignal): Promise<UpdateSight> {
     const { clock, watches, blockingAlerts, isPatching, minuteOfWeek } = this.#parts
     const hosts: Record<string, HostSight> = {}
+    for (const [key, { at }] of this.#mobility) {
+      if (elapsedMs(at, clock.now()) > MOBILITY_KEPT_MS) this.#mobility.delete(key)
+    }
+    const lists: GuestLists = new Map()
     const queue = wanted.values()
     const readHosts = async () => {
-      for (const each of queue) hosts[each.host] = await this.#readHost(each, signal)
+      for (const each of queue) hosts[each.host] = await this.#readHost(each, lists, signal)
     }
     await Promise.all(Array.from({ length: HOSTS_AT_ONCE }, readHosts))
     const at = clock.now()
@@ -63,46 +79,92 @@ export class Lookout {
     }
   }
 
-  async #readHost(wanted: Wanted, signal: AbortSignal): Promise<HostSight> {
+  async #readHost(wanted: Wanted, lists: GuestLists, signal: AbortSignal): Promise<HostSight> {
     const { host, cluster, unit, packages } = wanted
     const updater = this.#parts.updaters().find((each) => each.cluster === cluster)
     if (updater === undefined) return { inspected: noSsh(host), mobility: {} }
     const checked = packages && (await updater.check(host, packages.securityOnly, signal))
-    const mobility = wanted.mobility ? await this.#readMobility(wanted, signal) : {}
+    const mobility = wanted.mobility ? await this.#readMobility(wanted, lists, signal) : {}
     return { checked, mobility, inspected: await updater.inspect(host, unit, signal) }
   }
 
-  async #readMobility({ host, cluster }: Wanted, signal: AbortSignal): Promise<HostSight['mobility']> {
-    const { clock, watches, hostOf } = this.#parts
+  async #readMobility(
+    { host, cluster }: Wanted,
+    lists: GuestLists,
+    signal: AbortSignal,
+  ): Promise<HostSight['mobility']> {
+    const { clock, watches } = this.#parts
     const watch = watches().find((each) => each.cluster === cluster)
     if (watch === undefined) return {}
-    for (const [key, { at }] of this.#mobility) {
-      if (elapsedMs(at, clock.now()) > MOBILITY_KEPT_MS) this.#mobility.delete(key)
-    }
-    await watch.refresh(['resources'])
+    const list = lists.get(cluster) ?? this.#readRunning(watch)
+    lists.set(cluster, list)
     const found: Record<string, Asked> = {}
-    for (const { id, node, running } of judgeCluster(watch.views(), clock.now(), watch.pollMs).guests) {
-      if (running !== true || hostOf(cluster, node) !== host) continue
+    for (const { id, node } of (await list).get(host) ?? []) {
       const key = `${host}/${id}`
-      const known = this.#mobility.get(key) ?? { at: clock.now(), asked: await watch.mobility(id, node, signal) }
+      const known = this.#mobility.get(key) ?? { at: clock.now(), asked: await watch.mobility(id, node, signal, list) }
       if (known.asked.ok) this.#mobility.set(key, known)
       found[id] = known.asked
     }
     return found
   }
 
+  async #readRunning(watch: ClusterWatch) {
+    const { clock, hostOf } = this.#parts
+    await watch.refresh(['resources'])
+    const { guests } = judgeCluster(watch.views(), clock.now(), watch.pollMs)
+    const byNode = Map.groupBy(
+      guests.filter(({ running }) => running === true),
+      ({ node }) => node,
+    )
+    return new Map([...byNode].map(([node, running]) => [hostOf(watch.cluster, node), running]))
+  }
+
   async #readSite(watch: ClusterWatch, readSince: At, signal: AbortSignal): Promise<UpdateSite | undefined> {
     const { clock, hostOf, ownAddresses } = this.#parts
     const permissions = await watch.permissions(signal)
     if (!permissions.ok) return undefined
+    await watch.refresh(['status'])
+    const ownStorages = await readOwnStorages(watch, signal)
     await watch.refresh(SITE_SECTIONS)
-    return updateSiteOf(judgeCluster(watch.views(), clock.now(), watch.pollMs), {
+    const model = judgeCluster(watch.views(), clock.now(), watch.pollMs)
+    return updateSiteOf(model, {
       hostOf: (node) => hostOf(watch.cluster, node),
       ownAddresses: ownAddresses(),
       permissions: permissions.value,
+      ownStorages,
+      explained: await this.#explainFailures(watch, model, signal),
       readSince,
     })
   }
+
+  async #explainFailures(watch: ClusterWatch, model: ClusterModel, signal: AbortSignal) {
+    const before = this.#explained.get(watch.cluster)
+    const explained = new Map<string, string>()
+    let logs = 0
+    for (const { upid, status = '' } of failedHaTasks(model).values()) {
+      let reason = before?.get(upid)
+      if (reason === undefined && logs < MAX_LOGS_PER_LOOK) {
+        logs += 1
+        reason = await watch.explainTask?.(upid, status, signal)
+      }
+      if (reason !== undefined) explained.set(upid, reason)
+    }
+    this.#explained.set(watch.cluster, explained)
+    return explained
+  }
+}
+
+/** Asks every member anew: a polled reading may have been under way since before a reboot, and some nodes are not polled. */
+async function readOwnStorages(watch: ClusterWatch, signal: AbortSignal): Promise<SiteSources['ownStorages']> {
+  const statuses = Object.values(watch.views().views).flatMap(({ status }) => (status?.value.quorate ? [status] : []))
+  const [newest] = statuses.sort((a, b) => elapsedMs(a.at, b.at))
+  const answers = (newest?.value.members ?? [])
+    .filter(({ online }) => online)
+    .map(async ({ name }) => {
+      const answer = await watch.storages?.(name, signal)
+      return [name, answer?.ok ? answer.value : undefined] as const
+    })
+  return Object.fromEntries(await Promise.all(answers))
 }
 
 export function noSsh(host: string) {

@@ -2,7 +2,7 @@ import type { ActionResult } from '../../core/cluster/actions.ts'
 import { failure } from '../../core/result.ts'
 import { sinceStartMs } from '../../core/state/since.ts'
 import type { Input, State } from '../../core/state/types.ts'
-import { forecastUpdate } from '../../core/updates/forecast/forecast.ts'
+import type { Question } from '../../core/updates/forecast/forecast.ts'
 import { liveRun } from '../../core/updates/live.ts'
 import { newRun } from '../../core/updates/orders.ts'
 import { stepUpdates, wantedSight } from '../../core/updates/step.ts'
@@ -17,6 +17,8 @@ import { Lookout, type LookoutParts, noSsh } from './lookout.ts'
 export type UpdateLoopParts = LookoutParts & {
   readonly state: () => State
   readonly gate?: Gate
+  /** Runs `forecastUpdate` where no round waits for it. */
+  readonly forecast: (question: Question, signal: AbortSignal) => Promise<PlanAnswer>
   readonly feed: (input: Input) => void
   readonly order: (order: UpdateOrder) => Promise<OrderAnswer>
 }
@@ -87,7 +89,7 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
     const wanted = run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, mobility: true }))
     this.#lookout.forget()
     const sight = await this.#lookout.look(wanted, this.#closing.signal)
-    return { ok: true, forecast: forecastUpdate({ state: state(), policy, run, sight, now: clock.now() }) }
+    return this.#parts.forecast({ state: state(), policy, run, sight, now: clock.now() }, this.#closing.signal)
   }
 
   async run({ work, host, ...action }: UpdateAction): Promise<ActionResult> {

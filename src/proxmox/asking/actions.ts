@@ -6,6 +6,7 @@ import type { ActOutcome, ApiOutcome, TaskEnd } from '../../ports/cluster.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { readTaskEnd } from '../reading/task-end.ts'
 import type { ClusterAsk } from './ask-cluster.ts'
+import { explainTask } from './questions.ts'
 
 /** For a guest to start; pvedaemon itself gives a machine with much memory minutes. */
 const START_LIMIT_MS = 600_000
@@ -146,6 +147,7 @@ const MAX_EVERY_MS = 5_000
 /**
  * Waits until a task has ended, asking once a second and then more seldom. A question that fails is asked again: the
  * task goes on, whether or not its node can be reached just now. After `limitMs` it may still be running.
+ * The status of a failed task includes the reason from its log.
  */
 export async function waitForTask(
   cluster: ClusterAsk,
@@ -167,7 +169,10 @@ export async function waitForTask(
     if (outcome.ok) {
       const end = readTaskEnd(upid, outcome.value.data)
       if (end === undefined) return failure('malformed-answer', `The answer about the task ${upid} has no status.`)
-      if (end !== 'running') return { ok: true, value: end }
+      if (end !== 'running') {
+        const exitStatus = end.ok ? end.exitStatus : await explainTask(cluster, upid, end.exitStatus, signal)
+        return { ok: true, value: { ...end, exitStatus } }
+      }
     } else if (outcome.code === 'forbidden' || outcome.code === 'aborted') return outcome
     last = outcome.ok ? '' : ` The last status check failed: ${outcome.sentence}`
     if (elapsedMs(began, cluster.clock.now()) >= limitMs) {

@@ -2,7 +2,8 @@ import { failure } from '../../core/result.ts'
 import type { Mobility } from '../../core/updates/sight.ts'
 import type { ApiOutcome } from '../../ports/cluster.ts'
 import type { ApiRequest } from '../api/request.ts'
-import { readConfinement, readGroupConfinement, readMobility } from '../reading/mobility.ts'
+import { row, rows, text } from '../reading/loose.ts'
+import { readConfinement, readGroupConfinement, readMobility, readVolumes } from '../reading/mobility.ts'
 import type { ClusterAsk } from './ask-cluster.ts'
 
 type Get = (path: string, params?: ApiRequest['params']) => Promise<ApiOutcome<{ readonly data: unknown }>>
@@ -13,8 +14,9 @@ export async function askMobility(
   guest: string,
   node: string,
   signal?: AbortSignal,
+  batch: object = {},
 ): Promise<ApiOutcome<Mobility>> {
-  const [type, vmid] = guest.split('/')
+  const [type = '', vmid] = guest.split('/')
   const get: Get = (path, params) =>
     cluster.ask('read', node, (endpoint) =>
       endpoint.call({ method: 'GET', path, params }, { section: 'action', signal }),
@@ -26,8 +28,47 @@ export async function askMobility(
   if (!precheck.ok && (type !== 'lxc' || precheck.code !== 'not-supported')) return precheck
   const mobility = readMobility(config.value.data, precheck.ok ? precheck.value.data : {})
   if (mobility === undefined) return failure('malformed-answer', `The settings of ${guest} have an unexpected format.`)
-  const confined = await askConfinement(get, `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`)
-  return confined.ok ? { ok: true, value: { ...mobility, confinedTo: confined.value } } : confined
+  const more = type === 'lxc' ? await askOtherConfigs(get, params, config.value.data) : NO_OTHER_CONFIGS
+  if (!more.ok) return more
+  const { pending, snapshots } = more.value
+  const volumes = readVolumes(type, [config.value.data, pending], snapshots, precheck.ok ? precheck.value.data : {})
+  const storages = [...new Set([...mobility.storages, ...volumes.map(({ storage }) => storage)])]
+  const confined = await askConfinement(onceIn(batch, get), `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`)
+  return confined.ok ? { ok: true, value: { ...mobility, storages, volumes, confinedTo: confined.value } } : confined
+}
+
+type OtherConfigs = ApiOutcome<{ readonly pending?: unknown; readonly snapshots: readonly unknown[] }>
+const NO_OTHER_CONFIGS: OtherConfigs = { ok: true, value: { snapshots: [] } }
+
+/** The precheck of a container says nothing of volumes, so its pending changes and its snapshots are read one by one. */
+async function askOtherConfigs(get: Get, params: ApiRequest['params'], current: unknown): Promise<OtherConfigs> {
+  const path = '/nodes/{node}/lxc/{vmid}/config'
+  const pending = await get(path, params)
+  if (!pending.ok) return pending
+  const listed = await get('/nodes/{node}/lxc/{vmid}/snapshot', params)
+  if (!listed.ok && listed.code !== 'not-supported') return listed
+  // Without the list, the configuration still names the snapshot that it descends from.
+  const names = listed.ok ? (rows(listed.value.data) ?? []).map(({ name }) => name) : [row(current)?.parent]
+  const snapshots: unknown[] = []
+  for (const snapshot of names.map(text).filter((name) => name !== '' && name !== 'current')) {
+    const config = await get(path, { ...params, snapshot })
+    if (!config.ok) return config
+    snapshots.push(config.value.data)
+  }
+  return { ok: true, value: { pending: pending.value.data, snapshots } }
+}
+
+const batches = new WeakMap<object, Map<string, ReturnType<Get>>>()
+
+/** The HA rules name the guests of the whole cluster, so they are fetched once for a batch and not for each guest. */
+function onceIn(batch: object, get: Get): Get {
+  const answers = batches.get(batch) ?? new Map<string, ReturnType<Get>>()
+  batches.set(batch, answers)
+  return (path) => {
+    const answer = answers.get(path) ?? get(path)
+    answers.set(path, answer)
+    return answer
+  }
 }
 
 async function askConfinement(get: Get, sid: string): Promise<ApiOutcome<readonly string[] | undefined>> {

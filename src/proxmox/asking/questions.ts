@@ -1,4 +1,5 @@
 import type { GuestLook } from '../../core/cluster/missed-starts.ts'
+import type { StorageStatus } from '../../core/cluster/types.ts'
 import { failure } from '../../core/result.ts'
 import { elapsedMs } from '../../core/time.ts'
 import type { ApiOutcome, HistoryPoint, HistoryQuery, JournalPart, JournalQuery } from '../../ports/cluster.ts'
@@ -8,6 +9,8 @@ import { readHistory } from '../reading/history.ts'
 import { readJournal } from '../reading/journal.ts'
 import { row, text } from '../reading/loose.ts'
 import { readPermissions } from '../reading/permissions.ts'
+import { readStorage } from '../reading/storage.ts'
+import { readFailure, readLogLines } from '../reading/task-log.ts'
 import { readTasks } from '../reading/tasks.ts'
 import type { ClusterAsk } from './ask-cluster.ts'
 
@@ -165,4 +168,50 @@ export async function askWakeAddress(
     return failure('malformed-answer', `The answer to GET /nodes/${node}/config has an unexpected format.`)
   }
   return { ok: true, value: MAC.exec(text(config.wakeonlan))?.[1] }
+}
+
+/** The node checks each of its storages for this call, so the answer is never from an earlier boot. */
+export async function askStorages(
+  cluster: ClusterAsk,
+  node: string,
+  signal?: AbortSignal,
+): Promise<ApiOutcome<readonly StorageStatus[]>> {
+  const outcome = await cluster.ask('read', node, (endpoint) =>
+    endpoint.call({ method: 'GET', path: '/nodes/{node}/storage', params: { node } }, { section: 'storage', signal }),
+  )
+  if (!outcome.ok) return outcome
+  const storages = readStorage(outcome.value.data)
+  if (storages !== undefined) return { ok: true, value: storages }
+  return failure('malformed-answer', `The answer to GET /nodes/${node}/storage has an unexpected format.`)
+}
+
+const LOG_PAGE_LINES = 2_000
+const MAX_LOG_PAGES = 25
+
+/**
+ * Returns the status of a failed task, followed by the reason from its log. The status alone often says no more than
+ * "migration aborted". Copying a disk logs a line every second, so only the last two pages are kept.
+ */
+export async function explainTask(
+  cluster: ClusterAsk,
+  upid: string,
+  status: string,
+  signal?: AbortSignal,
+): Promise<string> {
+  const node = upid.split(':')[1] ?? ''
+  let previous: readonly string[] = []
+  for (let page = 0; page < MAX_LOG_PAGES; page += 1) {
+    const params = { node, upid, start: page * LOG_PAGE_LINES, limit: LOG_PAGE_LINES }
+    const outcome = await cluster.ask('read', node, (endpoint) =>
+      endpoint.call({ method: 'GET', path: '/nodes/{node}/tasks/{upid}/log', params }, { section: 'action', signal }),
+    )
+    const lines = outcome.ok ? readLogLines(outcome.value.data) : undefined
+    if (lines === undefined) break
+    if (lines.length < LOG_PAGE_LINES) {
+      const reason = readFailure([...previous, ...lines], status)
+      return reason === undefined ? status : `${status} (its log says: "${reason}")`
+    }
+    previous = lines
+  }
+  return status
 }

@@ -1,4 +1,4 @@
-import type { Mobility } from '../../core/updates/sight.ts'
+import type { Mobility, Volume } from '../../core/updates/sight.ts'
 import { readGuestConfig } from './guest-config.ts'
 import { flag, type Row, row, rows, settings, text } from './loose.ts'
 
@@ -22,6 +22,48 @@ export function readMobility(config: unknown, precheck: unknown): Mobility | und
       refused.flatMap(([node, why]) => refusals(row(why) ?? {}).map((each) => [node, each])),
     ),
   }
+}
+
+const VOLUME_KEY = /^(?:(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp|unused)\d+|rootfs)$/
+
+/**
+ * Lists the volumes of a guest. For a VM the precheck names those of its snapshots and pending changes. For a container
+ * the caller passes their configurations: `configs` are the current and the pending one.
+ */
+export function readVolumes(
+  type: string,
+  configs: readonly unknown[],
+  snapshots: readonly unknown[],
+  precheck: unknown,
+): readonly Volume[] {
+  const volumes = new Map<string, Volume>()
+  const take = (id: string, hasSnapshot: boolean, replicate: unknown) => {
+    // A pending `local:8` only asks for a new volume of that size.
+    const [, storage, name = ''] = /^([A-Za-z][\w.-]*):(?![\d.]+$)(.+)$/.exec(id) ?? []
+    if (storage === undefined) return
+    const known = volumes.get(id)
+    volumes.set(id, {
+      id,
+      storage,
+      content: type === 'lxc' ? 'rootdir' : name.startsWith('iso/') ? 'iso' : 'images',
+      hasSnapshot: hasSnapshot || known?.hasSnapshot === true,
+      replicates: known?.replicates ?? flag(replicate ?? 1),
+    })
+  }
+  const takeAll = (config: unknown, isSnapshot: boolean) => {
+    for (const [key, value] of Object.entries(row(config) ?? {})) {
+      if (!VOLUME_KEY.test(key) || (isSnapshot && key.startsWith('unused'))) continue
+      const { file = '', volume = file, replicate } = settings(text(value), 'volume')
+      take(volume, isSnapshot, replicate)
+    }
+  }
+  for (const config of configs) takeAll(config, false)
+  for (const config of snapshots) takeAll(config, true)
+  for (const disk of rows(row(precheck)?.local_disks) ?? []) {
+    const isExempt = flag(disk.is_vmstate) || flag(disk.cdrom)
+    take(text(disk.volid), !isExempt && row(disk.referenced_in_snapshot) !== undefined, disk.replicate)
+  }
+  return [...volumes.values()]
 }
 
 function texts(value: unknown): readonly string[] {

@@ -54,3 +54,29 @@ function endOf(lines: readonly string[]): string | undefined {
   if (word === undefined) return undefined
   return word === 'OK' ? 'OK' : word === 'ERROR' ? rest : `WARNINGS: ${rest}`
 }
+
+const COMPLAINT =
+  /^\[[\w.-]+\] |^(?:kvm|qemu[\w-]*):|error|fail|can't|cannot|could not|unable|denied|refused|no space|no such/i
+/** Migrations that succeed log these, too. */
+const HARMLESS =
+  /^(?:checking\/canceling old backup job|conntrack state migration|TASK |no content$|unable to open file)/
+const LINES_BEFORE_ERROR = 8
+const MAX_QUOTED_LINES = 3
+const MAX_QUOTED_LENGTH = 240
+
+/**
+ * Returns the lines of a failed task's log that say why it failed, or undefined if they add nothing to its status.
+ * The cause stands in the first `ERROR:` line or just before it; later ones are about cleaning up (PVE/AbstractMigrate.pm).
+ * Tasks that write no such line end with the output of the program that failed.
+ */
+export function readFailure(log: readonly string[], status: string): string | undefined {
+  const lines = log
+    .map((line) => line.replace(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d /, '').trim())
+    .filter((line) => line !== '' && !HARMLESS.test(line) && !status.includes(line))
+  const first = lines.findIndex((line) => line.startsWith('ERROR:'))
+  const near = (first < 0 ? lines : lines.slice(0, first + 1)).slice(-LINES_BEFORE_ERROR)
+  const complaints = near.filter((line) => COMPLAINT.test(line))
+  const quoted = complaints.length > 0 ? [...new Set(complaints)].slice(-MAX_QUOTED_LINES) : near.slice(-1)
+  if (quoted.length === 0) return undefined
+  return quoted.map((line) => line.replace(/^ERROR: /, '').slice(0, MAX_QUOTED_LENGTH)).join('; ')
+}

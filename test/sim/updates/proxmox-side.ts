@@ -4,6 +4,7 @@ import type { ClusterModel } from '../../../src/core/cluster/model-types.ts'
 import type { GuestConfig, NodeView } from '../../../src/core/cluster/types.ts'
 import { failure } from '../../../src/core/result.ts'
 import type { HostSight, Mobility } from '../../../src/core/updates/sight.ts'
+import type { SiteSources } from '../../../src/core/updates/site.ts'
 import { Afterwards } from '../../../src/lab/servers/pve/call.ts'
 import { NO_PVE_FAULTS } from '../../../src/lab/servers/pve/faults.ts'
 import { ALL_PRIVILEGES, USUAL_DELAYS } from '../../../src/lab/servers/pve/options.ts'
@@ -15,9 +16,11 @@ import { answers } from '../../../src/lab/world/host-inside.ts'
 import type { Cluster, ClusterNode, Guest } from '../../../src/lab/world/index.ts'
 import { readCeph } from '../../../src/proxmox/reading/ceph.ts'
 import { readGuestConfig } from '../../../src/proxmox/reading/guest-config.ts'
-import { readConfinement, readMobility } from '../../../src/proxmox/reading/mobility.ts'
+import { readConfinement, readMobility, readVolumes } from '../../../src/proxmox/reading/mobility.ts'
 import { readReplication } from '../../../src/proxmox/reading/replication.ts'
 import { readResources } from '../../../src/proxmox/reading/resources.ts'
+import { readStorage } from '../../../src/proxmox/reading/storage.ts'
+import { readFailure } from '../../../src/proxmox/reading/task-log.ts'
 import { readNode } from '../cluster/world-views.ts'
 import { SECOND, WALL_START } from '../setup.ts'
 import type { Simulation } from '../simulation.ts'
@@ -42,6 +45,8 @@ export class ProxmoxSide {
   cephChecks: readonly string[] = []
   /** Nodes at which the watchdog has no endpoint. */
   unasked: readonly string[] = []
+  /** Nodes that do not answer the question about their storages. */
+  storageHangsOn: readonly string[] = []
 
   constructor(sim: Simulation) {
     this.#sim = sim
@@ -75,12 +80,22 @@ export class ProxmoxSide {
     return judgeCluster({ cluster: this.cluster.name, views, unreached: {} }, at)
   }
 
-  mobility({ id, type, vmid, node }: Guest): HostSight['mobility'][string] {
+  /** Other nodes forward the call, so a node needs no endpoint for it. */
+  ownStorages(): SiteSources['ownStorages'] {
+    const nodes = this.cluster.nodes.filter((node) => answers(node) && !this.storageHangsOn.includes(node.name))
+    return Object.fromEntries(
+      nodes.map((node) => [node.name, readStorage(this.#call(node, 'GET', `/nodes/${node.name}/storage`))]),
+    )
+  }
+
+  mobility({ id, type, vmid, node, snapshots }: Guest): HostSight['mobility'][string] {
     const get = (path: string) => this.#call(this.node(node), 'GET', path)
     try {
-      const mobility = readMobility(get(`/nodes/${node}/${id}/config`), get(`/nodes/${node}/${id}/migrate`)) as Mobility
+      const [config, precheck] = [get(`/nodes/${node}/${id}/config`), get(`/nodes/${node}/${id}/migrate`)]
+      const mobility = readMobility(config, precheck) as Mobility
+      const volumes = readVolumes(type, [config], type === 'lxc' ? snapshots.map(() => config) : [], precheck)
       const confinedTo = readConfinement(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`, get('/cluster/ha/rules'))
-      return { ok: true, value: { ...mobility, confinedTo } }
+      return { ok: true, value: { ...mobility, volumes, confinedTo } }
     } catch (error) {
       return failure('rejected', messageOf(error))
     }
@@ -100,7 +115,11 @@ export class ProxmoxSide {
     const task = 'guest' in action ? cluster.tasks.find((each) => each.serial === serial) : undefined
     stepCluster(this.#sim.world, cluster)
     const endMs = (task?.endsAtMs ?? this.#sim.nowMs) + (action.do === 'quiet-ha' ? 30 : 1) * SECOND
-    this.#sim.at(endMs, () => end(task === undefined || task.status === 'OK' ? DONE : failed(`${task.status}.`)))
+    this.#sim.at(endMs, () =>
+      end(
+        task === undefined || task.status === 'OK' ? DONE : failed(`${task.status}: ${readFailure(task.lines, '')}.`),
+      ),
+    )
   }
 
   #call(node: ClusterNode | undefined, verb: string, path: string, given: Record<string, string> = {}): unknown {

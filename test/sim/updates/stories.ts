@@ -1,5 +1,6 @@
 import { checkStories } from './check-stories.ts'
 import { guestStories } from './guest-stories.ts'
+import { realProxmoxStories } from './real-proxmox-stories.ts'
 import { rebootStories } from './reboot-stories.ts'
 import { runStories } from './run-stories.ts'
 import type { SiteOptions } from './site.ts'
@@ -8,4 +9,10 @@ import type { UpdateNight } from './update-night.ts'
 /** By name. Each opens its nights itself, on the real core or on a mutant. */
 export type Stories = Readonly<Record<string, (open: (options?: SiteOptions) => UpdateNight) => void>>
 
-export const STORIES: Stories = { ...runStories, ...checkStories, ...guestStories, ...rebootStories }
+export const STORIES: Stories = {
+  ...runStories,
+  ...checkStories,
+  ...guestStories,
+  ...rebootStories,
+  ...realProxmoxStories,
+}

@@ -152,7 +152,12 @@ export class UpdateNight {
         { inspected: inside.inspect(unit), checked: packages && inside.check(packages.securityOnly), mobility },
       ]
     })
-    const sources = { hostOf: (node: string) => node, ownAddresses: [OWN_ADDRESS], readSince: at }
+    const sources = {
+      hostOf: (node: string) => node,
+      ownAddresses: [OWN_ADDRESS],
+      readSince: at,
+      ownStorages: this.proxmox.ownStorages(),
+    }
     const sites = wanted.length === 0 ? {} : { main: updateSiteOf(this.proxmox.model(), sources) }
     return {
       at,

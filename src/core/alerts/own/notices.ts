@@ -64,7 +64,7 @@ export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
   for (const event of sight.draft.events) {
     const name = NOTICE_OF[event.code]
     if (name !== undefined && isNews(sight, event))
-      add(sight, notices, name, subjectOf(event), sentenceOf(sight, event), event.code)
+      add(sight, notices, name, subjectOf(event), sentenceOf(sight, event), event.code, severityOf(event))
   }
   for (const operation of operationsIn(operations)) {
     if (turnsOff(operation) && !turnsOff(before.intents[operation.id])) {
@@ -92,6 +92,11 @@ function takesTurn(sight: Sight, code: EventCode): boolean {
   const row = { key, name: 'WatchdogLate', subject: code, state: 'quiet', since: now, resolvedAt: [now] } as const
   sight.draft.put('alerts', key, row)
   return true
+}
+
+/** An update that has left something undone needs a person, unlike one that has finished. */
+function severityOf({ code, severity }: Event): Labels {
+  return code === 'update-ended' && severity === 'warning' ? { severity } : {}
 }
 
 function subjectOf({ code, host, device, outlet, guest }: Event): string {
@@ -135,9 +140,10 @@ function add(
   subject: string,
   sentence: string,
   code: EventCode,
+  severity: Labels = {},
 ): void {
   if (isDisabled(sight, name)) return
-  const labels = withHost(sight, name, subject, labelsOf(sight, name, subject))
+  const labels = withHost(sight, name, subject, { ...labelsOf(sight, name, subject), ...severity })
   let atMs = Math.round(sight.now.wallMs)
   const made = notice(labels, SUMMARIES[name](subject, sentence, code), sentence, atMs)
   // By its time one is distinguished from the next.

@@ -6,11 +6,11 @@ import { type At, elapsedMs, later } from '../../time.ts'
 import { busyObjections, clusterObjections, powerObjection, serviceObjections, startObjections } from '../checks.ts'
 import type { BootFacts, PendingUpgrade } from '../host.ts'
 import { placeGuests } from '../placement.ts'
-import { RunEdit, SETTLE_MS } from '../run-edit.ts'
+import { describeWork, RunEdit, SETTLE_MS } from '../run-edit.ts'
 import { type FullScene, fullSceneOf, runsWatchdog } from '../scene.ts'
 import type { UpdateSight } from '../sight.ts'
 import { advance } from '../step.ts'
-import { triesKernel } from '../steps/reboot.ts'
+import { startedByReboot, triesKernel } from '../steps/reboot.ts'
 import type { HostUpdate, Objection, Placement, UpdateRun, UpdatesPolicy } from '../types.ts'
 import { opensInMs } from '../windows.ts'
 import { HostModel } from './model.ts'
@@ -19,6 +19,11 @@ import type { HostForecast, UpdateForecast } from './types.ts'
 /** Far more decisions than a host takes, for itself and for each guest. */
 const TURNS_PER_HOST = 100
 const TURNS_PER_GUEST = 10
+/**
+ * A run places all remaining guests again after each migration, which takes quadratic time to play. For a host with more
+ * guests than this, the first placement is played to its end.
+ */
+const MAX_GUESTS_PLACED_AGAIN = 20
 
 /** `sight` has the packages and the guests' mobility of every host of `run`. */
 export type Question = {
@@ -44,7 +49,8 @@ export function forecastUpdate(question: Question): UpdateForecast {
     takesMs += forecast.takesMs + pauseMs
   }
   const all = hosts.flatMap(({ objections }) => objections)
-  const isShared = ({ sentence }: Objection) => all.filter((other) => other.sentence === sentence).length > 1
+  const bySentence = Map.groupBy(all, ({ sentence }) => sentence)
+  const isShared = ({ sentence }: Objection) => (bySentence.get(sentence)?.length ?? 0) > 1
   const power = powerObjection(state, now)
   return {
     securityOnly: run.securityOnly,
@@ -82,7 +88,13 @@ function forecastHost(question: Question, update: HostUpdate, startMs: number): 
     packages: pending.packages,
     ifRebootHangs: boot && ifRebootHangs(question, scene, boot),
     objections: distinct([...objections, ...(played.steps.length > 0 ? passing : [])]),
-    warnings: distinct(warnings).map(({ sentence }) => sentence),
+    warnings: [
+      ...distinct(warnings).map(({ sentence }) => sentence),
+      ...(boot === undefined ? [] : startedByReboot(scene)).map(
+        ({ name, guest }) =>
+          `${name} (${guest}) is stopped, but the reboot starts it because of onboot. It is then shut down again. Turn onboot off if it must not start.`,
+      ),
+    ],
   }
 }
 
@@ -117,9 +129,15 @@ function play(question: Question, update: HostUpdate, scene: FullScene, pending:
     const [effect] = edit.draft.effects
     const { lastAction } = edit.run
     if (effect?.kind === 'update-action' && lastAction !== undefined) {
-      steps.push({ atMs: startMs + elapsedMs(question.now, now), step, what: lastAction.what })
-      if (effect.action.work.do === 'reboot') boot = model.facts.boot
-      now = later(now, model.carryOut(effect.action.work, edit.host.guests))
+      const next = effect.action.work
+      const batch =
+        'guest' in next && edit.host.guests.length > MAX_GUESTS_PLACED_AGAIN ? model.guestWork(edit.host) : []
+      const isInBatch = batch.some((work) => describeWork(work, update) === lastAction.what)
+      if (next.do === 'reboot') boot = model.facts.boot
+      for (const work of isInBatch ? batch : [next]) {
+        steps.push({ atMs: startMs + elapsedMs(question.now, now), step, what: describeWork(work, update) })
+        now = later(now, model.carryOut(work, edit.host.guests))
+      }
       edit.set({ lastAction: { ...lastAction, at: now, result: { outcome: 'done', code: 'done', sentence: '' } } })
     } else if (edit.run.turn === run.turn) now = later(now, SETTLE_MS)
     run = edit.run
@@ -139,7 +157,8 @@ function play(question: Question, update: HostUpdate, scene: FullScene, pending:
 /** Takes guests that block the host out of the model, so that the rest of its update shows. Answers them. */
 function clearTheWay(policy: UpdatesPolicy, scene: FullScene, model: HostModel, reboots: boolean): Placement[] {
   const { placements } = placeGuests(policy, { ...scene, site: model.site }, reboots)
-  model.remove(({ guest }) => !placements.some((each) => each.guest === guest && each.way !== 'blocked'))
+  const placed = new Set(placements.filter(({ way }) => way !== 'blocked').map(({ guest }) => guest))
+  model.remove(({ guest }) => !placed.has(guest))
   return placements.filter(({ way }) => way === 'blocked')
 }
 

@@ -1,7 +1,8 @@
 import type { HostFacts, PendingUpgrade } from '../host.ts'
 import type { FullScene } from '../scene.ts'
-import type { UpdateGuest, UpdateSite } from '../site.ts'
-import type { GuestMove, UpdateWork } from '../types.ts'
+import { guestsOn, runningOn, type UpdateGuest, type UpdateSite } from '../site.ts'
+import { GUEST_DOWN_MS } from '../steps/drain.ts'
+import type { GuestMove, HostUpdate, UpdateWork } from '../types.ts'
 
 const ORDER_MS = 15_000
 const GUEST_MS = 30_000
@@ -15,8 +16,11 @@ const NEW_KERNEL = /^kernel (\S+)/
 
 /** One host and its cluster, as they would be if everything that objects had passed and every action worked. */
 export class HostModel {
-  site: UpdateSite
   facts: HostFacts
+  #site: UpdateSite
+  readonly #guests: Map<string, UpdateGuest>
+  /** Whether `#guests` has changed since `#site` was made. */
+  #isChanged = true
   readonly #node: string
   readonly #pending: PendingUpgrade
 
@@ -24,18 +28,44 @@ export class HostModel {
     this.#node = node.node
     this.#pending = pending
     this.facts = { ...facts, packagesBusy: false, servicesDown: [] }
-    this.site = {
+    this.#guests = new Map(
+      site.guests.map((guest) => [guest.guest, guest.locked ? { ...guest, locked: false, lock: undefined } : guest]),
+    )
+    this.#site = {
       ...site,
       ha: { ...site.ha, busy: undefined },
       nodes: site.nodes.map((each) => ({ ...each, online: true, inMaintenance: false, startsGuests: false })),
-      guests: site.guests.map((guest) => ({ ...guest, locked: false, lock: undefined })),
     }
+  }
+
+  get site(): UpdateSite {
+    if (this.#isChanged) this.#site = { ...this.#site, guests: [...this.#guests.values()] }
+    this.#isChanged = false
+    return this.#site
   }
 
   /** Guests that a person has to deal with first. */
   remove(isInTheWay: (guest: UpdateGuest) => boolean): void {
-    const guests = this.site.guests.filter((guest) => guest.node !== this.#node || !isInTheWay(guest))
-    this.site = { ...this.site, guests }
+    for (const { guest } of runningOn(this.site, this.#node).filter(isInTheWay)) this.#guests.delete(guest)
+    this.#isChanged = true
+  }
+
+  /** Returns all that the current step still has to do with guests, as they are placed now and in the order of the run. */
+  guestWork({ step, guests: moves }: HostUpdate): readonly UpdateWork[] {
+    const isLeaving = step === 'entering-maintenance' || step === 'draining'
+    return (isLeaving ? moves : moves.toReversed()).flatMap((move): UpdateWork[] => {
+      const { guest, target } = move
+      const found = this.#guest(guest)
+      if (found === undefined || move.step !== (isLeaving ? 'leaving' : 'away')) return []
+      const about = { node: found.node, guest, timeoutMs: found.downMs ?? GUEST_DOWN_MS }
+      if (isLeaving) {
+        if (move.way === 'ha' || (step === 'entering-maintenance' && !found.ha)) return []
+        return [target === undefined ? { do: 'stop-guest', ...about } : { do: 'migrate-guest', ...about, target }]
+      }
+      if (step === 'starting-guests' && (found.ha || found.node !== this.#node)) return []
+      if (found.node !== this.#node) return [{ do: 'migrate-guest', ...about, target: this.#node }]
+      return found.running ? [] : [{ do: 'start-guest', node: found.node, guest }]
+    })
   }
 
   /** Answers how long it takes. */
@@ -70,9 +100,8 @@ export class HostModel {
           boot: { ...boot, runningKernel: boot.nextKernel },
           rebootReasons: [],
         }
-        for (const { guest, way } of moves) {
-          const { onboot, ha } = this.#guest(guest) ?? {}
-          if (way === 'shut-down' && onboot && !ha) this.#setGuest(guest, { running: true })
+        for (const { guest, onboot, ha } of guestsOn(this.site, this.#node)) {
+          if (onboot && !ha) this.#setGuest(guest, { running: true })
         }
         return REBOOT_MS
       }
@@ -83,7 +112,7 @@ export class HostModel {
 
   #setMaintenance(inMaintenance: boolean, moves: readonly GuestMove[]): number {
     const nodes = this.site.nodes.map((each) => (each.node === this.#node ? { ...each, inMaintenance } : each))
-    this.site = { ...this.site, nodes }
+    this.#site = { ...this.site, nodes }
     let tookMs = ORDER_MS
     for (const { guest, way, target = this.#node } of moves) {
       if (way === 'ha') tookMs += this.#migrate(guest, inMaintenance ? target : this.#node)
@@ -97,11 +126,12 @@ export class HostModel {
   }
 
   #guest(id: string): UpdateGuest | undefined {
-    return this.site.guests.find(({ guest }) => guest === id)
+    return this.#guests.get(id)
   }
 
   #setGuest(id: string, part: Partial<UpdateGuest>): void {
-    const guests = this.site.guests.map((guest) => (guest.guest === id ? { ...guest, ...part } : guest))
-    this.site = { ...this.site, guests }
+    const guest = this.#guest(id)
+    if (guest !== undefined) this.#guests.set(id, { ...guest, ...part })
+    this.#isChanged = true
   }
 }

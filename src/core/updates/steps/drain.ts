@@ -2,7 +2,7 @@ import { list } from '../../phrase.ts'
 import { placeGuests } from '../placement.ts'
 import { MAX_ATTEMPTS, type RunEdit } from '../run-edit.ts'
 import type { Scene } from '../scene.ts'
-import { runningOn, type UpdateGuest } from '../site.ts'
+import { guestIn, runningOn, type UpdateGuest } from '../site.ts'
 import type { GuestMove, Placement } from '../types.ts'
 
 /** Proxmox's own default for a guest without `down=`. */
@@ -36,23 +36,31 @@ function leftToHa({ name }: GuestMove): string {
 export function drain(edit: RunEdit, scene: Scene): void {
   const leaving = plan(edit, scene)
   if (leaving === undefined) return
-  const ofHa = leaving.filter((move) => guestOf(scene, move)?.ha && move.way !== 'shut-down').map(({ name }) => name)
-  if (ofHa.length > 0) return edit.wait('ha-moving', `HA has not moved ${list(ofHa)} off ${scene.host} yet.`)
+  const ofHa = leaving.filter((move) => guestOf(scene, move)?.ha && move.way !== 'shut-down')
+  if (ofHa.length > 0) {
+    const failures = ofHa.map((move) => lastFailureOf(guestOf(scene, move))).find((sentence) => sentence !== '') ?? ''
+    const names = list(ofHa.map(({ name }) => name))
+    return edit.wait('ha-moving', `HA has not moved ${names} off ${scene.host} yet.${failures}`)
+  }
   if (leaving[0] === undefined) return edit.go('upgrading')
   const failure = sendAway(edit, scene, leaving[0])
   if (failure !== undefined) edit.stop('guest-not-moved', failure)
 }
 
+/** Returns a sentence to append, or nothing. HA accepts every order, so only its own tasks show why one has no effect. */
+export function lastFailureOf(guest: UpdateGuest | undefined): string {
+  return guest?.lastFailure === undefined ? '' : ` The last task of ${guest.name} ended with: ${guest.lastFailure}.`
+}
+
 /** Whether nothing runs on the host that would have to leave before a reboot. */
 export function isDrained({ host }: RunEdit, { site, node }: Scene): boolean {
   if (site.ha.inUse && !node.inMaintenance) return false
-  const goesAlong = ({ guest }: UpdateGuest) =>
-    host.guests.some((move) => move.guest === guest && move.way === 'with-host')
-  return runningOn(site, node.node).every(goesAlong)
+  const goAlong = new Set(host.guests.filter(({ way }) => way === 'with-host').map(({ guest }) => guest))
+  return runningOn(site, node.node).every(({ guest }) => goAlong.has(guest))
 }
 
 export function guestOf({ site }: Scene, { guest }: Placement): UpdateGuest | undefined {
-  return site.guests.find((each) => each.guest === guest)
+  return guestIn(site, guest)
 }
 
 /** Stores where each guest goes, and answers those that still have to; undefined where the run waits or has stopped. */
@@ -60,7 +68,9 @@ function plan(edit: RunEdit, scene: Scene): readonly GuestMove[] | undefined {
   if (!haveArrived(edit, scene)) return undefined
   const { placements, objections } = placeGuests(edit.policy, scene, edit.host.work?.rebootReasons.length !== 0)
   if (edit.isHeldBy(objections)) return undefined
-  const moves = placements.map((placement) => record(edit, placement))
+  const known = new Map(edit.host.guests.map((move) => [move.guest, move]))
+  const moves = placements.map((placement) => moveOf(placement, known.get(placement.guest)))
+  edit.setGuests(moves.filter((move) => move !== known.get(move.guest)))
   const restless = moves.find(({ returns }) => returns >= MAX_ATTEMPTS)
   if (restless === undefined) return moves.filter(({ step }) => step === 'leaving')
   edit.stop(
@@ -70,29 +80,29 @@ function plan(edit: RunEdit, scene: Scene): readonly GuestMove[] | undefined {
   return undefined
 }
 
-function record(edit: RunEdit, placement: Placement): GuestMove {
-  const known = edit.host.guests.find(({ guest }) => guest === placement.guest)
+function moveOf(placement: Placement, known: GuestMove | undefined): GuestMove {
   const step = placement.way === 'stay' ? 'back' : placement.way === 'with-host' ? 'away' : 'leaving'
   if (known?.step === step && known.sentence === placement.sentence) return known
   const returns = (known?.returns ?? 0) + (known?.step === 'away' && step === 'leaving' ? 1 : 0)
-  const move = { ...placement, step, returns } as const
-  edit.setGuest(move)
-  return move
+  return { ...placement, step, returns }
 }
 
 /** No further guest is moved until those that have left run again. */
 function haveArrived(edit: RunEdit, scene: Scene): boolean {
+  const arrived: GuestMove[] = []
   for (const move of edit.host.guests.filter(({ step }) => step === 'leaving')) {
     const guest = guestOf(scene, move)
     const isHere = guest?.node === scene.node.node
     if (isHere && guest.running !== false) continue
     if (guest !== undefined && guest.running !== true && move.way !== 'shut-down') {
-      const sentence = `${move.name} was to be migrated, and is not running on ${guest.node}. Start it.`
+      const sentence = `${move.name} was to be migrated, and is not running on ${guest.node}. Start it.${lastFailureOf(guest)}`
+      edit.setGuests(arrived)
       edit.waitBriefly('guest-not-running', sentence)
       return false
     }
-    edit.setGuest({ ...move, step: 'away', target: isHere ? undefined : guest?.node })
+    arrived.push({ ...move, step: 'away', target: isHere ? undefined : guest?.node })
   }
+  edit.setGuests(arrived)
   return true
 }
 

@@ -51,7 +51,9 @@ export function finishHost(edit: RunEdit): void {
 export function endRun(draft: Draft, run: UpdateRun): string {
   const left = leftovers(run)
   const installing = run.hosts.filter(({ upgrade }) => upgrade?.state === 'running')
-  const how = run.abortedBy === undefined ? 'has finished' : `was aborted by ${run.abortedBy}`
+  const isUndone = left.length > 0 || run.hosts.some(isLeftChanged)
+  const finished = isUndone ? 'has ended with work left undone' : 'has finished'
+  const how = run.abortedBy === undefined ? finished : `was aborted by ${run.abortedBy}`
   const results = Object.entries(RESULTS).flatMap(([result, words]) => {
     const hosts = run.hosts.filter((host) => host.result === result).map(({ host }) => host)
     return hosts.length === 0 ? [] : [`${list(hosts)} ${words}`]
@@ -69,6 +71,10 @@ export function endRun(draft: Draft, run: UpdateRun): string {
     .sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs)
   for (const { id } of older.slice(MAX_KEPT_RUNS - 1)) draft.put('updateRuns', id, undefined)
   draft.put('updateRuns', run.id, { ...run, waiting: undefined, paused: undefined, ended: { at: draft.now, sentence } })
-  draft.report('update-ended', sentence, { severity: left.length === 0 ? 'info' : 'warning' })
+  draft.report('update-ended', sentence, { severity: isUndone ? 'warning' : 'info' })
   return sentence
+}
+
+function isLeftChanged({ result, guests, leftRunning }: HostUpdate): boolean {
+  return result === 'incomplete' || leftRunning === true || guests.some(({ step }) => step === 'left')
 }

@@ -7,8 +7,9 @@ import { busyObjections, problemObjections, rebootReasonsOf, serviceObjections }
 import type { BootFacts } from '../host.ts'
 import { isAlone } from '../other-nodes.ts'
 import type { RunEdit } from '../run-edit.ts'
-import { type FullScene, fullSceneOf } from '../scene.ts'
+import { type FullScene, fullSceneOf, type Scene } from '../scene.ts'
 import type { UpdateSight } from '../sight.ts'
+import { guestsOn, type UpdateGuest } from '../site.ts'
 import type { HostUpdate, UpdatesPolicy } from '../types.ts'
 import { isDrained } from './drain.ts'
 
@@ -42,7 +43,15 @@ export function reboot(edit: RunEdit, scene: FullScene): void {
     if (!edit.hasDone(work)) return edit.send(work, { ...marks, trial: 'requested' })
     edit.setHost({ trial: 'set' })
   }
-  edit.send({ do: 'reboot', bootId }, { ...marks, result: 'incomplete', step: 'booting', since: edit.draft.now })
+  const moved = new Set(edit.host.guests.map(({ guest }) => guest))
+  const keptStopped = startedByReboot(scene).flatMap(({ guest }) => (moved.has(guest) ? [] : [guest]))
+  const booting = { result: 'incomplete', step: 'booting', since: edit.draft.now } as const
+  edit.send({ do: 'reboot', bootId }, { ...marks, ...booting, keptStopped })
+}
+
+/** Returns the stopped guests that Proxmox starts at boot. It leaves those of HA to HA (`startall` in PVE/API2/Nodes.pm). */
+export function startedByReboot({ site, node }: Pick<Scene, 'site' | 'node'>): readonly UpdateGuest[] {
+  return guestsOn(site, node.node).filter(({ running, onboot, ha }) => running === false && onboot && !ha)
 }
 
 /** A host is back with another boot id, as a member, with its services and its storages. */
@@ -58,8 +67,13 @@ export function awaitBoot(edit: RunEdit, sight: UpdateSight): void {
   if (!node.online || isAlone(site, host))
     return edit.wait('not-member', `${host} has booted, but has not rejoined the cluster.`)
   if (edit.isHeldBy(serviceObjections(seen.scene))) return
-  const missing = storages.filter((name) => !node.storages.some(({ storage }) => storage === name))
-  if (missing.length > 0) return edit.wait('storage', `Storage ${list(missing)} is not active on ${host}.`)
+  // The cluster is read after the new boot id, so what the node has confirmed is from this boot.
+  const confirmed = node.storages.filter((storage) => storage.confirmed).map(({ storage }) => storage)
+  const missing = storages.filter((name) => !confirmed.includes(name))
+  if (missing.length > 0) {
+    const state = confirmed.length < node.storages.length ? 'has not been reported as active by' : 'is not active on'
+    return edit.wait('storage', `Storage ${list(missing)} ${state} ${host}.`)
+  }
   const { runningKernel, fallbackKernel } = facts.boot
   if (runningKernel === expected.kernel) {
     if (expected.cycles > 0)

@@ -1,13 +1,15 @@
 import { cephObjections } from '../checks.ts'
 import type { RunEdit } from '../run-edit.ts'
 import type { Scene } from '../scene.ts'
-import type { UpdateGuest } from '../site.ts'
+import { guestIn, type UpdateGuest } from '../site.ts'
 import type { GuestMove } from '../types.ts'
-import { GUEST_DOWN_MS, guestOf } from './drain.ts'
+import { GUEST_DOWN_MS, guestOf, lastFailureOf } from './drain.ts'
 import { finishHost, observesCanary } from './finish.ts'
 
 /** HA moves its guests back by itself once a node leaves maintenance; it is asked only after this. */
 const HA_RETURN_MS = 90_000
+/** Proxmox begins to start guests a little after its services are up. */
+const ONBOOT_MS = 90_000
 
 /** Starts what was shut down, unless Proxmox has. HA guests follow after the maintenance. */
 export function startGuests(edit: RunEdit, scene: Scene): void {
@@ -22,11 +24,45 @@ export function startGuests(edit: RunEdit, scene: Scene): void {
     edit.setHost({ trial: undefined })
   }
   if (scene.node.startsGuests) return edit.wait('guests-starting', `${scene.host} is starting its guests.`)
+  if (!stopAgain(edit, scene)) return
+  if (scene.site.ha.busy === undefined) noteReturned(edit, scene)
   for (const move of awayFrom(edit)) {
     const guest = guestOf(scene, move)
     if (guest?.node === scene.node.node && !guest.ha && !bringBack(edit, scene, move, guest)) return
   }
+  if (edit.host.keptStopped?.length && edit.sinceMs(edit.host.since) < ONBOOT_MS) {
+    return edit.wait('guests-starting', `${scene.host} is starting its guests.`)
+  }
   edit.go('leaving-maintenance')
+}
+
+/** Shuts down the guests that were stopped before the reboot and were started by it. Returns true if none of them runs. */
+function stopAgain(edit: RunEdit, { site, node }: Scene): boolean {
+  for (const id of edit.host.keptStopped ?? []) {
+    const guest = guestIn(site, id)
+    const work = { do: 'stop-guest', node: node.node, guest: id, timeoutMs: guest?.downMs ?? GUEST_DOWN_MS } as const
+    if (guest?.node === node.node && !edit.hasDone(work)) {
+      if (guest.running !== true) continue
+      const failure = edit.attempt(work)
+      if (failure === undefined) return false
+      edit.noteTrouble('guest-not-back', `${guest.name} was stopped before the reboot, and runs now. ${failure}`)
+      edit.setHost({ leftRunning: true })
+    } else if (guest?.node === node.node) {
+      edit.note(`${guest.name} was stopped. The reboot started it because of onboot, so it was shut down again.`)
+    }
+    edit.setHost({ keptStopped: edit.host.keptStopped?.filter((each) => each !== id) })
+  }
+  return true
+}
+
+/** Stores in one change which guests already run on their host again. */
+function noteReturned(edit: RunEdit, scene: Scene): void {
+  const returned = edit.host.guests.filter((move) => move.step === 'away' && isBack(scene, guestOf(scene, move)))
+  edit.setGuests(returned.map((move) => ({ ...move, step: 'back' })))
+}
+
+function isBack({ node }: Scene, guest: UpdateGuest | undefined): boolean {
+  return guest?.node === node.node && guest.running === true && guest.lock !== 'migrate'
 }
 
 /** Sent even where maintenance does not show: the command that enables it may still be in HA's queue. */
@@ -43,6 +79,8 @@ export function leaveMaintenance(edit: RunEdit, { node, host }: Scene): void {
 
 export function returnGuests(edit: RunEdit, scene: Scene): void {
   const { site } = scene
+  if (!stopAgain(edit, scene)) return
+  if (site.ha.busy === undefined) noteReturned(edit, scene)
   for (const move of awayFrom(edit)) {
     const guest = guestOf(scene, move)
     if (guest?.ha && site.ha.busy !== undefined) return edit.wait('ha-transition', site.ha.busy)
@@ -72,8 +110,8 @@ function bringBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: UpdateGu
   if (!isNodeUp) return giveUp(edit, move, `${guest.name} is on ${guest.node}, which is offline.`)
   // After an abort, an order to leave may not show yet.
   if (move.step === 'leaving' && edit.isSettling()) return false
-  if (isHome && guest.running === true && guest.lock !== 'migrate') {
-    edit.setGuest({ ...move, step: 'back' })
+  if (isBack(scene, guest)) {
+    edit.setGuests([{ ...move, step: 'back' }])
     return true
   }
   if (guest.locked) edit.wait('guest-locked', `${guest.name} is locked (${guest.lock}).`)
@@ -82,11 +120,11 @@ function bringBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: UpdateGu
   return false
 }
 
-function start(edit: RunEdit, move: GuestMove, { node, guest }: UpdateGuest): boolean {
+function start(edit: RunEdit, move: GuestMove, guest: UpdateGuest): boolean {
   // A container that has just been migrated is listed as stopped for a moment.
   if (move.target !== undefined && edit.isSettling()) return false
-  const failure = edit.attempt({ do: 'start-guest', node, guest })
-  return failure !== undefined && giveUp(edit, move, failure)
+  const failure = edit.attempt({ do: 'start-guest', node: guest.node, guest: guest.guest })
+  return failure !== undefined && giveUp(edit, move, failure + lastFailureOf(guest))
 }
 
 function migrateBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: UpdateGuest): boolean {
@@ -101,7 +139,7 @@ function migrateBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: Update
     return leave(edit, move, `${name} stays on ${node}: a VM cannot safely migrate back to an older QEMU.`)
   }
   const failure = edit.attempt({ do: 'migrate-guest', node, guest: guest.guest, target: scene.node.node, timeoutMs })
-  return failure !== undefined && leave(edit, move, `${name} stays on ${node}. ${failure}`)
+  return failure !== undefined && giveUp(edit, move, `${name} stays on ${node}. ${failure}${lastFailureOf(guest)}`)
 }
 
 /** That node has the new packages, and the current host does not. */
@@ -114,7 +152,7 @@ function isNewer({ run, host: own }: RunEdit, { site }: Scene, name: string): bo
 /** It runs, only not where it did. */
 function leave(edit: RunEdit, move: GuestMove, sentence: string): true {
   edit.note(sentence)
-  edit.setGuest({ ...move, step: 'left' })
+  edit.setGuests([{ ...move, step: 'left' }])
   return true
 }
 

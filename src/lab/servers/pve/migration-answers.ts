@@ -31,7 +31,7 @@ export const migrationCheck = (type: 'qemu' | 'lxc'): Answer => {
       allowed_nodes: allowed,
       not_allowed_nodes: { ...Object.fromEntries(allowed.map((name) => [name, {}])), ...blocked },
       local_disks: isLocal(call, guest)
-        ? [{ volid: volumeOf(guest), cdrom: 0, is_unused: 0, size: 8 * 1024 ** 3 }]
+        ? [{ volid: volumeOf(guest), cdrom: 0, is_unused: 0, size: 8 * 1024 ** 3, ...snapshotsOf(guest) }]
         : [],
       local_resources: guest.passthrough ? ['hostpci0'] : [],
       'mapped-resources': [],
@@ -86,6 +86,11 @@ function earlyFailureOf(call: Call, guest: Guest): string | undefined {
   const { online, 'with-local-disks': withDisks } = call.parameters
   if (guest.type === 'lxc') return online === '1' ? 'migration aborted' : undefined
   return isLocal(call, guest) && withDisks !== '1' ? 'migration aborted' : undefined
+}
+
+function snapshotsOf({ snapshots }: Guest): object {
+  if (snapshots.length === 0) return {}
+  return { referenced_in_snapshot: Object.fromEntries(snapshots.map(({ name }) => [name, 1])) }
 }
 
 function isLocal({ cluster }: Call, guest: Guest): boolean {

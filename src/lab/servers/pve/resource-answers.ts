@@ -1,4 +1,4 @@
-import { storageActive, usedBytes } from '../../world/cluster/storage.ts'
+import { isStaleAvailable, storageActive, usedBytes } from '../../world/cluster/storage.ts'
 import { guestSeenBy, haSeenBy, viewOf } from '../../world/cluster/view.ts'
 import { may } from './access.ts'
 import type { Answer, Call } from './call.ts'
@@ -40,7 +40,7 @@ function storages(call: Call): object[] {
     if (!may(caller, `/storage/${storage.name}`, 'Datastore.Audit', 'Datastore.AllocateSpace')) return []
     return cluster.nodes.map((node) => {
       const known = members.includes(node.name)
-      const active = storageActive(world, storage, node)
+      const active = storageActive(world, storage, node) || isStaleAvailable(world, storage, node)
       const row = {
         type: 'storage',
         id: `storage/${node.name}/${storage.name}`,

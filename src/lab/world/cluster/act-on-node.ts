@@ -5,6 +5,9 @@ import { say, sync } from './journal.ts'
 import type { Cluster, Node } from './types.ts'
 import { findNode } from './view.ts'
 
+/** The manager takes up the order in its next round, and the LRM in its own after that. */
+const LRM_LEAVES_MAINTENANCE_MS = 20_000
+
 type OnNode = Extract<ClusterAction, { host: string }>
 
 export function actOnNode(world: World, action: OnNode): ActResult {
@@ -25,6 +28,7 @@ export function actOnNode(world: World, action: OnNode): ActResult {
       if (action.kind === 'node-maintenance' && cluster.ha.armed !== 'armed') {
         return done(`HA is disarmed, and ignores the maintenance command for ${node.name}`)
       }
+      if (node.maintenance) node.leavesMaintenanceMs = world.nowMs + LRM_LEAVES_MAINTENANCE_MS
       node.maintenance = action.kind === 'node-maintenance'
       return done(`${node.name} is ${node.maintenance ? '' : 'no longer '}in maintenance`)
     case 'clock-skew':

@@ -2,7 +2,7 @@ import type { World } from '../types.ts'
 import { START_MS, takesGuests } from './guests.ts'
 import { storageActive } from './storage.ts'
 import { stepAt } from './touch.ts'
-import type { Cluster, Guest, Node } from './types.ts'
+import type { Cluster, Guest, Node, Task } from './types.ts'
 
 export const MIGRATION_MS = 20_000
 
@@ -15,8 +15,25 @@ export function migrationTrouble(world: World, cluster: Cluster, guest: Guest, t
       ? `can't migrate VM which uses local devices: hostpci0`
       : `cannot migrate local bind mount point 'mp0'`
   }
+  if (storage !== undefined && !storage.shared && guest.snapshots.length > 0) {
+    const isReplicated = cluster.replications.some((job) => job.guest === guest.id && job.target === target.name)
+    if (guest.type === 'qemu' && guest.running && !isReplicated) {
+      return `can't migrate local disk: online storage migration not possible if non-replicated snapshot exists`
+    }
+    if (guest.type === 'lxc' && !['zfspool', 'btrfs'].includes(storage.type)) {
+      return `can't migrate local volume: non-migratable snapshot exists`
+    }
+  }
   if (storage !== undefined && !storageActive(world, storage, target)) return `storage '${storage.name}' is not online`
-  return guest.migrationFails ? 'migration problems' : undefined
+  return guest.migrationFails ? 'online migrate failure - unable to detect remote migration address' : undefined
+}
+
+/** The status of a failed migration never names its cause. Only the log does (PVE/AbstractMigrate.pm). */
+function endMigration(task: Task, trouble: string | undefined): void {
+  task.status = 'OK'
+  if (trouble === undefined) return
+  task.lines.push(`ERROR: ${trouble}`)
+  task.status = trouble.startsWith('online migrate failure') ? 'migration problems' : 'migration aborted'
 }
 
 /** A VM keeps running. A container is stopped, and started on the other node. Its replication turns round. */
@@ -43,7 +60,7 @@ export function followMigrations(world: World, cluster: Cluster): void {
     cluster.changed = true
     if (task.endMs !== undefined) continue
     task.endMs = world.nowMs
-    task.status = migrationTrouble(world, cluster, guest, target) ?? 'OK'
+    endMigration(task, migrationTrouble(world, cluster, guest, target))
     guest.lock = undefined
     if (task.status === 'OK') arrive(world, cluster, guest, target)
   }

@@ -36,7 +36,8 @@ export function takePicture(world: World, cluster: Cluster): Picture {
 export function lrmsOf(world: World, cluster: Cluster): Readonly<Record<string, LrmView>> {
   return Object.fromEntries(
     cluster.nodes.map((node) => {
-      const mode = node.maintenance && node.lrm.mode === 'active' ? 'maintenance' : node.lrm.mode
+      const isHeld = node.maintenance || world.nowMs < (node.leavesMaintenanceMs ?? 0)
+      const mode = isHeld && node.lrm.mode === 'active' ? 'maintenance' : node.lrm.mode
       return [node.name, { state: node.lrm.state, mode, stampMs: lrmStampMs(world, node) }]
     }),
   )

@@ -99,6 +99,8 @@ export type Node = {
   /** The boot whose guests were started with it. */
   autostarted: number
   maintenance: boolean
+  /** Until then its LRM still reports a maintenance that was withdrawn. */
+  leavesMaintenanceMs?: number
   clockSkewMs: number
   wakeAddress?: string
   updates: readonly { readonly package: string; readonly from: string; readonly to: string }[]
@@ -190,6 +192,8 @@ export type Ha = {
 }
 
 export type Storage = {
+  /** The nodes on which it is not mounted, each with the time since when. */
+  unmountedOn?: Record<string, number>
   readonly name: string
   readonly type: string
   readonly content: string

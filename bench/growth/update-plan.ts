@@ -1,0 +1,34 @@
+import { forecastUpdate, type Question } from '../../src/core/updates/forecast/forecast.ts'
+import { newRun } from '../../src/core/updates/orders.ts'
+import { realCore } from '../../test/sim/core.ts'
+import { UpdateNight } from '../../test/sim/updates/update-night.ts'
+import { once, type Sized } from './grown.ts'
+
+/** What `updates plan` has read of three nodes with so many guests, of which every fifth is managed by HA. */
+const questionAt = once((count): Question => {
+  const guests = Array.from({ length: count }, (_, index) => ({
+    vmid: 100 + index,
+    name: `vm${index}`,
+    node: `pve${1 + (index % 3)}`,
+    memoryMiB: 4,
+    ...(index % 5 === 0 ? { ha: 'started' as const } : {}),
+  }))
+  const night = new UpdateNight(realCore, { guests })
+  const { state } = night.sim
+  const now = night.sim.now()
+  const made = newRun(state, {}, 'plan', now)
+  if (!made.ok) throw new Error(made.sentence)
+  const packages = { securityOnly: false }
+  const sight = night.look(made.run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, mobility: true })))
+  return { ...made, state, sight, now }
+})
+
+export const UPDATE_PLAN: Sized = {
+  name: 'the plan of a rolling update',
+  of: 'guests',
+  usual: 200,
+  prepare: (guests, index) => {
+    const question = questionAt(guests, index)
+    return { run: () => forecastUpdate(question) }
+  },
+}

@@ -1,0 +1,37 @@
+import type { Volume } from './sight.ts'
+import type { UpdateGuest, UpdateNode } from './site.ts'
+
+const COPYABLE = ['dir', 'btrfs', 'zfspool', 'lvmthin', 'lvm']
+/** These storage types can send a volume with its snapshots. They are also the only ones that replicate. */
+const SENDS_SNAPSHOTS = ['zfspool', 'btrfs']
+
+/**
+ * Returns why Proxmox would refuse to migrate a running guest with this volume to any node, or undefined if it would not.
+ * The rules are those of `prepare` and `scan_local_volumes` in PVE/QemuMigrate.pm, and of `prepare` and `phase1` in
+ * PVE/LXC/Migrate.pm. Proxmox's own precheck reports none of them, and a container is already shut down when most are found.
+ */
+export function volumeRefusal(guest: UpdateGuest, volume: Volume, source: UpdateNode): string | undefined {
+  const { id, storage } = volume
+  const found = source.storages.find((each) => each.storage === storage)
+  if (found === undefined) return undefined
+  const { type = '', content = '', shared } = found
+  if (content !== '' && !content.split(',').includes(volume.content)) {
+    return `storage ${storage} does not allow the content type ${volume.content}, which ${id} needs`
+  }
+  if (shared || volume.content === 'iso') return undefined
+  const [kind, vmid] = guest.guest.split('/')
+  const name = id.slice(storage.length + 1)
+  const base = /(base(?:vol)?-\d+-[^/]*)\//.exec(name)?.[1]
+  if (base !== undefined) return `its local disk ${id} is a linked clone of ${base}`
+  // On a directory storage the folder names the owner, and on the others the volume's name does.
+  const owner = /^(?:(?:vm|base|subvol|basevol)-)?(\d+)[-/]/.exec(name)?.[1]
+  if (owner !== undefined && owner !== vmid) return `its local disk ${id} belongs to guest ${owner}`
+  if (type !== '' && !COPYABLE.includes(type)) return `Proxmox cannot copy ${id} from a local storage of type ${type}`
+  if (!volume.hasSnapshot) return undefined
+  const isSent = SENDS_SNAPSHOTS.includes(type)
+  if (kind === 'lxc') {
+    return isSent ? undefined : `its local disk ${id} has a snapshot, which Proxmox can move only on ZFS or Btrfs`
+  }
+  if (isSent && volume.replicates && guest.replicatedTo.length > 0) return undefined
+  return `its local disk ${id} has a snapshot and is not replicated, so Proxmox cannot migrate it live`
+}
