@@ -144,7 +144,7 @@ function withHost(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene
 
 /** A step that takes the host further out of service. */
 function takeOut(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene: FullScene) => void): void {
-  if (edit.run.abortedBy !== undefined) return edit.go('starting-guests')
+  if (edit.run.abortedBy !== undefined) return edit.go('starting-guests', { keptStopped: undefined })
   withHost(edit, sight, (_, scene) => {
     if (!edit.isHeldBy(clusterObjections(edit.draft.state, scene, edit.draft.now))) step(edit, scene)
   })

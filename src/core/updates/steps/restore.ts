@@ -42,7 +42,7 @@ function stopAgain(edit: RunEdit, { site, node }: Scene): boolean {
     const guest = guestIn(site, id)
     const work = { do: 'stop-guest', node: node.node, guest: id, timeoutMs: guest?.downMs ?? GUEST_DOWN_MS } as const
     if (guest?.node === node.node && !edit.hasDone(work)) {
-      if (guest.running !== true) continue
+      if (guest.running !== true || guest.runsWatchdog) continue
       const failure = edit.attempt(work)
       if (failure === undefined) return false
       edit.noteTrouble('guest-not-back', `${guest.name} was stopped before the reboot, and runs now. ${failure}`)
