@@ -27,8 +27,8 @@ export const UPDATE_PLAN: Sized = {
   name: 'the plan of a rolling update',
   of: 'guests',
   usual: 200,
-  prepare: (guests, index) => {
-    const question = questionAt(guests, index)
+  prepare: (guests) => {
+    const question = structuredClone(questionAt(guests))
     return { run: () => forecastUpdate(question) }
   },
 }
