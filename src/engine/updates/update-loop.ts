@@ -2,7 +2,7 @@ import type { ActionResult } from '../../core/cluster/actions.ts'
 import { failure } from '../../core/result.ts'
 import { sinceStartMs } from '../../core/state/since.ts'
 import type { Input, State } from '../../core/state/types.ts'
-import type { Question } from '../../core/updates/forecast/forecast.ts'
+import { forecastUpdate, type Question } from '../../core/updates/forecast/forecast.ts'
 import { liveRun } from '../../core/updates/live.ts'
 import { newRun } from '../../core/updates/orders.ts'
 import { stepUpdates, wantedSight } from '../../core/updates/step.ts'
@@ -17,8 +17,8 @@ import { Lookout, type LookoutParts, noSsh } from './lookout.ts'
 export type UpdateLoopParts = LookoutParts & {
   readonly state: () => State
   readonly gate?: Gate
-  /** Runs `forecastUpdate` where no round waits for it. */
-  readonly forecast: (question: Question, signal: AbortSignal) => Promise<PlanAnswer>
+  /** Runs `forecastUpdate` where no round waits for it. Without this part it runs on the caller's thread. */
+  readonly forecast?: (question: Question, signal: AbortSignal) => Promise<PlanAnswer>
   readonly feed: (input: Input) => void
   readonly order: (order: UpdateOrder) => Promise<OrderAnswer>
 }
@@ -89,7 +89,8 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
     const wanted = run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, mobility: true }))
     this.#lookout.forget()
     const sight = await this.#lookout.look(wanted, this.#closing.signal)
-    return this.#parts.forecast({ state: state(), policy, run, sight, now: clock.now() }, this.#closing.signal)
+    const question = { state: state(), policy, run, sight, now: clock.now() }
+    return this.#parts.forecast?.(question, this.#closing.signal) ?? { ok: true, forecast: forecastUpdate(question) }
   }
 
   async run({ work, host, ...action }: UpdateAction): Promise<ActionResult> {
