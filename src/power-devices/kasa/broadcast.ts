@@ -6,12 +6,8 @@ import { tame, whyNoSwitch } from './dialects/dialect.ts'
 import { sysinfoMessage } from './dialects/iot.ts'
 import { WAY_OUT } from './transports/exchange.ts'
 import { xorDecrypt, xorEncrypt } from './transports/legacy/cipher.ts'
+import { DISCOVERY_PORT_V2, PROBE_V2 } from './wake.ts'
 
-/**
- * The fixed probe of the newer discovery: version 2, no payload, CRC-32 of the header at its end. The answer is a
- * header of 16 bytes, then JSON in clear. As python-kasa documents it.
- */
-const PROBE_V2 = Buffer.from('020000010000000000000000463cb5d3', 'hex')
 const HEADER_BYTES_V2 = 16
 
 export type BroadcastOptions = {
@@ -101,7 +97,7 @@ function merge(before: FoundKasa | undefined, now: FoundKasa): FoundKasa {
  * that answers both ways is listed once.
  */
 export function broadcastDiscover(options: BroadcastOptions): Promise<Outcome<readonly FoundKasa[]>> {
-  const { broadcastAddress: address, port = 9999, portV2 = 20_002 } = options
+  const { broadcastAddress: address, port = 9999, portV2 = DISCOVERY_PORT_V2 } = options
   return searchByUdp<FoundKasa>({
     ...options,
     what: 'Kasa devices',

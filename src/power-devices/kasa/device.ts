@@ -22,6 +22,7 @@ import { klapHandshake } from './transports/klap/session.ts'
 import { XorTransport } from './transports/legacy/transport.ts'
 import { SessionTransport } from './transports/session.ts'
 import { tpapHandshake } from './transports/tpap/session.ts'
+import { wake } from './wake.ts'
 
 /** For so long an OFF may go to the child that the last look found, so that it leaves at once. */
 const SEEN_FRESH_MS = 60_000
@@ -68,7 +69,9 @@ export class KasaDevice implements PowerDevice {
     this.name = name
     this.#settings = settings
     this.#runtime = runtime
-    this.#line = new QueryLine(new TransportDetector(transportsOf(settings, runtime)), runtime)
+    this.#line = new QueryLine(new TransportDetector(transportsOf(settings, runtime)), runtime, () =>
+      wake(settings.address),
+    )
     this.#reader = new Reader(this.#line)
   }
 

@@ -25,6 +25,7 @@ type Question = Message | ((kind: TransportKind) => Message)
 
 export type Queried = { readonly ok: true; readonly value: JsonObject; readonly via: TransportLabel } | QueryFailure
 
+const UNANSWERED: readonly Cause[] = ['refused', 'timeout', 'disconnected']
 const FINAL: readonly Cause[] = ['aborted', 'late', 'denied']
 
 const CODE_OF: Record<Cause, DeviceErrorCode> = {
@@ -63,8 +64,11 @@ export class QueryLine {
   readonly #detector: TransportDetector
   readonly #runtime: KasaRuntime
   readonly #turn = new Turn()
+  readonly #wake: () => void
 
-  constructor(detector: TransportDetector, runtime: KasaRuntime) {
+  /** `wake` is called whenever the device does not answer. */
+  constructor(detector: TransportDetector, runtime: KasaRuntime, wake: () => void) {
+    this.#wake = wake
     this.#detector = detector
     this.#runtime = runtime
   }
@@ -99,7 +103,10 @@ export class QueryLine {
   async #exchange(question: Question, signal: AbortSignal, mayLeave: MayLeave): Promise<Replied | ExchangeFailure> {
     const messageFor = typeof question === 'function' ? question : () => question
     const result = await this.#detector.exchange((kind) => messageFor(kind).text, signal, mayLeave)
-    if (!result.ok) return result
+    if (!result.ok) {
+      if (UNANSWERED.includes(result.cause)) this.#wake()
+      return result
+    }
     const answer = messageFor(result.kind).read(result.reply)
     if (answer.kind !== 'busy') return { ok: true, answer, via: result.via }
     this.forget()

@@ -19,6 +19,8 @@ export type DiscoveryContext = {
   readonly address: string
   /** What it speaks now and on which HTTP port, or undefined while it is unreachable. */
   readonly speaks: () => { readonly encryption: string; readonly httpPort: number } | undefined
+  /** Called when a probe of the newer discovery has arrived. */
+  readonly discovered?: () => void
 }
 
 export async function openDiscovery(
@@ -53,10 +55,11 @@ function answerLegacy({ device, speaks }: DiscoveryContext, message: Buffer): Bu
   return xorSeal(JSON.stringify(device.model.dialect.answer(bench, { system: { get_sysinfo: {} } })))
 }
 
-function answerKlap({ device, address, speaks }: DiscoveryContext, message: Buffer): Buffer | undefined {
+function answerKlap({ device, address, speaks, discovered }: DiscoveryContext, message: Buffer): Buffer | undefined {
   const now = speaks()
   const asks = message.length >= HEADER_BYTES && message.readUInt32BE() === 0x02000001
   if (now === undefined || now.encryption === 'XOR' || !asks) return undefined
+  discovered?.()
   const isIot = device.model.type.startsWith('IOT.')
   const result = {
     device_id: device.strip.deviceId.slice(0, 32).toLowerCase(),

@@ -22,6 +22,10 @@ export type StripFaults = {
   sessionTimeoutSeconds: number
   /** An OFF ends the outlet's countdown, as reported of a KP115. */
   offCancelsTimer: boolean
+  /** After a power loss the HTTP port stays closed until a discovery datagram arrives, as on a P110 with firmware 1.4.6. */
+  deafUntilDiscovered: boolean
+  /** Fields that are added to what a Tapo outlet reports about itself. */
+  tapoInfo: Readonly<Record<string, unknown>>
   /** 1: the earliest firmware, which wants the password itself rather than its hash. */
   aesLoginVersion: 1 | 2
   /** The TPAP passcode is name and password, rather than a hash of the password alone. */
@@ -42,6 +46,8 @@ export const NO_FAULTS: StripFaults = {
   meter: 'milli',
   sessionTimeoutSeconds: 86_400,
   offCancelsTimer: false,
+  deafUntilDiscovered: false,
+  tapoInfo: {},
   aesLoginVersion: 2,
   tpapUsesName: false,
   tpapAnswers: {},

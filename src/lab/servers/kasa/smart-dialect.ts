@@ -51,7 +51,7 @@ function answer(hardware: Hardware, bench: Bench, { method, params }: Reply, out
   return isObject(params) ? answerCountdown(bench, method, params, outlet) : BAD_PARAMETERS
 }
 
-function describe({ model, isStrip }: Hardware, { strip }: Bench, outlet: Outlet | undefined): Reply {
+function describe({ model, isStrip }: Hardware, { strip, faults }: Bench, outlet: Outlet | undefined): Reply {
   const device = {
     device_id: strip.deviceId,
     type: 'SMART.TAPOPLUG',
@@ -61,6 +61,7 @@ function describe({ model, isStrip }: Hardware, { strip }: Bench, outlet: Outlet
     mac: MAC,
     nickname: base64(outlet?.alias ?? strip.name),
     device_on: outlet?.on,
+    ...(outlet && faults.tapoInfo),
   }
   if (outlet === undefined || !isStrip) return device
   return {

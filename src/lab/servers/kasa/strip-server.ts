@@ -48,6 +48,7 @@ export class StripServer {
   #transport: Transport
   #credentials: Credentials
   #seenBoots: number
+  #isDeaf = false
   #seenIdentity: string
   #klap!: Listener
   #legacy!: Listener
@@ -155,6 +156,7 @@ export class StripServer {
     if (this.#strip.boots !== this.#seenBoots) {
       // Power-cycling the strip closes the legacy port that the account's switch had opened.
       this.#seenBoots = this.#strip.boots
+      this.#isDeaf = this.faults.deafUntilDiscovered
       if (this.#transport === 'legacy-xor') this.#transport = this.#home
       this.expireSessions()
     }
@@ -165,7 +167,7 @@ export class StripServer {
     const reachable = this.#reachable()
     const legacy = this.#transport === 'legacy-xor'
     await Promise.all([
-      this.#klap.set(reachable ? (legacy ? 'closed' : 'answering') : 'silent'),
+      this.#klap.set(reachable ? (legacy || this.#isDeaf ? 'closed' : 'answering') : 'silent'),
       this.#legacy.set(reachable ? (legacy ? 'answering' : 'closed') : 'silent'),
     ])
   }
@@ -212,6 +214,11 @@ export class StripServer {
       {
         device: this.#device,
         address: this.address,
+        discovered: () => {
+          if (!this.#isDeaf) return
+          this.#isDeaf = false
+          this.follow().catch(() => {})
+        },
         speaks: () =>
           this.#reachable() ? { encryption: ENCRYPTION[this.#transport], httpPort: this.#klap.port } : undefined,
       },

@@ -1,0 +1,47 @@
+import { generateKeyPair, randomBytes } from 'node:crypto'
+import { createSocket } from 'node:dgram'
+import { isIPv6 } from 'node:net'
+import { promisify } from 'node:util'
+import { crc32 } from 'node:zlib'
+
+export const DISCOVERY_PORT_V2 = 20_002
+
+/**
+ * The fixed probe of the newer discovery: version 2, no payload, CRC-32 of the header at its end. The answer is a
+ * header of 16 bytes, then JSON in clear. As python-kasa documents it.
+ */
+export const PROBE_V2 = Buffer.from('020000010000000000000000463cb5d3', 'hex')
+
+let keyedProbe: Promise<Buffer> | undefined
+
+/**
+ * Sends discovery datagrams to one device, without waiting for an answer. After a power loss, a Tapo plug with firmware
+ * 1.4.6 keeps its HTTP port closed until it has been discovered. Reports do not say which of the two probes it needs, so
+ * both are sent.
+ */
+export function wake(address: string): void {
+  send(PROBE_V2, address)
+  keyedProbe ??= createKeyedProbe()
+  keyedProbe.then((probe) => send(probe, address)).catch(() => {})
+}
+
+/** Errors are ignored: the next request reports that the device is still unreachable. */
+function send(datagram: Buffer, address: string): void {
+  const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4').unref()
+  socket.once('error', () => socket.close())
+  socket.send(datagram, DISCOVERY_PORT_V2, address, () => socket.close())
+}
+
+/** The probe that carries an RSA key, as `_AesDiscoveryQuery` of python-kasa builds it. */
+async function createKeyedProbe(): Promise<Buffer> {
+  const { publicKey } = await promisify(generateKeyPair)('rsa', { modulusLength: 2048 })
+  const payload = Buffer.from(
+    JSON.stringify({ params: { rsa_key: publicKey.export({ type: 'spki', format: 'pem' }) } }),
+  )
+  // Version, type, operation, length, flags and padding; a serial number; the value that stands in for the checksum.
+  const header = [Buffer.from('0200000100001100', 'hex'), randomBytes(4), Buffer.from('5a6b7c8d', 'hex')]
+  const probe = Buffer.concat([...header, payload])
+  probe.writeUInt16BE(payload.length, 4)
+  probe.writeUInt32BE(crc32(probe), 12)
+  return probe
+}
