@@ -20,6 +20,7 @@ export const outlet = z.object({
   offByUs: z.boolean().describe('the watchdog turned it off and must turn it on again'),
   deviceTimer: future.optional().describe('when a timer inside the device turns it on'),
   offByPersonSince: past.optional(),
+  tripped: z.string().optional().describe('why the protection of its device has turned it off'),
   offOnPurpose: z.object({ by: z.string(), since: past }).optional(),
 })
 export type Outlet = z.infer<typeof outlet>
@@ -33,6 +34,7 @@ export const device = z.object({
   identityOk: z.boolean().optional().describe('whether it is the device that was pinned'),
   pinned: z.object({ deviceId: z.string(), model: z.string(), since: past }).optional(),
   lastError: problem.optional(),
+  faults: z.array(problem).optional().describe('why outlets that feed hosts cannot be relied on'),
 })
 export type Device = z.infer<typeof device>
 

@@ -4,8 +4,12 @@ import { SOCKET_NAME } from '../api/socket-name.ts'
 import { REGISTRIES, registered } from '../app/registry.ts'
 import type { Configuration, PowerDeviceConfiguration } from '../config/configuration.ts'
 import { toPolicy } from '../config/policy.ts'
-import { type OutletDoubt, type OutletFacts, outletDoubts, remedyFor } from '../core/power/outlet-doubts.ts'
+import { policyIndex } from '../core/policy-index.ts'
+import { type OutletFacts, outletDoubts, remedyFor } from '../core/power/outlet-doubts.ts'
+import { outletFaults } from '../core/power/outlet-faults.ts'
+import { outletKey } from '../core/power/types.ts'
 import type { Pin } from '../core/state/types.ts'
+import { feedingOutlets, withUnlisted } from '../engine/unlisted-outlets.ts'
 import type { DeviceIdentity, PowerDevice } from '../ports/power-device.ts'
 import { openOffline } from '../store/offline.ts'
 import { Client } from './client.ts'
@@ -13,7 +17,7 @@ import { Client } from './client.ts'
 const ASKING_MS = 20_000
 
 export type Compared = {
-  readonly doubts: readonly { readonly code: OutletDoubt['code']; readonly sentence: string; readonly remedy: string }[]
+  readonly doubts: readonly { readonly code: string; readonly sentence: string; readonly remedy: string }[]
   /** Devices of which nothing is known, each with the reason. */
   readonly unheard: readonly string[]
 }
@@ -27,19 +31,26 @@ export async function compareOutlets(configuration: Configuration, asksDevices: 
   const heard = await heardBefore(configuration.stateDirectory)
   const pins: Record<string, Pin> = { ...heard.pins }
   const unheard: string[] = []
+  const faults: Compared['doubts'][number][] = []
   for (const device of configuration.powerDevices) {
-    const feeds = policy.hosts.some(({ levels }) => levels.flat().some((ref) => ref.device === device.name))
-    if (!feeds) continue
-    const asked = asksDevices ? await ask(device) : undefined
-    if (typeof asked === 'object') pins[device.name] = asked
-    else if (asked !== undefined) unheard.push(asked)
+    const feeding = feedingOutlets(policy, device.name)
+    if (feeding.length === 0) continue
+    const asked = asksDevices ? await ask(device, feeding) : undefined
+    if (typeof asked === 'object') {
+      pins[device.name] = asked.pin
+      for (const reading of asked.outlets) {
+        const ref = { device: device.name, outlet: reading.outlet }
+        const [host] = policyIndex(policy).hostsOfOutlet(outletKey(ref))
+        if (host !== undefined) faults.push(...outletFaults(ref, host.name, reading))
+      }
+    } else if (asked !== undefined) unheard.push(asked)
     else if (pins[device.name] === undefined && (await create(device)).listsAll === true) unheard.push(notAsked(device))
   }
   const facts: OutletFacts = { policy, pins, hosts: heard.hosts }
   const doubts = policy.hosts.flatMap((host) =>
     outletDoubts(facts, host).map(({ code, sentence }) => ({ code, sentence, remedy: remedyFor(code, host.name) })),
   )
-  return { doubts, unheard }
+  return { doubts: [...doubts, ...faults], unheard }
 }
 
 function create({ name, driver, settings }: PowerDeviceConfiguration): Promise<PowerDevice> {
@@ -61,12 +72,14 @@ async function heardBefore(directory: string): Promise<Pick<OutletFacts, 'pins' 
   return loaded?.ok === true ? loaded.snapshot : { pins: {}, hosts: {} }
 }
 
-/** Its answer as the watchdog would pin it, or why there is none. */
-async function ask(configuration: PowerDeviceConfiguration): Promise<Pin | string> {
+/** Returns the device's answer as the watchdog would pin it and its outlets, or the reason why there is no answer. */
+async function ask(configuration: PowerDeviceConfiguration, feeding: readonly string[]) {
   const device = await create(configuration)
   const found = await device.identify(AbortSignal.timeout(ASKING_MS))
+  const signal = AbortSignal.timeout(ASKING_MS + configuration.slowestCommandMs)
+  const outlets = found.ok ? await withUnlisted(device, found.value.outlets, feeding, signal) : []
   await device.close()
-  return found.ok ? pinOf(device.name, found.value, device.listsAll === true) : found.error.sentence
+  return found.ok ? { pin: pinOf(device.name, found.value, device.listsAll === true), outlets } : found.error.sentence
 }
 
 function pinOf(device: string, { deviceId, model, outlets }: DeviceIdentity, areAll: boolean): Pin {

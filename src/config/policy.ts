@@ -38,7 +38,7 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
     references: configuration.references.map((reference) => {
       return { ...reference, channels: reference.channels.map(({ name }) => name) }
     }),
-    devices: powerDevices.map(({ endpoint, settings, outlets, ...device }) => {
+    devices: powerDevices.map(({ endpoint, secretInClear, settings, outlets, ...device }) => {
       return { outlets: outletsOf(outlets, refs.get(device.name) ?? []), ...device }
     }),
   })

@@ -189,6 +189,7 @@ function deviceOf(parsed: unknown, { drivers }: Registries) {
     /** The output of the driver's own schema: only its driver knows what is in it. */
     settings: settings as unknown,
     slowestCommandMs: declaration.slowestCommandMs(settings),
+    secretInClear: declaration.secretInClear?.(settings),
     /** Those that were listed; `toPolicy` adds those that hosts use. */
     outlets,
   } as const

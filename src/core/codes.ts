@@ -128,6 +128,7 @@ export const EVENT_CODES = {
   'identity-pinned': ['info', 'A power device was seen for the first time and its identity pinned.'],
   'identity-mismatch': ['critical', 'A power device is not the one that was pinned.'],
   'power-device-unreachable': ['critical', 'A power device is not responding.'],
+  'outlet-fault': ['warning', 'An outlet cannot be relied on, although its power device responds.'],
   'power-device-back': ['info', 'A power device answers again.'],
   'mapping-suspect': [
     'critical',

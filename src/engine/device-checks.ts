@@ -2,6 +2,7 @@ import type { DeviceLook } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { DeviceQueues } from './device-queues.ts'
 import type { Engine } from './engine.ts'
+import { feedingOutlets } from './unlisted-outlets.ts'
 
 /** Taking in what the looks have found may use so much of the time: one part of so many. */
 const REST = 20
@@ -39,7 +40,7 @@ export class DeviceChecks {
   /** A device that a power operation is using is left to the operation: its own commands show how it is. */
   async #check(device: string): Promise<void> {
     if (this.#isOwed(device) || this.#inUse(device)) return
-    const look = await this.#queues.look(device)
+    const look = await this.#queues.look(device, feedingOutlets(this.#engine.state.policy, device))
     if (this.#closing.signal.aborted || (!look.ok && look.code === 'aborted')) return
     if (look.ok) {
       const { identity, readings, areAll } = look

@@ -11,6 +11,7 @@ import {
   type OutletReading,
   type PowerDevice,
 } from '../ports/power-device.ts'
+import { withUnlisted } from './unlisted-outlets.ts'
 
 /** What a look at a whole device found. */
 export type Look = Result<
@@ -114,7 +115,7 @@ export class DeviceQueues {
   }
 
   /** Identity and readings of a whole device. Never rejects. */
-  look(name: string): Promise<Look> {
+  look(name: string, wanted: readonly string[] = []): Promise<Look> {
     const device = this.#devices.get(name)
     if (device === undefined) {
       return Promise.resolve(failure('unmapped', `The power device ${name} is not configured.`))
@@ -122,21 +123,23 @@ export class DeviceQueues {
     const cancel = new AbortController()
     if (this.#closing.signal.aborted) cancel.abort()
     this.#looks.set(name, cancel)
-    return this.#queue(name, () => this.#lookAt(device, cancel.signal))
+    return this.#queue(name, () => this.#lookAt(device, wanted, cancel.signal))
       .catch((error: unknown): Look => failure(DRIVER_FAILED, driverFailed(name, error)))
       .finally(() => {
         if (this.#looks.get(name) === cancel) this.#looks.delete(name)
       })
   }
 
-  async #lookAt(device: PowerDevice, signal: AbortSignal): Promise<Look> {
+  async #lookAt(device: PowerDevice, wanted: readonly string[], signal: AbortSignal): Promise<Look> {
     const identity = await device.identify(signal)
     if (!identity.ok) return failedLook(identity.error)
     const all = await device.readAll(signal)
     if (!all.ok) return failedLook(all.error)
+    const outlets = await withUnlisted(device, all.value, wanted, signal)
+    if (signal.aborted && outlets !== all.value) return failure('aborted', 'The check was cancelled.')
     const at = this.#clock.now()
     const readings: Record<string, Reading> = {}
-    for (const outlet of all.value) readings[outlet.outlet] = readingOf(outlet, at)
+    for (const outlet of outlets) readings[outlet.outlet] = readingOf(outlet, at)
     const { deviceId, model } = identity.value
     return { ok: true, identity: { deviceId, model }, readings, areAll: device.listsAll === true }
   }
@@ -220,8 +223,8 @@ function driverFailed(device: string, error: unknown): string {
   return `The driver of ${device} failed: ${error instanceof Error ? error.message : String(error)}`
 }
 
-function readingOf({ state, watts, alias }: OutletReading, at: At): Reading {
-  return { state, at, watts, alias }
+function readingOf({ state, watts, alias, faults }: OutletReading, at: At): Reading {
+  return { state, at, watts, alias, faults }
 }
 
 function resultOf({ code, sentence, mayHaveLanded }: DeviceError): CommandResult {

@@ -1,7 +1,8 @@
+import type { ReportedFault } from '../core/power/types.ts'
 import type { DeviceSetup } from './device-setup.ts'
 import type { SettingsSchema } from './settings.ts'
 
-export { OFF_LEAVES_WITHIN_MS } from '../core/power/types.ts'
+export { OFF_LEAVES_WITHIN_MS, type ReportedFault } from '../core/power/types.ts'
 
 /** Why a device call failed. Stable: also a metric label. */
 export const DEVICE_ERROR_CODES = [
@@ -39,6 +40,16 @@ export type OutletReading = {
   /** Watts drawn; missing where there is no meter. */
   readonly watts?: number
   readonly alias?: string
+  /** What the device's status and settings say against this outlet. Missing if there is nothing. */
+  readonly faults?: readonly ReportedFault[]
+}
+
+/** Builds `faults` from the cause of each kind. Kinds whose cause is false or undefined are left out. */
+export function reportedFaults(
+  causes: Partial<Record<ReportedFault['kind'], string | false>>,
+): readonly ReportedFault[] | undefined {
+  const faults = Object.entries(causes).flatMap(([kind, cause]) => (cause ? [{ kind, cause } as ReportedFault] : []))
+  return faults.length === 0 ? undefined : faults
 }
 
 export type DeviceIdentity = {
@@ -92,6 +103,9 @@ export type Addressing = {
   readonly hub?: string
 }
 
+/** How a secret travels unencrypted: the address that it goes `to`, a phrase such as `over plain HTTP`, and what to do. */
+export type SecretInClear = { readonly to: string; readonly how: string; readonly remedy: string }
+
 /** Declares a kind of power device. */
 export interface PowerDriver<Settings = unknown> {
   readonly driver: string
@@ -101,6 +115,8 @@ export interface PowerDriver<Settings = unknown> {
   addressing(written: Readonly<Record<string, unknown>>): Addressing
   /** What the driver talks to (an address, a program): changing it retargets every host on the device. */
   endpoint(settings: Settings): string
+  /** Undefined if these settings send no secret unencrypted. Missing if the driver never does. */
+  secretInClear?(settings: Settings): SecretInClear | undefined
   /** The longest that one OFF or ON can take, retries included: ambiguity settles after this, milliseconds. */
   slowestCommandMs(settings: Settings): number
   /** Imports the implementation. Nothing is sent yet, and no secret is revealed. */

@@ -21,6 +21,12 @@ export async function httpRequest(request: HttpCall, call: Call): Promise<Outcom
   return failed(code, answer.sentence, answer.mayHaveArrived && call.mayLeave !== undefined)
 }
 
+/** Returns the port to which an answer redirects, or undefined if it is not a redirect to HTTPS. */
+export function httpsPortOf({ status, headers }: HttpAnswer): number | undefined {
+  const target = status >= 300 && status < 400 ? URL.parse(String(headers.location)) : null
+  return target?.protocol === 'https:' ? Number(target.port || 443) : undefined
+}
+
 /**
  * The JSON of a 2xx answer in the given shape. `loginRefused` is the clause for a 401 or 403. The body of a failure is
  * never quoted: it may repeat the request, and with it a secret.
@@ -37,7 +43,9 @@ export function jsonOf<T>(
   if (status === 401 || status === 403) return failed('credentials-refused', loginRefused)
   if (status >= 502 && status <= 504) return failed('unreachable', `it is unavailable (HTTP ${status})`, switches)
   if (status >= 300) {
-    const hint = status === 404 ? '; check the address and the driver' : status < 400 ? ', a redirect' : ''
+    const redirect =
+      httpsPortOf(answer.value) === undefined ? ', a redirect' : ', a redirect to HTTPS: configure that address'
+    const hint = status === 404 ? '; check the address and the driver' : status < 400 ? redirect : ''
     return failed('refused', `it answers HTTP ${status}${hint}`, switches)
   }
   const parsed = shape.safeParse(parseJson(text))

@@ -132,6 +132,7 @@ const pins = z.looseObject({
 const outlets = z.looseObject({
   key: z.string(),
   personOffSince: at.optional(),
+  tripped: z.string().optional(),
   offOnPurpose: z.looseObject({ by: z.string(), at }).optional(),
   lastState: z.enum(['on', 'off', 'unknown']).optional(),
 })

@@ -18,9 +18,15 @@ export function outletRemarks(outlet: Outlet): string {
     outlet.offByUs ? 'turned off by the watchdog, will be turned on again' : '',
     outlet.deviceTimer === undefined ? '' : `its own timer turns it on ${until(outlet.deviceTimer.inMs)}`,
     outlet.offOnPurpose === undefined ? '' : `off at the request of ${outlet.offOnPurpose.by}`,
-    outlet.offByPersonSince === undefined ? '' : `turned off by hand ${span(outlet.offByPersonSince.agoMs)} ago`,
+    outlet.offByPersonSince === undefined
+      ? ''
+      : `turned off ${offBy(outlet)} ${span(outlet.offByPersonSince.agoMs)} ago`,
   ]
   return remarks.filter((remark) => remark !== '').join('; ')
+}
+
+function offBy({ tripped }: Outlet): string {
+  return tripped === undefined ? 'by hand' : `by its device (${tripped})`
 }
 
 export function deviceState({ reachable, lastError }: Device): string {

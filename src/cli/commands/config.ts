@@ -11,7 +11,7 @@ export function configCommand(cli: Cli): Command {
     .description('say what is wrong or risky; exits with 0 only if nothing is wrong')
     .argument('[file]', 'default: --config, or the file that the watchdog would use')
     .option('--strict', 'treat risks and warnings as errors')
-    .option('--devices', 'ask the power devices what their outlets are called; nothing is switched')
+    .option('--devices', 'ask the power devices for the names, states and faults of their outlets; nothing is switched')
     .action(async (file: string | undefined, options: CheckOptions) => cli.end(await check(cli, file, options)))
   config
     .command('show')

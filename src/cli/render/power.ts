@@ -36,10 +36,10 @@ export function stateStyle(state: Outlet['state']): Style {
   return state === 'on' ? 'green' : state === 'off' ? 'red' : 'yellow'
 }
 
-/** One line a device: whether it answers, and whether it is the one that was pinned. */
+/** For each device: whether it answers, whether it is the one that was pinned, and the faults of its outlets. */
 export function deviceLines(devices: readonly Device[], { paint, columns }: Canvas): string[] {
   const width = Math.max(0, ...devices.map(({ name }) => name.length))
-  return devices.map((device) => {
+  return devices.flatMap((device) => {
     const answers = paint(
       device.reachable === null ? 'yellow' : device.reachable ? 'green' : 'red',
       deviceState(device),
@@ -50,7 +50,9 @@ export function deviceLines(devices: readonly Device[], { paint, columns }: Canv
         : device.pinned === undefined
           ? 'not pinned yet'
           : `${device.pinned.model} ${device.pinned.deviceId.slice(0, 8)}, pinned`
-    return wrap(`${device.name.padEnd(width)}  ${device.driver}  ${answers}  ${identity}`, columns, '    ')
+    const faults = (device.faults ?? []).map(({ sentence }) => `    ${paint('yellow', sentence)}`)
+    const lines = [`${device.name.padEnd(width)}  ${device.driver}  ${answers}  ${identity}`, ...faults]
+    return lines.map((line) => wrap(line, columns, '    '))
   })
 }
 

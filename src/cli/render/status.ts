@@ -166,8 +166,8 @@ function references(status: Status, paint: Paint): string[] {
   })
 }
 
-function isOdd({ reachable, identityOk }: Status['devices'][number]): boolean {
-  return reachable !== true || identityOk === false
+function isOdd({ reachable, identityOk, faults }: Status['devices'][number]): boolean {
+  return reachable !== true || identityOk === false || faults !== undefined
 }
 
 /** Outlets that feed no host are in `outlets list`; here are those with something to say. */

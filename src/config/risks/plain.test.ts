@@ -23,6 +23,7 @@ const channel = (settings: string) => `${HOSTS}channels: [{ name: it, ${settings
 const heartbeat = (settings: string) => `${HOSTS}heartbeats: [{ name: it, ${settings} }]\n`
 const ups = (more: string) =>
   `${HOSTS}ups: { units: [{ name: it, login: { username: a, password: ${SECRET} }, ${more} }] }\n`
+const device = (settings: string) => `${HOSTS}powerDevices: [{ name: it, ${settings} }]\n`
 const fence = (agent: string, options: string) =>
   `${HOSTS}powerDevices: [{ name: it, driver: fence, agent: ${agent}, options: { username: a, password: ${SECRET}, ${options} } }]\n`
 
@@ -47,6 +48,10 @@ describe('a secret that others can read on the way', () => {
       'Redfish',
       `${HOSTS}powerDevices: [{ name: it, driver: redfish, address: 10.0.0.9, https: false, username: a, password: ${SECRET} }]`,
     ],
+    ['Tasmota', device(`driver: tasmota, address: 10.0.0.9, password: ${SECRET}`)],
+    ['Shelly', device(`driver: shelly, address: 10.0.0.9, password: ${SECRET}`)],
+    ['Home Assistant', device(`driver: home-assistant, url: 'http://ha.lan', entity: light.a, token: ${SECRET}`)],
+    ['a PDU', device(`driver: nut, server: 10.0.0.9, upsName: pdu, username: a, password: ${SECRET}`)],
     ['telnet', fence('fence_apc', 'ip: 10.0.0.9')],
     ['HTTP of an agent', fence('fence_vmware_soap', 'ip: 10.0.0.9')],
     ['HTTP as ordered', fence('fence_pve', 'ip: 10.0.0.9, ssl: false')],
@@ -67,6 +72,8 @@ describe('a secret that others can read on the way', () => {
     ['no secret', channel("type: webhook, url: 'http://10.0.0.9/x'")],
     ['a signature alone', channel(`type: webhook, url: 'http://10.0.0.9/x', signingSecret: ${SECRET}`)],
     ['upsd with TLS', ups('server: 10.0.0.9, tls: { verify: false }')],
+    ['a digest', device(`driver: shelly, address: 10.0.0.9, digestOnly: true, password: ${SECRET}`)],
+    ['Tasmota without a password', device('driver: tasmota, address: 10.0.0.9')],
     ['upsd here', ups('server: localhost')],
     ['an agent by ssh', fence('fence_apc', 'ip: 10.0.0.9, ssh: true')],
     ['an agent with TLS', fence('fence_vmware_soap', 'ip: 10.0.0.9, ssl-insecure: 1')],

@@ -9,23 +9,22 @@ const LOOPBACK = /^(?:127(?:\.\d+){3}|\[?::1\]?|\[?::ffff:(?:127\.|7f)[\d.a-f:]*
 const ADDRESS_KEYS = ['url', 'failUrl', 'webhook', 'server', 'servers', 'base', 'apiUrl', 'peer']
 
 /**
- * Secrets that whoever listens on the way can read. Kasa devices are not among them: KLAP proves the password without
- * sending it, and their older protocol has none. Proxmox is only asked by https, and mail servers get no password without
- * TLS.
+ * Secrets that whoever listens on the way can read. The driver of a power device declares that itself. Proxmox is only
+ * asked by https, and mail servers get no password without TLS.
  */
-export const secretInClear: RiskRule = (configuration, surroundings) =>
-  configured(configuration).flatMap(({ name, settings, driver }): Risk[] => {
-    const meant = asMeant(settings, surroundings)
-    const way = driver === 'tasmota' ? tasmotaPlain(meant, surroundings) : wayInClear(meant, surroundings)
-    if (way === undefined) return []
-    return [
-      {
-        code: 'secret-in-clear',
-        sentence: `The secret of ${name} goes ${way.how}: whoever listens on the way can read it.`,
-        remedy: way.remedy,
-      },
-    ]
+export const secretInClear: RiskRule = (configuration, surroundings) => {
+  const devices = configuration.powerDevices.map(({ name, secretInClear: way }) => {
+    return { name, way: way === undefined || staysHere(way.to, surroundings) ? undefined : way }
   })
+  const others = configured({ ...configuration, powerDevices: [] }).map(({ name, settings }) => {
+    return { name, way: wayInClear(asMeant(settings, surroundings), surroundings) }
+  })
+  return [...devices, ...others].flatMap(({ name, way }): Risk[] => {
+    if (way === undefined) return []
+    const sentence = `The secret of ${name} goes ${way.how}: whoever listens on the way can read it.`
+    return [{ code: 'secret-in-clear', sentence, remedy: way.remedy }]
+  })
+}
 
 type Way = { readonly how: string; readonly remedy: string }
 
@@ -37,32 +36,17 @@ function asMeant(settings: unknown, { revealSecrets = false, settingsOfUrl }: Su
 
 function wayInClear(settings: unknown, surroundings: Surroundings): Way | undefined {
   if (!isRecord(settings)) return undefined
-  const { agent, options, upsName, server, tls } = settings
+  const { upsName, server, tls } = settings
   const leaves = (address: unknown) => typeof address === 'string' && !staysHere(address, surroundings)
-  if (typeof agent === 'string' && isRecord(options)) {
-    return holdsSecret(options) && leaves(options.ip ?? options.ipaddr) ? fencePlain(agent, options) : undefined
-  }
   if (upsName !== undefined) {
     if (tls !== undefined || !holdsSecret(settings) || !leaves(server)) return undefined
     return { how: 'to upsd without TLS', remedy: 'Give upsd a certificate, and the UPS here its `tls`.' }
-  }
-  if (settings.https === false && leaves(settings.address)) {
-    return { how: 'over plain HTTP', remedy: 'Remove `https: false`.' }
   }
   const addresses = ADDRESS_KEYS.flatMap((key) => addressesIn(settings[key], surroundings))
   // What only signs a message is not sent with it.
   const { signingSecret: _, ...sent } = settings
   if (!holdsSecret(sent) || !addresses.some((url) => url.protocol === 'http:' && leaves(url.hostname))) return undefined
   return { how: 'over plain HTTP', remedy: 'Use an address with https, or one on this machine.' }
-}
-
-function tasmotaPlain(settings: unknown, surroundings: Surroundings): Way | undefined {
-  if (!isRecord(settings) || !holdsSecret(settings) || staysHere(String(settings.address), surroundings))
-    return undefined
-  return {
-    how: 'over plain HTTP',
-    remedy: 'Use this password nowhere else, and keep the device in a network of its own.',
-  }
 }
 
 function addressesIn(value: unknown, { revealSecrets = false }: Surroundings): URL[] {
@@ -130,39 +114,4 @@ export const apiOpen: RiskRule = ({ http, alerting }: Configuration): Risk[] => 
     remedy: 'Set `http.tls`, put a TLS proxy in front of it and listen on 127.0.0.1, or keep to a network of your own.',
   }
   return [...open, sent]
-}
-
-/** How fence agents speak with a device by default (ClusterLabs/fence-agents 4.17, agents/ and lib/fencing.py.py). */
-const TELNET = words('apc bladecenter brocade drac5 hds_cb hpblade ilo_mp raritan_px3 rsa rsb wti')
-const TELNET_ONLY = words('cdu drac netio raritan sanbox2')
-const HTTP = words('cisco_ucs nutanix_ahv ovm rhevm shelly_gen2 skalar vmware_rest vmware_soap vmware_vcloud')
-const SNMP = words('apc_snmp cisco_mds eaton_snmp emerson ibmblade ifmib intelmodular lindypdu')
-const IPMI = words('ipmilan idrac imm')
-
-function words(text: string): ReadonlySet<string> {
-  return new Set(text.split(' ').map((word) => `fence_${word}`))
-}
-
-/** How a secret of an agent goes where others can read it, and what to do; undefined where it does not. */
-function fencePlain(
-  agent: string,
-  options: Readonly<Record<string, unknown>>,
-): { readonly how: string; readonly remedy: string } | undefined {
-  const name = agent.slice(agent.lastIndexOf('/') + 1).replace(/\.py$/, '')
-  const given = new Map(Object.entries(options).map(([key, value]) => [key.replaceAll('-', '_'), String(value)]))
-  const isOn = (...keys: string[]) => keys.some((key) => /^(?:1|true|yes|on)$/i.test(given.get(key) ?? ''))
-  const isOff = (key: string) => /^(?:0|false|no|off)$/i.test(given.get(key) ?? '')
-  const encrypted = isOn('ssl', 'ssl_secure', 'ssl_insecure')
-  if (TELNET_ONLY.has(name)) return { how: 'by telnet', remedy: 'Keep the device in a network of its own.' }
-  if (TELNET.has(name) && !isOn('ssh', 'secure')) return { how: 'by telnet', remedy: 'Set `ssh: true` in its options.' }
-  if ((HTTP.has(name) || isOff('ssl')) && !encrypted) {
-    return { how: 'over plain HTTP', remedy: 'Set `ssl: true` in its options.' }
-  }
-  const version = given.get('snmp_version') ?? (SNMP.has(name) ? '1' : '3')
-  if (version !== '3')
-    return { how: `by SNMP ${version}`, remedy: 'Set `snmp_version: "3"` in its options, with a user.' }
-  if (IPMI.has(name) && !isOn('lanplus')) {
-    return { how: 'by IPMI 1.5, which encrypts nothing', remedy: 'Set `lanplus: true` in its options.' }
-  }
-  return undefined
 }

@@ -10,6 +10,7 @@ import type { DeviceNow, Input, OutletRecord, Pin, State } from '../state/types.
 import { elapsedMs, later } from '../time.ts'
 import { downByPlan } from '../ups/hosts/progress.ts'
 import { hostsCalled, reportOutletDoubts } from './outlet-doubts.ts'
+import { observeFaults, tripOf, turnedOffBy } from './outlet-faults.ts'
 import { endRequest } from './requests.ts'
 import { type DeviceRef, outletKey, type Reading } from './types.ts'
 
@@ -103,6 +104,7 @@ export function observeDevice(
   const identityOk = identity === undefined ? before.identityOk : checkIdentity(draft, device, identity, taken, areAll)
   // What another device says of its outlets is nothing about ours.
   const readings = identityOk === false ? {} : newerThan(before.readings, taken)
+  const known = areAll && identityOk !== false ? onlyOf(taken, before, readings) : { ...before.readings, ...readings }
   draft.put('devicesNow', device, {
     device,
     reachable: true,
@@ -110,7 +112,8 @@ export function observeDevice(
     lastError: undefined,
     failures: 0,
     troubleTold: false,
-    readings: areAll && identityOk !== false ? onlyOf(taken, before, readings) : { ...before.readings, ...readings },
+    readings: known,
+    faults: identityOk === false ? before.faults : observeFaults(draft, before, known),
     highPower: observePower(draft, device, before, readings),
     identityOk,
   } satisfies Record<keyof DeviceNow, unknown>)
@@ -247,7 +250,7 @@ export function suspectMapping(draft: Draft, host: string, sentence: string): vo
   )
 }
 
-/** An outlet that is off without a power operation was turned off by a person. */
+/** An outlet that is off without a power operation was turned off by a person, or by the protection of its device. */
 function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   const key = outletKey(ref)
   const before: OutletRecord = draft.state.outlets[key] ?? { key }
@@ -255,17 +258,22 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   if (reading.state === 'unknown' || (reading.state === 'on' && wasOn) || isBeingSwitched(draft.state, key)) return
   const wasOff = before.offOnPurpose !== undefined || before.personOffSince !== undefined
   if (reading.state === 'on') draft.put('outlets', key, { key, lastState: 'on', timerUntil: before.timerUntil })
+  const tripped = tripOf(reading)
+  // The device may name the cause later than it reports the state.
+  if (reading.state === 'off' && before.personOffSince !== undefined && before.tripped === undefined && tripped) {
+    draft.put('outlets', key, { ...before, tripped })
+  }
   // Only a change is news.
   if (wasOff === (reading.state === 'off')) return
   const about = { device: ref.device, outlet: ref.outlet, host: hostsOn(draft.state, ref)[0]?.name }
   if (reading.state === 'off') {
-    draft.put('outlets', key, { ...before, personOffSince: draft.now, lastState: 'off' })
+    draft.put('outlets', key, { ...before, personOffSince: draft.now, lastState: 'off', tripped })
     const mapped = about.host !== undefined || outletOf(draft.state, ref) !== undefined
     if (mapped) {
       const of = about.host === undefined ? '' : ` of ${about.host}`
       draft.report(
         'person-switched-off',
-        `Outlet ${key}${of} was turned off by someone else: the watchdog leaves it off.`,
+        `Outlet ${key}${of} was turned off ${turnedOffBy({ tripped })}: the watchdog leaves it off.`,
         about,
       )
     }

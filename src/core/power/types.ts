@@ -49,11 +49,21 @@ export function outletList(legs: readonly { readonly ref: DeviceRef }[]): string
 /** What each kind of power operation is called in a sentence. */
 export const OPERATION_NAMES = { cycle: 'power cycle', off: 'power-off', on: 'power-on' } as const
 
+/**
+ * What a device reports against one of its outlets. `cause` is a clause that names the setting or the condition, such as
+ * `PowerLock1 is set`. outlet-faults.ts explains each kind.
+ */
+export type ReportedFault = {
+  readonly kind: 'locked' | 'tripped' | 'auto-off' | 'stays-off' | 'ignores-commands'
+  readonly cause: string
+}
+
 /** One reading of an outlet. `watts` is missing where the device has no meter. */
 export type Reading = {
   readonly state: 'on' | 'off' | 'unknown'
   readonly watts?: number
   readonly alias?: string
+  readonly faults?: readonly ReportedFault[]
   readonly at: At
 }
 

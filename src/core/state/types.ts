@@ -6,6 +6,7 @@ import type { EventCode, Refusal, Severity } from '../codes.ts'
 import type { Evidence, Verdict } from '../evidence/types.ts'
 import type { InheritedDebt, PairInput, PairNow } from '../pair/types.ts'
 import type { Policy, WakeOnLan } from '../policy.ts'
+import type { OutletFault } from '../power/outlet-faults.ts'
 import type { Command, CommandResult, PowerOperation, PowerRequest, Reading } from '../power/types.ts'
 import type { At } from '../time.ts'
 import type { UpdateSight } from '../updates/sight.ts'
@@ -77,6 +78,8 @@ export type OutletRecord = {
   readonly key: string
   /** Off, and not by us. */
   readonly personOffSince?: At
+  /** Why the device's own protection turned it off. Kept until it is on again, since a device that cools down forgets. */
+  readonly tripped?: string
   /** Off by this request, on purpose: turned on again when the request ends. */
   readonly offOnPurpose?: { readonly claim: string; readonly target: string; readonly by: string; readonly at: At }
   readonly lastState?: 'on' | 'off' | 'unknown'
@@ -151,6 +154,8 @@ export type DeviceNow = {
   readonly readings: Readonly<Record<string, Reading>>
   /** Since when an outlet has drawn more than its limit, by outlet. */
   readonly highPower: Readonly<Record<string, { readonly since: At; readonly told: boolean }>>
+  /** What the last check found wrong with outlets that feed hosts, by outlet. */
+  readonly faults?: Readonly<Record<string, readonly OutletFault[]>>
   readonly troubleTold: boolean
   readonly identityOk?: boolean
   readonly failures: number

@@ -108,8 +108,10 @@ export function deviceRows({ devices }: Status, outlets: readonly Outlet[]): Dev
       id: device.name,
       driver: device.driver,
       model: device.pinned?.model,
-      tone: replaced || stale ? 'warning' : device.reachable === null ? 'unknown' : 'ok',
-      sentence: replaced ? 'not the pinned device' : deviceState(device),
+      tone: replaced || stale || device.faults !== undefined ? 'warning' : device.reachable === null ? 'unknown' : 'ok',
+      sentence: replaced
+        ? 'not the pinned device'
+        : [deviceState(device), ...(device.faults ?? []).map(({ sentence }) => sentence)].join(' · '),
       replaced,
       stale,
       outlets: (ofDevice.get(device.name) ?? []).map(outletRow),

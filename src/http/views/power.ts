@@ -82,6 +82,7 @@ function outletOf(device: DevicePolicy, name: string, feeds: Feeding | undefined
       (at) => futureOf(at, now),
     ),
     offByPersonSince: maybe(record?.personOffSince, (at) => pastOf(at, now)),
+    tripped: maybe(record?.personOffSince, () => record?.tripped),
     offOnPurpose: maybe(record?.offOnPurpose, ({ by, at }) => ({ by, since: pastOf(at, now) })),
   }
 }
@@ -90,6 +91,7 @@ export function devicesOf(state: State, now: At): Device[] {
   return state.policy.devices.map(({ name, driver }) => {
     const known = state.devicesNow[name]
     const pin = state.pins[name]
+    const faults = Object.values(known?.faults ?? {}).flat()
     return {
       name,
       driver,
@@ -99,6 +101,10 @@ export function devicesOf(state: State, now: At): Device[] {
       identityOk: known?.identityOk,
       pinned: maybe(pin, ({ deviceId, model, at }) => ({ deviceId, model, since: pastOf(at, now) })),
       lastError: known?.lastError,
+      faults:
+        faults.length === 0
+          ? undefined
+          : faults.map(({ code, sentence, remedy }) => ({ code, sentence: `${sentence} ${remedy}` })),
     }
   })
 }

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { duration, secret } from '../../config/values.ts'
 import type { PowerDriver } from '../../ports/power-device.ts'
+import { secretInClear } from './secret-in-clear.ts'
 
 const ONE_LINE = /^[^\r\n\0]*$/
 const OPTION_NAME = /^[a-z][a-z0-9_-]*$/i
@@ -57,6 +58,7 @@ export const fenceDriver = {
   addressing: () => ({ outlet: 'optional' }),
   // Agents call the address of their device `ip`, older ones `ipaddr`.
   endpoint: ({ agent, options }) => `${agent} ${options.ip ?? options.ipaddr ?? ''}`.trim(),
+  secretInClear,
   slowestCommandMs: (settings) => 2 * (settings.timeout + MARGIN_MS),
   async create(name, settings) {
     const { FenceDevice } = await import('./device.ts')

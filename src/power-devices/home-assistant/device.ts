@@ -72,7 +72,9 @@ class HomeAssistantProtocol implements DeviceProtocol {
   }
 
   async switch({ state }: SwitchCommand, call: Call): Promise<Outcome<void>> {
-    const sent = await this.#service(`switch/turn_${state}`, call)
+    // A service ignores entities of another domain, and still reports success.
+    const [domain] = this.#settings.entity.split('.')
+    const sent = await this.#service(`${domain}/turn_${state}`, call)
     if (this.#last !== undefined && (sent.ok || sent.error.mayHaveLanded)) {
       const doubt = { shown: this.#last, reports: 0 }
       if (this.#last.state !== state) this.#doubt = doubt

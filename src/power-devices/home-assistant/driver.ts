@@ -15,8 +15,8 @@ const schema = z.strictObject({
   token: secret('token').describe('A long-lived access token.'),
   entity: z
     .string()
-    .regex(/^switch\.[a-z0-9_]{1,248}$/, 'one switch entity such as switch.pve1 is expected')
-    .describe('The switch. Each switch is a power device of its own.'),
+    .regex(/^(?:switch|light)\.[a-z0-9_]{1,248}$/, 'one switch or light entity such as switch.pve1 is expected')
+    .describe('The switch, or the light if Home Assistant lists the plug as one. Each is a power device of its own.'),
   powerSensor: z
     .string()
     .regex(/^sensor\.[a-z0-9_]{1,248}$/, 'one sensor entity such as sensor.pve1_power is expected')
@@ -40,6 +40,14 @@ export const homeAssistantDriver = {
   schema,
   addressing: ({ url }) => ({ outlet: 'none', hub: URL.parse(String(url))?.hostname.replace(/^\[|\]$/g, '') }),
   endpoint: ({ url, entity }) => `${url} ${entity}`,
+  secretInClear: ({ url }) =>
+    url.startsWith('http:')
+      ? {
+          to: new URL(url).hostname,
+          how: 'over plain HTTP',
+          remedy: 'Use an address with https, or one on this machine.',
+        }
+      : undefined,
   slowestCommandMs,
   create: async (name, settings) => (await import('./device.ts')).createHomeAssistant(name, settings),
   async setup() {

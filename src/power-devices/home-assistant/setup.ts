@@ -39,9 +39,7 @@ export const setup: DeviceSetup<Hub> = {
         error: { ...states.error, sentence: `Home Assistant at ${hub.url}: ${states.error.sentence}` },
       }
     const byId = new Map(states.value.map((state) => [state.entity_id, state]))
-    const outlets = states.value
-      .filter(({ entity_id }) => /^switch\.\w+$/.test(entity_id))
-      .map((each) => listed(each, byId))
+    const outlets = states.value.filter(mayBePlug).map((each) => listed(each, byId))
     return { ok: true, value: { deviceId: hub.url, model: 'Home Assistant', transport: 'REST API', outlets } }
   },
   search: (network) =>
@@ -50,8 +48,14 @@ export const setup: DeviceSetup<Hub> = {
     }),
 }
 
+/** Hue and some Zigbee integrations list plugs as lights. A light that has colors is a lamp. */
+function mayBePlug({ entity_id, attributes }: EntityState): boolean {
+  if (!/^light\.\w+$/.test(entity_id)) return /^switch\.\w+$/.test(entity_id)
+  return [attributes.supported_color_modes ?? []].flat().every((mode) => mode === 'onoff' || mode === 'brightness')
+}
+
 function listed(entity: EntityState, byId: ReadonlyMap<string, EntityState>): HubSwitch {
-  const stem = entity.entity_id.replace('switch.', 'sensor.')
+  const stem = entity.entity_id.replace(/^\w+/, 'sensor')
   const sensor = SENSOR_SUFFIXES.map((suffix) => byId.get(`${stem}_${suffix}`)).find(
     (each) => wattsOf(each) !== undefined,
   )

@@ -11,11 +11,12 @@ const METER_TRIES = 2
 /** A device as one look found it. */
 export type Seen = Sysinfo & { readonly via: TransportLabel; readonly dialect: Dialect }
 
-export const readingOf = ({ outlet, state, alias }: Outlet, watts?: number): OutletReading => ({
+export const readingOf = ({ outlet, state, alias, faults }: Outlet, watts?: number): OutletReading => ({
   outlet,
   state,
   watts,
   alias,
+  faults,
 })
 
 /** Asks a device what it is and what its outlets draw, and learns its dialect on the way. Changes nothing. */

@@ -45,6 +45,10 @@ export const nutDriver = {
   schema,
   addressing: ({ server }) => ({ outlet: 'required', hub: String(server) }),
   endpoint: ({ upsName, server, port }) => `${upsName}@${server}:${port}`,
+  secretInClear: ({ server, tls }) =>
+    tls
+      ? undefined
+      : { to: server, how: 'to upsd without TLS', remedy: 'Give upsd a certificate, and set `tls` here.' },
   slowestCommandMs,
   create: async (name, settings) => (await import('./device.ts')).createNutOutlets(name, settings),
   setup: async () => (await import('./setup.ts')).setup,

@@ -34,6 +34,8 @@ export const redfishDriver = {
   schema,
   addressing: () => ({ outlet: 'none' }),
   endpoint: (settings) => `${settings.address}:${portOf(settings)} ${settings.system ?? ''}`.trim(),
+  secretInClear: ({ address, https }) =>
+    https ? undefined : { to: address, how: 'over plain HTTP', remedy: 'Remove `https: false`.' },
   slowestCommandMs,
   create: async (name, settings) =>
     (await import('./device.ts')).createRedfish(name, { ...settings, port: portOf(settings) }),

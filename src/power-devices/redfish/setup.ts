@@ -1,13 +1,10 @@
-import { once } from 'node:events'
-import { isIP } from 'node:net'
-import { connect, type TLSSocket } from 'node:tls'
 import { isNetworkAddress } from '../../config/values.ts'
 import type { DeviceSetup, FoundDevice, SearchedNetwork } from '../../ports/device-setup.ts'
 import type { Outcome } from '../../ports/power-device.ts'
+import { learnPin } from '../learn-pin.ts'
 import { searchByUdp } from '../udp-search.ts'
 import { failed } from '../verified-device.ts'
 
-const CONNECT_WITHIN_MS = 15_000
 const SEARCH_TARGET = 'urn:dmtf-org:service:redfish-rest:1'
 
 export const setup: DeviceSetup = {
@@ -35,27 +32,6 @@ export const setup: DeviceSetup = {
     return { ok: true, value }
   },
   search,
-}
-
-/** Trust on first use. A certificate that a known authority has signed is not pinned, so that it can be renewed. */
-async function learnPin(host: string, port: number): Promise<Outcome<{ fingerprint: string } | undefined>> {
-  let socket: TLSSocket | undefined
-  try {
-    socket = connect({ host, port, servername: isIP(host) ? undefined : host, rejectUnauthorized: false })
-    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(CONNECT_WITHIN_MS) })
-    return {
-      ok: true,
-      value: socket.authorized ? undefined : { fingerprint: socket.getPeerCertificate().fingerprint256 },
-    }
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    return failed(
-      'unreachable',
-      `No HTTPS connection to ${host} on port ${port} (${code === 'ABORT_ERR' ? 'timeout' : code}).`,
-    )
-  } finally {
-    socket?.destroy()
-  }
 }
 
 /** By SSDP, as rfSsdpServer.py of DMTF's Redfish-Mockup-Server 1.2.6 answers it. */

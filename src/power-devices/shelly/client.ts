@@ -1,20 +1,23 @@
 import { hash, randomBytes } from 'node:crypto'
 import type { z } from 'zod'
 import type { Outcome } from '../../ports/power-device.ts'
-import { basicAuthorization, httpRequest, jsonOf, originOf } from '../http-request.ts'
+import { basicAuthorization, httpRequest, httpsPortOf, jsonOf, originOf } from '../http-request.ts'
 import type { Call } from '../verified-device.ts'
 import type { ShellySettings } from './driver.ts'
 
+export type ResolvedSettings = ShellySettings & { readonly port: number }
+
 /** Requests to one Shelly, with the login that it last asked for: Basic on Gen 1, digest since Gen 2. */
 export class ShellyClient {
-  readonly #settings: ShellySettings
+  readonly #settings: ResolvedSettings
   #challenge = ''
   #uses = 0
   /** Once it has asked for a digest, whoever answers at this address never gets the password itself. */
-  #knowsDigest = false
+  #knowsDigest: boolean
 
-  constructor(settings: ShellySettings) {
+  constructor(settings: ResolvedSettings) {
     this.#settings = settings
+    this.#knowsDigest = settings.digestOnly
   }
 
   /** A GET, or with a `body` a POST. */
@@ -31,13 +34,27 @@ export class ShellyClient {
     return jsonOf(answer, shape, call, 'it refuses the login: check `password`')
   }
 
-  #send(path: string, call: Call, body?: object) {
-    const { address, port, timeout: timeoutMs } = this.#settings
+  /**
+   * Since firmware 2.0 a Shelly may redirect to HTTPS, with a certificate of its own. Only the port is taken from the
+   * redirect, so a request never goes to another address. Without `tls` that certificate is not checked, which is no
+   * weaker than the plain HTTP that is configured.
+   */
+  async #send(path: string, call: Call, body?: object) {
+    const { address, https, tls } = this.#settings
+    const origin = originOf(address, this.#settings.port, https ? 'https' : 'http')
+    const answer = await this.#request({ origin, tls }, path, call, body)
+    const port = answer.ok && !https ? httpsPortOf(answer.value) : undefined
+    if (port === undefined) return answer
+    return this.#request({ origin: originOf(address, port, 'https'), tls: tls ?? { verify: false } }, path, call, body)
+  }
+
+  #request({ origin, tls }: { origin: string; tls: ShellySettings['tls'] }, path: string, call: Call, body?: object) {
+    const { timeout: timeoutMs } = this.#settings
     const headers: Record<string, string> = body === undefined ? {} : { 'content-type': 'application/json' }
     const authorization = this.#authorization(body === undefined ? 'GET' : 'POST', path)
     if (authorization !== undefined) headers.authorization = authorization
-    const url = `${originOf(address, port)}${path}`
-    return httpRequest({ url, headers, timeoutMs, body: body && JSON.stringify(body) }, call)
+    const url = `${origin}${path}`
+    return httpRequest({ url, headers, tls, timeoutMs, body: body && JSON.stringify(body) }, call)
   }
 
   #authorization(method: string, uri: string): string | undefined {

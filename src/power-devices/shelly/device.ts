@@ -1,5 +1,11 @@
 import { z } from 'zod'
-import type { DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
+import {
+  type DeviceIdentity,
+  type Outcome,
+  type OutletReading,
+  type PowerDevice,
+  reportedFaults,
+} from '../../ports/power-device.ts'
 import {
   type Call,
   type DeviceProtocol,
@@ -9,9 +15,8 @@ import {
   type SwitchCommand,
   VerifiedDevice,
 } from '../verified-device.ts'
-import { ShellyClient } from './client.ts'
-import type { ShellySettings } from './driver.ts'
-import { GEN_1, GEN_2, type Names, type Relay } from './generations.ts'
+import { type ResolvedSettings, ShellyClient } from './client.ts'
+import { GEN_1, GEN_2, type Relay, type RelaySettings, type Setup } from './generations.ts'
 
 /** A state that was read longer ago is not set again: somebody may have turned the outlet on since. */
 const STATE_FRESH_MS = 2000
@@ -28,7 +33,26 @@ const deviceInfo = z.object({
   ver: text,
 })
 
-export function createShelly(name: string, settings: ShellySettings): PowerDevice {
+const PROTECTIONS = new Map([
+  ['overtemp', 'overheating'],
+  ['overpower', 'an overload'],
+  ['overcurrent', 'too much current'],
+  ['overvoltage', 'too high a voltage'],
+  ['undervoltage', 'too low a voltage'],
+])
+
+function faultsOf(errors: readonly string[], settings: RelaySettings | undefined): OutletReading['faults'] {
+  const trip = errors.map((error) => PROTECTIONS.get(error)).find((words) => words !== undefined)
+  const initial = settings?.initialState
+  const followsInput = initial === 'match_input' || initial === 'switch'
+  return reportedFaults({
+    tripped: trip && `it reports ${trip}`,
+    'auto-off': settings?.hasAutoOff && '"auto off" is enabled',
+    'stays-off': initial === 'off' ? 'it is set to start off' : followsInput && 'it is set to follow its input',
+  })
+}
+
+export function createShelly(name: string, settings: ResolvedSettings): PowerDevice {
   const facts = { name, driver: 'shelly', address: settings.address, timing: settings }
   return new VerifiedDevice(facts, new ShellyProtocol(new ShellyClient(settings)))
 }
@@ -40,7 +64,7 @@ export function createShelly(name: string, settings: ShellySettings): PowerDevic
 class ShellyProtocol implements DeviceProtocol {
   readonly #client: ShellyClient
   #generation = GEN_2
-  #names: Names | undefined
+  #setup: Setup | undefined
 
   constructor(client: ShellyClient) {
     this.#client = client
@@ -52,16 +76,18 @@ class ShellyProtocol implements DeviceProtocol {
     const { mac, gen, type, model = type ?? 'Shelly', fw, ver: firmware = fw } = info.value
     this.#generation = gen === 1 ? GEN_1 : GEN_2
     if (only === undefined) {
-      const names = await this.#generation.names(this.#client, call)
-      if (!names.ok) return names
-      this.#names = names.value
+      const setup = await this.#generation.setup(this.#client, call)
+      if (!setup.ok) return setup
+      this.#setup = setup.value
     }
     const relays = await this.#generation.relays(this.#client, call)
     if (!relays.ok) return relays
     if (relays.value.length === 0) return failed('refused', `the ${model} has no relay, or is set up for a cover`)
-    const sharedName = relays.value.length === 1 ? this.#names?.device : undefined
-    const outlets = relays.value.map(({ outlet, on, watts }): OutletReading => {
-      return { outlet, state: on ? 'on' : 'off', watts, alias: this.#names?.relays.get(outlet) ?? sharedName }
+    const sharedName = relays.value.length === 1 ? this.#setup?.device : undefined
+    const outlets = relays.value.map(({ outlet, on, watts, errors }): OutletReading => {
+      const settings = this.#setup?.relays.get(outlet)
+      const faults = faultsOf(errors, settings)
+      return { outlet, state: on ? 'on' : 'off', watts, alias: settings?.name ?? sharedName, faults }
     })
     return { ok: true, value: { deviceId: mac.toUpperCase(), model, firmware, transport: `Gen ${gen}`, outlets } }
   }

@@ -11,42 +11,64 @@ export type Relay = {
   readonly on: boolean
   readonly watts?: number
   readonly hasTimer: boolean
+  /** The protections that have tripped, by the names of Gen 2, such as `overtemp`. */
+  readonly errors: readonly string[]
 }
 
-/** As set in the app: of the device, and of its relays by outlet. */
-export type Names = { readonly device?: string; readonly relays: ReadonlyMap<string, string | undefined> }
+export type RelaySettings = {
+  readonly name?: string
+  /** The state after the device has lost power, in the words of its generation. */
+  readonly initialState?: string
+  readonly hasAutoOff: boolean
+}
+
+/** As set in the app: the name of the device, and the settings of its relays by outlet. */
+export type Setup = { readonly device?: string; readonly relays: ReadonlyMap<string, RelaySettings> }
 
 /** What differs between the two APIs. */
 export interface Generation {
   relays(client: ShellyClient, call: Call): Promise<Outcome<readonly Relay[]>>
-  names(client: ShellyClient, call: Call): Promise<Outcome<Names>>
+  setup(client: ShellyClient, call: Call): Promise<Outcome<Setup>>
   set(client: ShellyClient, command: SwitchCommand, call: Call): Promise<Outcome<unknown>>
 }
 
 const watts = z.number().nonnegative().optional().catch(undefined)
 const named = z.object({ name: z.string().nullish().transform(deviceText) })
 
-const relay = z.object({ ison: z.boolean(), has_timer: z.boolean().default(false) })
+const word = z.string().optional().catch(undefined)
+const flag = z.boolean().catch(false)
+
+const relay = z.object({
+  ison: z.boolean(),
+  has_timer: z.boolean().default(false),
+  overpower: flag,
+  overtemperature: flag,
+})
 const gen1Relays = z
   .object({
     relays: z.array(relay).default([]),
+    overtemperature: flag,
     meters: z.array(z.object({ power: watts, is_valid: z.boolean().optional(), total: watts })).catch([]),
   })
-  .transform(({ relays, meters }) =>
-    relays.map(({ ison, has_timer }, index): Relay => {
+  .transform(({ relays, meters, overtemperature: isHot }) =>
+    relays.map(({ ison, has_timer, overpower, overtemperature }, index): Relay => {
       const meter = meters.length === relays.length ? meters[index] : undefined
       // A model without a meter reports a constant and no energy total. Taken for a reading, 0 W would block recovery.
       const measures = meter?.total !== undefined && meter.is_valid !== false
-      return { outlet: String(index), on: ison, hasTimer: has_timer, watts: measures ? meter.power : undefined }
+      const errors = [...(isHot || overtemperature ? ['overtemp'] : []), ...(overpower ? ['overpower'] : [])]
+      return { outlet: String(index), on: ison, hasTimer: has_timer, errors, watts: measures ? meter.power : undefined }
     }),
   )
-const gen1Names = named.extend({ relays: z.array(named).default([]) }).transform(({ name, relays }) => {
-  return { device: name, relays: new Map(relays.map((each, index) => [String(index), each.name])) }
+const gen1RelaySettings = named
+  .extend({ default_state: word, auto_off: z.number().catch(0) })
+  .transform(({ name, default_state, auto_off }) => ({ name, initialState: default_state, hasAutoOff: auto_off > 0 }))
+const gen1Setup = named.extend({ relays: z.array(gen1RelaySettings).default([]) }).transform(({ name, relays }) => {
+  return { device: name, relays: new Map(relays.map((each, index) => [String(index), each])) }
 })
 
 export const GEN_1: Generation = {
   relays: (client, call) => client.ask('/status', gen1Relays, call),
-  names: (client, call) => client.ask('/settings', gen1Names, call),
+  setup: (client, call) => client.ask('/settings', gen1Setup, call),
   set: (client, { outlet, state, onAfterSeconds }, call) => {
     const timer = onAfterSeconds === undefined ? '' : `&timer=${onAfterSeconds}`
     return client.ask(`/relay/${outlet}?turn=${state}${timer}`, relay, call)
@@ -76,22 +98,35 @@ function switches<T>(components: Components, shape: z.ZodType<T>): [string, T][]
   })
 }
 
-const switchStatus = z.object({ output: z.boolean(), apower: watts, timer_duration: z.number().nullish() })
+const switchStatus = z.object({
+  output: z.boolean(),
+  apower: watts,
+  timer_duration: z.number().nullish(),
+  errors: z.array(z.string()).catch([]),
+  source: word,
+})
+const switchSettings = named
+  .extend({ initial_state: word, auto_off: flag })
+  .transform(({ name, initial_state, auto_off }) => ({ name, initialState: initial_state, hasAutoOff: auto_off }))
 const system = z.object({ device: named })
 
 export const GEN_2: Generation = {
   async relays(client, call) {
     const status = await rpc(client, 'Shelly.GetStatus', call)
     if (!status.ok) return status
-    const relays = switches(status.value, switchStatus).map(([outlet, { output, apower, timer_duration }]) => {
-      return { outlet, on: output, watts: apower, hasTimer: (timer_duration ?? 0) > 0 }
-    })
+    const relays = switches(status.value, switchStatus).map(
+      ([outlet, { output, apower, timer_duration, errors, source }]) => {
+        // The error clears when the device has cooled down, but `source` still names what turned the relay off.
+        const causes = output || source === undefined ? errors : [...errors, source]
+        return { outlet, on: output, errors: causes, watts: apower, hasTimer: (timer_duration ?? 0) > 0 }
+      },
+    )
     return { ok: true, value: relays }
   },
-  async names(client, call) {
+  async setup(client, call) {
     const config = await rpc(client, 'Shelly.GetConfig', call)
     if (!config.ok) return config
-    const relays = new Map(switches(config.value, named).map(([outlet, { name }]) => [outlet, name]))
+    const relays = new Map(switches(config.value, switchSettings))
     return { ok: true, value: { device: system.safeParse(config.value.sys).data?.device.name, relays } }
   },
   set: (client, { outlet, state, onAfterSeconds }, call) =>

@@ -1,5 +1,11 @@
 import { z } from 'zod'
-import type { DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../ports/power-device.ts'
+import {
+  type DeviceIdentity,
+  type Outcome,
+  type OutletReading,
+  type PowerDevice,
+  reportedFaults,
+} from '../../ports/power-device.ts'
 import { httpRequest, jsonOf, originOf } from '../http-request.ts'
 import {
   type Call,
@@ -13,20 +19,36 @@ import {
 import type { TasmotaSettings } from './driver.ts'
 
 // Source: Tasmota's CmndStatus, CmndTimedPower (added in 13.3.0.4), HandleHttpCommand and HttpCheckPriviledgedAccess.
+// OpenBeken imitates this API, and answers `{}` to every command that it does not know (JSON_ProcessCommandReply).
 
 const fields = z.record(z.string(), z.unknown())
+
+/** A bit for each relay, as a number or as binary digits. */
+const bits = z.union([
+  z.int(),
+  z
+    .string()
+    .regex(/^[01]{1,32}$/)
+    .transform((digits) => Number.parseInt(digits, 2)),
+])
+
+/** The answer to `PulseTime`. Old firmware reports only the first relay. */
+const pulseTimes = z.union([
+  z.object({ PulseTime: z.object({ Set: z.array(z.number()) }) }).transform(({ PulseTime }) => PulseTime.Set),
+  z.object({ PulseTime1: z.object({ Set: z.number() }) }).transform(({ PulseTime1 }) => [PulseTime1.Set]),
+])
+
+/** What `PulseTime` has shown. Every Tasmota knows that command, so an empty answer comes from other firmware. */
+type Pulses = { readonly times: readonly number[]; readonly isIgnored: boolean }
 
 const status = z.object({
   Status: z.object({
     FriendlyName: z.array(z.unknown()).catch([]),
-    // A bit for each relay, as a number or as binary digits. It serves where `StateText` has replaced ON and OFF.
-    Power: z.union([
-      z.int(),
-      z
-        .string()
-        .regex(/^[01]{1,32}$/)
-        .transform((bits) => Number.parseInt(bits, 2)),
-    ]),
+    // It serves where `StateText` has replaced ON and OFF.
+    Power: bits,
+    PowerLock: bits.catch(0),
+    PowerOnState: z.int().optional().catch(undefined),
+    SaveState: z.int().optional().catch(undefined),
   }),
   StatusFWR: fields,
   StatusNET: z.object({ Mac: z.string().regex(/^[0-9A-F:]{17}$/i) }),
@@ -45,17 +67,19 @@ export function createTasmota(name: string, settings: TasmotaSettings): PowerDev
 /** The timer is `TimedPower`, which can only turn on here. `PulseTime` is never used: it is saved, and turns a relay off. */
 class TasmotaProtocol implements DeviceProtocol {
   readonly #settings: TasmotaSettings
+  #pulses: Pulses = { times: [], isIgnored: false }
 
   constructor(settings: TasmotaSettings) {
     this.#settings = settings
   }
 
-  async look(call: Call): Promise<Outcome<DeviceIdentity>> {
+  async look(call: Call, only?: string): Promise<Outcome<DeviceIdentity>> {
     const answer = await this.#command('Status 0', call)
     if (!answer.ok) return answer
     const { data } = status.safeParse(answer.value)
     if (data === undefined) return failed('malformed-answer', 'its answer is not the status of a Tasmota device')
-    const outlets = outletsOf(data)
+    if (only === undefined) await this.#readPulses(call)
+    const outlets = outletsOf(data, this.#pulses)
     if (outlets.length === 0) return failed('refused', 'it has no relay: check its template')
     const firmware = deviceText(data.StatusFWR.Version)
     return {
@@ -79,7 +103,18 @@ class TasmotaProtocol implements DeviceProtocol {
 
   async disarm(outlet: string, call: Call): Promise<Outcome<void>> {
     const cleared = await this.#command(`TimedPower${outlet}`, call)
-    return cleared.ok ? DONE : cleared
+    if (!cleared.ok) return cleared
+    // Firmware that ignores `TimedPower` would also ignore the OFF that travels with it.
+    const isKnown = Object.keys(cleared.value).some((key) => /^TimedPower/i.test(key))
+    return isKnown ? DONE : failed('not-supported', 'it ignores the command TimedPower')
+  }
+
+  /** Without a value, `PulseTime` only reports. A failure keeps the last answer: it must not stand in the way of an ON. */
+  async #readPulses(call: Call): Promise<void> {
+    const answer = await this.#command('PulseTime', call)
+    if (!answer.ok) return
+    const times = pulseTimes.safeParse(answer.value).data ?? []
+    this.#pulses = { times, isIgnored: Object.keys(answer.value).length === 0 }
   }
 
   async #command(cmnd: string, call: Call): Promise<Outcome<z.output<typeof fields>>> {
@@ -102,7 +137,7 @@ class TasmotaProtocol implements DeviceProtocol {
   }
 }
 
-function outletsOf({ Status, StatusSNS, StatusSTS }: z.output<typeof status>): OutletReading[] {
+function outletsOf({ Status, StatusSNS, StatusSTS }: z.output<typeof status>, pulses: Pulses): OutletReading[] {
   const relays = Object.keys(StatusSTS).filter((key) => /^POWER(?:[1-9]\d?)?$/.test(key))
   const meters = [StatusSNS?.ENERGY.Power ?? []].flat()
   return relays.map((key) => {
@@ -115,6 +150,22 @@ function outletsOf({ Status, StatusSNS, StatusSTS }: z.output<typeof status>): O
       // One meter for a whole strip says nothing about an outlet.
       watts: meters.length === relays.length ? meters[index] : undefined,
       alias: deviceText(Status.FriendlyName[index]),
+      faults: faultsOf(Status, pulses, index),
     }
+  })
+}
+
+/** `PowerOnState`: 0 off, 1 on, 2 toggle, 3 as saved, 4 on and locked, 5 on after `PulseTime`, which it inverts. */
+function faultsOf(settings: z.output<typeof status>['Status'], pulses: Pulses, index: number): OutletReading['faults'] {
+  const { PowerLock, PowerOnState, SaveState } = settings
+  const isLocked = ((PowerLock >>> index) & 1) === 1
+  const pulse = pulses.times[index] ?? 0
+  const startsOff = PowerOnState === 0 || PowerOnState === 2 || (PowerOnState === 5 && pulse === 0)
+  const forgets = PowerOnState === 3 && SaveState === 0
+  return reportedFaults({
+    locked: PowerOnState === 4 ? 'PowerOnState 4 locks the relay' : isLocked && `PowerLock${index + 1} is set`,
+    'auto-off': pulse > 0 && PowerOnState !== 5 && `PulseTime${index + 1} is ${pulse}`,
+    'stays-off': startsOff ? `PowerOnState is ${PowerOnState}` : forgets && 'SetOption0 is off, so it saves no state',
+    'ignores-commands': pulses.isIgnored && 'its firmware acknowledges Tasmota commands that it does not know',
   })
 }

@@ -22,6 +22,12 @@ export const tasmotaDriver = {
   schema,
   addressing: () => ({ outlet: 'required', names: RELAYS }),
   endpoint: ({ address, port }) => `${address}:${port}`,
+  secretInClear: ({ address, password }) =>
+    password && {
+      to: address,
+      how: 'over plain HTTP',
+      remedy: 'Use this password nowhere else, and keep the device in a network of its own.',
+    },
   slowestCommandMs,
   create: async (name, settings) => (await import('./device.ts')).createTasmota(name, settings),
   setup: async () => (await import('./setup.ts')).setup,

@@ -105,6 +105,7 @@ const SAID_BY_ALERTS: ReadonlySet<EventCode> = new Set<EventCode>([
   'host-wedged',
   'host-unknown',
   'high-power',
+  'outlet-fault',
   'power-device-unreachable',
   'identity-mismatch',
 ])

@@ -190,6 +190,30 @@ const EXAMPLES: readonly Example[] = [
     over: 'Outlet strip/1 is within its limit again.',
   },
   {
+    name: 'OutletCannotRecover',
+    labels: { device: 'strip', outlet: '1' },
+    begin: (rig) => rig.device({ faults: { '1': [{ code: 'outlet-locked', sentence: 'Cause.', remedy: 'Fix.' }] } }),
+    why: 'Cause. Fix.',
+    end: (rig) => rig.device({ faults: undefined, readings: { '1': { state: 'on', at: rig.now } } }),
+    over: 'Outlet strip/1 can recover its host again.',
+  },
+  {
+    name: 'OutletTripped',
+    labels: { device: 'strip', outlet: '1' },
+    begin: (rig) => rig.device({ faults: { '1': [{ code: 'outlet-tripped', sentence: 'Cause.', remedy: 'Fix.' }] } }),
+    why: 'Cause. Fix.',
+    end: (rig) => rig.device({ faults: undefined, readings: { '1': { state: 'on', at: rig.now } } }),
+    over: 'Outlet strip/1 is no longer tripped.',
+  },
+  {
+    name: 'OutletStaysOff',
+    labels: { device: 'strip', outlet: '1' },
+    begin: (rig) => rig.device({ faults: { '1': [{ code: 'outlet-stays-off', sentence: 'Cause.', remedy: 'Fix.' }] } }),
+    why: 'Cause. Fix.',
+    end: (rig) => rig.device({ faults: undefined, readings: { '1': { state: 'on', at: rig.now } } }),
+    over: 'Outlet strip/1 comes back on after a power loss.',
+  },
+  {
     name: 'PowerDeviceUnreachable',
     labels: { device: 'strip' },
     begin: (rig) =>

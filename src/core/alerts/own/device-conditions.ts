@@ -1,3 +1,5 @@
+import { type OutletFault, turnedOffBy } from '../../power/outlet-faults.ts'
+import { hostsOn, outletOf } from '../../power/outlets.ts'
 import type { DeviceNow } from '../../state/types.ts'
 import type { Condition, Sight } from './condition.ts'
 import type { ConditionName } from './table.ts'
@@ -9,10 +11,15 @@ type OfDevices = Extract<
   | 'PowerDeviceCredentialsRefused'
   | 'PowerDeviceProtocolUnsupported'
   | 'PowerDeviceIdentityMismatch'
+  | 'OutletCannotRecover'
+  | 'OutletTripped'
+  | 'OutletStaysOff'
   | 'KasaOutletHighPower'
 >
 
 const byDevices: Condition['isTouched'] = (before, after) => before.devicesNow !== after.devicesNow
+
+const protection = ofFaults(['outlet-tripped'], 'has tripped the protection of its device', 'is no longer tripped')
 
 export const deviceConditions: Record<OfDevices, Condition> = {
   PowerDeviceUnreachable: {
@@ -63,6 +70,21 @@ export const deviceConditions: Record<OfDevices, Condition> = {
       `It does not identify itself as ${sight.state.pins[device]?.deviceId ?? 'the pinned one'}: nothing is switched on it. If it was replaced: proxmox-watchdog devices accept ${device}.`,
     end: (_sight, device) => `${device} is the pinned device.`,
   },
+  OutletCannotRecover: ofFaults(
+    ['outlet-unreadable', 'outlet-locked', 'outlet-auto-off'],
+    'cannot recover its host',
+    'can recover its host again',
+  ),
+  OutletStaysOff: ofFaults(['outlet-stays-off'], 'may stay off after a power loss', 'comes back on after a power loss'),
+  OutletTripped: {
+    ...protection,
+    isTouched: (before, after) => before.devicesNow !== after.devicesNow || before.outlets !== after.outlets,
+    // It holds for as long as the outlet is off, even if the device has cooled down.
+    judge: (sight, key, record) => (isOffByTrip(sight, key) ? 'holds' : protection.judge(sight, key, record)),
+    why: (sight, key, record) =>
+      protection.why(sight, key, record) ||
+      `Outlet ${key} was turned off ${turnedOffBy(sight.state.outlets[key])}. Check the device and its load before you turn it on.`,
+  },
   KasaOutletHighPower: {
     isTouched: byDevices,
     judge(sight, subject) {
@@ -94,6 +116,37 @@ function ofDevice(judge: (now: DeviceNow) => Judgement) {
     const now = sight.state.devicesNow[device]
     return now === undefined ? 'unsure' : judge(now)
   }
+}
+
+/** A condition that holds while the last check of an outlet has found one of these faults. */
+function ofFaults(codes: readonly OutletFault['code'][], summary: string, end: string): Condition {
+  const faultsOf = ({ state }: Sight, key: string) => {
+    const { device, outlet } = partsOf(key)
+    return (state.devicesNow[device]?.faults?.[outlet] ?? []).filter(({ code }) => codes.includes(code))
+  }
+  return {
+    isTouched: byDevices,
+    judge(sight, key) {
+      const ref = partsOf(key)
+      if (hostsOn(sight.state, ref).length === 0) return 'ended'
+      if (faultsOf(sight, key).length > 0) return 'holds'
+      // After a restart, the first reading of an unreadable outlet is not a fault yet.
+      const state = sight.state.devicesNow[ref.device]?.readings[ref.outlet]?.state ?? 'unknown'
+      return state === 'unknown' ? 'unsure' : 'over'
+    },
+    summary: (_sight, key) => `Outlet ${key} ${summary}`,
+    why: (sight, key) =>
+      faultsOf(sight, key)
+        .map(({ sentence, remedy }) => `${sentence} ${remedy}`)
+        .join(' '),
+    end: (_sight, key) => `Outlet ${key} ${end}.`,
+  }
+}
+
+function isOffByTrip({ state }: Sight, key: string): boolean {
+  const record = state.outlets[key]
+  if (record?.tripped === undefined || record.personOffSince === undefined) return false
+  return hostsOn(state, partsOf(key)).length > 0 || outletOf(state, partsOf(key)) !== undefined
 }
 
 function lastError({ state }: Sight, device: string): string {

@@ -30,6 +30,7 @@ const OF_DEVICES = known([
   'PowerDeviceProtocolUnsupported',
   'PowerDeviceIdentityMismatch',
 ])
+const OF_OUTLETS = known(['OutletCannotRecover', 'OutletTripped', 'OutletStaysOff'])
 const OF_UNITS = known([
   'UpsOnBattery',
   'UpsLowBattery',
@@ -68,6 +69,9 @@ export function discover(sight: Sight): void {
         break
       case 'devicesNow':
         discoverDevice(sight, change.key)
+        break
+      case 'outlets':
+        if (change.value?.tripped !== undefined) openWhatHolds(sight, OF_OUTLETS, change.key)
         break
       case 'pins':
         discoverNames(sight, change.key)
@@ -170,6 +174,7 @@ function discoverDevice(sight: Sight, device: string): void {
   const now = sight.state.devicesNow[device]
   if (now === undefined) return
   if (now.reachable === false || now.identityOk === false) openWhatHolds(sight, OF_DEVICES, device)
+  for (const outlet in now.faults) openWhatHolds(sight, OF_OUTLETS, `${device}/${outlet}`)
   for (const outlet in now.highPower) {
     if (sight.device(device) !== undefined) open(sight, 'KasaOutletHighPower', `${device}/${outlet}`)
   }

@@ -127,6 +127,8 @@ function addPersons(sight: Sight, notices: AlertUpdate[]): void {
     if (sight.state.outlets[key]?.personOffSince === undefined) continue
     const host = hostsOn(sight.state, partsOf(key))[0]?.name
     if (host === undefined && outletOf(sight.state, partsOf(key)) === undefined) continue
+    // OutletTripped reports this one.
+    if (sight.state.outlets[key]?.tripped !== undefined) continue
     const of = host === undefined ? '' : ` of ${host}`
     const why = `Outlet ${key}${of} was turned off by someone else: the watchdog leaves it off.`
     add(sight, notices, 'OutletSwitchedByPerson', key, why, 'person-switched-off')

@@ -6,6 +6,7 @@ import type { Draft } from '../../state/draft.ts'
 import { recordOf } from '../../state/initial.ts'
 import { later, reached } from '../../time.ts'
 import { createOperation, hostOf, subjectOf } from '../arbiter.ts'
+import { tripOf, turnedOffBy } from '../outlet-faults.ts'
 import { endRequest } from '../requests.ts'
 import { OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../types.ts'
 import { issue, putOperation, slowestMs } from './command.ts'
@@ -52,12 +53,19 @@ function decideToCut(draft: Draft, operation: PowerOperation): void {
   const personOff = operation.legs.find(({ before }) => before?.state === 'off')
   if (personOff !== undefined && operation.kind === 'cycle') {
     const key = outletKey(personOff.ref)
-    draft.put('outlets', key, { key, lastState: 'off', ...draft.state.outlets[key], personOffSince: draft.now })
+    const tripped = tripOf(personOff.before)
+    draft.put('outlets', key, {
+      key,
+      lastState: 'off',
+      tripped,
+      ...draft.state.outlets[key],
+      personOffSince: draft.now,
+    })
     return abandon(
       draft,
       operation,
       'switched-off-by-operator',
-      `Outlet ${key} was already turned off by someone else.`,
+      `Outlet ${key} was already turned off ${turnedOffBy(draft.state.outlets[key])}.`,
     )
   }
   const unread = operation.legs.find(({ before }) => before === undefined || before.state === 'unknown')

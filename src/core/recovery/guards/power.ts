@@ -1,6 +1,7 @@
 import { count, spell } from '../../phrase.ts'
 import { allOutlets, policyIndex } from '../../policy-index.ts'
 import type { OutletDoubt } from '../../power/outlet-doubts.ts'
+import { turnedOffBy } from '../../power/outlet-faults.ts'
 import { outletOf } from '../../power/outlets.ts'
 import { requestsOn } from '../../power/requests.ts'
 import { outletKey, type PowerOperation } from '../../power/types.ts'
@@ -158,7 +159,8 @@ function switchedOff({ state, host }: Situation): string | undefined {
     if (outlet?.offOnPurpose !== undefined)
       return `Outlet ${outletKey(ref)} is off at the request of ${outlet.offOnPurpose.by}.`
     if (outlet?.personOffSince !== undefined) {
-      return `Outlet ${outletKey(ref)} was turned off by someone else. Turn it on when you are done.`
+      const advice = outlet.tripped === undefined ? 'Turn it on when you are done.' : 'Check the device and its load.'
+      return `Outlet ${outletKey(ref)} was turned off ${turnedOffBy(outlet)}. ${advice}`
     }
   }
   return undefined

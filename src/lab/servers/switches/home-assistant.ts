@@ -7,7 +7,6 @@ type Entity = { entity_id: string; state: string; attributes: object; last_chang
 const UNAUTHORIZED = { status: 401, body: '401: Unauthorized' }
 const BAD_REQUEST = { status: 400, body: '400: Bad Request' }
 
-const switchOf = (index: number) => `switch.outlet_${index}`
 const sensorOf = (index: number) => `sensor.outlet_${index}_power`
 
 /**
@@ -17,6 +16,8 @@ const sensorOf = (index: number) => `sensor.outlet_${index}_power`
 export class HomeAssistantServer extends HttpSwitchServer {
   /** `polling` learns of the device on `update_entity` alone. `push` hears its reports, and never notices that it is gone. */
   integration: 'polling' | 'push' = 'polling'
+  /** Some integrations list a plug as a light. */
+  domain: 'switch' | 'light' = 'switch'
   isAssumed = false
   isAdministrator = true
   protected override readonly isHub = true
@@ -26,7 +27,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
 
   settings(token: object, index = 0): Record<string, unknown> {
     const url = `http://${this.address}:${this.port}`
-    return { driver: 'home-assistant', url, token, entity: switchOf(index), powerSensor: sensorOf(index) }
+    return { driver: 'home-assistant', url, token, entity: this.#switchOf(index), powerSensor: sensorOf(index) }
   }
 
   override outletName(): string {
@@ -51,13 +52,17 @@ export class HomeAssistantServer extends HttpSwitchServer {
       case 'POST services':
         return this.#service(
           rest,
-          this.site.strip.outlets.find(({ index }) => switchOf(index) === data.entity_id),
+          this.site.strip.outlets.find(({ index }) => this.#switchOf(index) === data.entity_id),
         )
       case 'POST template':
         return this.#template(String(data.template))
       default:
         return { status: 404, body: '404: Not Found' }
     }
+  }
+
+  #switchOf(index: number): string {
+    return `${this.domain}.outlet_${index}`
   }
 
   #states(id: string | undefined): SwitchAnswer {
@@ -70,12 +75,14 @@ export class HomeAssistantServer extends HttpSwitchServer {
       if (outlet !== undefined && this.integration === 'polling') this.#refresh()
       return { body: [] }
     }
-    if (name !== 'switch/turn_on' && name !== 'switch/turn_off') return BAD_REQUEST
-    if (outlet === undefined || !this.isDeviceReachable) return { body: [] }
-    const on = name === 'switch/turn_on'
+    const [, domain, state] = /^(switch|light)\/turn_(on|off)$/.exec(name ?? '') ?? []
+    if (domain === undefined) return BAD_REQUEST
+    if (outlet === undefined || domain !== this.domain || !this.isDeviceReachable) return { body: [] }
+    const on = state === 'on'
     this.switchRelay(outlet, on)
     // Many integrations show the wanted state until their next poll.
-    if (this.integration === 'polling') this.#write(switchOf(outlet.index), on ? 'on' : 'off', this.#attributes(outlet))
+    if (this.integration === 'polling')
+      this.#write(this.#switchOf(outlet.index), on ? 'on' : 'off', this.#attributes(outlet))
     return { body: [] }
   }
 
@@ -92,7 +99,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
     for (const outlet of this.site.strip.outlets) {
       // No real load is steady.
       const watts = outlet.watts === 0 ? 0 : outlet.watts + (this.#reports % 7) / 20
-      this.#write(switchOf(outlet.index), known(outlet.on ? 'on' : 'off'), this.#attributes(outlet))
+      this.#write(this.#switchOf(outlet.index), known(outlet.on ? 'on' : 'off'), this.#attributes(outlet))
       this.#write(sensorOf(outlet.index), known(watts.toFixed(2)), { unit_of_measurement: 'W', device_class: 'power' })
     }
   }

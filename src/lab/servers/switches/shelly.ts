@@ -10,6 +10,10 @@ const NOT_FOUND = { status: 404, body: 'Not Found' }
 abstract class ShellyServer extends HttpSwitchServer {
   /** The app's "auto off": every ON starts a timer of this length. */
   autoOffSeconds: number | undefined
+  /** The setting for the state after a power loss. Undefined restores the last one. */
+  initialState: string | undefined
+  /** A tripped protection, by its name in Gen 2. */
+  error: 'overtemp' | 'overpower' | undefined
 
   settings(password: object): Record<string, unknown> {
     const login = this.login && { username: this.login.username, password }
@@ -44,13 +48,29 @@ export class ShellyGen1Server extends ShellyServer {
       return { status: 401, headers: { 'www-authenticate': 'Basic realm="Shelly"' }, body: '401 Unauthorized' }
     }
     if (url.pathname === '/settings')
-      return { body: { name: null, relays: outlets.map(({ alias }) => ({ name: alias || null })) } }
+      return {
+        body: {
+          name: null,
+          relays: outlets.map(({ alias }) => ({
+            name: alias || null,
+            default_state: this.initialState ?? 'last',
+            auto_off: this.autoOffSeconds ?? 0,
+          })),
+        },
+      }
     if (url.pathname !== '/status') return this.#relay(url)
     const meters = outlets.map(({ watts }) => ({
       is_valid: true,
       ...(this.hasMeter ? { power: watts, total: 2632 } : { power: 0 }),
     }))
-    return { body: { mac, relays: outlets.map(relayStatus), meters } }
+    return {
+      body: {
+        mac,
+        relays: outlets.map((one) => ({ ...relayStatus(one), overpower: this.error === 'overpower' })),
+        meters,
+        overtemperature: this.error === 'overtemp',
+      },
+    }
   }
 
   #relay({ pathname, searchParams }: URL): SwitchAnswer {
@@ -98,9 +118,23 @@ export class ShellyGen2Server extends ShellyServer {
       )
     switch (method) {
       case 'Shelly.GetConfig':
-        return { result: { sys: { device: { name: null } }, ...each(({ alias }) => ({ name: alias || null })) } }
+        return {
+          result: {
+            sys: { device: { name: null } },
+            ...each(({ alias }) => ({
+              name: alias || null,
+              initial_state: this.initialState ?? 'restore_last',
+              auto_off: this.autoOffSeconds !== undefined,
+            })),
+          },
+        }
       case 'Shelly.GetStatus': {
-        const switches = each((one) => ({ output: one.on, apower: one.watts, timer_duration: timerSeconds(one) }))
+        const switches = each((one) => ({
+          output: one.on,
+          apower: one.watts,
+          timer_duration: timerSeconds(one),
+          errors: this.error && [this.error],
+        }))
         return { result: { 'input:0': { id: 0, state: false }, sys: { mac: this.mac }, ...switches } }
       }
       case 'Switch.Set':

@@ -1,7 +1,9 @@
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { TLSSocket } from 'node:tls'
 import { type Outlet, relay, type Strip, stripReachable, type World } from '../../world/index.ts'
+import { LAB_CERTIFICATE, LAB_KEY } from '../certificate.ts'
 import { Listener, type ListenerMode } from '../listener.ts'
 
 export type Login = { readonly username: string; readonly password: string }
@@ -120,12 +122,15 @@ export type SwitchAnswer = {
 }
 
 export abstract class HttpSwitchServer extends SwitchServer {
+  /** Serves HTTPS with the lab's self-signed certificate. */
+  hasTls = false
   readonly #http = createServer((request, response) => void this.#respond(request, response))
 
   protected abstract answer(request: SwitchRequest): SwitchAnswer
 
   protected serve(socket: Socket): void {
-    this.#http.emit('connection', socket)
+    const secured = () => new TLSSocket(socket, { isServer: true, cert: LAB_CERTIFICATE, key: LAB_KEY })
+    this.#http.emit('connection', this.hasTls ? secured() : socket)
   }
 
   async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {

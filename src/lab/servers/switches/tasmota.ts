@@ -8,6 +8,14 @@ export class TasmotaServer extends HttpSwitchServer {
   /** One meter for all relays, as on most strips. */
   sharesMeter = false
   stateText = { on: 'ON', off: 'OFF' }
+  /** OpenBeken knows only some commands, and answers `{}` to the others. */
+  isOpenBeken = false
+  /** 4 turns the relays on and ignores every later command. */
+  powerOnState = 3
+  /** A bit for each relay that ignores commands. */
+  powerLock = 0
+  /** In tenths of a second, for every relay. */
+  pulseTime = 0
 
   settings(password: object): Record<string, unknown> {
     return { driver: 'tasmota', address: this.address, port: this.port, ...(this.login && { password }) }
@@ -29,11 +37,15 @@ export class TasmotaServer extends HttpSwitchServer {
 
   #command(text: string): object {
     if (text === 'status 0') return this.#status()
+    if (this.isOpenBeken && !text.startsWith('power')) return {}
+    if (text === 'pulsetime')
+      return { PulseTime: { Set: Array(32).fill(this.pulseTime), Remaining: Array(32).fill(0) } }
     const [, timed, index, payload] = /^(timed)?power(\d*)(?: (.+))?$/.exec(text) ?? []
     if (index === undefined || (timed !== undefined && this.isOld)) return { Command: 'Unknown' }
     const outlets = this.site.strip.outlets.filter((one) => index === '0' || one.index + 1 === Number(index || 1))
     if (outlets.length === 0) return { Command: 'Error' }
     for (const outlet of outlets) {
+      if (this.powerOnState === 4 || (this.powerLock >> outlet.index) & 1) continue
       if (timed !== undefined) this.#timedPower(outlet, payload)
       // A plain command leaves a running timer alone.
       else if (payload !== undefined) this.switchRelay(outlet, isOn(payload))
@@ -65,6 +77,9 @@ export class TasmotaServer extends HttpSwitchServer {
         Module: 0,
         FriendlyName: outlets.map(({ alias }) => alias),
         Power: this.isOld ? Number(`0b${bits}`) : bits,
+        PowerLock: this.isOld ? undefined : this.powerLock.toString(2).padStart(outlets.length, '0'),
+        PowerOnState: this.powerOnState,
+        SaveState: 1,
       },
       StatusFWR: { Version: this.isOld ? '8.1.0(tasmota)' : '14.2.0(release-tasmota)' },
       StatusNET: { IPAddress: this.address, Mac: deviceId.slice(-12).match(/../g)?.join(':') },

@@ -49,6 +49,7 @@ export type Outlet = {
   readonly outlet: string
   readonly state: OutletReading['state']
   readonly alias?: string
+  readonly faults?: OutletReading['faults']
   readonly target: Target
 }
 

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { isRecord } from '../../../core/json.ts'
+import { reportedFaults } from '../../../ports/power-device.ts'
 import {
   type Answer,
   type Ask,
@@ -70,6 +71,15 @@ const relay = z.object({
   device_id: z.string().regex(/^[\w-]{1,128}$/),
   device_on: z.unknown().optional(),
   nickname: text.transform((encoded) => Buffer.from(encoded ?? '', 'base64').toString()),
+  overheated: z.unknown().optional(),
+  overheat_status: text,
+  overcurrent_status: text,
+  power_protection_status: text,
+  auto_off_status: text,
+  default_states: z
+    .object({ type: text, state: z.object({ on: z.unknown() }) })
+    .optional()
+    .catch(undefined),
 })
 const deviceInfo = relay.extend({ type: text, model: text, hw_ver: text, fw_ver: text })
 const child = relay.extend({ position: z.int().optional() })
@@ -77,9 +87,23 @@ const childPage = z.object({ sum: z.int().min(1).max(MAX_CHILDREN), child_device
 
 type Child = z.output<typeof child>
 
-function outletOf({ device_on: on, nickname }: z.output<typeof relay>, index: number, target: Target): Outlet {
+/** Every status other than `normal` counts: `overheat_status` is also `cooldown` for a while. */
+function faultsOf(info: z.output<typeof relay>): Outlet['faults'] {
+  const isRaised = (status = 'normal') => status !== 'normal'
+  const isHot = info.overheated === true || isRaised(info.overheat_status)
+  const isOverloaded = isRaised(info.overcurrent_status) || isRaised(info.power_protection_status)
+  const { type, state } = info.default_states ?? {}
+  return reportedFaults({
+    tripped: isHot ? 'it reports overheating' : isOverloaded && 'it reports an overload',
+    'auto-off': info.auto_off_status === 'on' && '"Auto Off" is enabled',
+    'stays-off': type === 'custom' && state?.on === false && 'its "Default State" is off',
+  })
+}
+
+function outletOf(info: z.output<typeof relay>, index: number, target: Target): Outlet {
+  const { device_on: on, nickname } = info
   const state = on === true ? 'on' : on === false ? 'off' : 'unknown'
-  return { outlet: String(index), state, ...aliased(nickname), target }
+  return { outlet: String(index), state, ...aliased(nickname), faults: faultsOf(info), target }
 }
 
 async function describe(answer: JsonObject, ask: Ask): Promise<Result<Sysinfo>> {

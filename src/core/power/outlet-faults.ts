@@ -1,0 +1,64 @@
+import { policyIndex } from '../policy-index.ts'
+import type { Draft } from '../state/draft.ts'
+import type { DeviceNow, OutletRecord } from '../state/types.ts'
+import { type DeviceRef, outletKey, type Reading, type ReportedFault } from './types.ts'
+
+type Kind = ReportedFault['kind'] | 'unreadable'
+
+/** A reason why an outlet cannot be relied on, although its device responds. */
+export type OutletFault = { readonly code: `outlet-${Kind}`; readonly sentence: string; readonly remedy: string }
+
+const WORDS: Readonly<Record<Kind, readonly [effect: string, remedy: string]>> = {
+  unreadable: ['is never power-cycled', 'Use a device or a driver that reports the state of its outlets.'],
+  locked: ['cannot be switched', 'Unlock it in the settings of the device.'],
+  tripped: ['has tripped the protection of its device', 'Check the device and its load before you turn it on.'],
+  'auto-off': ['turns itself off after it is turned on', 'Disable that timer in the settings of the device.'],
+  'stays-off': [
+    'may stay off after its device loses power',
+    'Set the device to turn it on, or to restore its last state.',
+  ],
+  'ignores-commands': ['has no timer to turn it back on', 'Test it with `proxmox-watchdog outlets verify`.'],
+}
+
+/** Returns the faults that one reading shows. An unknown state is a fault, whatever the driver. */
+export function outletFaults(ref: DeviceRef, host: string, reading: Pick<Reading, 'state' | 'faults'>): OutletFault[] {
+  const unreadable =
+    reading.state === 'unknown' ? [{ kind: 'unreadable', cause: 'its state cannot be read' } as const] : []
+  return [...unreadable, ...(reading.faults ?? [])].map(({ kind, cause }) => {
+    const [effect, remedy] = WORDS[kind]
+    return { code: `outlet-${kind}`, sentence: `Outlet ${outletKey(ref)} of ${host} ${effect}: ${cause}.`, remedy }
+  })
+}
+
+/** Returns the faults of the outlets that feed hosts after a check of the device, and reports those that are new. */
+export function observeFaults(draft: Draft, before: DeviceNow, readings: DeviceNow['readings']): DeviceNow['faults'] {
+  let found: Record<string, readonly OutletFault[]> | undefined
+  for (const outlet in readings) {
+    const reading = readings[outlet] as Reading
+    if (reading.state !== 'unknown' && reading.faults === undefined) continue
+    const ref = { device: before.device, outlet }
+    const host = policyIndex(draft.state.policy).hostsOfOutlet(outletKey(ref))[0]?.name
+    if (host === undefined) continue
+    // A hub or a BMC may report an unknown state briefly after a command, so it takes two such readings in a row.
+    const wasUnknown = before.readings[outlet]?.state === 'unknown'
+    const faults = outletFaults(ref, host, reading).filter(({ code }) => wasUnknown || code !== 'outlet-unreadable')
+    if (faults.length === 0) continue
+    found ??= {}
+    found[outlet] = faults
+    for (const { code, sentence, remedy } of faults) {
+      if (before.faults?.[outlet]?.some((known) => known.code === code) === true) continue
+      draft.report('outlet-fault', `${sentence} ${remedy}`, { ...ref, host })
+    }
+  }
+  return found
+}
+
+/** Returns why the device's protection has turned the outlet off, or undefined if it does not report that. */
+export function tripOf(reading: Reading | undefined): string | undefined {
+  return reading?.faults?.find(({ kind }) => kind === 'tripped')?.cause
+}
+
+/** Says who turned off an outlet that the watchdog did not, such as `by someone else`. */
+export function turnedOffBy(record: Pick<OutletRecord, 'tripped'> | undefined): string {
+  return record?.tripped === undefined ? 'by someone else' : `by the protection of its device (${record.tripped})`
+}

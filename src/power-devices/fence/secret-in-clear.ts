@@ -1,0 +1,43 @@
+import { secretsOf } from '../../config/secret.ts'
+import type { SecretInClear } from '../../ports/power-device.ts'
+
+type Options = Readonly<Record<string, unknown>>
+
+/** How fence agents speak with a device by default (ClusterLabs/fence-agents 4.17, agents/ and lib/fencing.py.py). */
+const TELNET = words('apc bladecenter brocade drac5 hds_cb hpblade ilo_mp raritan_px3 rsa rsb wti')
+const TELNET_ONLY = words('cdu drac netio raritan sanbox2')
+const HTTP = words('cisco_ucs nutanix_ahv ovm rhevm shelly_gen2 skalar vmware_rest vmware_soap vmware_vcloud')
+const SNMP = words('apc_snmp cisco_mds eaton_snmp emerson ibmblade ifmib intelmodular lindypdu')
+const IPMI = words('ipmilan idrac imm')
+
+function words(text: string): ReadonlySet<string> {
+  return new Set(text.split(' ').map((word) => `fence_${word}`))
+}
+
+export function secretInClear({ agent, options }: { agent: string; options: Options }): SecretInClear | undefined {
+  const to = options.ip ?? options.ipaddr
+  if (typeof to !== 'string' || [...secretsOf(options)].length === 0) return undefined
+  const way = fencePlain(agent, options)
+  return way && { to, ...way }
+}
+
+/** How a secret of an agent goes where others can read it, and what to do; undefined where it does not. */
+function fencePlain(agent: string, options: Options): { readonly how: string; readonly remedy: string } | undefined {
+  const name = agent.slice(agent.lastIndexOf('/') + 1).replace(/\.py$/, '')
+  const given = new Map(Object.entries(options).map(([key, value]) => [key.replaceAll('-', '_'), String(value)]))
+  const isOn = (...keys: string[]) => keys.some((key) => /^(?:1|true|yes|on)$/i.test(given.get(key) ?? ''))
+  const isOff = (key: string) => /^(?:0|false|no|off)$/i.test(given.get(key) ?? '')
+  const encrypted = isOn('ssl', 'ssl_secure', 'ssl_insecure')
+  if (TELNET_ONLY.has(name)) return { how: 'by telnet', remedy: 'Keep the device in a network of its own.' }
+  if (TELNET.has(name) && !isOn('ssh', 'secure')) return { how: 'by telnet', remedy: 'Set `ssh: true` in its options.' }
+  if ((HTTP.has(name) || isOff('ssl')) && !encrypted) {
+    return { how: 'over plain HTTP', remedy: 'Set `ssl: true` in its options.' }
+  }
+  const version = given.get('snmp_version') ?? (SNMP.has(name) ? '1' : '3')
+  if (version !== '3')
+    return { how: `by SNMP ${version}`, remedy: 'Set `snmp_version: "3"` in its options, with a user.' }
+  if (IPMI.has(name) && !isOn('lanplus')) {
+    return { how: 'by IPMI 1.5, which encrypts nothing', remedy: 'Set `lanplus: true` in its options.' }
+  }
+  return undefined
+}
