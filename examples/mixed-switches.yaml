@@ -13,6 +13,7 @@ powerDevices:
     driver: shelly
     address: 192.168.1.206
     password: { env: SHELLY_PASSWORD }
+    digestOnly: true # Gen 2 and later; remove it for Gen 1
   - name: tasmota
     driver: tasmota
     address: 192.168.1.207

@@ -18,7 +18,7 @@ export async function withUnlisted(
   wanted: readonly string[],
   signal: AbortSignal,
 ): Promise<readonly OutletReading[]> {
-  if (device.listsAll === true) return listed
+  if (device.listsAll === true || wanted.length === 0) return listed
   const readings = new Map(listed.map((reading) => [reading.outlet, reading]))
   for (const outlet of new Set(wanted)) {
     const known = readings.get(outlet) ?? { outlet, state: 'unknown' }

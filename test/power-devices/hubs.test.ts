@@ -72,7 +72,7 @@ describe('Home Assistant', () => {
     expect(rig.switchings).toEqual(['0 off by command', '0 on by command'])
   })
 
-  test.for(['all', 'switch.a,switch.b', "switch.a')", 'light.a'])(
+  test.for(['all', 'switch.a,switch.b', "switch.a')", 'input_boolean.a'])(
     'the entity %s is refused',
     async (entity, context) => {
       await expect(rigWith(context, HomeAssistantServer, {}, { device: { entity } })).rejects.toThrow(

@@ -15,7 +15,7 @@ const schema = z.strictObject({
   token: secret('token').describe('A long-lived access token.'),
   entity: z
     .string()
-    .regex(/^(?:switch|light)\.[a-z0-9_]{1,248}$/, 'one switch or light entity such as switch.pve1 is expected')
+    .regex(/^(?:switch|light)\.[a-z0-9_]{1,248}$/, 'one switch entity such as switch.pve1, or a light, is expected')
     .describe('The switch, or the light if Home Assistant lists the plug as one. Each is a power device of its own.'),
   powerSensor: z
     .string()

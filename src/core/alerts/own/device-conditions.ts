@@ -19,7 +19,7 @@ type OfDevices = Extract<
 
 const byDevices: Condition['isTouched'] = (before, after) => before.devicesNow !== after.devicesNow
 
-const protection = ofFaults(['outlet-tripped'], 'has tripped the protection of its device', 'is no longer tripped')
+const protection = ofFaults(['outlet-tripped'], 'has tripped', 'is no longer tripped')
 
 export const deviceConditions: Record<OfDevices, Condition> = {
   PowerDeviceUnreachable: {
