@@ -5,6 +5,7 @@ import { guestKey } from './guests/progress.ts'
 import { shedGuests, stopGroups } from './guests/stop.ts'
 import { releaseOldFlags } from './ha/ceph-flags.ts'
 import { quietHa } from './ha/quieting.ts'
+import { isBatteryInDoubt, standingOf } from './hosts/after-blackout.ts'
 import { isIdle, isSettled, runsWatchdog } from './hosts/progress.ts'
 import { shutHostDown } from './hosts/shut-down.ts'
 import type { OutageEdit } from './outage-edit.ts'
@@ -60,6 +61,7 @@ function runStage(edit: OutageEdit, index: number): void {
 function dueIn(edit: OutageEdit, host: HostProgress, index: number): Due | undefined {
   // One that is in no stage stays up, and its guests may be shed.
   if (host.stage >= 0 && host.stage < index) return undefined
+  if (isBatteryInDoubt(edit, host)) return undefined
   return dueFor({ state: edit.state, policy: edit.policy, outage: edit.outage, host, now: edit.now }, index)
 }
 
@@ -119,7 +121,9 @@ function stopShed(edit: OutageEdit): void {
   const powered = shed.filter((guest) => {
     const host = guest.host === undefined ? undefined : edit.outage.hosts[guest.host]
     if (host === undefined || host.step !== 'running') return false
-    if (guest.step !== 'to-stop' || batteryOf(edit.state, edit.policy, edit.outage, host.fed, edit.now)) return true
+    if (guest.step !== 'to-stop' || batteryOf(edit.state, edit.policy, edit.outage, host.fed, edit.now)) {
+      return standingOf(edit, host, guest.stopAskedAt ?? edit.now) === 'applies'
+    }
     // Mains is back before it was asked: it never stopped.
     edit.setGuest(guestKey(guest), { ...guest, step: 'running' })
     return false

@@ -5,7 +5,7 @@ import type { HostPolicy, Policy } from '../../../src/core/policy.ts'
 import type { Command, CommandResult } from '../../../src/core/power/types.ts'
 import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
 import type { Effect, Event, Input, PeersView, Snapshot, State } from '../../../src/core/state/types.ts'
-import type { At } from '../../../src/core/time.ts'
+import { type At, later } from '../../../src/core/time.ts'
 import type { UpsReading } from '../../../src/core/ups/battery/reading.ts'
 import type { FedHost, UpsPolicy } from '../../../src/core/ups/policy.ts'
 import type { PowerSite } from '../../../src/core/ups/site.ts'
@@ -54,12 +54,16 @@ export class PowerNight {
   #wakeAtMs: number | undefined
   #process = 1
   #later: { atS: number; process: number; input: () => Input }[] = []
+  /** The uptime that each host last reported to this process. */
+  #boots: Record<string, { at: At; readAt: At }> = {}
   wallJumpMs = 0
   /** Hosts that our probes do not reach, whatever becomes of them. */
   readonly unreached = new Set<string>()
   /** What the cluster says besides. */
   peersSay: () => Partial<PeersView> = () => ({})
   #away = false
+  /** After a blackout: when it came, and when mains, the watchdog's machine and upsd are back. */
+  #blackout: { atS: number; mainsAtS: number; watchdogAtS?: number; upsdAtS: number } | undefined
 
   constructor(options: NightOptions) {
     this.#options = options
@@ -85,6 +89,7 @@ export class PowerNight {
   /** Another process on the same state; with `reboot` on a machine that has rebooted. */
   restart({ reboot = false } = {}): void {
     this.#process += 1
+    this.#boots = {}
     if (reboot) {
       this.#boot += 1
       this.#bootedS = this.world.nowS
@@ -100,6 +105,22 @@ export class PowerNight {
     const outages = Object.entries(this.durable.powerOutages).map(([id, outage]) => [id, left(outage)] as const)
     this.durable = { ...this.durable, powerOutages: Object.fromEntries(outages) }
     this.restart()
+  }
+
+  /**
+   * Everything loses power for `lastsS`. The watchdog and upsd start so many seconds after mains; without `watchdogS` the
+   * watchdog has a supply of its own.
+   */
+  blackout({ lastsS, watchdogS, upsdS = 0 }: { lastsS: number; watchdogS?: number; upsdS?: number }): void {
+    const guests = Object.values(this.durable.powerOutages).flatMap((each) =>
+      each.phase === 'over' ? [] : Object.values(each.guests),
+    )
+    this.world.blackout((id) => guests.some(({ guest, step }) => guest === id && step !== 'running'))
+    const atS = this.world.nowS
+    const mainsAtS = atS + lastsS
+    const watchdogAtS = watchdogS === undefined ? undefined : mainsAtS + watchdogS
+    this.#blackout = { atS, mainsAtS, watchdogAtS, upsdAtS: mainsAtS + upsdS }
+    if (watchdogS !== undefined) this.#later = []
   }
 
   run(seconds: number): void {
@@ -144,6 +165,10 @@ export class PowerNight {
 
   /** The machine that runs the watchdog goes down and comes back like any other. */
   #isAway(): boolean {
+    const { mainsAtS, watchdogAtS = -1 } = this.#blackout ?? {}
+    if (this.world.nowS === mainsAtS) this.world.mains(true)
+    if (this.world.nowS < watchdogAtS) return true
+    if (this.world.nowS === watchdogAtS) this.restart({ reboot: true })
     const own = this.#options.runsHere
     if (own === undefined) return false
     const isUp = this.world.lives(own)
@@ -179,7 +204,8 @@ export class PowerNight {
   #units(): void {
     const readings = Object.entries(this.world.units).map(([name, unit]): UpsReading => {
       const base = { ups: name, at: this.now(), connection: unit.connection }
-      if (!unit.heard) return { ...base, hearing: 'unreachable', status: [], sentence: 'No answer.' }
+      if (!unit.heard || this.world.nowS < (this.#blackout?.upsdAtS ?? 0))
+        return { ...base, hearing: 'unreachable', status: [], sentence: 'No answer.' }
       const runtimeS = this.world.runtimeS(name)
       const low = !unit.mains && runtimeS < 120 ? ['LB'] : []
       const status = [unit.mains ? 'OL' : 'OB', ...low, ...(unit.fsd ? ['FSD'] : [])]
@@ -235,6 +261,10 @@ export class PowerNight {
       cephFlags: [...world.cephFlags],
       replication: [],
     }
+    for (const { name, state, bootedS } of Object.values(world.hosts)) {
+      if (state === 'up')
+        this.#boots[name] = { at: later(this.now(), (bootedS - world.nowS) * SECOND), readAt: this.now() }
+    }
     this.deliver({ kind: 'power-site', site })
     this.deliver({ kind: 'fed', feeds: { peers: { main: this.#peers() }, peersConfigured: ['main'] } })
   }
@@ -253,6 +283,7 @@ export class PowerNight {
       cleanStops: {},
       inMaintenance: [],
       carriesUs: [],
+      boots: { ...this.#boots },
       ...this.peersSay(),
     }
   }
@@ -301,6 +332,7 @@ export class PowerNight {
     this.actions.push(action)
     const wrong = judgeAction(action, this.state, this.durable, this.world)
     if (wrong !== undefined) this.broken.push(`${wrong} at ${this.world.nowS} s`)
+    if (this.#hitsFreshBoot(action)) this.broken.push(`${action.do} on mains after a blackout at ${this.world.nowS} s`)
     const fault = this.healed ? 'none' : (this.#options.fault?.(action, this.actions.length) ?? 'none')
     if (fault === 'lost' || fault === 'failed') {
       const outcome = fault === 'lost' ? 'unclear' : 'failed'
@@ -313,6 +345,13 @@ export class PowerNight {
       const result = end()
       return answer(fault === 'unclear' ? { ...result, outcome: 'unclear' } : result)
     })
+  }
+
+  /** Whether the action takes down what has booted since a blackout, although mains has not failed again. */
+  #hitsFreshBoot(action: PlanAction): boolean {
+    if (this.#blackout === undefined || (action.do !== 'shutdown-node' && action.do !== 'stop-guest')) return false
+    const host = this.world.hosts[action.node]
+    return host?.state === 'up' && host.bootedS > this.#blackout.atS && this.world.mainsFailedS <= this.#blackout.atS
   }
 
   #command({ op, ref }: Command): CommandResult {

@@ -5,6 +5,9 @@ type Host = HostSpec & {
   state: 'up' | 'going-down' | 'off' | 'booting' | 'hung' | 'no-power'
   sinceS: number
   outlet: boolean
+  bootedS: number
+  /** It ran when a blackout came, and its firmware restores that state. */
+  resumes?: boolean
   /** Its LRM holds the watchdog: it has had services and quorum since it booted. */
   holding: boolean
   /** Since when it has nothing to do and quorum, by which it counts the rounds until it lets go. */
@@ -15,6 +18,8 @@ type Guest = Omit<GuestSpec, 'lock'> & {
   stopsAtS?: number
   startsAtS?: number
   lock: string | undefined
+  /** Its owner starts it once its host is up again. */
+  startedByHand?: boolean
 }
 type Unit = {
   mains: boolean
@@ -25,6 +30,8 @@ type Unit = {
   switchedOnS?: number
   batteryS?: number
   overloaded?: true
+  /** It gives no power, and does not answer, until mains is back. */
+  dark?: boolean
 }
 
 const BASE = 0.2
@@ -47,6 +54,8 @@ const PAUSE_KILLS_S = 30
 /** Hosts, guests, HA and batteries in seconds of virtual time. Keeps what must never happen. */
 export class PowerWorld {
   nowS = 0
+  /** When mains last failed. */
+  mainsFailedS = 0
   readonly hosts: Record<string, Host> = {}
   readonly guests: Record<string, Guest> = {}
   readonly units: Record<string, Unit> = {}
@@ -61,7 +70,7 @@ export class PowerWorld {
   constructor(spec: WorldSpec) {
     this.spec = spec
     for (const host of spec.hosts) {
-      this.hosts[host.name] = { ...host, state: 'up', sinceS: 0, outlet: true, holding: true }
+      this.hosts[host.name] = { ...host, state: 'up', sinceS: 0, bootedS: -86_400, outlet: true, holding: true }
       const unit = host.unit ?? 'rack'
       this.units[unit] ??= { mains: true, chargeS: this.#capacityS, fsd: false, heard: true, connection: 1 }
     }
@@ -115,7 +124,19 @@ export class PowerWorld {
     for (const [name, unit] of Object.entries(this.units)) {
       if (only !== undefined && name !== only) continue
       unit.mains = on
+      if (!on) this.mainsFailedS = this.nowS
+      if (on) unit.dark = false
       if (on) for (const host of this.#on(name)) if (host.state === 'no-power' && host.outlet) this.#powered(host)
+    }
+  }
+
+  /** Mains and every battery fail at once. Owners later start the running guests that `isRestored` does not cover. */
+  blackout(isRestored: (guest: string) => boolean): void {
+    for (const guest of Object.values(this.guests)) guest.startedByHand ||= !isRestored(guest.id)
+    for (const unit of Object.values(this.units)) Object.assign(unit, { mains: false, fsd: false, dark: true })
+    for (const host of Object.values(this.hosts)) {
+      host.resumes ||= host.state === 'up' || host.state === 'booting'
+      this.#cut(host)
     }
   }
 
@@ -242,7 +263,8 @@ export class PowerWorld {
     if (host.state === 'booting' && lastedS >= (host.bootS ?? 90)) {
       this.#set(host, 'up')
       for (const guest of this.#guestsOf(host)) {
-        if (guest.onboot !== false && guest.lock === undefined) guest.startsAtS = this.nowS + 30
+        const starts = guest.onboot !== false || guest.startedByHand === true
+        if (starts && guest.lock === undefined) guest.startsAtS = this.nowS + 30
       }
     }
     if (host.state !== 'going-down') return
@@ -345,7 +367,8 @@ export class PowerWorld {
   }
 
   #powered(host: Host): void {
-    this.#set(host, host.firmware === 'stay-off' ? 'off' : 'booting')
+    this.#set(host, host.firmware === 'stay-off' && host.resumes !== true ? 'off' : 'booting')
+    host.resumes = false
   }
 
   #load(name: string): number {
@@ -356,7 +379,7 @@ export class PowerWorld {
 
   #isFed(host: Host): boolean {
     const unit = this.units[host.unit ?? 'rack']
-    return unit !== undefined && (unit.mains || unit.chargeS > 0)
+    return unit !== undefined && (unit.mains || (unit.chargeS > 0 && unit.dark !== true))
   }
 
   #on(unit: string): Host[] {
@@ -370,6 +393,7 @@ export class PowerWorld {
   #set(host: Host, state: Host['state']): void {
     host.state = state
     host.sinceS = this.nowS
+    if (state === 'booting') host.bootedS = this.nowS
     if (state !== 'going-down') Object.assign(host, { holding: false, idleSinceS: undefined })
   }
 }

@@ -28,6 +28,15 @@ export function powerPlanAtWork(state: State, cluster: string): string | undefin
   return isAtWork ? 'A power failure is in progress.' : undefined
 }
 
+/** Whether HA must not be armed in a cluster: the plan may take its quorum away, or is still starting its nodes. */
+export function planNeedsHaDisarmed(state: State, cluster: string): boolean {
+  const outage = liveOutage(state)
+  if (outage === undefined || outage.dryRun) return false
+  const hosts = Object.values(outage.hosts).filter((host) => host.cluster === cluster)
+  if (outage.phase === 'on-battery') return hosts.length > 0
+  return outage.toldNotBack !== true && !hosts.every(isIdle)
+}
+
 const DOWN: ReadonlySet<string> = new Set(['shutting-down', 'off', 'not-off', 'starting'])
 
 /** Hosts that are off, or on their way there or back, because of a power failure; undefined where there are none. */

@@ -1,7 +1,7 @@
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { clause, list, spell } from '../../phrase.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
-import { type At, elapsedMs } from '../../time.ts'
+import { type At, elapsedMs, later } from '../../time.ts'
 import { hasStopped, installingOn } from '../../updates/live.ts'
 import { batteryOf, hurryOf, isToGo } from '../battery/runtime.ts'
 import { collectGuests, rememberGuests, stopGuests } from '../guests/stop.ts'
@@ -12,8 +12,9 @@ import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
 import { isOutOfBudget } from '../timing/due.ts'
 import { learn, learnedMs, learnedNode } from '../timing/learned.ts'
 import type { HostProgress } from '../types.ts'
+import { hasWaitedForUptime, isBatteryReported, mayBeBooting, type Standing, standingOf } from './after-blackout.ts'
 import { isIdle, isSettled, runsWatchdog } from './progress.ts'
-import { isVerifiedOff, lastLifeAt, livedSince, look } from './signs-of-life.ts'
+import { bootOf, isVerifiedOff, lastLifeAt, livedSince, look } from './signs-of-life.ts'
 
 const SHUTDOWN_LIMIT_MS = 30_000
 const SITE_WAIT_MS = 45_000
@@ -48,8 +49,36 @@ function turnBack(edit: OutageEdit, host: HostProgress): void {
   edit.setHost(host.host, { step: 'running', since: edit.now, ready: undefined })
 }
 
+function standing(edit: OutageEdit, host: HostProgress): Standing {
+  return standingOf(edit, host, edit.outage.stages[host.stage]?.begunAt ?? host.since)
+}
+
+/** The battery may have died in the middle of the stage. A host goes on down only once that is ruled out for it. */
+function isHeldByBlackout(edit: OutageEdit, host: HostProgress): boolean {
+  const stands = standing(edit, host)
+  if (stands === 'applies') return false
+  if (stands === 'booted') noteBooted(edit, host)
+  else if (isVerifiedOff(edit.state, host.host, edit.now)) noteOff(edit, host)
+  else if (isLeftRunning(edit, host)) turnBack(edit, host)
+  else look(edit, host.host)
+  return true
+}
+
+/** A doubt that waiting will not settle must not keep later stages waiting. */
+function isLeftRunning(edit: OutageEdit, host: HostProgress): boolean {
+  return isCarried(edit, host) ? bootOf(edit.state, host.host) !== undefined : hasWaitedForUptime(edit, host)
+}
+
+/** The return still starts those of its guests that were to be stopped and have not started with it. */
+function noteBooted(edit: OutageEdit, host: HostProgress): void {
+  edit.setHost(host.host, { step: 'running', since: edit.now, onAt: edit.now, ready: undefined, ask: NOT_ASKED })
+  const sentence = `${host.host} has booted since its stage began and is no longer on battery, so it is left running.`
+  edit.report('power-node-back', sentence, { host: host.host })
+}
+
 function prepare(edit: OutageEdit, host: HostProgress): void {
   if (!mayGoOn(edit, host)) return turnBack(edit, host)
+  if (isHeldByBlackout(edit, host)) return
   if (isSiteAwaited(edit, host)) return
   const ha = quietHa(edit, host.cluster)
   if (ha === 'wait') return
@@ -123,7 +152,7 @@ function lrmsLeftMs(edit: OutageEdit, name: string): number {
 
 function emptyHost(edit: OutageEdit, host: HostProgress): void {
   if (!mayGoOn(edit, host)) return turnBack(edit, host)
-  if (isSiteAwaited(edit, host)) return
+  if (isHeldByBlackout(edit, host) || isSiteAwaited(edit, host)) return
   collectGuests(edit, host)
   if (!stopGuests(edit, host)) return
   if (awaitsUpgrade(edit, host)) return
@@ -212,9 +241,15 @@ function isLastLeft(edit: OutageEdit, own: HostProgress): boolean {
 function watchOff(edit: OutageEdit, host: HostProgress): void {
   if (isVerifiedOff(edit.state, host.host, edit.now)) return noteOff(edit, host)
   const from = host.shutdownAt ?? host.since
-  const leftMs = edit.policy.nodeDeadlineMs - elapsedMs(from, edit.now)
-  if (leftMs <= 0) return noteNotOff(edit, host, from)
-  edit.draft.wakeIn(leftMs)
+  const stands = standing(edit, host)
+  if (stands === 'booted') return noteBooted(edit, host)
+  const { nodeDeadlineMs } = edit.policy
+  const leftMs = nodeDeadlineMs - elapsedMs(from, edit.now)
+  // The deadline may have passed during a blackout, and then the host did not fail to shut down.
+  if (leftMs > 0) edit.draft.wakeIn(leftMs)
+  else if (stands === 'applies' || edit.isReached(later(roundOf(edit.state).startedAt, nodeDeadlineMs))) {
+    return noteNotOff(edit, host, from)
+  }
   orderShutdown(edit, host)
   look(edit, host.host)
 }
@@ -244,6 +279,7 @@ function orderShutdown(edit: OutageEdit, host: HostProgress): void {
   const { ask, fed } = host
   const ways = fed.shutdownBy
   if (ways.length === 0 || !edit.mayAsk(ask)) return
+  if (standing(edit, host) !== 'applies' || mayBeBooting(edit, host)) return
   const isAgain = ask.taken === true || ask.attempts > 0
   if (isAgain && !isCarried(edit, host) && (ask.taken === true || !isSameBoot(host, edit.now))) return
   const by = ways[Math.floor(ask.attempts / TRIES_BY_WAY) % ways.length] ?? 'api'
@@ -264,6 +300,8 @@ function watchAlive(edit: OutageEdit, host: HostProgress): void {
   const { offAt } = host
   const { state, policy, outage, now } = edit
   if (offAt === undefined || batteryOf(state, policy, outage, host.fed, now) === undefined) return
+  // If the UPS is not responding, a host that starts is more likely a sign that mains is back.
+  if (!isBatteryReported(edit, host)) return
   const life = lastLifeAt(edit.state, host.host)
   if (life === undefined || elapsedMs(offAt, life) < ALIVE_AGAIN_MS) return
   // What was only being started when mains failed again has booted on battery: it runs until its stage begins.

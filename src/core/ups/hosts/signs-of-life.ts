@@ -18,9 +18,14 @@ const LOOK_EVERY_MS = 5_000
 /** When the host last answered anything, a probe or the question for its uptime, as far as this process knows. */
 export function lastLifeAt(state: State, host: string): At | undefined {
   const answeredAt = state.hostsNow[host]?.lastLifeAt
-  const readAt = peersOf(state, host)?.boots?.[host]?.readAt
+  const readAt = bootOf(state, host)?.readAt
   if (answeredAt === undefined || readAt === undefined) return answeredAt ?? readAt
   return elapsedMs(answeredAt, readAt) > 0 ? readAt : answeredAt
+}
+
+/** When the host booted according to its own uptime, and when that was read. */
+export function bootOf(state: State, host: string): NonNullable<PeersView['boots']>[string] | undefined {
+  return peersOf(state, host)?.boots?.[host]
 }
 
 function peersOf(state: State, host: string): PeersView | undefined {

@@ -1,0 +1,95 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { planNeedsHaDisarmed } from '../../../src/core/ups/hosts/progress.ts'
+import { arbitrarySite, begin } from './arbitrary-site.ts'
+import { trouble } from './morning.ts'
+import type { PowerNight } from './power-night.ts'
+import { HOUR, MINUTE, night, three } from './story.ts'
+
+const RUNS = Number(process.env.SIM_RUNS ?? 60)
+const SEED = Number(process.env.SIM_SEED ?? 4711)
+
+/** pve3 has been ordered down, and pve2 of the same stage still waits for its guest. */
+function midStage(): PowerNight {
+  const site = night({ world: { ...three, guests: [{ id: 'qemu/101', host: 'pve2', stopS: 150, onboot: false }] } })
+  site.world.mains(false)
+  expect(site.until(() => site.has('power-node-shutting-down', 'pve3'), HOUR)).toBe(true)
+  site.run(3)
+  expect(site.outage()?.hosts.pve2?.step).toBe('stopping-guests')
+  return site
+}
+
+test.each([
+  ['the watchdog starts after the nodes', { lastsS: HOUR, watchdogS: 200 }, 0],
+  ['the watchdog starts before the nodes', { lastsS: HOUR, watchdogS: 10 }, 0],
+  ['upsd starts long after the watchdog', { lastsS: MINUTE, watchdogS: 200, upsdS: 20 * MINUTE }, 0],
+  ['the watchdog kept its power', { lastsS: 5 }, 0],
+  ['the clock of the watchdog is a day behind', { lastsS: HOUR, watchdogS: 200 }, -24 * HOUR],
+])('nodes that booted after a blackout in mid stage stay up when %s', (_, blackout, jumpS) => {
+  const site = midStage()
+  site.blackout(blackout)
+  site.wallJumpMs = jumpS * 1_000
+  site.run(blackout.lastsS + 30 * MINUTE)
+  expect(trouble(site)).toEqual([])
+  expect(site.has('power-node-not-off')).toBe(false)
+})
+
+test('a node that booted after a blackout is shut down again when the UPS is on battery', () => {
+  const site = midStage()
+  site.blackout({ lastsS: MINUTE, watchdogS: 200 })
+  site.run(MINUTE + 150)
+  site.world.mains(false)
+  expect(site.world.hosts.pve2?.state).toBe('up')
+  expect(site.until(() => site.world.hosts.pve2?.state === 'off', 10 * MINUTE)).toBe(true)
+})
+
+test('a stage is finished on mains if only the machine of the watchdog has rebooted', () => {
+  const site = midStage()
+  site.world.mains(true)
+  site.restart({ reboot: true })
+  expect(site.until(() => site.world.hosts.pve2?.state === 'off', 10 * MINUTE)).toBe(true)
+  expect(trouble(site)).toEqual([])
+})
+
+test('the plan needs HA disarmed from the power failure until its nodes are back', () => {
+  const site = night()
+  const isNeeded = () => planNeedsHaDisarmed(site.state, 'main')
+  expect(isNeeded()).toBe(false)
+  site.world.mains(false)
+  site.run(MINUTE)
+  expect([isNeeded(), planNeedsHaDisarmed(site.state, 'other')]).toEqual([true, false])
+  site.run(20 * MINUTE)
+  site.world.mains(true)
+  expect(site.until(() => !isNeeded(), HOUR)).toBe(true)
+  expect(Object.values(site.world.hosts).map(({ state }) => state)).toEqual(['up', 'up', 'up'])
+})
+
+const arbitraryBlackout = fc.record({
+  // Most blackouts fall into one of the two stages, which begin after 5 and 15 minutes. The plan itself begins after 30 s.
+  atS: fc.oneof(
+    fc.integer({ min: 300, max: 520 }),
+    fc.integer({ min: 900, max: 1_100 }),
+    fc.integer({ min: 40, max: 1_500 }),
+  ),
+  lastsS: fc.oneof(fc.integer({ min: 2, max: 300 }), fc.integer({ min: 2, max: HOUR })),
+  watchdogS: fc.option(fc.integer({ min: 1, max: 400 }), { nil: undefined }),
+  upsdS: fc.nat(600),
+})
+
+test(
+  'after a total blackout at any moment nothing is shut down on mains, and everything is back in the morning',
+  () => {
+    fc.assert(
+      fc.property(arbitrarySite, arbitraryBlackout, (spec, blackout) => {
+        const site = begin(spec)
+        site.world.mains(false)
+        site.run(blackout.atS)
+        site.blackout(blackout)
+        site.run(blackout.lastsS + 15 * MINUTE)
+        expect(trouble(site)).toEqual([])
+      }),
+      { numRuns: RUNS, seed: SEED, endOnFailure: true },
+    )
+  },
+  60_000 + RUNS * 1_000,
+)
