@@ -39,6 +39,7 @@ import type { RebootsAnswer } from '../ports/reboots.ts'
 import type { UpdatesControl } from '../ports/updates.ts'
 import type { UpsControl } from '../ports/ups.ts'
 import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
+import { JournalWithReserve } from '../store/order-reserve.ts'
 import type { Store } from '../store/store.ts'
 import { AlertService, loadSenders, type Senders } from './alerting/alert-service.ts'
 import type { Assembly } from './assemble.ts'
@@ -107,17 +108,18 @@ export class RunningDaemon implements Daemon {
     this.#http = assembly.configuration.http
     this.#queues = new DeviceQueues(assembly.devices, clock)
     this.#pairService = this.#createPair()
+    const journal = new JournalWithReserve(store, parts.about.stateDirectory)
     this.#engine = new Engine({
       leadership: this.#pairService?.pair,
       clock,
-      journal: store,
+      journal,
       breadcrumbs,
       probing: assembly.probing,
       queues: this.#queues,
       wakeOnLan: (to) => this.#wakeOnLan?.(to),
       actions: { run: (action) => this.loaded.then(() => this.#services.ups.actions.run(action)) },
       updates: () => this.#services.updates,
-      state: initialState(store.load(), assembly.policy, clock.now()),
+      state: initialState(journal.load(), assembly.policy, clock.now()),
       onEvents: (event) => this.#publish(event),
       onIncoming: (incoming, committed) => {
         if (this.#alertService !== undefined) this.#alertService.take(incoming, committed)

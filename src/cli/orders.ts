@@ -15,6 +15,7 @@ export async function giveOrder(cli: Cli, order: Without<OrderRequest>): Promise
   const reply = await found.client.call('orders', { body })
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${reply.value.sentence}` })
+  if (reply.value.code === 'not-stored') return fail(cli, { exit: 'state', sentence: reply.value.sentence })
   cli.terminal.out(reply.value.sentence)
   return 'ok'
 }

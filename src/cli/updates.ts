@@ -81,6 +81,7 @@ async function order(
   const reply = await client.call(`${what}Update`, { body: { ...body, by: who(cli.env) } })
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${reply.value.sentence}` })
+  if (reply.value.code === 'not-stored') return fail(cli, { exit: 'state', sentence: reply.value.sentence })
   cli.terminal.out(reply.value.sentence)
   return before === undefined ? 'ok' : follow(cli, client, before.value.events.at(-1)?.id ?? 0)
 }

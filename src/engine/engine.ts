@@ -166,9 +166,10 @@ export class Engine {
     const decision = leadership?.decide(this.state, input, now, slice) ?? decide(this.state, input, now, slice)
     const before = this.#memory.settled
     const { outcome, incoming } = this.#memory.take(decision)
+    const isLost = !outcome.ok && isStandingOrder(input) && !this.#memory.reserve(decision)
     this.#parts.queues.endUnwanted()
     for (const event of decision.events) this.#parts.onEvents(event)
-    for (const effect of decision.effects) this.#act(effect, outcome.ok)
+    for (const effect of decision.effects) this.#act(isLost ? notStored(effect) : effect, outcome.ok)
     this.#wake.set(decision.wakeAt)
     if (incoming.length > 0) this.#parts.onIncoming?.(incoming, outcome.ok)
     if (outcome.ok && before) return
@@ -322,6 +323,18 @@ export class Engine {
     this.#storeOk = ok
     if (roundOf(this.state).storeOk !== ok) this.feed({ kind: 'store', ok, sentence })
   }
+}
+
+/** Whether the input is an order whose result has to last, unlike a switch, which is carried out or refused now. */
+function isStandingOrder(input: Input): boolean {
+  return input.kind === 'update-order' || (input.kind === 'operator' && input.order.order !== 'switch')
+}
+
+/** Adds to an accepting answer that the order is obeyed but held in memory only. */
+function notStored(effect: Effect): Effect {
+  if (effect.kind !== 'answer' || !effect.ok) return effect
+  const sentence = `${effect.sentence} This is in effect but not stored, because the state cannot be written. Free space on its disk; if the watchdog restarts before that, repeat the command.`
+  return { ...effect, code: 'not-stored', sentence }
 }
 
 function notSent(code: string, sentence: string): CommandResult {

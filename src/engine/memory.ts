@@ -23,6 +23,8 @@ export class Memory {
   readonly #journal: Journal
   #state: State
   readonly #owed = new Map<string, Change>()
+  /** Keys of the owed rows that operators' orders have changed. */
+  readonly #ordered = new Set<string>()
   #owedEvents: Event[] = []
   #owedIncoming: readonly Incoming[] = []
 
@@ -47,6 +49,16 @@ export class Memory {
     return taken
   }
 
+  /**
+   * Puts the rows of an order that the disk did not take into the journal's reserve, with those of earlier orders.
+   * Returns whether all of them survive a restart.
+   */
+  reserve({ changes }: Decision): boolean {
+    for (const change of changes.filter(isOrderRow)) this.#ordered.add(rowKey(change))
+    const rows = [...this.#ordered].flatMap((key) => this.#owed.get(key) ?? [])
+    return rows.length === 0 || this.#journal.reserve?.(rows).ok === true
+  }
+
   /** The policy is configuration, not state: it is never written. */
   setPolicy(policy: State['policy']): void {
     this.#state = { ...this.#state, policy }
@@ -60,7 +72,7 @@ export class Memory {
   #commit(changes: readonly Change[], events: readonly Event[], incoming: readonly Incoming[]): Taken {
     const nothing = changes.length === 0 && events.length === 0 && incoming.length === 0
     if (nothing && this.settled) return { outcome: { ok: true }, incoming }
-    for (const change of changes) this.#owed.set(`${change.collection}/${change.key}`, change)
+    for (const change of changes) this.#owed.set(rowKey(change), change)
     this.#owedEvents = [...this.#owedEvents, ...events]
     this.#owedIncoming = [...this.#owedIncoming, ...incoming]
     const outcome = this.#journal.commit([...this.#owed.values()], this.#owedEvents, this.#owedIncoming)
@@ -71,10 +83,23 @@ export class Memory {
     }
     const committed = this.#owedIncoming
     this.#owed.clear()
+    this.#ordered.clear()
     this.#owedEvents = []
     this.#owedIncoming = []
     return { outcome, incoming: committed }
   }
+}
+
+function rowKey({ collection, key }: Change): string {
+  return `${collection}/${key}`
+}
+
+const ORDERED: ReadonlySet<string> = new Set(['updateRuns', 'hosts', 'pins', 'meta'])
+
+/** A request to switch power is left out: it must not outlive the power operation that was never stored. */
+function isOrderRow(change: Change): boolean {
+  if (change.collection !== 'claims') return ORDERED.has(change.collection)
+  return change.value === undefined || change.value.goal === 'hands-off'
 }
 
 /** Where there is too much, notes go first: they only say more about what fires. */

@@ -11,6 +11,8 @@ export interface Journal {
   load(): Snapshot
   /** Writes the durable changes, the events and what goes to the alerts' inbox in one transaction. */
   commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly Incoming[]): CommitOutcome
+  /** Keeps rows that `commit` could not write in space that was set aside, so that the next `load` has them. */
+  reserve?(changes: readonly Change[]): CommitOutcome
   close(): void
 }
 

@@ -1,0 +1,26 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
+import { serving } from '../../test/faces/serving.ts'
+import type { UpdatesControl } from '../ports/updates.ts'
+import { pauseCommand } from './commands/pause.ts'
+import { updatesCommand } from './commands/updates.ts'
+import { NOWHERE } from './reference.ts'
+
+const ANSWER = { ok: true, code: 'not-stored', sentence: 'This is in effect but not stored.' }
+
+test.each([
+  ['pause', pauseCommand, []],
+  ['updates pause', updatesCommand, ['pause']],
+])('%s says that its order is not stored, and exits as for an unusable state', async (_, command, args) => {
+  const updates = () => ({ order: async () => ANSWER }) as unknown as UpdatesControl
+  const served = await serving(Object.assign(new FakeDaemon(), { answer: () => ANSWER, updates }))
+  onTestFinished(() => served.close())
+  const said: string[] = []
+  await command({
+    terminal: { ...NOWHERE.terminal, err: (text) => void said.push(text), columns: () => 0 },
+    env: {},
+    globals: () => ({ stateDirectory: served.directory }),
+    end: (exit) => void said.push(exit),
+  }).parseAsync(args, { from: 'user' })
+  expect(said).toEqual([expect.stringContaining('not stored'), 'state'])
+})

@@ -1,0 +1,123 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { failure } from '../core/result.ts'
+import { initialState } from '../core/state/initial.ts'
+import type { Order } from '../core/state/types.ts'
+import { DeviceQueues } from '../engine/device-queues.ts'
+import { Engine } from '../engine/engine.ts'
+import { FakeBreadcrumbs, FakeProbing, POLICY } from '../engine/testing/fakes.ts'
+import { ManualClock } from '../engine/testing/manual-clock.ts'
+import type { Journal } from '../ports/journal.ts'
+import { openStore } from './open.ts'
+import { JournalWithReserve } from './order-reserve.ts'
+import { unavailableStore } from './unavailable.ts'
+
+const HOST = POLICY.hosts[0]?.name ?? ''
+const FULL = failure('full', 'The disk is full.')
+const PAUSE: Order = { order: 'pause', target: '*', by: 'anna', reason: 'rack' }
+const RESUME: Order = { order: 'resume', target: '*', by: 'anna' }
+const MAINTENANCE: Order = { order: 'maintenance', host: HOST, forMs: 3_600_000, by: 'anna', reason: 'fan' }
+
+/** An engine on a real database, whose commits fail while `disk.isFull`. */
+function site() {
+  const directory = mkdtempSync(join(tmpdir(), 'reserve-'))
+  const clock = new ManualClock()
+  const opened = openStore({ directory, now: () => clock.now() })
+  if (!opened.ok) throw new Error(opened.sentence)
+  const { store } = opened
+  const disk = { isFull: false }
+  const database: Journal = {
+    load: () => store.load(),
+    commit: (changes, events) =>
+      disk.isFull && changes.length + events.length > 0 ? FULL : store.commit(changes, events),
+    close: () => {},
+  }
+  let engine: Engine | undefined
+  const restart = (on = database) => {
+    engine?.close()
+    const journal = new JournalWithReserve(on, directory)
+    engine = new Engine({
+      clock,
+      journal,
+      breadcrumbs: new FakeBreadcrumbs([]),
+      probing: new FakeProbing(clock),
+      queues: new DeviceQueues([], clock),
+      state: initialState(journal.load(), POLICY, clock.now()),
+      onEvents: () => {},
+    })
+    engine.start([])
+    return engine
+  }
+  onTestFinished(() => {
+    engine?.close()
+    store.close()
+    rmSync(directory, { recursive: true })
+  })
+  return { disk, restart, clock, file: join(directory, 'orders.reserve') }
+}
+
+const holds = ({ state }: Engine) => Object.values(state.claims).map(({ reason }) => reason)
+
+test('orders on a full disk survive restarts, and so does their undoing', async () => {
+  const { disk, restart, file } = site()
+  const first = restart()
+  expect(statSync(file).size).toBe(256 * 1024)
+  await first.order(PAUSE)
+  disk.isFull = true
+  expect(await first.order(MAINTENANCE)).toMatchObject({ ok: true, code: 'maintenance' })
+  const second = restart()
+  expect(holds(second)).toEqual(['rack', 'fan'])
+  expect(await second.order(RESUME)).toMatchObject({ ok: true, code: 'resumed' })
+  await second.order({ ...PAUSE, target: HOST, reason: 'cable' })
+  expect(holds(restart())).toEqual(['fan', 'cable'])
+  disk.isFull = false
+  restart()
+  rmSync(file)
+  expect(holds(restart())).toEqual(['fan', 'cable'])
+})
+
+test('a reserved order does not come back after it was undone with room on the disk', async () => {
+  const { disk, restart } = site()
+  const engine = restart()
+  disk.isFull = true
+  await engine.order(PAUSE)
+  disk.isFull = false
+  await engine.order(RESUME)
+  expect(holds(restart())).toEqual([])
+})
+
+test('a write to the reserve that was cut short leaves the earlier orders', async () => {
+  const { disk, restart, file } = site()
+  const engine = restart()
+  disk.isFull = true
+  await engine.order(PAUSE)
+  const before = readFileSync(file)
+  await engine.order(MAINTENANCE)
+  const after = readFileSync(file)
+  const cutAt = after.findIndex((byte, index) => byte !== before[index]) + 60
+  writeFileSync(file, Buffer.concat([after.subarray(0, cutAt), before.subarray(cutAt)]))
+  expect(holds(restart())).toEqual(['rack'])
+})
+
+test('if the reserve fails too, an order is obeyed and says that it is not stored, also when repeated', async () => {
+  const { disk, restart, file } = site()
+  const engine = restart()
+  disk.isFull = true
+  rmSync(file)
+  mkdirSync(file)
+  expect(await engine.order(PAUSE)).toMatchObject({ ok: true, code: 'not-stored' })
+  expect(holds(engine)).toEqual(['rack'])
+  await engine.order(RESUME)
+  expect((await engine.order(RESUME)).sentence).toContain('not stored')
+})
+
+test('a process that could not open its state keeps the reserve as it is', async () => {
+  const { disk, restart } = site()
+  const engine = restart()
+  disk.isFull = true
+  await engine.order(PAUSE)
+  expect(await restart(unavailableStore('state', FULL)).order(MAINTENANCE)).toMatchObject({ code: 'not-stored' })
+  expect(holds(restart())).toEqual(['rack'])
+})

@@ -1,0 +1,137 @@
+import { closeSync, constants, fdatasyncSync, fstatSync, openSync, readFileSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
+import { gunzipSync, gzipSync } from 'node:zlib'
+import { z } from 'zod'
+import type { Incoming } from '../core/alerts/types.ts'
+import { failure } from '../core/result.ts'
+import { type Change, DURABLE, type Event, type Snapshot } from '../core/state/types.ts'
+import type { CommitOutcome, Journal } from '../ports/journal.ts'
+import { failureOf } from './failure.ts'
+import { troubleWith } from './rows.ts'
+import { syncDirectory } from './state-directory.ts'
+
+const SLOT_BYTES = 128 * 1024
+const LENGTH_BYTES = 4
+
+const slotSchema = z.object({
+  sequence: z.number(),
+  rows: z.array(
+    z
+      .object({ collection: z.enum(DURABLE), key: z.string(), value: z.unknown().optional() })
+      .refine(({ collection, value }) => value === undefined || troubleWith(collection, value) === undefined),
+  ),
+})
+
+type Slot = { readonly sequence: number; readonly rows: readonly Change[] }
+
+/**
+ * A journal with a reserve for operators' orders. `orders.reserve` is allocated while there is space and overwritten in
+ * place, which still works on a full disk unless the file system copies on write. Its rows are part of `load`, and move
+ * into the journal with the next commit that succeeds.
+ *
+ * The file has two slots that are written in turn, so a write that is cut short leaves the previous one whole. Each holds
+ * a length and gzipped JSON, whose checksum shows whether it is complete.
+ */
+export class JournalWithReserve implements Journal {
+  readonly #journal: Journal
+  readonly #directory: string
+  readonly #file: string
+  #sequence: number
+  /** Rows that are in the reserve and not yet in the journal. */
+  #rows: readonly Change[]
+  /** Whether the file has its full size and holds nothing that the journal has taken. */
+  #isReady = false
+
+  constructor(journal: Journal, directory: string) {
+    this.#journal = journal
+    this.#directory = directory
+    this.#file = join(directory, 'orders.reserve')
+    const newest = readSlots(this.#file).sort((a, b) => b.sequence - a.sequence)[0]
+    this.#sequence = newest?.sequence ?? 0
+    this.#rows = newest?.rows ?? []
+  }
+
+  load(): Snapshot {
+    const stored = this.#journal.load()
+    const loaded: Record<string, Record<string, unknown>> = { ...stored }
+    for (const { collection, key, value } of this.#rows) {
+      const { [key]: _, ...others } = loaded[collection] ?? {}
+      loaded[collection] = value === undefined ? others : { ...others, [key]: value }
+    }
+    const snapshot = loaded as Snapshot
+    // After a crash between a commit and the emptying of the reserve, the journal has given out more ids.
+    const [before, after] = [stored.meta.meta, snapshot.meta.meta]
+    return before !== undefined && before.nextId > (after?.nextId ?? 0) ? { ...snapshot, meta: stored.meta } : snapshot
+  }
+
+  commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly Incoming[]): CommitOutcome {
+    const hasRows = this.#rows.length > 0
+    const outcome = this.#journal.commit(hasRows ? [...this.#rows, ...changes] : changes, events, incoming)
+    if (outcome.ok && (hasRows || !this.#isReady)) {
+      this.#rows = []
+      this.#isReady = this.#write([]).ok
+    }
+    return outcome
+  }
+
+  reserve(changes: readonly Change[]): CommitOutcome {
+    // If the journal never opened, these rows were decided on an empty state and would overwrite the real ones.
+    const opened = this.#journal.commit([], [])
+    if (!opened.ok) return opened
+    const byRow = new Map([...this.#rows, ...changes].map((row) => [`${row.collection}/${row.key}`, row]))
+    const rows = [...byRow.values()]
+    const written = this.#write(rows)
+    if (written.ok) this.#rows = rows
+    else this.#isReady = false
+    return written
+  }
+
+  close(): void {
+    this.#journal.close()
+  }
+
+  #write(rows: readonly Change[]): CommitOutcome {
+    const what = `The reserve ${this.#file} cannot be written`
+    const sequence = this.#sequence + 1
+    const packed = gzipSync(JSON.stringify({ sequence, rows }))
+    if (LENGTH_BYTES + packed.length > SLOT_BYTES) return failure('full', `${what}: the orders do not fit into it.`)
+    const slot = Buffer.concat([Buffer.alloc(LENGTH_BYTES), packed])
+    slot.writeUInt32BE(packed.length)
+    try {
+      const fd = openSync(this.#file, constants.O_RDWR | constants.O_CREAT, 0o640)
+      try {
+        const { size } = fstatSync(fd)
+        if (size < 2 * SLOT_BYTES) {
+          // Truncating would only make a hole, which takes no blocks.
+          writeAt(fd, Buffer.alloc(2 * SLOT_BYTES - size), size)
+          syncDirectory(this.#directory)
+        }
+        writeAt(fd, slot, (sequence % 2) * SLOT_BYTES)
+        fdatasyncSync(fd)
+      } finally {
+        closeSync(fd)
+      }
+    } catch (error) {
+      return failureOf(error, what)
+    }
+    this.#sequence = sequence
+    return { ok: true }
+  }
+}
+
+function writeAt(fd: number, bytes: Buffer, position: number): void {
+  for (let done = 0; done < bytes.length; ) done += writeSync(fd, bytes, done, bytes.length - done, position + done)
+}
+
+/** Returns the slots that are complete; none if the file is missing or cannot be read. */
+function readSlots(file: string): Slot[] {
+  return [0, SLOT_BYTES].flatMap((position) => {
+    try {
+      const slot = readFileSync(file).subarray(position)
+      const packed = slot.subarray(LENGTH_BYTES, LENGTH_BYTES + slot.readUInt32BE())
+      return [slotSchema.parse(JSON.parse(gunzipSync(packed).toString())) as Slot]
+    } catch {
+      return []
+    }
+  })
+}
