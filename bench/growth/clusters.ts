@@ -47,6 +47,7 @@ const PARTS: readonly Sized[] = [
         alerts: () => ({}),
         hostsOf: () => policy.hosts,
         ownAddresses: () => [],
+        holdsGuests: () => false,
       }
       const watched = new WatchedCluster(
         { watch: clusterAt(guests), pollMs: 15_000, startMissed: true },

@@ -30,6 +30,7 @@ beforeEach(async () => {
     watches: () => [ha],
     shells: () => [shell],
     report: () => {},
+    powerFailure: () => false,
     late: () => {},
   })
   site.daemon.watchdogs = service

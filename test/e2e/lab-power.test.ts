@@ -58,6 +58,7 @@ test.each([
       watches: () => [watch],
       shells: () => [],
       report: (_row, sentence, kind) => events.push(`${kind}: ${sentence}`),
+      powerFailure: () => false,
       late: () => {},
     })
     disarms.start()

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, type TestContext, test } from 'vitest'
 import { type Answer, type Asked, PveServer } from '../../src/proxmox/testing/pve-server.ts'
 import { selfSigned } from '../sockets/certificate.ts'
 import { openAlertSite } from './site/alert-site.ts'
@@ -64,7 +64,7 @@ class BootedNode {
   }
 }
 
-test('of the guests that stand still after a boot those are started that the boot could not start', async (context) => {
+async function watch(context: TestContext, mode: 'act' | 'dry-run') {
   const node = new BootedNode()
   const server = await new PveServer(selfSigned('tower'), (asked) => node.answer(asked)).start()
   context.onTestFinished(() => server.close())
@@ -72,12 +72,21 @@ test('of the guests that stand still after a boot those are started that the boo
   const token = { id: 'watchdog@pve!test', secret: site.secret('api-token', 'secret') }
   const endpoints = [{ node: 'tower', url: server.url }]
   site.configure({
+    mode,
     guests: { startMissed: true },
     proxmox: [{ cluster: 'home', endpoints, token, tls: { verify: false }, poll: '5s', journals: false }],
   })
   await site.start()
+  return { node, server }
+}
+
+test('of the guests that stand still after a boot those are started that the boot could not start, except in dry-run', async (context) => {
+  // The dry run begins first, so it has had its chance by the time the other one is done.
+  const dry = await watch(context, 'dry-run')
+  const { node, server } = await watch(context, 'act')
   // In start order: the restored one would have had its turn before the last.
   await expect.poll(() => node.started, { interval: 100 }).toContain('104')
   expect(node.started).toEqual(['101', '104'])
   expect(server.violations).toEqual([])
+  expect(dry.node.started).toEqual([])
 })

@@ -4,6 +4,7 @@ import type { Finding } from '../../core/audit/types.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { Clues } from '../../core/cluster/conditions/rule.ts'
 import { nodeReports } from '../../core/cluster/node-reports.ts'
+import { siteHold } from '../../core/guests/recover.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
 import type { RebootWindow } from '../../core/reboots/corroborate.ts'
 import type { RebootVerdict } from '../../core/reboots/types.ts'
@@ -180,6 +181,8 @@ export class ClusterService {
         ownAddresses,
         hostsInHands: () => hostsInHands(state()),
         powerFailure: (cluster) => powerPlanAtWork(state(), cluster),
+        holdsGuests: (cluster, node) =>
+          siteHold(state(), this.hostOf(cluster, node) ?? node, undefined, clock.now()) !== undefined,
         clues: (cluster) => this.#clues.of(cluster),
         cleanStops: (cluster) => this.#clues.cleanStops(cluster),
       },

@@ -1,6 +1,7 @@
 import type { EventCode } from '../../core/codes.ts'
 import { type DisarmRow, keyOf } from '../../core/node-watchdog/types.ts'
-import type { Input } from '../../core/state/types.ts'
+import type { Input, State } from '../../core/state/types.ts'
+import { planNeedsHaDisarmed } from '../../core/ups/hosts/progress.ts'
 import { DisarmService, keptDisarms } from '../../engine/node-watchdog/disarm-service.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -19,6 +20,7 @@ export type NodeWatchdogServiceParts = {
   readonly gate?: Gate
   readonly nodeAccess?: NodeAccess
   readonly feed: (input: Input) => void
+  readonly state: () => State
   readonly watches: () => readonly ClusterWatch[]
   readonly hostOf: (cluster: string, node: string) => string | undefined
 }
@@ -43,6 +45,7 @@ export class NodeWatchdogService {
       store: keptDisarms(parts.store),
       watches: parts.watches,
       shells: () => this.#shells,
+      powerFailure: (cluster) => planNeedsHaDisarmed(parts.state(), cluster),
       report: (_row, sentence, kind) => parts.feed({ kind: 'noted', code: CODES[kind], sentence }),
       late: (row, sentence) => this.#late(row, sentence),
     })

@@ -37,7 +37,12 @@ export type StartStep = {
  * Which onboot guest that its node's boot did not start is next, if any: one at a time, in start order. Nothing without a
  * believed view, and nothing on a node whose own start of all guests still runs.
  */
-export function missedStart(before: MissedStarts, model: ClusterModel, boots: BootMemory): StartStep {
+export function missedStart(
+  before: MissedStarts,
+  model: ClusterModel,
+  boots: BootMemory,
+  isHeld: (node: string) => boolean = () => false,
+): StartStep {
   const state = ofThisBoot(before, boots)
   if (!mayStart(model)) return { state }
   let waitUntil: At | undefined
@@ -49,7 +54,7 @@ export function missedStart(before: MissedStarts, model: ClusterModel, boots: Bo
     const next = missedOn(name, boot, model).find(
       (guest) => !tried.tried.includes(guest.id) && isReady(guest, model.storages),
     )
-    if (next === undefined) continue
+    if (next === undefined || isHeld(name)) continue
     if (tried.nextAt !== undefined && elapsedMs(model.at, tried.nextAt) > 0) {
       waitUntil = sooner(waitUntil, tried.nextAt)
       continue

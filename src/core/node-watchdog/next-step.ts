@@ -99,9 +99,14 @@ function haBack(row: DisarmRow, sight: Sight): Step {
   if (sight.trusted && (sight.armed === 'armed' || sight.armed === 'standby')) {
     return done(row, `HA in cluster ${cluster} is armed again.`)
   }
+  if (sight.powerFailure === true) return { do: 'wait', sentence: waitsForPower(cluster) }
   if (mayAskAgain(row, sight)) return { do: 'arm-ha' }
   const stands = sight.trusted ? `its state is ${sight.armed}` : 'no node with quorum has reported its state recently'
   return { do: 'wait', sentence: `Waiting for HA in cluster ${cluster} to be armed; ${stands}.` }
+}
+
+export function waitsForPower(cluster: string): string {
+  return `HA in cluster ${cluster} stays disarmed until the power failure is over and the nodes are back, so that no node fences itself.`
 }
 
 function done({ node }: DisarmRow, sentence: string): Step {

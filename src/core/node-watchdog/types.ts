@@ -58,6 +58,8 @@ export type Sight = {
   readonly inside?: Inside
   /** Other nodes for whose sake HA is to stay disarmed. */
   readonly others: readonly string[]
+  /** The plan for power failures relies on HA staying disarmed. */
+  readonly powerFailure?: boolean
 }
 
 export type Inside = Result<{ at: At; facts: InsideFacts }, Failure<{ at: At }>>

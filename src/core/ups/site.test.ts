@@ -31,6 +31,21 @@ it('HA is quiet once no LRM holds a watchdog, whatever it manages', () => {
   expect(haOf({ services: [{ sid: 'vm:100', node: 'pve1', state: 'started' }] })).toMatchObject({ quiet: false })
 })
 
+it('HA that was disarmed with freeze still has its guests, until each of them is ignored', () => {
+  const frozen = (state: string) => {
+    const services = [{ sid: 'vm:100', node: 'pve1', state, requestState: state === 'ignored' ? state : 'started' }]
+    const model = judgeCluster(lab({ ha: { armed: 'disarmed', services } }), NOW)
+    const ha = model.ha && { ...model.ha, value: { ...model.ha.value, resourceMode: 'freeze' } }
+    return siteOf({ ...model, ha }, (node) => node).ha
+  }
+  expect(frozen('freeze')).toMatchObject({
+    quiet: false,
+    way: 'ignore',
+    services: [{ sid: 'vm:100', request: 'started' }],
+  })
+  expect(frozen('ignored')).toMatchObject({ quiet: true, services: [] })
+})
+
 it('an LRM that wrote nothing for long on a node that lives holds nothing, and one on a node that is away neither', () => {
   const unresponsive = { ...holds('pve1'), dead: true, watchdog: 'unknown' as const }
   expect(haOf({ lrms: [{ ...unresponsive, timestampS: NOW_S - 60 }] }).holding).toEqual(['pve1'])

@@ -62,7 +62,7 @@ export type SiteGuest = {
 }
 
 type SiteHa = {
-  /** No LRM holds a node's watchdog, and none takes one: nothing is managed, or HA is disarmed. */
+  /** No LRM holds a node's watchdog, and none takes one: nothing is managed, or HA is disarmed and not frozen. */
   readonly quiet: boolean
   /** Nodes whose LRM holds its watchdog, or may. */
   readonly holding?: readonly string[]
@@ -178,11 +178,14 @@ function siteHa(model: ClusterModel, lacks: PowerSite['lacks']): SiteHa {
   const refused = lacks?.find((each) => each.for === 'ha')
   const holding = holdingNodes(model)
   const disarmed = ha.armed === 'disarmed'
+  // Under `freeze` HA takes the shutdown of its guests and does not apply it, and it ignores a second `disarm-ha`. Only
+  // `ignored` on each service hands them back (PVE/HA/Manager.pm; `service_check_ha_state` in PVE/HA/Config.pm).
+  const isFrozen = ha.resourceMode === 'freeze'
   return {
-    quiet: holding.length === 0 && (disarmed || services.length === 0),
+    quiet: holding.length === 0 && ((disarmed && !isFrozen) || services.length === 0),
     holding,
     disarmed,
-    way: refused !== undefined ? 'none' : ha.armed === 'unknown' ? 'ignore' : 'disarm',
+    way: refused !== undefined ? 'none' : ha.armed === 'unknown' || isFrozen ? 'ignore' : 'disarm',
     why: refused?.sentence,
     services,
     busy,

@@ -52,6 +52,7 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
       alerts: () => engine.state.alerts,
       hostsOf: () => [{ name: 'pve1', address: '10.0.0.1' }],
       ownAddresses: () => [],
+      holdsGuests: () => false,
       ...parts,
     },
     [{ watch, startMissed }],
@@ -238,6 +239,22 @@ describe('guests that a boot has not started', () => {
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
     expect(watch.refreshed).toContain('resources')
     expect(events.filter(({ code }) => code === 'guest-started')).toHaveLength(2)
+  })
+
+  it('wait while their node is held, also if the hold begins while the guest is looked at', async () => {
+    let asked = 0
+    let isReleased = false
+    const holdsGuests = () => {
+      asked += 1
+      return asked > 1 && !isReleased
+    }
+    const { monitor, live, watch, clock } = setUp({ startMissed: true, parts: { holdsGuests } })
+    monitor.start()
+    await live(booted(clock), 120)
+    expect(watch.started).toEqual([])
+    isReleased = true
+    await live(booted(clock), 120)
+    expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
   })
 
   it('are left alone unless that is configured', async () => {

@@ -17,14 +17,16 @@ import type { ClusterMonitorParts } from './parts.ts'
 export class MissedGuests {
   readonly #feed: ClusterMonitorParts['feed']
   readonly #watch: ClusterWatch
+  readonly #isHeld: (node: string) => boolean
   readonly #onEnd: () => void
   readonly #closing = new AbortController()
   #state: MissedStarts = {}
   #running: Promise<void> | undefined
 
-  constructor(watch: ClusterWatch, feed: ClusterMonitorParts['feed'], onEnd: () => void) {
+  constructor(watch: ClusterWatch, parts: Pick<ClusterMonitorParts, 'feed' | 'holdsGuests'>, onEnd: () => void) {
     this.#watch = watch
-    this.#feed = feed
+    this.#feed = parts.feed
+    this.#isHeld = (node) => parts.holdsGuests(watch.cluster, node)
     this.#onEnd = onEnd
   }
 
@@ -32,7 +34,7 @@ export class MissedGuests {
   step(model: ClusterModel, boots: BootMemory): At | undefined {
     if (this.#running !== undefined || this.#closing.signal.aborted) return undefined
     const before = this.#state
-    const { state, start, waitUntil } = missedStart(before, model, boots)
+    const { state, start, waitUntil } = missedStart(before, model, boots, this.#isHeld)
     // Before it is begun: whatever comes of it, it was tried.
     this.#state = state
     if (start !== undefined) this.#running = this.#take(start, model, before)
@@ -52,7 +54,7 @@ export class MissedGuests {
     const verdict = look.ok
       ? judgeStart(start, look.value, model)
       : { is: 'unsure' as const, why: clause(look.sentence) }
-    if (verdict.is === 'locked' || verdict.is === 'unread') {
+    if (verdict.is === 'locked' || verdict.is === 'unread' || this.#isHeld(node)) {
       // Its turn comes again with the next news of the cluster.
       this.#state = before
       this.#running = undefined

@@ -32,6 +32,8 @@ export type ClusterMonitorParts = {
   readonly hostsInHands?: () => readonly string[]
   /** What the plan for power failures is doing there; undefined where it does nothing. */
   readonly powerFailure?: (cluster: string) => string | undefined
+  /** Whether no guest may be started on this node now: dry-run, a pause, maintenance, an update or a power failure. */
+  readonly holdsGuests: (cluster: string, node: string) => boolean
   /** What nodes' journals report, by node. Whatever is missing is judged by nobody here. */
   readonly clues?: (cluster: string) => Omit<Clues, 'inHands' | 'powerFailure'>
   /** Clean ends that nodes' journals report, by node. */

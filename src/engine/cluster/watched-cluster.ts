@@ -35,7 +35,7 @@ export class WatchedCluster {
   constructor(cluster: MonitoredCluster, parts: ClusterMonitorParts, onChange: () => void) {
     this.#cluster = cluster
     this.#parts = parts
-    this.#missed = new MissedGuests(cluster.watch, parts.feed, onChange)
+    this.#missed = new MissedGuests(cluster.watch, parts, onChange)
     this.#stopListening = cluster.watch.subscribe(onChange)
   }
 

@@ -31,11 +31,13 @@ function site() {
   const shell = new MuxShell()
   const reported: string[] = []
   const late = new Map<string, string | undefined>()
+  const power = { hasFailed: false }
   const open = () => {
     const service = new DisarmService({
       clock,
       store,
       watches: () => [ha],
+      powerFailure: () => power.hasFailed,
       shells: () => [shell],
       report: (_, sentence, kind) => reported.push(`${kind}: ${sentence}`),
       late: (row, sentence) => late.set(row.node, sentence),
@@ -44,7 +46,7 @@ function site() {
     service.start()
     return service
   }
-  return { clock, ha, kept, store, shell, reported, late, open }
+  return { clock, ha, kept, store, shell, reported, late, open, power }
 }
 
 const pass = async (clock: ManualClock, ms: number, stepMs = 2_000) => {
@@ -69,6 +71,25 @@ describe('for a time', () => {
     expect(ha).toMatchObject({ armed: 'armed', asked: ['disarm freeze', 'arm'] })
     expect(store.load()).toEqual([])
     expect(reported.map((each) => each.split(':')[0])).toEqual(['begun', 'disarmed', 'armed'])
+  })
+
+  test.each(['its deadline', 'an order'])('during a power failure %s arms HA only afterwards', async (cause) => {
+    const { clock, ha, open, store, power } = site()
+    const service = open()
+    await service.disarm(TWO_HOURS)
+    await pass(clock, 20_000)
+    power.hasFailed = true
+    if (cause === 'an order') {
+      expect((await service.arm({ node: 'pve1', by: 'cli:anna' })).sentence).toContain(
+        'until the power failure is over',
+      )
+    } else await clock.pass(2 * HOUR)
+    await pass(clock, 120_000)
+    expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm freeze'] })
+    power.hasFailed = false
+    await pass(clock, 60_000)
+    expect(ha).toMatchObject({ armed: 'armed', asked: ['disarm freeze', 'arm'] })
+    expect(store.load()).toEqual([])
   })
 
   test('it is armed sooner where that is wanted, also while it is still being disarmed', async () => {
@@ -262,6 +283,7 @@ describe('a crash', () => {
         remove: (row) => write(() => store.remove(row)),
       },
       watches: () => [watch],
+      powerFailure: () => false,
       shells: () => [shell],
       report: () => {},
       late: () => {},

@@ -2,6 +2,7 @@ import { nodeFindings } from '../../core/audit/node-findings.ts'
 import { quorumFindings } from '../../core/audit/quorum-findings.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import { isMasked, muxRuns } from '../../core/node-watchdog/for-good.ts'
+import { waitsForPower } from '../../core/node-watchdog/next-step.ts'
 import { refusal } from '../../core/node-watchdog/refuse.ts'
 import { adopted, isDisarmRow } from '../../core/node-watchdog/restart.ts'
 import { sightOf } from '../../core/node-watchdog/sight.ts'
@@ -25,7 +26,7 @@ import type {
 import { nodeFacts } from './facts.ts'
 import { DisarmRun, type RunParts } from './run.ts'
 
-export type DisarmServiceParts = Pick<RunParts, 'clock' | 'store' | 'report' | 'late'> & {
+export type DisarmServiceParts = Pick<RunParts, 'clock' | 'store' | 'report' | 'late' | 'powerFailure'> & {
   /** As they are now: a reload may change them. */
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
@@ -142,7 +143,9 @@ export class DisarmService implements NodeWatchdogs {
     // What cannot be written is done all the same: armed is the safe end.
     this.#store.put(row)
     this.#run(row)
-    return { ok: true, code: 'arming', sentence: `The watchdog of ${name.node} is being armed again.` }
+    const waits = row.haAsked && this.#parts.powerFailure(cluster)
+    const sentence = waits ? waitsForPower(cluster) : `The watchdog of ${name.node} is being armed again.`
+    return { ok: true, code: 'arming', sentence }
   }
 
   /** Without a row of ours: what is to be undone is seen, or nothing is. */

@@ -16,6 +16,8 @@ export type RunParts = {
   readonly shell: () => NodeShell | undefined
   readonly store: DisarmStore
   readonly others: () => readonly string[]
+  /** Whether the plan for power failures relies on HA staying disarmed in this cluster. */
+  readonly powerFailure: (cluster: string) => boolean
   readonly report: (row: DisarmRow, sentence: string, kind: 'begun' | 'disarmed' | 'armed' | 'trouble') => void
   /** It is not armed again in time; undefined once it is. */
   readonly late: (row: DisarmRow, sentence: string | undefined) => void
@@ -101,13 +103,14 @@ export class DisarmRun {
     if (watch !== undefined && !resting) await watch.refresh(SECTIONS)
     const now = clock.now()
     const views = watch?.views()
-    return sightOf(views === undefined ? undefined : judgeCluster(views, now), {
+    const sight = sightOf(views === undefined ? undefined : judgeCluster(views, now), {
       node: row.node,
       now,
       reached: shell()?.reaches(row.node) === true,
       others: others(),
       inside: this.#inside,
     })
+    return { ...sight, powerFailure: this.#parts.powerFailure(row.cluster) }
   }
 
   async #take(step: Step, row: DisarmRow, sight: Sight): Promise<void> {

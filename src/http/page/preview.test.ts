@@ -94,7 +94,15 @@ function everything() {
   const clock = new ManualClock()
   const ha = new HaCluster(clock)
   const store = keptDisarms(new KeptStore())
-  const watchdogs = new DisarmService({ clock, store, watches: () => [ha], shells: () => [], report() {}, late() {} })
+  const watchdogs = new DisarmService({
+    clock,
+    store,
+    watches: () => [ha],
+    shells: () => [],
+    powerFailure: () => false,
+    report() {},
+    late() {},
+  })
   const silenced = [{ id: 3, matchers: ['a=b'], startsMs: 0, endsMs: NOON.wallMs + HOUR, by: 'cli:root', comment: '' }]
   return { watchdogs, alerting: Object.assign(troubled(), { incidents: [incident(3)], silenced }) }
 }

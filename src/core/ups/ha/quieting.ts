@@ -90,7 +90,8 @@ function askQuiet(edit: OutageEdit, cluster: ClusterProgress, site: PowerSite): 
   if (isBusy || !edit.mayAsk(cluster.haAsk)) return waitFor(edit, cluster)
   // What HA manages is kept before it is changed: it is what has to be there again in the end.
   const services = cluster.haWay === undefined ? ha.services : cluster.haServices
-  const { way } = ha
+  // Services that were set to `ignored` must be restored the same way, even if a freeze has ended since.
+  const way = cluster.haWay === 'ignore' ? 'ignore' : ha.way
   if (way === 'ignore' && services.length === 0) {
     noteFollowed(edit, name)
     return quietHa(edit, name)
@@ -126,6 +127,7 @@ function refuse(edit: OutageEdit, name: string, why: string): 'refused' {
 /** Its services are out of HA's hands, which is all that an HA before pve-ha-manager 5.1.3 can be asked for. */
 export function noteFollowed(edit: OutageEdit, name: string): void {
   edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAsk: { ...NOT_ASKED, askedAt: edit.now } })
+  if (edit.site(name)?.ha.disarmed === true) return
   edit.report(
     'power-ha-letting-go',
     `HA in cluster ${name} ignores its resources for now, but ${holdersOf(edit, name)} for up to ${spell(LRM_IDLE_MS)} more. Until then nodes shut down only if the rest keeps quorum, or all together.`,
