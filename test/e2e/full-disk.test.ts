@@ -77,6 +77,17 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
   })
 
+  test.concurrent('a pause is still stored, in the file that was set aside for it', async (context) => {
+    const site = await openSite(context)
+    const daemon = await site.startWatching({ wrapper: onSmallDisk(site.stateDirectory), ownMounts: true })
+    fill(daemon)
+    await site.lab.act({ kind: 'hang', host: 'pve1' })
+    await daemon.logs(/The state cannot be written \(full\)/)
+    const answer = await daemon.order({ order: 'pause', target: '*', by: 'cli:anna', reason: 'making room' })
+    expect(answer).toMatchObject({ ok: true, code: 'paused' })
+    expect((await daemon.get('/healthz')).status).toBe(503)
+  })
+
   test.concurrent('full at the start: it watches, says so, and begins nothing', async (context) => {
     const site = await openSite(context)
     const full = [

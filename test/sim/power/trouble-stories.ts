@@ -58,6 +58,17 @@ about('a UPS', () => {
     comesBack(site)
   })
 
+  story('that is not heard yet after our own boot begins no stage, although no host has booted', () => {
+    const site = night()
+    site.world.mains(false)
+    site.run(2 * MINUTE)
+    for (const unit of Object.values(site.world.units)) unit.heard = false
+    site.restart({ reboot: true })
+    site.world.mains(true)
+    site.run(10 * MINUTE)
+    expect(site.actions).toEqual([])
+  })
+
   story('that stops responding on mains moves nothing', () => {
     const site = night()
     for (const unit of Object.values(site.world.units)) unit.heard = false

@@ -60,16 +60,12 @@ export function isBatteryReported(edit: OutageEdit, host: HostProgress): boolean
  * blackout, so that status says nothing about a host that has booted since it was read.
  */
 export function isBatteryInDoubt(edit: OutageEdit, host: HostProgress): boolean {
-  if (isBatteryReported(edit, host)) return false
-  const { state, policy, now } = edit
+  const boot = bootOf(edit.state, host.host)
+  if (boot === undefined || isBatteryReported(edit, host)) return false
   const heard = unitsOf(edit, host)
     .filter(({ supply, fsd }) => supply === 'battery' || fsd === 'ordered')
-    .map(({ unit, heardAt }) => state.upsNow[unit]?.heard?.at ?? heardAt)
-  if (heard.length === 0) return false
-  const boot = bootOf(state, host.host)
-  if (boot !== undefined) return heard.every((at) => isAfter(boot.at, at))
-  const hasOwnMachineRebooted = heard.every(({ bootId }) => bootId !== now.bootId)
-  return hasOwnMachineRebooted && !edit.isReached(later(roundOf(state).startedAt, policy.bootPatienceMs))
+    .map(({ unit, heardAt }) => edit.state.upsNow[unit]?.heard?.at ?? heardAt)
+  return heard.length > 0 && heard.every((at) => isAfter(boot.at, at))
 }
 
 /**

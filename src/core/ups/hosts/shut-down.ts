@@ -14,7 +14,7 @@ import { learn, learnedMs, learnedNode } from '../timing/learned.ts'
 import type { HostProgress } from '../types.ts'
 import { hasWaitedForUptime, isBatteryReported, mayBeBooting, type Standing, standingOf } from './after-blackout.ts'
 import { isIdle, isSettled, runsWatchdog } from './progress.ts'
-import { bootOf, isVerifiedOff, lastLifeAt, livedSince, look } from './signs-of-life.ts'
+import { isVerifiedOff, lastLifeAt, livedSince, look } from './signs-of-life.ts'
 
 const SHUTDOWN_LIMIT_MS = 30_000
 const SITE_WAIT_MS = 45_000
@@ -59,14 +59,10 @@ function isHeldByBlackout(edit: OutageEdit, host: HostProgress): boolean {
   if (stands === 'applies') return false
   if (stands === 'booted') noteBooted(edit, host)
   else if (isVerifiedOff(edit.state, host.host, edit.now)) noteOff(edit, host)
-  else if (isLeftRunning(edit, host)) turnBack(edit, host)
+  // A UPS that is not responding is not waited for: that would hold up the later stages.
+  else if (isCarried(edit, host) || hasWaitedForUptime(edit, host)) turnBack(edit, host)
   else look(edit, host.host)
   return true
-}
-
-/** A doubt that waiting will not settle must not keep later stages waiting. */
-function isLeftRunning(edit: OutageEdit, host: HostProgress): boolean {
-  return isCarried(edit, host) ? bootOf(edit.state, host.host) !== undefined : hasWaitedForUptime(edit, host)
 }
 
 /** The return still starts those of its guests that were to be stopped and have not started with it. */
