@@ -14,7 +14,7 @@ export const SUITE_VARIABLE = 'TEST_SUITE'
 const QUICK = [
   'src/**',
   'test/*',
-  'test/{faces,golden,guests,pair,power-devices,scripts}/**',
+  'test/{faces,golden,guests,pair,power-devices,released,scripts}/**',
   'test/sim/**/{stories,scenarios,renamed-host,short}.test.ts',
   'test/e2e/{recovery,tour}.test.ts',
 ]
