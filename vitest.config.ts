@@ -1,33 +1,59 @@
+import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
+import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { matches, SUITE_VARIABLE, testFiles } from './scripts/test/suites.ts'
 import { capFlags, TEST_HEAP_MIB } from './test/limits/heap-cap.ts'
 import { CAPPED } from './test/limits/rows.ts'
 
-/** These only compute: they have no real deadline, and nothing in them outlives a file. */
-const PURE = ['src/{core,config}/**', 'test/golden/{audit,plans,reboots}/**', 'test/*']
-/** Each closes what it opens and changes nothing global, so these share their processes, too. */
-const SELF_CONTAINED = [
-  'src/{accounts,alertmanager,api,engine,heartbeats,http-client,images,lab,notify,nut,proxmox,relay,store,tls}/**',
-  'src/{http/hooks,http/metrics,cli/text,app/alerting,app/proxmox,app/access,app/pair}/**',
-  'src/power-devices/kasa/{dialects,transports/*}/**',
+/** These only compute: they have no real deadline. */
+const COMPUTING = [
+  'src/{core,config}/**',
+  'src/app/configuration/read-apart.test.ts',
+  'test/{sim,released}/**',
+  'test/golden/{audit,plans,reboots}/**',
+  'test/*',
 ]
 
-const unassigned = new Set(testFiles(process.env[SUITE_VARIABLE]))
+/**
+ * Files share a process, so that each module is loaded once. The exceptions are those that drive whole systems, or that
+ * change what is global.
+ */
+function needsOwnProcess(file: string): boolean {
+  if (file.startsWith('test/') && (file.endsWith('mutants.test.ts') || !matches(file, COMPUTING))) return true
+  return /\bvi\.(?!fn|waitFor)|process\.env\.\w+ =|process\.(?:on|once|emit)\(/.test(
+    readFileSync(new URL(file, import.meta.url), 'utf8'),
+  )
+}
+
+function projectName(file: string): string {
+  const kind = CAPPED.includes(file) ? 'capped' : matches(file, COMPUTING) ? 'computing' : 'waiting'
+  return needsOwnProcess(file) ? `${kind} alone` : kind
+}
 
 /**
- * Returns a project with the matching files that no earlier project has. The two phases run one after the other, so
- * that a simulation never takes the processor from a probe with a timeout of 300 ms.
+ * The computing files finish before the others begin, so that a simulation never takes the processor from a probe with a
+ * timeout of 300 ms. The others mostly wait, and need more workers than a small machine has cores.
  */
-function project(name: string, patterns: readonly string[], phase: 'computes' | 'waits', settings: object = {}) {
-  const include = [...unassigned].filter((file) => matches(file, patterns))
-  for (const file of include) unassigned.delete(file)
-  // Tests that mostly wait need more workers than a small machine has cores.
-  const schedule =
-    phase === 'computes'
-      ? { sequence: { groupOrder: 1 }, maxWorkers: '100%' }
-      : { sequence: { groupOrder: 2 }, maxWorkers: 4 }
-  return { extends: true as const, test: { name, include, ...schedule, ...settings } }
+function project([name, include]: [string, string[]]) {
+  const schedule = name.startsWith('computing')
+    ? { sequence: { groupOrder: 1 }, maxWorkers: '100%' }
+    : { sequence: { groupOrder: 2 }, maxWorkers: 4 }
+  const cap = name.startsWith('capped') && {
+    execArgv: capFlags(TEST_HEAP_MIB),
+    setupFiles: ['test/limits/require-cap.ts'],
+  }
+  return { extends: true as const, test: { name, include, isolate: name.endsWith('alone'), ...schedule, ...cap } }
+}
+
+/** The longest waits begin first, so that the run does not end with one file waiting by itself. */
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const sorted = await super.sort(files)
+    const isLong = ({ moduleId }: TestSpecification) =>
+      /\/test\/(?:e2e|packages|page|patching|peers|power-devices)\//.test(moduleId)
+    return [...sorted.filter(isLong), ...sorted.filter((file) => !isLong(file))]
+  }
 }
 
 // The same as bin/proxmox-watchdog has: each file is compiled once, not once for each test file.
@@ -43,15 +69,7 @@ export default defineConfig({
     hookTimeout: 900_000,
     expect: { poll: { timeout: 240_000, interval: 50 } },
     coverage: { provider: 'v8', include: ['src/**'] },
-    projects: [
-      project('capped', CAPPED, 'waits', {
-        execArgv: capFlags(TEST_HEAP_MIB),
-        setupFiles: ['test/limits/require-cap.ts'],
-      }),
-      project('pure', PURE, 'computes', { isolate: false }),
-      project('simulated', ['test/sim/**', 'src/app/configuration/read-apart.test.ts'], 'computes'),
-      project('shared', SELF_CONTAINED, 'waits', { isolate: false }),
-      project('whole', ['**'], 'waits'),
-    ],
+    sequence: { sequencer: LongestFirst },
+    projects: [...Map.groupBy(testFiles(process.env[SUITE_VARIABLE]), projectName)].map(project),
   },
 })

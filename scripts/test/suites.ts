@@ -14,20 +14,24 @@ export const SUITE_VARIABLE = 'TEST_SUITE'
 const QUICK = [
   'src/**',
   'test/*',
-  'test/{faces,golden,guests,pair,power-devices,released,scripts}/**',
-  'test/sim/**/{stories,scenarios,renamed-host,short}.test.ts',
-  'test/e2e/{recovery,tour}.test.ts',
+  'test/{faces,golden,pair,power-devices,released,scripts}/**',
+  'test/sim/**/{stories,scenarios,renamed-host,single-checks,short}.test.ts',
+  'test/e2e/hung-host.test.ts',
 ]
 
-/** These start the program dozens of times, or work through very large inputs. */
+/** These start the program many times, or take more than five seconds of CPU time for large or generated inputs. */
 const SLOW = [
-  'src/cli/{alerts,clusters,commands,first-steps,node-watchdog,proxmox,switching,updates,ups,why}.test.ts',
+  'src/cli/*',
   'src/app/configuration/read-apart.test.ts',
-  'src/http/access/access.test.ts',
-  'src/http/hooks/hooks-fuzz.test.ts',
-  'src/store/**/*.property.test.ts',
+  'src/config/{load,yaml/document}.test.ts',
+  'src/core/ups/forecast/forecast.test.ts',
+  'src/engine/reboots/reading-journals.test.ts',
+  'src/http/{access/access,hooks/hooks-fuzz}.test.ts',
+  'src/notify/{text-parts,ntfy/notifier,webhook/notifier}.test.ts',
+  'src/proxmox/asking/asking.test.ts',
+  'src/store/{open,**/*.property}.test.ts',
   'test/golden/config/released.test.ts',
-  'test/guests/cost.test.ts',
+  'test/power-devices/kasa/protocols.test.ts',
 ]
 
 /** This file is in both suites: `system` runs it for the drivers that need a test peer, and `quick` for the others. */

@@ -1,76 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import type { WorldSpec } from '../../src/lab/world/index.ts'
-import type { DaemonProcess } from './site/daemon-process.ts'
-import { HOLD_MS, type LabSite, openSite, smallLab } from './site/lab-site.ts'
-import { PATIENCE_MS, until } from './site/until.ts'
-
-/** The sequence of what was reported of one host, without what any other run might add. */
-async function story(daemon: DaemonProcess, host: string): Promise<string[]> {
-  const reported = await daemon.events('limit=1000')
-  const quiet = new Set(['host-silent', 'refused', 'host-wedged', 'host-unknown'])
-  return reported.filter((event) => event.host === host && !quiet.has(event.code)).map(({ code }) => code)
-}
-
-const switchings = (site: LabSite) =>
-  site.lab.state().switchings.map(({ outlet, on, by }) => `${outlet} ${on ? 'on' : 'off'} by ${by}`)
-
-/** The value of one sample on the metrics page. */
-async function metric(daemon: DaemonProcess, sample: string): Promise<number> {
-  const line = (await daemon.get('/metrics')).text.split('\n').find((each) => each.startsWith(`${sample} `))
-  return Number(line?.slice(sample.length))
-}
-
-function orderly(site: LabSite): void {
-  const { violations, hosts } = site.lab.state()
-  expect(violations).toEqual([])
-  expect(site.marks()).toEqual([])
-  expect(hosts.map(({ state }) => state)).toEqual(hosts.map(() => 'up'))
-}
+import { openSite, smallLab } from './site/lab-site.ts'
+import { metric, orderly, switchings } from './site/observations.ts'
+import { PATIENCE_MS } from './site/until.ts'
 
 describe.concurrent('the real program on real sockets', () => {
-  test('a host hangs, is found dead, cycled and seen alive again', async (context) => {
-    const site = await openSite(context)
-    const daemon = await site.startWatching()
-    for (const path of ['/healthz', '/readyz']) {
-      expect(await until(async () => (await daemon.get(path)).status === 200)).toBe(true)
-    }
-    await site.lab.act({ kind: 'hang', host: 'pve2' })
-
-    const holding = await daemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
-    expect(holding.operations).toMatchObject([{ target: 'pve2', kind: 'cycle', legs: [{ outlet: '1', owesOn: true }] }])
-    expect(site.outlet(1)).toMatchObject({
-      on: false,
-      timer: { on: true, delaySeconds: Math.ceil(site.here(HOLD_MS) / 1_000) + 60 },
-    })
-    expect(site.marks()).toHaveLength(1)
-    expect(await metric(daemon, 'proxmox_watchdog_host_up{host="pve2",cluster="main"}')).toBe(0)
-
-    await daemon.sees(({ operations, hosts }) => operations.length === 0 && hosts[1]?.verdict === 'up', 'the recovery')
-    expect(site.lab.state().cuts).toMatchObject([{ host: 'pve2', by: 'command', byOutlet: 'strip/1', hostWas: 'hung' }])
-    expect(switchings(site)).toEqual(['1 off by command', '1 on by command'])
-    expect(site.outlet(1)?.timer).toBeUndefined()
-    orderly(site)
-
-    const reported = await story(daemon, 'pve2')
-    const steps = [
-      'host-up',
-      'host-down',
-      'cycle-planned',
-      'cycle-begun',
-      'outlets-off',
-      'outlets-turning-on',
-      'cycle-done',
-    ]
-    expect(reported.filter((code) => code !== 'host-recovered')).toEqual(steps)
-    expect(reported.indexOf('host-recovered')).toBeGreaterThan(reported.indexOf('outlets-turning-on'))
-    expect(await metric(daemon, 'proxmox_watchdog_host_power_cycles_total{host="pve2",cluster="main"}')).toBe(1)
-    expect(await metric(daemon, 'proxmox_watchdog_host_power_cycles_total{host="pve1",cluster="main"}')).toBe(0)
-    expect(await metric(daemon, 'proxmox_watchdog_host_up{host="pve2",cluster="main"}')).toBe(1)
-    expect((await daemon.status()).hosts[1]).toMatchObject({ outage: { cycles: 1, recovered: {} } })
-    expect(await daemon.stop()).toEqual({ code: 0, signal: null })
-    expect(daemon.stderr).toBe('')
-  })
-
   test('in mode dry-run it reports the cycle and switches nothing', async (context) => {
     const site = await openSite(context)
     site.configure((configuration) => ({ ...configuration, mode: 'dry-run' }))

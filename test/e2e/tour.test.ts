@@ -20,7 +20,7 @@ function storyOf(text: string): string[] {
 }
 
 /** The cluster is polled at random moments, so its news, and the messages that carry them, can come in any order. */
-const isInOrder = (line: string) => !/^✉|in cluster main/.test(line)
+const isInOrder = (line: string) => !/^✉|in cluster main|power-cycled it/.test(line)
 
 test.concurrent.for([
   ['in colour', {}],
@@ -48,7 +48,7 @@ test.concurrent.for([
       story.filter((line) => line.startsWith('✉ discord: ')),
       tour,
     ).not.toEqual([])
-    expect(story.indexOf('Summary'), tour).toBeLessThanOrEqual(15)
+    expect(story.indexOf('Summary'), tour).toBeLessThanOrEqual(16)
 
     const [, number = '1'] = /--lab (\d+)/.exec(tour) ?? []
     const shown = [lab.output()]
