@@ -17,11 +17,11 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 const signals = ['SIGINT', 'SIGTERM'] as const
 let stoppedBy: (typeof signals)[number] | undefined
 
-/** These run before the quick suite, and count as one test each. */
+/** These run side by side before the quick suite, and count as one test each. More threads would double tsc's CPU time. */
 const CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
-  'type check': ['tsc', '--noEmit'],
-  'type check of the page': ['tsc', '-p', 'src/web'],
-  'type check of what drives a browser': ['tsc', '-p', 'test/page'],
+  'type check': ['tsc', '--singleThreaded'],
+  'type check of the page': ['tsc', '--singleThreaded', '-p', 'src/web'],
+  'type check of what drives a browser': ['tsc', '--singleThreaded', '-p', 'test/page'],
   lint: ['biome', 'check', '.'],
 }
 
