@@ -16,7 +16,7 @@ export type Assembly = {
   readonly policy: Policy
   readonly probing: ProbeRounds
   readonly devices: readonly PowerDevice[]
-  /** Missing where no host has `wakeOnLan`. */
+  /** Undefined if no host has `wakeOnLan` and no UPS is configured. */
   readonly wakeOnLan?: (to: WakeOnLan) => Promise<Result>
   readonly configuration: Configuration
 }
@@ -43,8 +43,8 @@ function createDevices({ powerDevices }: Configuration): Promise<PowerDevice[]> 
   )
 }
 
-async function loadWakeOnLan({ hosts }: Configuration): Promise<Assembly['wakeOnLan']> {
-  if (hosts.every(({ wakeOnLan }) => wakeOnLan === undefined)) return undefined
+async function loadWakeOnLan({ hosts, ups }: Configuration): Promise<Assembly['wakeOnLan']> {
+  if (ups === undefined && hosts.every(({ wakeOnLan }) => wakeOnLan === undefined)) return undefined
   const { wakeByPacket } = await import('../wake-on-lan/magic-packet.ts')
   return ({ mac, broadcast, port }) => wakeByPacket(mac, broadcast, port)
 }

@@ -6,7 +6,7 @@ import { hostOf, ON_REQUEST_MS, OUTLET, operationOn, subjectOf } from '../power/
 import { deviceOf, hostsOn, offOnPurpose, outletOf } from '../power/outlets.ts'
 import { endRequest, makeRequest, requestsOn } from '../power/requests.ts'
 import { type DeviceRef, outletKey, type PowerRequest } from '../power/types.ts'
-import { beginWaking } from '../power/wake-on-lan.ts'
+import { beginWaking, wakeOnLanOf } from '../power/wake-on-lan.ts'
 import { refusalsFor } from '../recovery/guards/evaluate.ts'
 import type { Draft } from '../state/draft.ts'
 import { feedsOf, roundOf } from '../state/initial.ts'
@@ -133,7 +133,7 @@ function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
 /** Starts a host whose outlets are already on. Its power is never cut without an order that says so. */
 function start(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
-  if (host.wakeOnLan !== undefined) {
+  if (wakeOnLanOf(draft.state.policy, host) !== undefined) {
     draft.putRecord(name, { bootGraceUntil: later(draft.now, host.bootGraceMs) })
     return wake(draft, order, host)
   }
@@ -149,7 +149,7 @@ function start(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
 /** Wakes a host that has no power device, or whose power is already on. */
 function wake(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
-  if (host.wakeOnLan === undefined) {
+  if (wakeOnLanOf(draft.state.policy, host) === undefined) {
     return refuse(draft, order, 'unmapped', `No power device is configured for ${name}: it is only watched.`, name)
   }
   beginWaking(draft, host, 'operator')

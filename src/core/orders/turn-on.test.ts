@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ago, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { calm, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
+import { DEFAULT_UPS } from '../../config/testing/defaults.ts'
 import type { HostPolicy } from '../policy.ts'
 import { decide } from '../state/decide.ts'
 import type { State } from '../state/types.ts'
@@ -26,6 +27,16 @@ describe('turning on a host that is down while its outlet is on', () => {
     const result = turnOn({ wakeOnLan: { mac: '02:00:00:00:00:04', broadcast: '192.0.2.255', port: 9 } })
     expect(result).toMatchObject({ answer: { ok: true, sentence: 'pve4 is being woken.' }, operations: [] })
     expect(result.effects).toContainEqual(expect.objectContaining({ kind: 'wake-on-lan', host: 'pve4' }))
+  })
+
+  it('wakes it by the MAC address that the power failure plan knows', () => {
+    const mac = '02:00:00:00:00:04'
+    const fed = { host: 'pve4', units: [], onBatteryWhen: 'any', shutdownBy: ['api'], startBy: ['wake'], mac } as const
+    const { effects } = turnOn(
+      {},
+      { policy: { ...POLICY, ups: { ...DEFAULT_UPS, units: [], stages: [], hosts: [fed] } } },
+    )
+    expect(effects).toContainEqual(expect.objectContaining({ kind: 'wake-on-lan', host: 'pve4', mac }))
   })
 
   it('starts it by a BMC that reports it as off', () => {

@@ -1,6 +1,6 @@
 import type { GuardCode } from '../codes.ts'
 import { spell } from '../phrase.ts'
-import type { HostPolicy } from '../policy.ts'
+import type { HostPolicy, Policy, WakeOnLan } from '../policy.ts'
 import { refusalsFor } from '../recovery/guards/evaluate.ts'
 import type { Draft } from '../state/draft.ts'
 import { sinceMs } from '../state/since.ts'
@@ -15,12 +15,20 @@ const RESEND_MS = 30_000
 /** The guards that keep recovery from starting a host. The others are about cutting power. */
 const HOLDS: readonly GuardCode[] = ['dry-run', 'paused', 'maintenance', 'updating', 'ups-on-battery', 'ups-unknown']
 
+/** Returns where a host's magic packets go: its own setting, or else the address that the power failure plan wakes it by. */
+export function wakeOnLanOf({ ups }: Policy, { name, wakeOnLan }: HostPolicy): WakeOnLan | undefined {
+  if (wakeOnLan !== undefined) return wakeOnLan
+  const mac = ups?.hosts.find(({ host }) => host === name)?.mac
+  return mac === undefined ? undefined : { mac, broadcast: '255.255.255.255', port: 9 }
+}
+
 /**
  * Wake-on-LAN completes an ON of recovery or of an operator, and never begins by itself: a host that is off for any other
  * reason was turned off by a person. Plans start their hosts in their own order.
  */
 export function beginWaking(draft: Draft, host: HostPolicy, purpose: Purpose): void {
-  if (host.wakeOnLan === undefined || (purpose !== 'recovery' && purpose !== 'operator')) return
+  if (purpose !== 'recovery' && purpose !== 'operator') return
+  if ((purpose === 'operator' ? wakeOnLanOf(draft.state.policy, host) : host.wakeOnLan) === undefined) return
   draft.putRecord(host.name, { waking: { since: draft.now, purpose } })
 }
 
@@ -28,7 +36,8 @@ export function beginWaking(draft: Draft, host: HostPolicy, purpose: Purpose): v
 export function keepWaking(draft: Draft, host: HostPolicy, { lastLifeAt }: HostNow): void {
   const { state, now } = draft
   const waking = state.hosts[host.name]?.waking
-  if (waking === undefined || host.wakeOnLan === undefined) return
+  const to = waking && wakeOnLanOf(state.policy, host)
+  if (waking === undefined || to === undefined) return
   const { since, sentAt, purpose } = waking
   const hasReplied = lastLifeAt !== undefined && (lastLifeAt.bootId !== since.bootId || !reached(lastLifeAt, since))
   if (hasReplied || sinceMs(state, since, now) > host.bootGraceMs || isTakenOver(state, host)) {
@@ -38,10 +47,10 @@ export function keepWaking(draft: Draft, host: HostPolicy, { lastLifeAt }: HostN
   if (leftMs > 0) return draft.wakeIn(leftMs)
   if (refusalsFor(state, host, purpose, now).some(({ code }) => HOLDS.includes(code))) return
   draft.putRecord(host.name, { waking: { ...waking, sentAt: now } })
-  draft.effect({ kind: 'wake-on-lan', host: host.name, ...host.wakeOnLan })
+  draft.effect({ kind: 'wake-on-lan', host: host.name, ...to })
   draft.wakeIn(RESEND_MS)
   if (sentAt !== undefined) return
-  const sentence = `Wake-on-LAN packets are sent to ${host.name} (${host.wakeOnLan.mac}) until it replies, for up to ${spell(host.bootGraceMs)}.`
+  const sentence = `Wake-on-LAN packets are sent to ${host.name} (${to.mac}) until it replies, for up to ${spell(host.bootGraceMs)}.`
   draft.report('wake-on-lan-sent', sentence, { host: host.name })
 }
 

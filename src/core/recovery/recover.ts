@@ -34,7 +34,7 @@ export function recover(draft: Draft): void {
     const now = draft.state.hostsNow[host.name]
     if (now === undefined) continue
     watchVerification(draft, host, now)
-    if (host.wakeOnLan !== undefined) keepWaking(draft, host, now)
+    keepWaking(draft, host, now)
     if (isOffOnPurpose(host)) continue
     if (now.verdict === 'down' || now.verdict === 'wedged') considerDead(draft, host, now, unresponsive)
     else if (now.verdict === 'up') considerAlive(draft, host, now)
