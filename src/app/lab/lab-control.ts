@@ -29,7 +29,7 @@ const ANSWER = z.strictObject({ ok: z.boolean(), sentence: z.string() })
 
 const MAX_BYTES = 4096
 
-/** What may be ordered from the lab: something in its world, of its channel, or new updates. */
+/** An order to the lab changes its world or its channel, or releases new updates. */
 export type LabOrder = Action | { readonly kind: ChannelOrder } | { readonly kind: 'new-updates' }
 
 /** Serves orders to the lab on a Unix socket of this user. */

@@ -4,7 +4,7 @@ import { policyIndex } from '../policy-index.ts'
 import { feedsOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
-/** What is needed to find the Proxmox node of a host. */
+/** The fields of a host by which its Proxmox node is found. */
 export type ClusterHost = {
   readonly name: string
   readonly address: string

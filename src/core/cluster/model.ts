@@ -54,7 +54,10 @@ export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_M
   }
 }
 
-/** What each member reports. The last reading of a node that has left is from its shutdown, which stops the daemon early. */
+/**
+ * Returns the QDevice state that each member reports. The last reading of a node that has left is from its shutdown, which
+ * stops the daemon early.
+ */
 function qdevicesOf(asked: Asked, isOnline: (node: string) => boolean): readonly Believed<QDevice>[] {
   return Object.values(asked.views.views)
     .filter(({ node }) => isOnline(node) && asked.agreement.views[node]?.standing === 'fresh')

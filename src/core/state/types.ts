@@ -154,7 +154,7 @@ export type DeviceNow = {
   readonly readings: Readonly<Record<string, Reading>>
   /** Since when an outlet has drawn more than its limit, by outlet. */
   readonly highPower: Readonly<Record<string, { readonly since: At; readonly told: boolean }>>
-  /** What the last check found wrong with outlets that feed hosts, by outlet. */
+  /** The faults that the last check found in outlets that feed hosts, by outlet. */
   readonly faults?: Readonly<Record<string, readonly OutletFault[]>>
   readonly troubleTold: boolean
   readonly identityOk?: boolean

@@ -75,7 +75,7 @@ export type SiteSources = {
   readonly hostOf: (node: string) => string | undefined
   readonly ownAddresses: readonly string[]
   readonly permissions?: Permissions
-  /** What each node has answered about its own storages since `readSince`. */
+  /** The answers of each node about its own storages since `readSince`. */
   readonly ownStorages?: Readonly<Record<string, readonly StorageStatus[] | undefined>>
   /** The status of failed tasks with the reason from their logs, by task ID. */
   readonly explained?: ReadonlyMap<string, string>

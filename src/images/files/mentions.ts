@@ -1,7 +1,7 @@
 import { split } from '../reference.ts'
 import type { Use } from './use.ts'
 
-/** What a file of any format says about images, judged by its words alone. */
+/** The mentions of images in a file of any format, judged by its words alone. */
 export type Mentions = {
   /** Words that look like image references. */
   readonly uses: readonly Use[]

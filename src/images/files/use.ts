@@ -36,7 +36,7 @@ export function unsetIn(text: string, variables: Variables = new Map()): string[
   return [...text.matchAll(/\$\{?(\w+)/g)].map(([, name = '']) => name).filter((name) => !variables.get(name))
 }
 
-/** What a script or a tool such as ko or Istio replaces before anything is pulled. */
+/** Placeholders that a script, or a tool such as ko or Istio, replaces before anything is pulled. */
 const PLACEHOLDER =
   /^(?:[A-Z_-]+|auto)(?::|$)|^ko:\/\/|<.*>|__[A-Z_]+__|%\w+%|@\w+@|#\{|:(?:[A-Z]+_)*(?:TAG|VERSION)$|placeholder|(?:replace|change)[-_]?me/
 
