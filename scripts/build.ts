@@ -24,7 +24,10 @@ function ownPrograms(): Readonly<Record<string, string>> {
       const text = readFileSync(join(root, 'src', path), 'utf8')
       return [...text.matchAll(OWN_PROGRAM)].map(([, name = '']) => [name, join('src', dirname(path), `${name}.ts`)])
     })
-  return Object.fromEntries(found)
+  const programs = Object.fromEntries(found)
+  const hidden = found.find(([name = '', path]) => programs[name] !== path)
+  if (hidden) throw new Error(`${hidden[1]} has the name of another program, and dist/ is flat. Rename one of them.`)
+  return programs
 }
 
 const OWN_PROGRAM = /new URL\('\.\/([\w-]+)\.ts', import\.meta\.url\)/g

@@ -4,7 +4,7 @@ import type { UpdateForecast } from '../../core/updates/forecast/types.ts'
 import type { PlanAnswer } from '../../ports/updates.ts'
 import { askApart } from '../../process/ask-apart.ts'
 
-const PROGRAM = new URL('./forecasting.ts', import.meta.url)
+const PROGRAM = new URL('./update-forecasting.ts', import.meta.url)
 const MAX_PLAN_MS = 120_000
 const MAX_HEAP_MIB = 512
 
