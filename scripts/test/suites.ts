@@ -1,6 +1,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join, matchesGlob } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { CAPPED } from '../../test/limits/rows.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -21,6 +22,8 @@ const QUICK = [
 
 /** These start the program many times, or take more than five seconds of CPU time for large or generated inputs. */
 const SLOW = [
+  // The tests of limits work through oversized inputs with a small heap.
+  ...CAPPED,
   'src/cli/*',
   'src/app/configuration/read-apart.test.ts',
   'src/config/{load,yaml/document}.test.ts',

@@ -25,7 +25,7 @@ function servicesWith(alerts: object = {}) {
       store: store.alerts,
       alerting: () => expect.unreachable(),
       feed: (input) => inputs.push(input),
-      state: () => ({ updateRuns: {}, alerts, feeds: {} }) as State,
+      state: () => ({ updateRuns: {}, powerOutages: {}, alerts, feeds: {} }) as State,
       eventsSince: () => [],
       log: () => {},
     },
