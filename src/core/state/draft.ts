@@ -1,6 +1,6 @@
 import type { Incoming } from '../alerts/types.ts'
 import { EVENT_CODES, type EventCode, type Severity } from '../codes.ts'
-import { type At, elapsedMs } from '../time.ts'
+import { type At, elapsedMs, reached } from '../time.ts'
 import { Folder } from './apply.ts'
 import { metaOf, recordOf, roundOf } from './initial.ts'
 import type {
@@ -70,6 +70,13 @@ export class Draft {
 
   effect(effect: Effect): void {
     this.effects.push(effect)
+  }
+
+  /** Reports whether `at` has come, and otherwise asks to be woken then. */
+  hasReached(at: At): boolean {
+    if (reached(at, this.now)) return true
+    this.wakeBy(at)
+    return false
   }
 
   /** Asks to be woken at `at`, or at once where it has passed. */

@@ -1,11 +1,21 @@
-import { describeAction } from '../cluster/actions.ts'
+import { endAttempt, mayRetry, NO_ATTEMPT, sendAttempt } from '../actions/attempt.ts'
+import { type ActionResult, describeAction } from '../cluster/actions.ts'
 import { clause, spell } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
 import { metaOf } from '../state/initial.ts'
 import { sinceMs, sinceStartMs } from '../state/since.ts'
 import type { At } from '../time.ts'
 import { currentHost, hasStopped } from './live.ts'
-import type { GuestMove, HostStep, HostUpdate, Objection, UpdateRun, UpdatesPolicy, UpdateWork } from './types.ts'
+import type {
+  GuestMove,
+  HostStep,
+  HostUpdate,
+  Objection,
+  SentAction,
+  UpdateRun,
+  UpdatesPolicy,
+  UpdateWork,
+} from './types.ts'
 
 export const MAX_ATTEMPTS = 3
 /** Proxmox lists a change, and HA takes up an order, within two rounds of ten seconds. */
@@ -122,46 +132,46 @@ export class RunEdit {
   /** Whether this was the last action, and was acknowledged. */
   hasDone(work: UpdateWork): boolean {
     const { lastAction } = this.run
-    return lastAction?.what === describeWork(work, this.host) && lastAction.result?.outcome === 'done'
+    return lastAction?.what === describeWork(work, this.host) && lastAction.taken === true
   }
 
   /** The last action may not show yet. */
   isSettling(): boolean {
     const { lastAction } = this.run
-    return lastAction !== undefined && this.sinceMs(lastAction.at) < SETTLE_MS
+    return lastAction !== undefined && !mayRetry(this.draft, lastAction)
   }
 
   /**
-   * Sends an action whose effect is not seen yet, or gives its last attempt time to show. `marks` are stored with it.
-   * Answers a sentence once the attempts are used up.
+   * Sends an action whose effect is not visible yet, or gives its last attempt time to show. `marks` are stored with it.
+   * Returns the reason once the attempts are used up.
    */
-  attempt(work: UpdateWork, marks: Partial<HostUpdate> = {}): string | undefined {
+  tryTo(work: UpdateWork, marks: Partial<HostUpdate> = {}): string | undefined {
     const { draft, run } = this
     const { host, cluster } = this.host
     const what = describeWork(work, this.host)
     const subject = work.do === 'migrate-guest' ? `${work.guest} from ${work.node}` : undefined
-    const isAgain = run.lastAction?.what === what || (subject !== undefined && run.lastAction?.subject === subject)
-    const last = isAgain ? run.lastAction : undefined
-    if (last !== undefined && this.isSettling()) return undefined
-    if (last?.result !== undefined && last.attempts >= MAX_ATTEMPTS) {
-      const why = last.result.outcome === 'done' ? 'it was accepted, but had no effect' : clause(last.result.sentence)
-      return `Could not ${last.what}: ${why}.`
+    const last = run.lastAction
+    const before = last !== undefined && (last.subject ?? last.what) === (subject ?? what) ? last : NO_ATTEMPT
+    if (!mayRetry(draft, before)) return undefined
+    if (before.attempts >= MAX_ATTEMPTS) {
+      return `Could not ${last?.what}: ${clause(before.lastError ?? 'it was accepted, but had no effect')}.`
     }
-    const id = draft.newId('action')
-    const attempts = (last?.attempts ?? 0) + 1
-    const lastAction = { id, what, subject, attempts, epoch: metaOf(draft.state).epoch, at: draft.now }
+    const limitMs = this.#limitMs(work)
+    const sent = sendAttempt(draft, before, limitMs, (id) => ({
+      kind: 'update-action',
+      action: { id, cluster, host, work, limitMs },
+    }))
+    const lastAction = { ...sent, id: sent.errand, what, subject, epoch: metaOf(draft.state).epoch, at: draft.now }
     this.setHost(marks)
     this.set({ turn: run.turn + 1, waiting: undefined, lastAction })
-    draft.effect({ kind: 'update-action', action: { id, cluster, host, work, limitMs: this.#limitMs(work) } })
-    draft.report('update-progress', `Updating ${host}: ${what}${attempts > 1 ? ` (attempt ${attempts})` : ''}.`, {
-      host,
-    })
+    const again = sent.attempts > 1 ? ` (attempt ${sent.attempts})` : ''
+    draft.report('update-progress', `Updating ${host}: ${what}${again}.`, { host })
     return undefined
   }
 
-  /** As `attempt`, for what the run cannot do without. */
+  /** Like `tryTo`, but stops the run once the attempts are used up. */
   send(work: UpdateWork, marks?: Partial<HostUpdate>): void {
-    const failure = this.attempt(work, marks)
+    const failure = this.tryTo(work, marks)
     if (failure !== undefined) this.stop(`${work.do}-failed`, failure)
   }
 
@@ -169,6 +179,13 @@ export class RunEdit {
     if (work.do === 'migrate-guest') return this.policy.migrationDeadlineMs
     return ACTION_LIMIT_MS + (work.do === 'stop-guest' ? work.timeoutMs : 0)
   }
+}
+
+/** Returns the last action after its result has arrived, or was given up. */
+export function withResult(draft: Draft, last: SentAction, result: ActionResult): SentAction {
+  const { id, what, subject } = last
+  const { epoch } = metaOf(draft.state)
+  return { ...endAttempt(draft, last, result, () => SETTLE_MS), id, what, subject, epoch, at: draft.now, result }
 }
 
 /** Pauses the run and calls a person. The first reason stands until it is resumed. */

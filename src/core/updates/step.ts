@@ -1,3 +1,4 @@
+import { isInFlight } from '../actions/attempt.ts'
 import type { ActionResult } from '../cluster/actions.ts'
 import { holdLease } from '../power/lease.ts'
 import { endRequest } from '../power/requests.ts'
@@ -9,7 +10,7 @@ import { clusterObjections, modeObjections, powerObjection, requestObjections } 
 import { currentHost, hasStopped, liveRun } from './live.ts'
 import { takeUpdateOrder } from './orders.ts'
 import { watchOtherNodes } from './other-nodes.ts'
-import { RunEdit, stopRun } from './run-edit.ts'
+import { RunEdit, stopRun, withResult } from './run-edit.ts'
 import { type FullScene, fullSceneOf, type Scene, sceneOf } from './scene.ts'
 import type { UpdateSight, WantedSight } from './sight.ts'
 import { awaitWindow, check, isWindowOpen, survey } from './steps/check.ts'
@@ -23,7 +24,12 @@ import type { HostUpdate, UpdateRun } from './types.ts'
 /** An older sight shows no cluster: the process has stood still, or the API is too slow to act on. */
 const SIGHT_FRESH_MS = 2 * 60_000
 const CHECK_FRESH_MS = 10 * 60_000
-const LOST: ActionResult = { outcome: 'unclear', code: 'restarted', sentence: 'The watchdog was restarted meanwhile.' }
+const LOST: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
+const RESTARTED: ActionResult = {
+  outcome: 'unclear',
+  code: 'restarted',
+  sentence: 'The watchdog was restarted meanwhile.',
+}
 
 /**
  * Rolling updates: look, decide, act, and look again. One action is out at a time, and each rests on a sight that was
@@ -39,11 +45,12 @@ export function stepUpdates(draft: Draft, input: Input): void {
 function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
   const policy = draft.state.policy.updates
   const { lastAction } = run
-  if (lastAction !== undefined && lastAction.result === undefined) {
+  const isInherited = lastAction?.epoch !== metaOf(draft.state).epoch
+  if (lastAction !== undefined && (lastAction.result === undefined || isInherited)) {
     const isAnswer = input.kind === 'action-result' && input.action === lastAction.id
-    if (!isAnswer && lastAction.epoch === metaOf(draft.state).epoch) return
-    const ended = { ...lastAction, at: draft.now, result: isAnswer ? input.result : LOST }
-    draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, lastAction: ended })
+    if (!isAnswer && !isInherited && isInFlight(draft, lastAction)) return
+    const result = isAnswer ? input.result : (lastAction.result ?? (isInherited ? RESTARTED : LOST))
+    draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, lastAction: withResult(draft, lastAction, result) })
   } else if (policy?.hosts.includes(currentHost(run)?.host ?? '') !== true) {
     const sentence = `${currentHost(run)?.host} is no longer configured for updates. Configure it again, or abort with --force.`
     stopRun(draft, run, 'not-configured', sentence)

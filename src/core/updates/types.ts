@@ -1,3 +1,4 @@
+import type { Attempt } from '../actions/attempt.ts'
 import type { ActionOf, ActionResult } from '../cluster/actions.ts'
 import type { At } from '../time.ts'
 import type { HostAction } from './host.ts'
@@ -172,16 +173,16 @@ export type UpdateAction = {
   readonly limitMs: number
 }
 
-export type SentAction = {
+/** The last action of a run. A run sends one at a time, so it needs only one attempt. */
+export type SentAction = Attempt & {
   readonly id: string
-  /** In the imperative. The same words again are another attempt. */
+  /** The action in the imperative. */
   readonly what: string
   /** Set for a migration, whose attempts are counted by guest, whatever their targets are. */
   readonly subject?: string
-  readonly attempts: number
-  /** Of the process that sent it: another one never gets its result. */
+  /** The epoch of the process that sent it. A later process never gets its result. */
   readonly epoch: number
-  /** When it was sent, and then when it ended. */
+  /** When it was sent, and later when it ended. */
   readonly at: At
   readonly result?: ActionResult
 }

@@ -1,12 +1,12 @@
+import { type Backoff, endAttempt } from '../actions/attempt.ts'
 import type { ActionResult } from '../cluster/actions.ts'
-import { later } from '../time.ts'
 import { guestKey, noteHeldUp } from './guests/progress.ts'
 import { noteStopped } from './guests/stop.ts'
 import { noteCephFlags } from './ha/ceph-flags.ts'
 import { noteArmed, noteFollowed, noteQuiet } from './ha/quieting.ts'
 import { wokenAt } from './hosts/switching-on.ts'
 import type { OutageEdit } from './outage-edit.ts'
-import type { Ask, ClusterProgress, GuestProgress, HostProgress } from './types.ts'
+import type { ClusterProgress, GuestProgress, HostProgress } from './types.ts'
 
 const FIRST_AGAIN_MS = 5_000
 const LAST_AGAIN_MS = 60_000
@@ -22,7 +22,9 @@ export function takeAnswer(edit: OutageEdit, action: string, result: ActionResul
     if (cluster.haAsk.errand === action) return answerHa(edit, cluster, result)
     if (cluster.cephAsk.errand === action) return answerCeph(edit, cluster, result)
     if (cluster.replicateAsk.errand === action) {
-      return edit.setCluster(cluster.cluster, { replicateAsk: settled(edit, cluster.replicateAsk, result) })
+      return edit.setCluster(cluster.cluster, {
+        replicateAsk: endAttempt(edit.draft, cluster.replicateAsk, result, backoff),
+      })
     }
   }
   for (const guest of Object.values(edit.outage.guests)) {
@@ -30,38 +32,36 @@ export function takeAnswer(edit: OutageEdit, action: string, result: ActionResul
   }
 }
 
-/** `unclear` may have worked: it is asked again, which is harmless, only later than what certainly failed. */
-function settled(edit: OutageEdit, ask: Ask, { outcome, sentence }: ActionResult): Ask {
-  if (outcome === 'done') {
-    return { attempts: ask.attempts, taken: true, nextAt: later(edit.now, TAKEN_AGAIN_MS), askedAt: ask.askedAt }
-  }
-  const waitMs = Math.min(LAST_AGAIN_MS, FIRST_AGAIN_MS * 2 ** Math.min(ask.attempts - 1, 6))
-  const nextAt = later(edit.now, outcome === 'unclear' ? Math.max(waitMs, 2 * FIRST_AGAIN_MS) : waitMs)
-  edit.draft.wakeBy(nextAt)
-  return { attempts: ask.attempts, nextAt, lastError: sentence, askedAt: ask.askedAt }
+/** An unclear action may have worked. Repeating it is harmless, but waits longer than after a certain failure. */
+const backoff: Backoff = (outcome, attempts) => {
+  if (outcome === 'done') return TAKEN_AGAIN_MS
+  const waitMs = Math.min(LAST_AGAIN_MS, FIRST_AGAIN_MS * 2 ** Math.min(attempts - 1, 6))
+  return outcome === 'unclear' ? Math.max(waitMs, 2 * FIRST_AGAIN_MS) : waitMs
 }
 
 function answerHost(edit: OutageEdit, host: HostProgress, result: ActionResult): void {
   const mayBoot = host.step === 'starting' && result.outcome !== 'failed'
   edit.setHost(host.host, {
-    ask: settled(edit, host.ask, result),
+    ask: endAttempt(edit.draft, host.ask, result, backoff),
     ...(mayBoot ? { switchedOnAt: wokenAt(host, edit.now) } : {}),
   })
 }
 
 function answerHa(edit: OutageEdit, { cluster, ha, haAsk, haWay }: ClusterProgress, result: ActionResult): void {
-  if (result.outcome !== 'done') return edit.setCluster(cluster, { haAsk: settled(edit, haAsk, result) })
+  if (result.outcome !== 'done')
+    return edit.setCluster(cluster, { haAsk: endAttempt(edit.draft, haAsk, result, backoff) })
   if (ha === 'quieting') haWay === 'ignore' ? noteFollowed(edit, cluster) : noteQuiet(edit, cluster)
   else if (ha === 'arming') noteArmed(edit, cluster)
 }
 
 function answerCeph(edit: OutageEdit, { cluster, cephAsk }: ClusterProgress, result: ActionResult): void {
-  if (result.outcome !== 'done') return edit.setCluster(cluster, { cephAsk: settled(edit, cephAsk, result) })
+  if (result.outcome !== 'done')
+    return edit.setCluster(cluster, { cephAsk: endAttempt(edit.draft, cephAsk, result, backoff) })
   noteCephFlags(edit, cluster)
 }
 
 function answerGuest(edit: OutageEdit, guest: GuestProgress, result: ActionResult): void {
-  const ask = settled(edit, guest.ask, result)
+  const ask = endAttempt(edit.draft, guest.ask, result, backoff)
   const key = guestKey(guest)
   if (result.outcome !== 'done') {
     edit.setGuest(key, { ...guest, ask })

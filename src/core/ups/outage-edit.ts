@@ -1,16 +1,14 @@
-import type { AddressedAction } from '../cluster/actions.ts'
+import { NO_ATTEMPT } from '../actions/attempt.ts'
 import type { EventCode } from '../codes.ts'
 import { memoized } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Event, State } from '../state/types.ts'
-import { type At, later, reached } from '../time.ts'
+import type { At } from '../time.ts'
 import type { UpsPolicy } from './policy.ts'
 import type { PowerSite } from './site.ts'
-import type { Ask, ClusterProgress, GuestProgress, HostProgress, PowerOutage, StageProgress } from './types.ts'
+import type { ClusterProgress, GuestProgress, HostProgress, PowerOutage, StageProgress } from './types.ts'
 
 const MAX_STORY = 200
-/** An action ends by its limit; this long after it nobody will answer any more. */
-const LOST_AFTER_MS = 30_000
 
 /** The row of a power failure while one decision is being made; it is put once, in the end. */
 export class OutageEdit {
@@ -85,45 +83,21 @@ export class OutageEdit {
     const story = [...this.outage.story, { at: this.now, sentence }]
     this.set({ story: story.slice(-MAX_STORY) })
   }
-
-  /** Sends an action, whose id is in the answered `Ask`: both are on disk before it leaves. */
-  ask(before: Ask, work: AddressedAction, limitMs: number): Ask {
-    const id = this.draft.newId('action')
-    this.draft.effect({ kind: 'action', action: { id, limitMs, ...work } })
-    const lostAt = later(this.now, limitMs + LOST_AFTER_MS)
-    this.draft.wakeBy(lostAt)
-    return { attempts: before.attempts + 1, errand: id, askedAt: this.now, lostAt }
-  }
-
-  /** Whether nothing is out, or what is out was lost, and its time to be asked again has come. */
-  mayAsk(ask: Ask): boolean {
-    if (ask.errand !== undefined) return ask.lostAt !== undefined && this.isReached(ask.lostAt)
-    return ask.nextAt === undefined || this.isReached(ask.nextAt)
-  }
-
-  /** Asks to be woken for what is not reached yet. */
-  isReached(at: At): boolean {
-    if (reached(at, this.now)) return true
-    this.draft.wakeBy(at)
-    return false
-  }
 }
 
 const guestsByHost = memoized((guests: PowerOutage['guests']) =>
   Map.groupBy(Object.values(guests), (guest) => guest.host),
 )
 
-export const NOT_ASKED: Ask = { attempts: 0 }
-
 export function freshCluster(cluster: string): ClusterProgress {
   return {
     cluster,
     ha: 'armed',
     haServices: [],
-    haAsk: NOT_ASKED,
+    haAsk: NO_ATTEMPT,
     ceph: 'clear',
-    cephAsk: NOT_ASKED,
+    cephAsk: NO_ATTEMPT,
     replicated: [],
-    replicateAsk: NOT_ASKED,
+    replicateAsk: NO_ATTEMPT,
   }
 }

@@ -1,6 +1,7 @@
+import type { Attempt } from '../actions/attempt.ts'
 import type { At } from '../time.ts'
 import type { OutageEdit } from './outage-edit.ts'
-import type { Ask, HostProgress, OutageUnit } from './types.ts'
+import type { HostProgress, OutageUnit } from './types.ts'
 
 /**
  * A new process goes on where an earlier one was: what was out is asked again, since its answer went elsewhere. After a
@@ -74,7 +75,7 @@ function mayHaveSwitchedOn({ step, ask, switchedOnAt }: HostProgress): boolean {
   return step === 'starting' && ask.attempts > 0 && (ask.errand !== undefined || switchedOnAt === undefined)
 }
 
-function again(ask: Ask): Ask {
+function again(ask: Attempt): Attempt {
   const { attempts, askedAt, taken, lastError } = ask
   return {
     attempts,

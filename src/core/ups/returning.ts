@@ -1,3 +1,4 @@
+import { isInFlight, NO_ATTEMPT, sendPlanAction } from '../actions/attempt.ts'
 import { clause, list, spell } from '../phrase.ts'
 import { elapsedMs } from '../time.ts'
 import { drainingUnits, isOrderedDown } from './battery/runtime.ts'
@@ -7,7 +8,7 @@ import { clearCephFlags } from './ha/ceph-flags.ts'
 import { armHa } from './ha/quieting.ts'
 import { bringBack, endOwnRequests, isOutOfPatience, mayStart } from './hosts/bring-back.ts'
 import { isSettled } from './hosts/progress.ts'
-import { NOT_ASKED, type OutageEdit } from './outage-edit.ts'
+import type { OutageEdit } from './outage-edit.ts'
 import { endOutage } from './report.ts'
 import type { HostProgress, OutageUnit } from './types.ts'
 
@@ -98,7 +99,7 @@ function relapse(edit: OutageEdit): void {
   for (const host of edit.hosts()) edit.setHost(host.host, relapsed(edit, host))
   for (const [key, guest] of Object.entries(edit.outage.guests)) {
     if (guest.step === 'to-start' || guest.step === 'starting') {
-      edit.setGuest(key, { ...guest, step: 'stopped', ask: NOT_ASKED })
+      edit.setGuest(key, { ...guest, step: 'stopped', ask: NO_ATTEMPT })
     }
   }
 }
@@ -116,7 +117,7 @@ function restartedUnits({ outage, state, now }: OutageEdit): Record<string, Outa
 /** What is up is watched again from the start; what was only being started may be on its way: it is looked at. */
 function relapsed(edit: OutageEdit, host: HostProgress): Partial<HostProgress> {
   endOwnRequests(edit, host.host)
-  const fresh = { since: edit.now, ask: NOT_ASKED, startBegunAt: undefined, way: undefined, wayAt: undefined }
+  const fresh = { since: edit.now, ask: NO_ATTEMPT, startBegunAt: undefined, way: undefined, wayAt: undefined }
   if (host.step === 'on')
     return { ...fresh, step: 'running', shutdownAt: undefined, offAt: undefined, toldLate: undefined }
   if (host.step !== 'starting') return {}
@@ -156,17 +157,13 @@ function catchUp(edit: OutageEdit): boolean {
     isDone = false
     const { replicated, replicateAsk } = edit.cluster(cluster)
     const next = late.find(({ job }) => !replicated.includes(job))
-    if (
-      next === undefined ||
-      site?.trusted !== true ||
-      (replicateAsk.errand !== undefined && !edit.mayAsk(replicateAsk))
-    ) {
+    if (next === undefined || site?.trusted !== true || isInFlight(edit.draft, replicateAsk)) {
       continue
     }
     const work = { do: 'replicate', cluster, node: next.node, job: next.job } as const
     edit.setCluster(cluster, {
       replicated: [...replicated, next.job],
-      replicateAsk: edit.ask(NOT_ASKED, work, REPLICATE_LIMIT_MS),
+      replicateAsk: sendPlanAction(edit.draft, NO_ATTEMPT, work, REPLICATE_LIMIT_MS),
     })
   }
   if (!isDone) edit.draft.wakeIn(Math.max(0, CATCH_UP_MS - elapsedMs(since, now)))

@@ -1,3 +1,4 @@
+import { NO_ATTEMPT } from '../actions/attempt.ts'
 import { list, spell } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
 import { modeOf } from '../state/initial.ts'
@@ -9,7 +10,7 @@ import { drainingUnits } from './battery/runtime.ts'
 import { liveOutage } from './battery/supply.ts'
 import { watchUnits } from './battery/units.ts'
 import { endLeases, renewLeases } from './hosts/leases.ts'
-import { NOT_ASKED, OutageEdit } from './outage-edit.ts'
+import { OutageEdit } from './outage-edit.ts'
 import type { FedHost, UpsPolicy } from './policy.ts'
 import { missingOf } from './report.ts'
 import { takeOverOutage } from './restart.ts'
@@ -110,7 +111,7 @@ export function freshHost(state: State, policy: UpsPolicy, fed: FedHost, since: 
     takesPercent,
     step: 'running',
     since,
-    ask: NOT_ASKED,
+    ask: NO_ATTEMPT,
   }
 }
 

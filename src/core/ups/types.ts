@@ -1,3 +1,4 @@
+import type { Attempt } from '../actions/attempt.ts'
 import type { CephFlag, HaRequestedState } from '../cluster/actions.ts'
 import type { At } from '../time.ts'
 import type { UpsReading } from './battery/reading.ts'
@@ -47,21 +48,6 @@ export type UnitNow = {
     | 'alarm'
     | 'test-failed'
   )[]
-}
-
-/** Something that is asked of the world until it is done. */
-export type Ask = {
-  readonly attempts: number
-  /** Id of the action that is out, if any: results of others are ignored. The name of the field is stored. */
-  readonly errand?: string
-  readonly askedAt?: At
-  /** An action without an answer by then was lost. */
-  readonly lostAt?: At
-  /** It was taken: asking again is only for what did not follow. */
-  readonly taken?: boolean
-  /** Not before this is it asked again. */
-  readonly nextAt?: At
-  readonly lastError?: string
 }
 
 /** A power failure from its first minute until everything is back. At most one is live; ended ones are kept. */
@@ -149,7 +135,7 @@ export type HostProgress = {
   /** Nothing of it is waited for any more before it is ordered down. */
   readonly ready?: boolean
   /** The order to shut down. */
-  readonly ask: Ask
+  readonly ask: Attempt
   readonly shutdownAt?: At
   readonly offAt?: At
   /** When it was last asked by probe outside the rounds. */
@@ -174,13 +160,13 @@ export type ClusterProgress = {
   readonly haSince?: At
   /** Its services are out of its hands since then, but LRMs may hold their watchdogs still. */
   readonly haFollowedAt?: At
-  readonly haAsk: Ask
+  readonly haAsk: Attempt
   readonly ceph: 'clear' | 'setting' | 'set' | 'clearing'
   /** Flags of ours that are set, or may be. Missing where an earlier version has set them: then it is all of its six. */
   readonly cephFlags?: readonly CephFlag[]
-  readonly cephAsk: Ask
+  readonly cephAsk: Attempt
   readonly replicated: readonly string[]
-  readonly replicateAsk: Ask
+  readonly replicateAsk: Attempt
   readonly toldLate?: boolean
 }
 
@@ -198,7 +184,7 @@ export type GuestProgress = {
   readonly ha: boolean
   readonly onboot: boolean
   readonly step: 'to-stop' | 'stopping' | 'stopped' | 'left' | 'to-start' | 'starting' | 'running' | 'given-up'
-  readonly ask: Ask
+  readonly ask: Attempt
   /** It cannot be shut down, or started, for now: reported, and the others go on without it while it is asked again. */
   readonly heldUp?: 'stop' | 'start'
   readonly stopAskedAt?: At

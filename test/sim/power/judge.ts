@@ -1,6 +1,7 @@
+import type { Attempt } from '../../../src/core/actions/attempt.ts'
 import type { PlanAction } from '../../../src/core/cluster/actions.ts'
 import type { Snapshot, State } from '../../../src/core/state/types.ts'
-import type { Ask, PowerOutage } from '../../../src/core/ups/types.ts'
+import type { PowerOutage } from '../../../src/core/ups/types.ts'
 import type { PowerWorld } from './power-world.ts'
 
 /** What is wrong with an action at the moment it leaves; `durable` is what a restart would find. */
@@ -54,7 +55,7 @@ function judgeShutdown(
   return undefined
 }
 
-function asksOf({ hosts, guests, clusters }: PowerOutage): readonly Ask[] {
+function asksOf({ hosts, guests, clusters }: PowerOutage): readonly Attempt[] {
   return [
     ...Object.values(hosts).map(({ ask }) => ask),
     ...Object.values(guests).map(({ ask }) => ask),

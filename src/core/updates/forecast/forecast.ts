@@ -6,7 +6,7 @@ import { type At, elapsedMs, later } from '../../time.ts'
 import { busyObjections, clusterObjections, powerObjection, serviceObjections, startObjections } from '../checks.ts'
 import type { BootFacts, PendingUpgrade } from '../host.ts'
 import { placeGuests } from '../placement.ts'
-import { describeWork, RunEdit, SETTLE_MS } from '../run-edit.ts'
+import { describeWork, RunEdit, SETTLE_MS, withResult } from '../run-edit.ts'
 import { type FullScene, fullSceneOf, runsWatchdog } from '../scene.ts'
 import type { UpdateSight } from '../sight.ts'
 import { advance } from '../step.ts'
@@ -138,7 +138,9 @@ function play(question: Question, update: HostUpdate, scene: FullScene, pending:
         steps.push({ atMs: startMs + elapsedMs(question.now, now), step, what: describeWork(work, update) })
         now = later(now, model.carryOut(work, edit.host.guests))
       }
-      edit.set({ lastAction: { ...lastAction, at: now, result: { outcome: 'done', code: 'done', sentence: '' } } })
+      edit.set({
+        lastAction: withResult(new Draft(onMains, now), lastAction, { outcome: 'done', code: 'done', sentence: '' }),
+      })
     } else if (edit.run.turn === run.turn) now = later(now, SETTLE_MS)
     run = edit.run
   }

@@ -109,5 +109,5 @@ function haveArrived(edit: RunEdit, scene: Scene): boolean {
 function sendAway(edit: RunEdit, scene: Scene, move: GuestMove): string | undefined {
   const about = { node: scene.node.node, guest: move.guest, timeoutMs: guestOf(scene, move)?.downMs ?? GUEST_DOWN_MS }
   const { target } = move
-  return edit.attempt(target === undefined ? { do: 'stop-guest', ...about } : { do: 'migrate-guest', ...about, target })
+  return edit.tryTo(target === undefined ? { do: 'stop-guest', ...about } : { do: 'migrate-guest', ...about, target })
 }

@@ -17,7 +17,7 @@ export function startGuests(edit: RunEdit, scene: Scene): void {
     if (edit.host.hadFallback && edit.host.result !== 'updated') {
       edit.note(`${scene.host} keeps its previous kernel as the default. Its next boot may try the new one once.`)
     } else if (!edit.hasDone({ do: 'end-trial' })) {
-      const failure = edit.attempt({ do: 'end-trial' })
+      const failure = edit.tryTo({ do: 'end-trial' })
       if (failure === undefined) return
       edit.noteTrouble('end-trial-failed', failure)
     }
@@ -43,7 +43,7 @@ function stopAgain(edit: RunEdit, { site, node }: Scene): boolean {
     const work = { do: 'stop-guest', node: node.node, guest: id, timeoutMs: guest?.downMs ?? GUEST_DOWN_MS } as const
     if (guest?.node === node.node && !edit.hasDone(work)) {
       if (guest.running !== true || guest.runsWatchdog) continue
-      const failure = edit.attempt(work)
+      const failure = edit.tryTo(work)
       if (failure === undefined) return false
       edit.noteTrouble('guest-not-back', `${guest.name} was stopped before the reboot, and runs now. ${failure}`)
       edit.setHost({ leftRunning: true })
@@ -69,7 +69,7 @@ function isBack({ node }: Scene, guest: UpdateGuest | undefined): boolean {
 export function leaveMaintenance(edit: RunEdit, { node, host }: Scene): void {
   const work = { do: 'maintenance', target: node.node, enable: false } as const
   if (edit.host.maintenance && !edit.hasDone(work)) {
-    const failure = edit.attempt(work)
+    const failure = edit.tryTo(work)
     if (failure === undefined) return
     if (node.inMaintenance) return edit.stop('maintenance-failed', failure)
   }
@@ -123,7 +123,7 @@ function bringBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: UpdateGu
 function start(edit: RunEdit, move: GuestMove, guest: UpdateGuest): boolean {
   // A container that has just been migrated is listed as stopped for a moment.
   if (move.target !== undefined && edit.isSettling()) return false
-  const failure = edit.attempt({ do: 'start-guest', node: guest.node, guest: guest.guest })
+  const failure = edit.tryTo({ do: 'start-guest', node: guest.node, guest: guest.guest })
   return failure !== undefined && giveUp(edit, move, failure + lastFailureOf(guest))
 }
 
@@ -138,7 +138,7 @@ function migrateBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: Update
   if (isNewer(edit, scene, node) && guest.guest.startsWith('qemu/')) {
     return leave(edit, move, `${name} stays on ${node}: a VM cannot safely migrate back to an older QEMU.`)
   }
-  const failure = edit.attempt({ do: 'migrate-guest', node, guest: guest.guest, target: scene.node.node, timeoutMs })
+  const failure = edit.tryTo({ do: 'migrate-guest', node, guest: guest.guest, target: scene.node.node, timeoutMs })
   return failure !== undefined && giveUp(edit, move, `${name} stays on ${node}. ${failure}${lastFailureOf(guest)}`)
 }
 

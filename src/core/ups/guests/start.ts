@@ -1,7 +1,8 @@
+import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { clause, spell } from '../../phrase.ts'
 import { memoized } from '../../state/derived.ts'
 import { elapsedMs, later } from '../../time.ts'
-import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
+import type { OutageEdit } from '../outage-edit.ts'
 import type { SiteGuest } from '../site.ts'
 import type { GuestProgress } from '../types.ts'
 import { guestKey, guestOrders, lockSentence, noteHeldUp } from './progress.ts'
@@ -37,7 +38,7 @@ export function startGuests(edit: OutageEdit): boolean {
 function hasSettled(edit: OutageEdit, group: readonly GuestProgress[]): boolean {
   return group.every((guest) => {
     const { startedAt, upMs } = edit.outage.guests[guestKey(guest)] ?? guest
-    return upMs === 0 || startedAt === undefined || edit.isReached(later(startedAt, upMs))
+    return upMs === 0 || startedAt === undefined || edit.draft.hasReached(later(startedAt, upMs))
   })
 }
 
@@ -45,7 +46,7 @@ function stepGuest(edit: OutageEdit, key: string, isItsTurn: boolean): void {
   const guest = edit.outage.guests[key]
   if (guest === undefined || guest.step === 'running' || guest.step === 'given-up') return
   // An order to stop that is still out may land yet.
-  if (guest.step === 'stopping' && guest.ask.errand !== undefined && !edit.mayAsk(guest.ask)) return
+  if (guest.step === 'stopping' && isInFlight(edit.draft, guest.ask)) return
   const site = edit.site(guest.cluster)
   const seen = site && guestsIn(site.guests).get(guest.guest)
   const since = upSince(edit, guest)
@@ -89,11 +90,11 @@ function startsByItself(edit: OutageEdit, guest: GuestProgress): boolean {
 }
 
 function ask(edit: OutageEdit, key: string, guest: GuestProgress, seen: SiteGuest): void {
-  if (!edit.mayAsk(guest.ask)) return
+  if (!mayRetry(edit.draft, guest.ask)) return
   // A start that was taken and is not seen yet needs no second one for a while.
-  const before = guest.step === 'starting' ? guest.ask : NOT_ASKED
+  const before = guest.step === 'starting' ? guest.ask : NO_ATTEMPT
   const work = { do: 'start-guest', cluster: guest.cluster, node: seen.node, guest: guest.guest } as const
-  edit.setGuest(key, { ...guest, step: 'starting', ask: edit.ask(before, work, START_LIMIT_MS) })
+  edit.setGuest(key, { ...guest, step: 'starting', ask: sendPlanAction(edit.draft, before, work, START_LIMIT_MS) })
 }
 
 function giveUp(edit: OutageEdit, key: string, guest: GuestProgress): void {

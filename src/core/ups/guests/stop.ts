@@ -1,7 +1,8 @@
+import { mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { clause, spell } from '../../phrase.ts'
 import { elapsedMs, later } from '../../time.ts'
 import { batteryOf, hurryOf } from '../battery/runtime.ts'
-import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
+import type { OutageEdit } from '../outage-edit.ts'
 import type { SiteGuest } from '../site.ts'
 import { learn, learnedGuest, learnedMs, learnedNode } from '../timing/learned.ts'
 import type { GuestProgress, HostProgress } from '../types.ts'
@@ -79,7 +80,7 @@ function freshGuest(edit: OutageEdit, cluster: string, guest: SiteGuest, host: s
     ha: guest.ha,
     onboot: guest.onboot,
     step: 'to-stop',
-    ask: NOT_ASKED,
+    ask: NO_ATTEMPT,
   }
 }
 
@@ -124,7 +125,7 @@ function stopOne(edit: OutageEdit, guest: GuestProgress): void {
     return noteHeldUp(edit, guestKey(guest), locked)
   }
   const force = isTimeToForce(edit, guest)
-  if (!force && !edit.mayAsk(ask)) return
+  if (!force && !mayRetry(edit.draft, ask)) return
   const timeoutMs = timeoutOf(edit, guest)
   const work = {
     do: 'stop-guest',
@@ -137,7 +138,7 @@ function stopOne(edit: OutageEdit, guest: GuestProgress): void {
   edit.setGuest(guestKey(guest), {
     ...guest,
     step: 'stopping',
-    ask: edit.ask(ask, work, timeoutMs + HARD_STOP_MS),
+    ask: sendPlanAction(edit.draft, ask, work, timeoutMs + HARD_STOP_MS),
     stopAskedAt: stopAskedAt ?? edit.now,
   })
 }
@@ -146,7 +147,7 @@ function stopOne(edit: OutageEdit, guest: GuestProgress): void {
 function isTimeToForce(edit: OutageEdit, { heldUp, stopAskedAt, downMs, ask }: GuestProgress): boolean {
   if (heldUp !== 'stop' || stopAskedAt === undefined || ask.errand !== undefined) return false
   const endsAt = later(stopAskedAt, downMs)
-  return edit.isReached(endsAt) && (ask.askedAt === undefined || elapsedMs(ask.askedAt, endsAt) > 0)
+  return edit.draft.hasReached(endsAt) && (ask.askedAt === undefined || elapsedMs(ask.askedAt, endsAt) > 0)
 }
 
 function seenNow(edit: OutageEdit, { cluster, guest }: GuestProgress): SiteGuest | undefined {
@@ -158,7 +159,7 @@ function seenNow(edit: OutageEdit, { cluster, guest }: GuestProgress): SiteGuest
 function followMove(edit: OutageEdit, guest: GuestProgress, { node }: SiteGuest): void {
   const host = edit.site(guest.cluster)?.nodes.find((each) => each.node === node)?.host
   const step = guest.shed ? 'to-stop' : 'running'
-  const fresh = { ask: NOT_ASKED, stopAskedAt: undefined, heldUp: undefined }
+  const fresh = { ask: NO_ATTEMPT, stopAskedAt: undefined, heldUp: undefined }
   edit.setGuest(guestKey(guest), { ...guest, ...fresh, node, host, step })
 }
 
@@ -172,7 +173,7 @@ function hasStopped(edit: OutageEdit, { cluster, guest, ask, stopAskedAt }: Gues
 }
 
 export function noteStopped(edit: OutageEdit, guest: GuestProgress): void {
-  edit.setGuest(guestKey(guest), { ...guest, ask: NOT_ASKED, step: 'stopped', stoppedAt: edit.now })
+  edit.setGuest(guestKey(guest), { ...guest, ask: NO_ATTEMPT, step: 'stopped', stoppedAt: edit.now })
   const { stopAskedAt, ask } = guest
   // Only what was stopped at the first attempt shows how long it takes.
   if (stopAskedAt !== undefined && ask.attempts === 1) {

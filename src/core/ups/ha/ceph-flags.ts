@@ -1,5 +1,6 @@
+import { mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import type { CephFlag } from '../../cluster/actions.ts'
-import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
+import type { OutageEdit } from '../outage-edit.ts'
 import type { ClusterProgress } from '../types.ts'
 
 const LIMIT_MS = 30_000
@@ -23,9 +24,9 @@ export function setCephFlag(edit: OutageEdit, name: string): 'wait' | 'go' {
   if (site?.ceph !== true || ceph === 'set') return 'go'
   if (ceph === 'clear' && site.cephFlags?.includes(FLAG) === true) return 'go'
   if (ceph === 'setting' && cephAsk.attempts >= TRIES && cephAsk.errand === undefined) return 'go'
-  if (oldFlagsOf(cluster).length > 0 || !edit.mayAsk(cephAsk)) return 'wait'
+  if (oldFlagsOf(cluster).length > 0 || !mayRetry(edit.draft, cephAsk)) return 'wait'
   const work = { do: 'ceph-flags', cluster: name, set: true, flags: [FLAG] } as const
-  const ask = edit.ask(ceph === 'setting' ? cephAsk : NOT_ASKED, work, LIMIT_MS)
+  const ask = sendPlanAction(edit.draft, ceph === 'setting' ? cephAsk : NO_ATTEMPT, work, LIMIT_MS)
   edit.setCluster(name, { ceph: 'setting', cephFlags: [FLAG], cephAsk: ask })
   return 'wait'
 }
@@ -44,16 +45,16 @@ export function releaseOldFlags(edit: OutageEdit): void {
   for (const cluster of Object.values(edit.outage.clusters)) {
     const { cluster: name, ceph, cephAsk } = cluster
     const flags = oldFlagsOf(cluster)
-    if (flags.length === 0 || ceph === 'clearing' || !edit.mayAsk(cephAsk)) continue
+    if (flags.length === 0 || ceph === 'clearing' || !mayRetry(edit.draft, cephAsk)) continue
     const work = { do: 'ceph-flags', cluster: name, set: false, flags } as const
-    edit.setCluster(name, { cephAsk: edit.ask(cephAsk, work, LIMIT_MS) })
+    edit.setCluster(name, { cephAsk: sendPlanAction(edit.draft, cephAsk, work, LIMIT_MS) })
   }
 }
 
 /** What was asked of Ceph last is done. */
 export function noteCephFlags(edit: OutageEdit, name: string): void {
   const cluster = edit.cluster(name)
-  const done = { cephAsk: NOT_ASKED }
+  const done = { cephAsk: NO_ATTEMPT }
   if (cluster.ceph === 'clearing') edit.setCluster(name, { ...done, ceph: 'clear', cephFlags: undefined })
   else if (oldFlagsOf(cluster).length > 0) edit.setCluster(name, { ...done, cephFlags: [FLAG] })
   else edit.setCluster(name, { ...done, ceph: 'set' })
@@ -64,9 +65,9 @@ export function clearCephFlags(edit: OutageEdit, name: string): boolean {
   const cluster = edit.cluster(name)
   const { ceph, cephAsk } = cluster
   if (ceph === 'clear') return true
-  if (edit.mayAsk(cephAsk)) {
+  if (mayRetry(edit.draft, cephAsk)) {
     const work = { do: 'ceph-flags', cluster: name, set: false, flags: flagsOf(cluster) } as const
-    const ask = edit.ask(ceph === 'clearing' ? cephAsk : NOT_ASKED, work, LIMIT_MS)
+    const ask = sendPlanAction(edit.draft, ceph === 'clearing' ? cephAsk : NO_ATTEMPT, work, LIMIT_MS)
     edit.setCluster(name, { ceph: 'clearing', cephFlags: flagsOf(cluster), cephAsk: ask })
   }
   return false

@@ -1,12 +1,13 @@
+import { type Attempt, isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { clause, list, spell } from '../../phrase.ts'
 import { feedsOf } from '../../state/initial.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import { hurryOf } from '../battery/runtime.ts'
-import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
+import type { OutageEdit } from '../outage-edit.ts'
 import type { PowerSite } from '../site.ts'
 import { HA_NEED_MS } from '../timing/budget.ts'
-import type { Ask, ClusterProgress } from '../types.ts'
+import type { ClusterProgress } from '../types.ts'
 
 const HA_LIMIT_MS = 60_000
 
@@ -23,15 +24,15 @@ export type HaStand = 'wait' | 'quiet' | 'holding' | 'refused'
 export function quietHa(edit: OutageEdit, name: string): HaStand {
   const site = edit.site(name)
   if (isHeldAfterAll(edit.cluster(name), site)) {
-    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAsk: NOT_ASKED, haFollowedAt: undefined })
+    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAsk: NO_ATTEMPT, haFollowedAt: undefined })
   }
   const cluster = edit.cluster(name)
   if (cluster.ha === 'free' || cluster.ha === 'quiet') return 'quiet'
   if (cluster.ha === 'refused') return 'refused'
   if (cluster.haSince === undefined || cluster.ha === 'rearmed' || cluster.ha === 'arming') {
     // An order to arm that is still out would land after ours.
-    if (cluster.haAsk.errand !== undefined && !edit.mayAsk(cluster.haAsk)) return 'wait'
-    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAsk: NOT_ASKED, haFollowedAt: undefined })
+    if (isInFlight(edit.draft, cluster.haAsk)) return 'wait'
+    edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAsk: NO_ATTEMPT, haFollowedAt: undefined })
     return quietHa(edit, name)
   }
   if (site === undefined) {
@@ -64,7 +65,7 @@ function isLate(edit: OutageEdit, since: At): boolean {
 }
 
 /** What was read after it was asked: an answer that was lost on its way is seen so all the same. */
-function isSince({ askedAt }: Ask, { at, trusted }: PowerSite): boolean {
+function isSince({ askedAt }: Attempt, { at, trusted }: PowerSite): boolean {
   return trusted && (askedAt === undefined || elapsedMs(askedAt, at) > 0)
 }
 
@@ -87,7 +88,7 @@ function askQuiet(edit: OutageEdit, cluster: ClusterProgress, site: PowerSite): 
   const name = cluster.cluster
   if (ha.way === 'none') return refuse(edit, name, ha.why ?? 'there is no way to do it')
   const isBusy = ha.busy !== undefined && cluster.ha === 'armed'
-  if (isBusy || !edit.mayAsk(cluster.haAsk)) return waitFor(edit, cluster)
+  if (isBusy || !mayRetry(edit.draft, cluster.haAsk)) return waitFor(edit, cluster)
   // What HA manages is kept before it is changed: it is what has to be there again in the end.
   const services = cluster.haWay === undefined ? ha.services : cluster.haServices
   // Services that were set to `ignored` must be restored the same way, even if a freeze has ended since.
@@ -96,7 +97,7 @@ function askQuiet(edit: OutageEdit, cluster: ClusterProgress, site: PowerSite): 
     noteFollowed(edit, name)
     return quietHa(edit, name)
   }
-  const haAsk = edit.ask(cluster.haAsk, { do: 'quiet-ha', cluster: name, way, services }, HA_LIMIT_MS)
+  const haAsk = sendPlanAction(edit.draft, cluster.haAsk, { do: 'quiet-ha', cluster: name, way, services }, HA_LIMIT_MS)
   edit.setCluster(name, { ha: 'quieting', haWay: way, haServices: services, haAsk })
   return waitFor(edit, cluster)
 }
@@ -126,7 +127,7 @@ function refuse(edit: OutageEdit, name: string, why: string): 'refused' {
 
 /** Its services are out of HA's hands, which is all that an HA before pve-ha-manager 5.1.3 can be asked for. */
 export function noteFollowed(edit: OutageEdit, name: string): void {
-  edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAsk: { ...NOT_ASKED, askedAt: edit.now } })
+  edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAsk: { ...NO_ATTEMPT, askedAt: edit.now } })
   if (edit.site(name)?.ha.disarmed === true) return
   edit.report(
     'power-ha-letting-go',
@@ -135,7 +136,7 @@ export function noteFollowed(edit: OutageEdit, name: string): void {
 }
 
 export function noteQuiet(edit: OutageEdit, name: string): 'quiet' {
-  edit.setCluster(name, { ha: 'quiet', haSince: edit.now, haAsk: NOT_ASKED })
+  edit.setCluster(name, { ha: 'quiet', haSince: edit.now, haAsk: NO_ATTEMPT })
   edit.report('power-ha-quiet', `HA in cluster ${name} has released the node watchdogs: no node will fence itself.`)
   return 'quiet'
 }
@@ -153,10 +154,10 @@ export function armHa(edit: OutageEdit, name: string): boolean {
   const site = edit.site(name)
   if (site?.trusted !== true) return false
   if (cluster.ha === 'arming' && isAsBefore(cluster, site) && isSince(cluster.haAsk, site)) return noteArmed(edit, name)
-  if (!edit.mayAsk(cluster.haAsk)) return false
-  const before = cluster.ha === 'arming' ? cluster.haAsk : NOT_ASKED
+  if (!mayRetry(edit.draft, cluster.haAsk)) return false
+  const before = cluster.ha === 'arming' ? cluster.haAsk : NO_ATTEMPT
   const { haWay: way, haServices: services } = cluster
-  const haAsk = edit.ask(before, { do: 'arm-ha', cluster: name, way, services }, HA_LIMIT_MS)
+  const haAsk = sendPlanAction(edit.draft, before, { do: 'arm-ha', cluster: name, way, services }, HA_LIMIT_MS)
   edit.setCluster(name, { ha: 'arming', haAsk })
   return false
 }
@@ -168,7 +169,7 @@ function isAsBefore({ haWay, haServices }: ClusterProgress, { ha }: PowerSite): 
 }
 
 export function noteArmed(edit: OutageEdit, name: string): true {
-  edit.setCluster(name, { ha: 'rearmed', haAsk: NOT_ASKED, haFollowedAt: undefined })
+  edit.setCluster(name, { ha: 'rearmed', haAsk: NO_ATTEMPT, haFollowedAt: undefined })
   edit.report('power-ha-armed', `HA in cluster ${name} is armed again.`)
   return true
 }

@@ -31,7 +31,7 @@ export function standingOf(edit: OutageEdit, host: HostProgress, decidedAt: At):
 export function hasWaitedForUptime(edit: OutageEdit, host: HostProgress): boolean {
   const changes = unitsOf(edit, host).flatMap(({ since }) => (since.bootId === edit.now.bootId ? [since] : []))
   return [roundOf(edit.state).startedAt, ...changes].every((at) =>
-    edit.isReached(later(at, edit.policy.nodeDeadlineMs)),
+    edit.draft.hasReached(later(at, edit.policy.nodeDeadlineMs)),
   )
 }
 

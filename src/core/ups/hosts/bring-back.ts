@@ -1,3 +1,4 @@
+import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { clause, spell } from '../../phrase.ts'
 import type { HostPolicy } from '../../policy.ts'
 import { endRequest, makeRequest } from '../../power/requests.ts'
@@ -5,7 +6,7 @@ import type { PowerRequest } from '../../power/types.ts'
 import type { State } from '../../state/types.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
 import { isHeard, supplyOf, unitOf } from '../battery/supply.ts'
-import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
+import type { OutageEdit } from '../outage-edit.ts'
 import type { FedHost } from '../policy.ts'
 import { learn, learnedBoot, learnedMs } from '../timing/learned.ts'
 import type { HostProgress } from '../types.ts'
@@ -76,7 +77,7 @@ function begin(edit: OutageEdit, host: HostProgress): void {
     way: 0,
     wayAt: edit.now,
     rounds: 0,
-    ask: NOT_ASKED,
+    ask: NO_ATTEMPT,
   })
   edit.report('power-node-starting', `Starting ${host.host}.`, { host: host.host, severity: 'info' })
   const begun = edit.outage.hosts[host.host]
@@ -107,7 +108,7 @@ function start(edit: OutageEdit, host: HostProgress): void {
   const leftMs = limitMs - elapsedMs(wayAt, edit.now)
   if (leftMs <= 0) {
     // What becomes of a packet that is being sent is waited for.
-    if (current.ask.errand === undefined || edit.mayAsk(current.ask)) nextWay(edit, current)
+    if (!isInFlight(edit.draft, current.ask)) nextWay(edit, current)
     return
   }
   edit.draft.wakeIn(leftMs)
@@ -151,13 +152,13 @@ function noteOn(edit: OutageEdit, host: HostProgress): void {
   if (host.wayAt !== undefined && (way === 'wake' || way === 'outlet')) {
     learn(edit.draft, learnedBoot(host.host), elapsedMs(host.wayAt, edit.now))
   }
-  edit.setHost(host.host, { step: 'on', since: edit.now, onAt: edit.now, ask: NOT_ASKED })
+  edit.setHost(host.host, { step: 'on', since: edit.now, onAt: edit.now, ask: NO_ATTEMPT })
   edit.report('power-node-back', `${host.host} is alive again.`, { host: host.host })
 }
 
 function nextWay(edit: OutageEdit, host: HostProgress): void {
   endOwnRequests(edit, host.host)
-  edit.setHost(host.host, { way: (host.way ?? 0) + 1, wayAt: edit.now, ask: NOT_ASKED })
+  edit.setHost(host.host, { way: (host.way ?? 0) + 1, wayAt: edit.now, ask: NO_ATTEMPT })
   edit.draft.wakeIn(0)
 }
 
@@ -176,12 +177,12 @@ function pause(edit: OutageEdit, host: HostProgress): void {
   const waitMs = Math.min(MAX_PAUSE_MS, 60_000 * 2 ** Math.min(rounds, 5))
   const leftMs = waitMs - elapsedMs(host.wayAt ?? edit.now, edit.now)
   if (leftMs > 0 || host.fed.startBy.length === 0) return edit.draft.wakeIn(Math.max(60_000, leftMs))
-  edit.setHost(host.host, { way: 0, wayAt: edit.now, rounds: rounds + 1, ask: NOT_ASKED })
+  edit.setHost(host.host, { way: 0, wayAt: edit.now, rounds: rounds + 1, ask: NO_ATTEMPT })
   edit.draft.wakeIn(0)
 }
 
 function wake(edit: OutageEdit, host: HostProgress): void {
-  if (host.ask.attempts >= WAKE_TRIES || !edit.mayAsk(host.ask)) return
+  if (host.ask.attempts >= WAKE_TRIES || !mayRetry(edit.draft, host.ask)) return
   const waitMs = untilSwitchedOnMs(edit, host)
   if (waitMs > 0) return mayBoot(edit, host) ? edit.draft.wakeIn(waitMs) : waitForTurn(edit, host, waitMs)
   const { cluster, node, fed } = host
@@ -192,7 +193,7 @@ function wake(edit: OutageEdit, host: HostProgress): void {
     host: host.host,
     mac: fed.mac,
   } as const
-  const ask = edit.ask(host.ask, work, WAKE_LIMIT_MS)
+  const ask = sendPlanAction(edit.draft, host.ask, work, WAKE_LIMIT_MS)
   edit.draft.wakeIn(WAKE_AGAIN_MS)
   edit.setHost(host.host, { ask, ...(mayBoot(edit, host) ? {} : { wayAt: edit.now }) })
 }
@@ -213,7 +214,7 @@ function cycle(edit: OutageEdit, host: HostProgress, wayAt: At): void {
   const own = hostPolicy(state, host.host)
   const cycled = state.hosts[host.host]?.bootGraceUntil
   const wasCycled = cycled !== undefined && elapsedMs(wayAt, cycled) > (own?.bootGraceMs ?? 0)
-  if (wasCycled || ownRequests(edit, host.host).length > 0 || !edit.mayAsk(host.ask)) return
+  if (wasCycled || ownRequests(edit, host.host).length > 0 || !mayRetry(edit.draft, host.ask)) return
   const waitMs = Math.max(untilTurnMs(edit, host, own), untilSwitchedOnMs(edit, host))
   if (waitMs > 0) return waitForTurn(edit, host, waitMs)
   // One that never was off hangs: it may draw what it likes.

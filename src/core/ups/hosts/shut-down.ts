@@ -1,3 +1,4 @@
+import { mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { clause, list, spell } from '../../phrase.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
@@ -8,7 +9,7 @@ import { collectGuests, rememberGuests, stopGuests } from '../guests/stop.ts'
 import { setCephFlag } from '../ha/ceph-flags.ts'
 import { type HaStand, quietHa } from '../ha/quieting.ts'
 import { costsQuorum } from '../ha/quorum.ts'
-import { NOT_ASKED, type OutageEdit } from '../outage-edit.ts'
+import type { OutageEdit } from '../outage-edit.ts'
 import { isOutOfBudget } from '../timing/due.ts'
 import { learn, learnedMs, learnedNode } from '../timing/learned.ts'
 import type { HostProgress } from '../types.ts'
@@ -67,7 +68,7 @@ function isHeldByBlackout(edit: OutageEdit, host: HostProgress): boolean {
 
 /** The return still starts those of its guests that were to be stopped and have not started with it. */
 function noteBooted(edit: OutageEdit, host: HostProgress): void {
-  edit.setHost(host.host, { step: 'running', since: edit.now, onAt: edit.now, ready: undefined, ask: NOT_ASKED })
+  edit.setHost(host.host, { step: 'running', since: edit.now, onAt: edit.now, ready: undefined, ask: NO_ATTEMPT })
   const sentence = `${host.host} has booted since its stage began and is no longer on battery, so it is left running.`
   edit.report('power-node-back', sentence, { host: host.host })
 }
@@ -160,7 +161,7 @@ function emptyHost(edit: OutageEdit, host: HostProgress): void {
     since: edit.now,
     shutdownAt: edit.now,
     ready: undefined,
-    ask: NOT_ASKED,
+    ask: NO_ATTEMPT,
   })
   edit.report('power-node-shutting-down', `${host.host} is shutting down${withWhat(edit, host)}.`, { host: host.host })
   shutHostDown(edit, host.host)
@@ -243,7 +244,7 @@ function watchOff(edit: OutageEdit, host: HostProgress): void {
   const leftMs = nodeDeadlineMs - elapsedMs(from, edit.now)
   // The deadline may have passed during a blackout, and then the host did not fail to shut down.
   if (leftMs > 0) edit.draft.wakeIn(leftMs)
-  else if (stands === 'applies' || edit.isReached(later(roundOf(edit.state).startedAt, nodeDeadlineMs))) {
+  else if (stands === 'applies' || edit.draft.hasReached(later(roundOf(edit.state).startedAt, nodeDeadlineMs))) {
     return noteNotOff(edit, host, from)
   }
   orderShutdown(edit, host)
@@ -251,7 +252,7 @@ function watchOff(edit: OutageEdit, host: HostProgress): void {
 }
 
 function noteOff(edit: OutageEdit, host: HostProgress): void {
-  edit.setHost(host.host, { step: 'off', since: edit.now, offAt: edit.now, ask: NOT_ASKED })
+  edit.setHost(host.host, { step: 'off', since: edit.now, offAt: edit.now, ask: NO_ATTEMPT })
   const from = host.shutdownAt
   const tookMs = from === undefined ? undefined : elapsedMs(from, edit.now)
   if (tookMs !== undefined && host.step === 'shutting-down') learn(edit.draft, learnedNode(host.host), tookMs)
@@ -274,13 +275,13 @@ function noteNotOff(edit: OutageEdit, host: HostProgress, from: At): void {
 function orderShutdown(edit: OutageEdit, host: HostProgress): void {
   const { ask, fed } = host
   const ways = fed.shutdownBy
-  if (ways.length === 0 || !edit.mayAsk(ask)) return
+  if (ways.length === 0 || !mayRetry(edit.draft, ask)) return
   if (standing(edit, host) !== 'applies' || mayBeBooting(edit, host)) return
   const isAgain = ask.taken === true || ask.attempts > 0
   if (isAgain && !isCarried(edit, host) && (ask.taken === true || !isSameBoot(host, edit.now))) return
   const by = ways[Math.floor(ask.attempts / TRIES_BY_WAY) % ways.length] ?? 'api'
   const work = { do: 'shutdown-node', cluster: host.cluster, node: host.node, host: host.host, by } as const
-  edit.setHost(host.host, { ask: edit.ask(ask, work, SHUTDOWN_LIMIT_MS) })
+  edit.setHost(host.host, { ask: sendPlanAction(edit.draft, ask, work, SHUTDOWN_LIMIT_MS) })
 }
 
 function isCarried({ state, policy, outage, now }: OutageEdit, host: HostProgress): boolean {

@@ -133,7 +133,7 @@ export function look(edit: OutageEdit, name: string): void {
   const host = edit.outage.hosts[name]
   if (host === undefined) return
   const next = host.lookedAt === undefined ? edit.now : later(host.lookedAt, LOOK_EVERY_MS)
-  if (!edit.isReached(next) && host.lookedAt?.bootId === edit.now.bootId) return
+  if (!edit.draft.hasReached(next) && host.lookedAt?.bootId === edit.now.bootId) return
   edit.draft.effect({ kind: 'probe', hosts: [name] })
   edit.setHost(name, { lookedAt: edit.now })
   edit.draft.wakeIn(LOOK_EVERY_MS)

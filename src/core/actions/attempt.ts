@@ -1,0 +1,73 @@
+import type { ActionResult, AddressedAction } from '../cluster/actions.ts'
+import type { Draft } from '../state/draft.ts'
+import type { Effect } from '../state/types.ts'
+import { type At, later } from '../time.ts'
+
+/**
+ * The stored record of an action and its retries. Its owner keeps it in its own row, so it is committed before the action
+ * is sent. The names of the fields were released.
+ */
+export type Attempt = {
+  readonly attempts: number
+  /** The ID of the action that is in flight, if any. Results of other actions are ignored. */
+  readonly errand?: string
+  readonly askedAt?: At
+  /** An action that has no result by this time counts as lost. */
+  readonly lostAt?: At
+  /** The last action was accepted. It is repeated only if it has no effect. */
+  readonly taken?: boolean
+  /** The earliest time of the next retry. */
+  readonly nextAt?: At
+  readonly lastError?: string
+}
+
+/** Returns how long to wait after a result before the action may be repeated. */
+export type Backoff = (outcome: ActionResult['outcome'], attempts: number) => number
+
+export const NO_ATTEMPT: Attempt = { attempts: 0 }
+
+/** The runner ends every action at its limit, so no result can arrive this long after it. */
+const LOST_AFTER_MS = 30_000
+
+/** Sends the action that `effectOf` builds from a new ID, and returns the record that the caller has to store. */
+export function sendAttempt(
+  draft: Draft,
+  before: Attempt,
+  limitMs: number,
+  effectOf: (id: string) => Effect,
+): Attempt & { readonly errand: string } {
+  const id = draft.newId('action')
+  draft.effect(effectOf(id))
+  const lostAt = later(draft.now, limitMs + LOST_AFTER_MS)
+  draft.wakeBy(lostAt)
+  return { attempts: before.attempts + 1, errand: id, askedAt: draft.now, lostAt }
+}
+
+/** Sends an action of the power failure plan. */
+export function sendPlanAction(draft: Draft, before: Attempt, work: AddressedAction, limitMs: number): Attempt {
+  return sendAttempt(draft, before, limitMs, (id) => ({ kind: 'action', action: { id, limitMs, ...work } }))
+}
+
+/** Returns the record after the result of its action has arrived. */
+export function endAttempt(
+  draft: Draft,
+  { attempts, askedAt }: Attempt,
+  result: ActionResult,
+  backoff: Backoff,
+): Attempt {
+  const nextAt = later(draft.now, backoff(result.outcome, attempts))
+  if (result.outcome === 'done') return { attempts, askedAt, nextAt, taken: true }
+  draft.wakeBy(nextAt)
+  return { attempts, askedAt, nextAt, lastError: result.sentence }
+}
+
+/** Reports whether the action may be sent now: none is in flight, or it was lost, and the backoff has passed. */
+export function mayRetry(draft: Draft, { errand, lostAt, nextAt }: Attempt): boolean {
+  if (errand !== undefined) return lostAt !== undefined && draft.hasReached(lostAt)
+  return nextAt === undefined || draft.hasReached(nextAt)
+}
+
+/** Reports whether an action was sent, has no result yet, and may still get one. */
+export function isInFlight(draft: Draft, attempt: Attempt): boolean {
+  return attempt.errand !== undefined && !mayRetry(draft, attempt)
+}
