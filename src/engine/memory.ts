@@ -42,6 +42,13 @@ export class Memory {
     return this.#owed.size === 0 && this.#owedEvents.length === 0 && this.#owedIncoming.length === 0
   }
 
+  /** Whether the state holds exactly these rows, and none of them is still owed to the disk. */
+  hasCommitted(changes: readonly Change[]): boolean {
+    return changes.every(
+      (change) => this.#state[change.collection][change.key] === change.value && !this.#owed.has(rowKey(change)),
+    )
+  }
+
   /** Puts a decision on disk and then into memory. Memory takes it whether or not the disk did. */
   take(decision: Decision): Taken {
     const taken = this.#commit(decision.changes.filter(isDurable), decision.events, decision.incoming)

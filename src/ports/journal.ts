@@ -1,6 +1,6 @@
 import type { Incoming } from '../core/alerts/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
-import type { Change, Event, Snapshot } from '../core/state/types.ts'
+import type { Change, Event, ServiceChange, Snapshot } from '../core/state/types.ts'
 
 /** Why the state could not be written: `full`, `io`, `corrupt`, `closed`. */
 export type CommitOutcome = Result<unknown, CodedFailure>
@@ -14,6 +14,16 @@ export interface Journal {
   /** Keeps rows that `commit` could not write in space that was set aside, so that the next `load` has them. */
   reserve?(changes: readonly Change[]): CommitOutcome
   close(): void
+}
+
+/** How a service keeps its rows in the journal. */
+export type ServiceJournal = {
+  readonly state: () => Pick<Snapshot, ServiceChange['collection']>
+  /**
+   * Returns true once all changes are committed. Returns false, and changes nothing, if the state cannot be written, if
+   * this instance does not lead, or if it is called from within a decision or one of its effects.
+   */
+  readonly write: (changes: readonly ServiceChange[]) => boolean
 }
 
 /** One durable record outside the database: an OFF of the watchdog that owes an ON. */

@@ -1,7 +1,7 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
-import { type Change, DURABLE, type Durable, type Snapshot } from '../core/state/types.ts'
+import { type Change, DURABLE, type DurableName, mapDurable, type Snapshot } from '../core/state/types.ts'
 import { renewIds } from './former-ids.ts'
-import { type DurableName, troubleWith } from './rows.ts'
+import { troubleWith } from './rows.ts'
 
 /** A row that cannot be used. It is left out of the snapshot and moved to the table `quarantine`, never deleted. */
 export type UnreadableRow = { readonly collection: DurableName; readonly key: string; readonly reason: string }
@@ -11,20 +11,7 @@ export type SnapshotRead = { readonly snapshot: Snapshot; readonly unreadable: r
 /** Every durable row that can be used, and word of those that cannot. Throws SQLite's error. */
 export function readSnapshot(database: DatabaseSync): SnapshotRead {
   const unreadable: UnreadableRow[] = []
-  const rows: Record<DurableName, [string, unknown][]> = {
-    hosts: [],
-    claims: [],
-    intents: [],
-    commands: [],
-    pins: [],
-    outlets: [],
-    alerts: [],
-    upsUnits: [],
-    powerOutages: [],
-    learnedTimes: [],
-    updateRuns: [],
-    meta: [],
-  }
+  const rows = mapDurable((): [string, unknown][] => [])
   for (const row of database.prepare('select collection, key, value from entity order by collection, key').iterate()) {
     const collection = String(row.collection)
     // A collection of a later version: not ours to judge.
@@ -34,8 +21,7 @@ export function readSnapshot(database: DatabaseSync): SnapshotRead {
     if ('reason' in read) unreadable.push({ collection, key, reason: read.reason })
     else rows[collection].push([key, read.value])
   }
-  const collections = DURABLE.map((name) => [name, Object.fromEntries(rows[name])])
-  return { snapshot: Object.fromEntries(collections) as Durable, unreadable }
+  return { snapshot: mapDurable((name) => Object.fromEntries(rows[name])) as Snapshot, unreadable }
 }
 
 function readRow(collection: DurableName, text: unknown): { readonly value: unknown } | { readonly reason: string } {

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { PURPOSES } from '../core/power/types.ts'
-import type { DURABLE, Durable } from '../core/state/types.ts'
+import type { Durable, DurableName } from '../core/state/types.ts'
 import { HOST_STEPS } from '../core/updates/types.ts'
 
 /**
@@ -276,6 +276,27 @@ const updateRuns = z.looseObject({
   ended: noted.optional(),
 })
 
+const disarms = z
+  .looseObject({
+    cluster: z.string(),
+    node: z.string(),
+    goal: z.enum(['disarmed', 'armed']),
+    forGood: z.boolean(),
+    mode: z.enum(['freeze', 'ignore']),
+    madeAt: at,
+    forMs: z.number().optional(),
+    rearmAt: at.optional(),
+    haAsked: z.boolean(),
+    muxTouched: z.boolean(),
+    since: at,
+    askedAt: at.optional(),
+    settledAt: at.optional(),
+    note: z.string(),
+  })
+  .refine((row) => row.forGood || row.goal === 'armed' || (row.rearmAt !== undefined && row.forMs !== undefined), {
+    message: 'a temporary disarm has no deadline',
+  })
+
 const meta = z.looseObject({
   key: z.literal('meta'),
   epoch: z.number(),
@@ -287,8 +308,6 @@ const meta = z.looseObject({
   inheritedDebts: z.record(z.string(), z.looseObject({ operation: z.string(), until: at })).optional(),
   takeovers: z.array(at).readonly().optional(),
 })
-
-export type DurableName = (typeof DURABLE)[number]
 
 export const ROWS = {
   hosts,
@@ -302,6 +321,7 @@ export const ROWS = {
   powerOutages,
   learnedTimes,
   updateRuns,
+  disarms,
   meta,
 } as const
 

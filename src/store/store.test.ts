@@ -2,7 +2,8 @@ import { existsSync, readdirSync, renameSync, rmSync, statSync, unlinkSync } fro
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Change, Snapshot } from '../core/state/types.ts'
+import { EMPTY_SNAPSHOT as EMPTY } from '../core/state/initial.ts'
+import type { Change } from '../core/state/types.ts'
 import { shippedMigrations } from './migrate.ts'
 import { openStore } from './open.ts'
 import { openDatabase } from './open-database.ts'
@@ -25,20 +26,6 @@ beforeEach(() => {
 })
 afterEach(() => removeDirectory(directory))
 
-const EMPTY: Snapshot = {
-  hosts: {},
-  claims: {},
-  intents: {},
-  commands: {},
-  pins: {},
-  outlets: {},
-  alerts: {},
-  upsUnits: {},
-  powerOutages: {},
-  learnedTimes: {},
-  updateRuns: {},
-  meta: {},
-}
 const file = () => join(directory, 'state.sqlite')
 
 /** Changes the file as damage or another program would, while no store has it. */

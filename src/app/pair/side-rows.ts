@@ -11,7 +11,7 @@ import type { Clock } from '../../ports/clock.ts'
 
 const SILENCES = rowKey('silences', '')
 /** Nodes whose watchdogs are to be armed again, and the reset budgets of VMs. */
-const SHARED_KINDS: readonly KeptKind[] = ['node-watchdog', 'guest']
+const SHARED_KINDS: readonly KeptKind[] = ['guest']
 /** Ends that are closer than this are the same end, converted twice. */
 const SAME_END_MS = 1_000
 

@@ -1,5 +1,5 @@
 import { isDurable } from '../state/apply.ts'
-import { type Change, DURABLE, type State } from '../state/types.ts'
+import { type Change, DURABLE, type DurableName, type State } from '../state/types.ts'
 import { type Entries, ROWS } from './records.ts'
 
 /** Alerts about one instance itself. Each instance raises its own, and their rows are not copied. */
@@ -24,16 +24,20 @@ const MAX_BATCH_CHARACTERS = 400_000
 
 /** Rows by their keys in etcd. */
 export type Rows = ReadonlyMap<string, unknown>
-export type RowCheck = (collection: (typeof DURABLE)[number], value: unknown) => string | undefined
+export type RowCheck = (collection: DurableName, value: unknown) => string | undefined
+
+/** Collections whose folder in etcd has another name. Released versions read and write these folders. */
+const FOLDERS: ReadonlyMap<string, string> = new Map<DurableName, string>([['disarms', 'node-watchdog']])
+const COLLECTIONS = new Map([...FOLDERS].map(([collection, folder]) => [folder, collection]))
 
 export function rowKey(collection: string, key: string): string {
-  return `${ROWS}${collection}/${key}`
+  return `${ROWS}${FOLDERS.get(collection) ?? collection}/${key}`
 }
 
 /** The change that a key of etcd stands for; its collection may be one that the core does not know. */
 function changeOf(path: string, value: unknown): Change {
-  const [collection = '', ...key] = path.slice(ROWS.length).split('/')
-  return { collection, key: key.join('/'), value } as Change
+  const [folder = '', ...key] = path.slice(ROWS.length).split('/')
+  return { collection: COLLECTIONS.get(folder) ?? folder, key: key.join('/'), value } as Change
 }
 
 export function isShared(change: Change): boolean {
@@ -70,7 +74,7 @@ export function adoptRows(
   for (const [path, text] of entries) {
     if (before.get(path) === text || !isSharedKey(path)) continue
     const change = changeOf(path, decode(text))
-    if (troubleWith(change.collection as Parameters<RowCheck>[0], change.value) === undefined) changes.push(change)
+    if (troubleWith(change.collection as DurableName, change.value) === undefined) changes.push(change)
     else unreadable.push(path)
   }
   return { changes, unreadable }

@@ -78,6 +78,9 @@ export function observe(draft: Draft, input: Input): void {
       return takeReadings(draft, input.readings)
     case 'power-site':
       return draft.put('powerSites', input.site.cluster, input.site)
+    case 'service-changes':
+      for (const { collection, key, value } of input.changes) draft.put(collection, key, value)
+      return
     case 'store':
       return observeStore(draft, input.ok, input.sentence)
     case 'noted':

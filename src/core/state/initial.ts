@@ -1,22 +1,17 @@
 import type { Policy } from '../policy.ts'
 import type { At } from '../time.ts'
 import { sized } from './apply.ts'
-import type { Feeds, HostRecord, Meta, RoundNow, Snapshot, State } from './types.ts'
+import {
+  type Feeds,
+  type HostRecord,
+  type Meta,
+  mapDurable,
+  type RoundNow,
+  type Snapshot,
+  type State,
+} from './types.ts'
 
-export const EMPTY_SNAPSHOT: Snapshot = {
-  hosts: {},
-  claims: {},
-  intents: {},
-  commands: {},
-  pins: {},
-  outlets: {},
-  alerts: {},
-  upsUnits: {},
-  powerOutages: {},
-  learnedTimes: {},
-  updateRuns: {},
-  meta: {},
-}
+export const EMPTY_SNAPSHOT: Snapshot = mapDurable(() => ({}))
 
 /** The state of a fresh process: what was durable, and nothing of what was only seen. */
 export function initialState(snapshot: Snapshot, policy: Policy, now: At): State {

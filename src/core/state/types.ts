@@ -4,6 +4,7 @@ import type { Incoming } from '../alerts/types.ts'
 import type { ActionResult, PlanAction } from '../cluster/actions.ts'
 import type { EventCode, Refusal, Severity } from '../codes.ts'
 import type { Evidence, Verdict } from '../evidence/types.ts'
+import type { DisarmRow } from '../node-watchdog/types.ts'
 import type { InheritedDebt, PairInput, PairNow } from '../pair/types.ts'
 import type { Policy, WakeOnLan } from '../policy.ts'
 import type { OutletFault } from '../power/outlet-faults.ts'
@@ -102,21 +103,34 @@ export type Meta = {
   readonly takeovers?: readonly At[]
 }
 
-/** The durable collections: one row a key. */
-export type Durable = {
-  hosts: Record<string, HostRecord>
-  claims: Record<string, PowerRequest>
-  intents: Record<string, PowerOperation>
-  commands: Record<string, Command>
-  pins: Record<string, Pin>
-  outlets: Record<string, OutletRecord>
+const rowsOfType = <Row>(): Record<string, Row> => ({})
+
+/** The durable collections and the types of their rows. Every other list of them is derived from this one. */
+const DURABLE_COLLECTIONS = {
+  hosts: rowsOfType<HostRecord>(),
+  claims: rowsOfType<PowerRequest>(),
+  intents: rowsOfType<PowerOperation>(),
+  commands: rowsOfType<Command>(),
+  pins: rowsOfType<Pin>(),
+  outlets: rowsOfType<OutletRecord>(),
   /** The watchdog's own alerts, by alert and what it is about. */
-  alerts: Record<string, AlertRecord>
-  upsUnits: Record<string, UnitRow>
-  powerOutages: Record<string, PowerOutage>
-  learnedTimes: Record<string, LearnedTime>
-  updateRuns: Record<string, UpdateRun>
-  meta: Record<string, Meta>
+  alerts: rowsOfType<AlertRecord>(),
+  upsUnits: rowsOfType<UnitRow>(),
+  powerOutages: rowsOfType<PowerOutage>(),
+  learnedTimes: rowsOfType<LearnedTime>(),
+  updateRuns: rowsOfType<UpdateRun>(),
+  /** Node watchdogs that are disarmed or have to be armed again, by `CLUSTER/NODE`. */
+  disarms: rowsOfType<DisarmRow>(),
+  meta: rowsOfType<Meta>(),
+}
+
+export type Durable = typeof DURABLE_COLLECTIONS
+export type DurableName = keyof Durable
+export const DURABLE = Object.keys(DURABLE_COLLECTIONS) as readonly DurableName[]
+
+/** Returns an object that has `make(name)` under the name of each durable collection. */
+export function mapDurable<T>(make: (name: DurableName) => T): Record<DurableName, T> {
+  return Object.fromEntries(DURABLE.map((name) => [name, make(name)])) as Record<DurableName, T>
 }
 
 /** What a fresh process reads back from its journal. */
@@ -263,20 +277,6 @@ export type Volatile = {
 
 export type Collections = Durable & Volatile
 export type CollectionName = keyof Collections
-export const DURABLE = [
-  'hosts',
-  'claims',
-  'intents',
-  'commands',
-  'pins',
-  'outlets',
-  'alerts',
-  'upsUnits',
-  'powerOutages',
-  'learnedTimes',
-  'updateRuns',
-  'meta',
-] as const
 
 export type State = Readonly<{ [C in CollectionName]: Readonly<Collections[C]> }> & { readonly policy: Policy }
 
@@ -288,6 +288,9 @@ export type Change = {
     readonly value: Collections[C][string] | undefined
   }
 }[CollectionName]
+
+/** A change to a collection whose rows a service decides on. The core stores them and may read them. */
+export type ServiceChange = Extract<Change, { readonly collection: 'disarms' }>
 
 /** Something that happened and is reported: goes into the event history in the same transaction as the changes. */
 export type Event = {
@@ -375,6 +378,7 @@ export type Input =
       /** Why it holds, or how it ended. For people, without secrets. */
       readonly sentence: string
     }
+  | { readonly kind: 'service-changes'; readonly changes: readonly ServiceChange[] }
   | PairInput
   | { readonly kind: 'stopping' }
   | { readonly kind: 'wake' }

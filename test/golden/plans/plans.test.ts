@@ -6,6 +6,7 @@ import { renderPlan } from '../../../src/cli/render/plan.ts'
 import { painter } from '../../../src/cli/text/paint.ts'
 import { planSituation } from '../../../src/core/plan/plan.ts'
 import { situationOf } from '../../../src/core/plan/situation.ts'
+import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
 import { NOON, SITUATIONS } from './situations.ts'
 
 const here = (name: string) => fileURLToPath(new URL(name, import.meta.url))
@@ -26,7 +27,9 @@ describe('plans', () => {
       const [stored, built] = [JSON.parse(readFileSync(file, 'utf8')), JSON.parse(json)]
       // The policy may have gained keys since the file was written, as it may with the files that people keep.
       expect(built.state.policy).toMatchObject(stored.state.policy)
-      expect({ ...built, state: { ...built.state, policy: stored.state.policy } }).toEqual(stored)
+      // So may the state: a collection that the file lacks is empty.
+      const filled = { ...stored, state: { ...EMPTY_SNAPSHOT, ...stored.state } }
+      expect({ ...built, state: { ...built.state, policy: stored.state.policy } }).toEqual(filled)
       const parsed = parseSituation(JSON.parse(readFileSync(file, 'utf8')))
       if (!parsed.ok) throw new TypeError(parsed.sentences.join('; '))
       const text = `${renderPlan(planSituation(parsed.situation), { paint: painter(false), columns: 110 })}\n`
