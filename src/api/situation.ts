@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { SITUATION_FORMAT, SITUATION_VERSION, type Situation } from '../core/plan/situation.ts'
+import { mapDurable } from '../core/state/types.ts'
 import type { UpsPolicy } from '../core/ups/policy.ts'
 
 const moment = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
@@ -58,18 +59,7 @@ const situation = z.looseObject({
       references: z.array(z.looseObject({})),
       devices: z.array(z.looseObject({ name: z.string(), outlets: z.array(z.looseObject({})) })),
     }),
-    hosts: rows,
-    claims: rows,
-    intents: rows,
-    commands: rows,
-    pins: rows,
-    outlets: rows,
-    alerts: rows,
-    upsUnits: rows,
-    powerOutages: rows,
-    learnedTimes: rows,
-    updateRuns: rows,
-    meta: rows,
+    ...mapDurable(() => rows),
     hostsNow: rows,
     devicesNow: rows,
     roundNow: z.looseObject({

@@ -135,6 +135,7 @@ export class RunningDaemon implements Daemon {
         store: store.alerts,
         alerting: () => this.#alerts.path.status(),
         feed: (input) => this.#engine.feed(input),
+        write: (changes) => this.#engine.write(changes),
         state: () => this.#engine.state,
         order: (order) => this.#engine.orderUpdate(order),
         firing: () => this.#alerts.path.list({ status: 'firing', limit: MAX_FIRING }),

@@ -12,7 +12,7 @@ import { SystemClock } from './system-clock.ts'
 const NO_CLUSTER = { proxmox: [], hosts: [] } as unknown as Configuration
 const clock = new SystemClock()
 
-function servicesWith(alerts: object = {}) {
+function servicesWith(alerts: object = {}, disarms: object = {}) {
   const directory = mkdtempSync(join(tmpdir(), 'watchdog-services-'))
   const opened = openStore({ directory, now: () => clock.now() })
   if (!opened.ok) throw new Error(opened.sentence)
@@ -25,7 +25,8 @@ function servicesWith(alerts: object = {}) {
       store: store.alerts,
       alerting: () => expect.unreachable(),
       feed: (input) => inputs.push(input),
-      state: () => ({ updateRuns: {}, powerOutages: {}, alerts, feeds: {} }) as State,
+      state: () => ({ updateRuns: {}, powerOutages: {}, alerts, disarms, feeds: {} }) as State,
+      write: () => true,
       eventsSince: () => [],
       log: () => {},
     },
@@ -36,7 +37,7 @@ function servicesWith(alerts: object = {}) {
     store.close()
     rmSync(directory, { recursive: true })
   })
-  return { services, store, inputs, start: () => services.prepare(NO_CLUSTER).then((use) => use()) }
+  return { services, inputs, start: () => services.prepare(NO_CLUSTER).then((use) => use()) }
 }
 
 test('without a cluster nothing runs, and no node is known', async () => {
@@ -54,7 +55,6 @@ test('an alert of a cluster that is no longer configured resolves', async () => 
 })
 
 test('a node left disarmed in a cluster that is no longer configured raises its alert', async () => {
-  const { store, inputs, start } = servicesWith()
   const now = clock.now()
   const then = { ...now, wallMs: now.wallMs - 3_600_000, monoMs: now.monoMs - 3_600_000 }
   const row = {
@@ -69,7 +69,7 @@ test('a node left disarmed in a cluster that is no longer configured raises its 
     madeAt: then,
     since: then,
   }
-  store.alerts.transact((rows) => rows.keep('node-watchdog', keyOf(row), row))
+  const { inputs, start } = servicesWith({}, { [keyOf(row)]: row })
   await start()
   await expect
     .poll(() => inputs)

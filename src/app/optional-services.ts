@@ -127,11 +127,10 @@ export class OptionalServices {
   /** A cluster that was removed may have left alerts to resolve, or a node watchdog that is still disarmed. */
   #needsProxmox({ proxmox, netconsole }: Configuration): boolean {
     if (proxmox.length > 0 || netconsole !== undefined) return true
-    const { state, store } = this.#parts
+    const { state } = this.#parts
     if (Object.values(state().alerts).some(({ name }) => Object.hasOwn(CLUSTER_ALERTS, name))) return true
     if (Object.values(state().alerts).some(({ name }) => name === 'ProxmoxGuestHung')) return true
-    const disarms = store.transact((rows) => rows.kept('node-watchdog'))
-    return disarms.ok && disarms.value.length > 0
+    return Object.keys(state().disarms).length > 0
   }
 
   async #createProxmox(configuration: Configuration): Promise<ClusterService> {

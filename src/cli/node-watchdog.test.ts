@@ -7,10 +7,10 @@ import { run } from '../../test/faces/command-line.ts'
 import { call, type Serving, serving } from '../../test/faces/serving.ts'
 import { PacedClock } from '../app/system-clock.ts'
 import { finding } from '../core/audit/finding.ts'
-import { KeptStore } from '../engine/alerting/heartbeats/testing/kept-store.ts'
-import { DisarmService, keptDisarms } from '../engine/node-watchdog/disarm-service.ts'
+import { DisarmService, journalDisarms } from '../engine/node-watchdog/disarm-service.ts'
 import { HaCluster } from '../engine/node-watchdog/testing/ha-cluster.ts'
 import { MuxShell } from '../engine/node-watchdog/testing/mux-shell.ts'
+import { MemoryServiceJournal } from '../engine/testing/service-journal.ts'
 
 const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 
@@ -26,7 +26,7 @@ beforeEach(async () => {
   shell = new MuxShell()
   service = new DisarmService({
     clock,
-    store: keptDisarms(new KeptStore()),
+    store: journalDisarms(new MemoryServiceJournal()),
     watches: () => [ha],
     shells: () => [shell],
     report: () => {},

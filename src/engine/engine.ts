@@ -7,7 +7,7 @@ import type { Result } from '../core/result.ts'
 import { decide } from '../core/state/decide.ts'
 import { roundOf } from '../core/state/initial.ts'
 import { owesPower } from '../core/state/restart.ts'
-import type { Effect, Event, FoundBreadcrumb, Input, Order, State } from '../core/state/types.ts'
+import type { Effect, Event, FoundBreadcrumb, Input, Order, ServiceChange, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { UpdateAction, UpdateOrder } from '../core/updates/types.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -101,6 +101,18 @@ export class Engine {
       this.#deciding = false
     }
     for (const check of [...this.#idle]) check()
+  }
+
+  /** See `ServiceJournal.write`. */
+  write(changes: readonly ServiceChange[]): boolean {
+    if (this.#deciding) return false
+    const before = this.state
+    this.feed({ kind: 'service-changes', changes })
+    if (this.#memory.hasCommitted(changes)) return true
+    // Memory would commit the rows once the disk recovers, and so carry out a request that the service has refused.
+    const undo = changes.map(({ collection, key }) => ({ collection, key, value: before[collection][key] }))
+    this.feed({ kind: 'service-changes', changes: undo as ServiceChange[] })
+    return false
   }
 
   order(order: Order): Promise<OrderAnswer> {

@@ -2,8 +2,8 @@ import { afterEach, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import type { AddressedAction } from '../../src/core/cluster/actions.ts'
 import { OLD_CEPH_FLAGS } from '../../src/core/ups/ha/ceph-flags.ts'
-import { KeptStore } from '../../src/engine/alerting/heartbeats/testing/kept-store.ts'
-import { DisarmService, keptDisarms } from '../../src/engine/node-watchdog/disarm-service.ts'
+import { DisarmService, journalDisarms } from '../../src/engine/node-watchdog/disarm-service.ts'
+import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import { ActionRunner } from '../../src/engine/ups/action-runner.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
@@ -54,7 +54,7 @@ test.each([
     const events: string[] = []
     const disarms = new DisarmService({
       clock,
-      store: keptDisarms(new KeptStore()),
+      store: journalDisarms(new MemoryServiceJournal()),
       watches: () => [watch],
       shells: () => [],
       report: (_row, sentence, kind) => events.push(`${kind}: ${sentence}`),

@@ -22,6 +22,7 @@ import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { StoredEvent } from '../../ports/daemon.ts'
 import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
 import type { NodeAccess } from '../../ports/host-updater.ts'
+import type { ServiceJournal } from '../../ports/journal.ts'
 import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
@@ -47,6 +48,7 @@ export type ClusterServiceParts = {
   readonly store: Pick<AlertStore, 'transact'>
   readonly alerting: () => AlertingStatus
   readonly feed: (input: Input) => void
+  readonly write: ServiceJournal['write']
   readonly state: () => State
   /** Events from then on, oldest first. */
   readonly eventsSince: (wallMs: number) => readonly StoredEvent[]

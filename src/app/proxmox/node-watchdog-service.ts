@@ -2,11 +2,11 @@ import type { EventCode } from '../../core/codes.ts'
 import { type DisarmRow, keyOf } from '../../core/node-watchdog/types.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { planNeedsHaDisarmed } from '../../core/ups/hosts/progress.ts'
-import { DisarmService, keptDisarms } from '../../engine/node-watchdog/disarm-service.ts'
-import type { AlertStore } from '../../ports/alert-store.ts'
+import { DisarmService, journalDisarms } from '../../engine/node-watchdog/disarm-service.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeAccess } from '../../ports/host-updater.ts'
+import type { ServiceJournal } from '../../ports/journal.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { Gate } from '../../ports/pair.ts'
 import { createNodeShell } from '../../ssh/node-shell.ts'
@@ -15,8 +15,7 @@ import { byNodeName } from './host-matching.ts'
 
 export type NodeWatchdogServiceParts = {
   readonly clock: Clock
-  /** Where the deadlines are remembered. */
-  readonly store: Pick<AlertStore, 'transact'>
+  readonly write: ServiceJournal['write']
   readonly gate?: Gate
   readonly nodeAccess?: NodeAccess
   readonly feed: (input: Input) => void
@@ -42,7 +41,7 @@ export class NodeWatchdogService {
     this.#parts = parts
     this.disarms = new DisarmService({
       clock: parts.clock,
-      store: keptDisarms(parts.store),
+      store: journalDisarms(parts),
       watches: parts.watches,
       shells: () => this.#shells,
       powerFailure: (cluster) => planNeedsHaDisarmed(parts.state(), cluster),

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { later } from '../time.ts'
 import { nextStep, turned } from './next-step.ts'
 import { refusal } from './refuse.ts'
-import { adopted, isDisarmRow } from './restart.ts'
+import { adopted } from './restart.ts'
 import { inside, masked, NOW, row, sight } from './testing/sights.ts'
 import type { DisarmRow, Sight, Step } from './types.ts'
 
@@ -296,11 +296,5 @@ describe('a row of another boot', () => {
   it('is armed at once where that is past, and after its span at most where the clock begins in 1970', () => {
     expect(turned(adopted(row(), boot(NOW.wallMs + 1e9)), { now: boot(NOW.wallMs + 1e9) }).goal).toBe('armed')
     expect(adopted(row(), boot(0)).rearmAt?.monoMs).toBe(7_200_005)
-  })
-  it('in another form is none', () => {
-    expect(isDisarmRow(row())).toBe(true)
-    expect(isDisarmRow(JSON.parse(JSON.stringify(row({ forGood: true }))))).toBe(true)
-    const { rearmAt: _, ...endless } = row()
-    for (const bad of [endless, {}, null, 'row', { ...row(), goal: 'off' }]) expect(isDisarmRow(bad)).toBe(false)
   })
 })

@@ -1,5 +1,5 @@
 import { isLookedThrough } from './derived.ts'
-import { type Change, type CollectionName, DURABLE, type Snapshot, type State } from './types.ts'
+import { type Change, type CollectionName, DURABLE, mapDurable, type Snapshot, type State } from './types.ts'
 
 /** The state after `changes`. The given state is left as it was. The only place that applies changes. */
 export function apply(state: State, changes: readonly Change[]): State {
@@ -72,32 +72,5 @@ export function isDurable(change: Change): boolean {
 
 /** The durable part of a state: what a journal holds. */
 export function snapshotOf(state: State): Snapshot {
-  const {
-    hosts,
-    claims,
-    intents,
-    commands,
-    pins,
-    outlets,
-    alerts,
-    upsUnits,
-    powerOutages,
-    learnedTimes,
-    updateRuns,
-    meta,
-  } = state
-  return {
-    hosts,
-    claims,
-    intents,
-    commands,
-    pins,
-    outlets,
-    alerts,
-    upsUnits,
-    powerOutages,
-    learnedTimes,
-    updateRuns,
-    meta,
-  }
+  return mapDurable((name) => state[name]) as Snapshot
 }

@@ -2,9 +2,9 @@ import fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { DisarmRow } from '../../core/node-watchdog/types.ts'
 import type { DisarmRequest } from '../../ports/node-watchdog.ts'
-import { KeptStore } from '../alerting/heartbeats/testing/kept-store.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
-import { DisarmService, keptDisarms } from './disarm-service.ts'
+import { MemoryServiceJournal } from '../testing/service-journal.ts'
+import { DisarmService, journalDisarms } from './disarm-service.ts'
 import { HaCluster } from './testing/ha-cluster.ts'
 import { MuxShell } from './testing/mux-shell.ts'
 
@@ -26,8 +26,8 @@ afterEach(async () => {
 function site() {
   const clock = new ManualClock()
   const ha = new HaCluster(clock)
-  const kept = new KeptStore()
-  const store = keptDisarms(kept)
+  const kept = new MemoryServiceJournal()
+  const store = journalDisarms(kept)
   const shell = new MuxShell()
   const reported: string[] = []
   const late = new Map<string, string | undefined>()
@@ -305,7 +305,7 @@ describe('a crash', () => {
         each.open()
         await pass(clock, 2 * HOUR + 60_000, 600_000)
         await pass(clock, 60_000)
-        expect([ha.armed, store.load(), kept.keys()]).toEqual(['armed', [], []])
+        expect([ha.armed, store.load(), Object.keys(kept.state().disarms)]).toEqual(['armed', [], []])
       }),
       { numRuns: 30 },
     )

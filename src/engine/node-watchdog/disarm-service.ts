@@ -4,15 +4,15 @@ import { judgeCluster } from '../../core/cluster/model.ts'
 import { isMasked, muxRuns } from '../../core/node-watchdog/for-good.ts'
 import { waitsForPower } from '../../core/node-watchdog/next-step.ts'
 import { refusal } from '../../core/node-watchdog/refuse.ts'
-import { adopted, isDisarmRow } from '../../core/node-watchdog/restart.ts'
+import { adopted } from '../../core/node-watchdog/restart.ts'
 import { sightOf } from '../../core/node-watchdog/sight.ts'
 import { DISARM_REFUSALS, type DisarmRow, type Inside, keyOf } from '../../core/node-watchdog/types.ts'
 import { spell } from '../../core/phrase.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import { later } from '../../core/time.ts'
-import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { ServiceJournal } from '../../ports/journal.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type {
   DisarmRequest,
@@ -269,15 +269,11 @@ type Found = Result<{ watch: ClusterWatch }, CodedFailure<'no-such-node'>>
 
 const IDLE: NodeWatchdogWork = { working: false, steps: [] }
 
-/** The rows among the small durable records, which share the file and the one writer of the state. */
-export function keptDisarms(store: Pick<AlertStore, 'transact'>): DisarmStore {
+/** The collection `disarms` of the journal. */
+export function journalDisarms(journal: ServiceJournal): DisarmStore {
   return {
-    load() {
-      const read = store.transact((rows) => rows.kept('node-watchdog'))
-      if (!read.ok) return []
-      return read.value.flatMap(([key, value]) => (isDisarmRow(value) && keyOf(value) === key ? [value] : []))
-    },
-    put: (row: DisarmRow) => store.transact((rows) => rows.keep('node-watchdog', keyOf(row), row)).ok,
-    remove: (row: DisarmRow) => store.transact((rows) => rows.forget('node-watchdog', keyOf(row))).ok,
+    load: () => Object.values(journal.state().disarms),
+    put: (row) => journal.write([{ collection: 'disarms', key: keyOf(row), value: row }]),
+    remove: (row) => journal.write([{ collection: 'disarms', key: keyOf(row), value: undefined }]),
   }
 }

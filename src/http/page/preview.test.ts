@@ -11,10 +11,10 @@ import { takeOrder } from '../../core/orders/take-order.ts'
 import { Draft } from '../../core/state/draft.ts'
 import type { Order, State } from '../../core/state/types.ts'
 import { later } from '../../core/time.ts'
-import { KeptStore } from '../../engine/alerting/heartbeats/testing/kept-store.ts'
-import { DisarmService, keptDisarms } from '../../engine/node-watchdog/disarm-service.ts'
+import { DisarmService, journalDisarms } from '../../engine/node-watchdog/disarm-service.ts'
 import { HaCluster } from '../../engine/node-watchdog/testing/ha-cluster.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
+import { MemoryServiceJournal } from '../../engine/testing/service-journal.ts'
 import { previewOf } from './preview.ts'
 
 async function preview(action: Action, current = calm(), over: Partial<FakeDaemon> = {}) {
@@ -93,7 +93,7 @@ test('the basis outlasts time, but not a reload that moves the host or a host th
 function everything() {
   const clock = new ManualClock()
   const ha = new HaCluster(clock)
-  const store = keptDisarms(new KeptStore())
+  const store = journalDisarms(new MemoryServiceJournal())
   const watchdogs = new DisarmService({
     clock,
     store,
