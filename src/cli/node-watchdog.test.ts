@@ -24,13 +24,14 @@ beforeEach(async () => {
   ha = new HaCluster(clock)
   ha.lines = ["Nov 20 18:58:28 pve1 watchdog-mux[134]: Watchdog driver 'Software Watchdog', version 0"]
   shell = new MuxShell()
+  const journal = new MemoryServiceJournal()
   service = new DisarmService({
     clock,
-    store: journalDisarms(new MemoryServiceJournal()),
+    store: journalDisarms(journal),
     watches: () => [ha],
     shells: () => [shell],
     report: () => {},
-    powerFailure: () => false,
+    state: () => journal.state(),
     late: () => {},
   })
   site.daemon.watchdogs = service

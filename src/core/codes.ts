@@ -204,6 +204,10 @@ export const EVENT_CODES = {
     'HA manages nothing for now, but its nodes hold their watchdogs for a few more minutes.',
   ],
   'power-ha-refused': ['critical', 'HA could not be made to release the watchdogs of a cluster.'],
+  'power-ha-left': [
+    'info',
+    'HA of a cluster stays disarmed after a power failure, because other work still needs that.',
+  ],
   'power-ha-armed': ['info', 'HA of a cluster is armed again after a power failure.'],
   'power-guest-stopped': ['info', 'A guest was shut down because of a power failure.'],
   'power-guest-held-up': ['warning', 'A guest cannot be shut down or started now; the others go on without it.'],

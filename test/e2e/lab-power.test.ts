@@ -52,13 +52,14 @@ test.each([
   async (_, over) => {
     const { clock, watch } = await site(over)
     const events: string[] = []
+    const journal = new MemoryServiceJournal()
     const disarms = new DisarmService({
       clock,
-      store: journalDisarms(new MemoryServiceJournal()),
+      store: journalDisarms(journal),
       watches: () => [watch],
       shells: () => [],
       report: (_row, sentence, kind) => events.push(`${kind}: ${sentence}`),
-      powerFailure: () => false,
+      state: () => journal.state(),
       late: () => {},
     })
     disarms.start()

@@ -1,7 +1,6 @@
 import type { EventCode } from '../../core/codes.ts'
 import { type DisarmRow, keyOf } from '../../core/node-watchdog/types.ts'
 import type { Input, State } from '../../core/state/types.ts'
-import { planNeedsHaDisarmed } from '../../core/ups/hosts/progress.ts'
 import { DisarmService, journalDisarms } from '../../engine/node-watchdog/disarm-service.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -44,7 +43,7 @@ export class NodeWatchdogService {
       store: journalDisarms(parts),
       watches: parts.watches,
       shells: () => this.#shells,
-      powerFailure: (cluster) => planNeedsHaDisarmed(parts.state(), cluster),
+      state: parts.state,
       report: (_row, sentence, kind) => parts.feed({ kind: 'noted', code: CODES[kind], sentence }),
       late: (row, sentence) => this.#late(row, sentence),
     })

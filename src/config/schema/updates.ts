@@ -77,6 +77,10 @@ export const updates = section({
     .max(100)
     .default(50)
     .describe('No host is begun while a UPS has less charge, in percent.'),
+  twoNodes: z
+    .enum(['refuse', 'disarm-ha'])
+    .default('refuse')
+    .describe('`disarm-ha` updates a cluster of two nodes without a QDevice, which has no quorum during each reboot.'),
   onHungReboot: z
     .enum(['alert', 'cycle'])
     .default('alert')

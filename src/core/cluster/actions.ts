@@ -39,7 +39,7 @@ export type ClusterAction =
   /** Runs a replication job ahead of its schedule. Done when it is scheduled. */
   | { readonly do: 'replicate'; readonly node: string; readonly job: string }
 
-type HaWay =
+export type HaWay =
   /** HA as a whole, from pve-ha-manager 5.1.3 on. `mode`: what becomes of its resources meanwhile, by default `ignore`. */
   | { readonly way: 'disarm'; readonly mode?: 'freeze' | 'ignore' }
   /** Each service is set to `ignored`, and later back to its request. LRMs hold their watchdogs for ten more minutes. */

@@ -1,6 +1,6 @@
 import { elapsedMs } from '../time.ts'
 import type { InsideFacts } from './inside.ts'
-import { insideRefusal, needsHa, refusal } from './refuse.ts'
+import { insideRefusal, isDisarmedByPerson, needsHa, refusal } from './refuse.ts'
 import type { DisarmRow, MuxAct, Sight, Step } from './types.ts'
 
 /** Nothing is done on a node by an older look. */
@@ -33,7 +33,7 @@ function stopIt(row: DisarmRow, sight: Sight, facts: InsideFacts): Step {
     const passes = no.code === 'not-trusted' || no.code === 'ha-transition' || no.code === 'node-away'
     return passes ? { do: 'wait', sentence: no.sentence } : { do: 'turn-back', ...no }
   }
-  if (!row.haAsked && needsHa(sight)) return { do: 'disarm-ha' }
+  if (!row.haAsked && needsHa(sight) && !isDisarmedByPerson(sight)) return { do: 'disarm-ha' }
   if (facts.marker)
     return { do: 'wait', sentence: `watchdog-mux on ${node} still has clients. Waiting for them to disconnect.` }
   if (!isMasked(facts)) return act('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)

@@ -11,6 +11,7 @@ const looked = (facts = inside(), agoMs = 1_000) => ({
   inside: { ok: true as const, at: later(NOW, -agoMs), facts },
 })
 const released = { armed: 'disarmed', holding: [] } as const
+const PVE2 = { id: 'disarm/pve2', reason: 'work on pve2', needs: true, undoes: true }
 const closed = { holders: [], units: masked(0), devices: [], modules: [], deviceNode: false }
 const softdogLeft = { holders: [], units: masked(0), devices: [{ name: 'watchdog0', state: 'inactive' }] }
 const good = (more: Partial<DisarmRow> = {}) => row({ forGood: true, ...more })
@@ -18,7 +19,9 @@ const after = (ms: number) => ({ now: later(NOW, ms) })
 
 const TABLE: readonly [string, DisarmRow, Sight, Step['do'] | string][] = [
   ['HA is asked to let go', row(), sight(), 'disarm-ha'],
-  ['what somebody else disarmed is ours to arm again', row(), sight(released), 'disarm-ha'],
+  ['what a person has disarmed is not taken over', row(), sight(released), 'settle'],
+  ['the LRMs are awaited after a person’s request, too', row(), sight({ armed: 'disarming' }), 'wait'],
+  ['what another feature has disarmed is joined', row(), sight({ ...released, owners: [PVE2] }), 'disarm-ha'],
   ['it is waited for', row({ haAsked: true, askedAt: NOW }), sight({ armed: 'disarming' }), 'wait'],
   ['each LRM has to let go', row({ haAsked: true }), sight({ armed: 'disarmed', holding: ['pve2'] }), 'wait'],
   ['a view without quorum proves nothing', row({ haAsked: true }), sight({ ...released, trusted: false }), 'wait'],
@@ -93,7 +96,7 @@ const TABLE: readonly [string, DisarmRow, Sight, Step['do'] | string][] = [
   [
     'armed again: others want it so',
     row({ goal: 'armed', haAsked: true }),
-    sight({ ...released, others: ['pve2'] }),
+    sight({ ...released, owners: [PVE2] }),
     'forget',
   ],
   ['armed again: nothing was done', row({ goal: 'armed' }), sight(), 'forget'],
@@ -172,9 +175,9 @@ const anySight = fc.record(
       fc.record({ ok: fc.constant(true as const), at, facts }),
       fc.record({ ok: fc.constant(false as const), at, sentence: fc.constant('no') }),
     ),
-    others: fc.constantFrom([], ['pve2']),
+    owners: fc.constantFrom([], [PVE2]),
   },
-  { requiredKeys: ['now', 'trusted', 'armed', 'services', 'holding', 'known', 'online', 'reached', 'others'] },
+  { requiredKeys: ['now', 'trusted', 'armed', 'services', 'holding', 'known', 'online', 'reached', 'owners'] },
 ) as fc.Arbitrary<Sight>
 const anyRow = fc
   .record({
@@ -235,7 +238,7 @@ describe('whatever was seen', () => {
         expect(seen).toMatchObject({ trusted: true, online: true })
         expect(seen.busy).toBeUndefined()
         expect(given.acceptsQuorumLoss || seen.costsQuorum === false).toBe(true)
-        if (given.haAsked) expect(seen).toMatchObject({ armed: 'disarmed', holding: [] })
+        if (given.haAsked || seen.armed === 'disarmed') expect(seen).toMatchObject({ armed: 'disarmed', holding: [] })
         else expect(seen.services).toEqual([])
       }),
       { numRuns: 20_000 },
@@ -277,7 +280,7 @@ describe('whatever was seen', () => {
         expect(['arm-ha', 'wait', 'look', 'forget', 'act']).toContain(step.do)
         if (step.do === 'act') expect(['unmask-mux', 'start-mux']).toContain(step.act)
         if (step.do !== 'forget') return
-        if (given.haAsked && seen.others.length === 0) {
+        if (given.haAsked && seen.owners.length === 0) {
           expect(seen.trusted && (seen.armed === 'armed' || seen.armed === 'standby')).toBe(true)
         }
       }),

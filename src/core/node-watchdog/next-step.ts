@@ -1,7 +1,8 @@
+import { letGo } from '../actions/shared-settings.ts'
 import { list } from '../phrase.ts'
 import { elapsedMs, reached } from '../time.ts'
 import { act, isMasked, LOOK_LIMIT_MS, muxRuns, stepForGood } from './for-good.ts'
-import { needsHa, refusal } from './refuse.ts'
+import { isDisarmedByPerson, needsHa, refusal } from './refuse.ts'
 import type { DisarmRow, Sight, Step } from './types.ts'
 
 /** For HA to let go; then everything is armed again. */
@@ -32,22 +33,28 @@ export function nextStep(row: DisarmRow, sight: Sight): Step {
 function stepToDisarmed(row: DisarmRow, sight: Sight): Step {
   const { node } = row
   if (row.settledAt !== undefined && !row.forGood) return { do: 'wait', sentence: row.note }
+  const isPersons = !row.haAsked && isDisarmedByPerson(sight)
   if (!row.haAsked && !row.muxTouched) {
     const no = refusal(row, sight)
     if (no !== undefined) return { do: 'turn-back', ...no }
-    // Where somebody else disarmed it, it is still ours to arm again.
     const isHeld = sight.armed === 'disarmed' || sight.holding.length > 0
-    if (needsHa(sight) || (!row.forGood && isHeld)) return { do: 'disarm-ha' }
+    if (!isPersons && (needsHa(sight) || (!row.forGood && isHeld))) return { do: 'disarm-ha' }
   }
-  const waiting = row.haAsked ? letGo(row, sight) : undefined
+  const waiting = row.haAsked || isPersons ? awaitRelease(row, sight) : undefined
   if (waiting !== undefined) return waiting
   if (row.forGood) return stepForGood(row, sight)
   const until = 'Until it is armed again, no node fences itself, and HA starts and moves no guests.'
-  return { do: 'settle', sentence: `HA in cluster ${row.cluster} is disarmed for work on ${node}. ${until}` }
+  const mode = sight.owners.find(({ undoes }) => undoes)?.mode
+  const before = isPersons
+    ? ' It was disarmed by hand before, so the watchdog will not arm it at the deadline.'
+    : mode === undefined
+      ? ''
+      : ` It was disarmed before, and stays in mode ${mode}.`
+  return { do: 'settle', sentence: `HA in cluster ${row.cluster} is disarmed for work on ${node}. ${until}${before}` }
 }
 
 /** What is still to be waited for until HA has let go; undefined once it has. */
-function letGo(row: DisarmRow, sight: Sight): Step | undefined {
+function awaitRelease(row: DisarmRow, sight: Sight): Step | undefined {
   if (row.settledAt !== undefined) return undefined
   if (sight.trusted && sight.armed === 'disarmed' && sight.holding.length === 0) return undefined
   if (elapsedMs(row.since, sight.now) > RELEASE_LIMIT_MS) {
@@ -93,20 +100,19 @@ function muxBack({ node }: DisarmRow, { inside, now }: Sight): Step | undefined 
 
 function haBack(row: DisarmRow, sight: Sight): Step {
   const { cluster } = row
-  if (sight.others.length > 0) {
-    return done(row, `HA in cluster ${cluster} stays disarmed for work on ${list(sight.others)}.`)
-  }
+  const next = letGo(sight.owners)
+  if (next.do === 'leave') return done(row, staysDisarmed(cluster, next.reason))
   if (sight.trusted && (sight.armed === 'armed' || sight.armed === 'standby')) {
     return done(row, `HA in cluster ${cluster} is armed again.`)
   }
-  if (sight.powerFailure === true) return { do: 'wait', sentence: waitsForPower(cluster) }
+  if (next.do === 'wait') return { do: 'wait', sentence: staysDisarmed(cluster, next.reason) }
   if (mayAskAgain(row, sight)) return { do: 'arm-ha' }
   const stands = sight.trusted ? `its state is ${sight.armed}` : 'no node with quorum has reported its state recently'
   return { do: 'wait', sentence: `Waiting for HA in cluster ${cluster} to be armed; ${stands}.` }
 }
 
-export function waitsForPower(cluster: string): string {
-  return `HA in cluster ${cluster} stays disarmed until the power failure is over and the nodes are back, so that no node fences itself.`
+export function staysDisarmed(cluster: string, reason: string): string {
+  return `HA in cluster ${cluster} stays disarmed for ${reason}, and is armed again after that.`
 }
 
 function done({ node }: DisarmRow, sentence: string): Step {

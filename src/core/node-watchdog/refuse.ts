@@ -12,6 +12,11 @@ export function needsHa({ armed, services }: Sight): boolean {
   return armed === 'armed' || armed === 'disarming' || services.length > 0
 }
 
+/** Reports whether HA is disarmed, or on its way there, without any feature of the watchdog having asked for it. */
+export function isDisarmedByPerson({ armed, owners }: Sight): boolean {
+  return (armed === 'disarmed' || armed === 'disarming') && !owners.some(({ undoes }) => undoes)
+}
+
 /** Why disarming does not begin, or does not go on where nothing was written yet. */
 export function refusal(request: Request, sight: Sight): Refusal | undefined {
   const { node, cluster } = request

@@ -9,13 +9,13 @@ export type SightParts = {
   readonly now: At
   readonly reached: boolean
   readonly inside?: Inside
-  readonly others: readonly string[]
+  readonly owners: Sight['owners']
 }
 
 /** What the judged cluster says of arming and disarming one of its nodes. */
 export function sightOf(model: ClusterModel | undefined, parts: SightParts): Sight {
-  const { node, now, reached, others, inside } = parts
-  const rest = { now, reached, others, inside }
+  const { node, now, reached, owners, inside } = parts
+  const rest = { now, reached, owners, inside }
   if (model === undefined) return { ...BLIND, ...rest }
   const ha = model.ha?.fresh === true ? model.ha.value : undefined
   const here = model.nodes.find(({ name }) => name === node)
@@ -25,6 +25,8 @@ export function sightOf(model: ClusterModel | undefined, parts: SightParts): Sig
   const { busy } = haTransition(model)
   // While it is being disarmed that is no movement of somebody else's.
   const moving = ha?.armed === 'disarming' ? undefined : busy
+  // A status that still says `disarmed` would be mistaken for a success of the new request.
+  const arming = owners.find(({ isUndoing }) => isUndoing)
   return {
     ...rest,
     trusted: model.trusted && ha !== undefined,
@@ -33,7 +35,7 @@ export function sightOf(model: ClusterModel | undefined, parts: SightParts): Sig
     holding: holdingNodes(model),
     known: here !== undefined,
     online: online.includes(node),
-    busy: moving,
+    busy: arming === undefined ? moving : `HA is being armed again after ${arming.reason}.`,
     costsQuorum: cost,
   }
 }

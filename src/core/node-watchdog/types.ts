@@ -1,3 +1,4 @@
+import type { Owner } from '../actions/shared-settings.ts'
 import type { Failure, Result } from '../result.ts'
 import type { At } from '../time.ts'
 import type { InsideFacts } from './inside.ts'
@@ -21,7 +22,7 @@ export type DisarmRow = {
   readonly rearmAt?: At
   /** That the node's reset could cost quorum is accepted. */
   readonly acceptsQuorumLoss: boolean
-  /** HA was, or was about to be, asked to let go. */
+  /** This row owns the disarming of HA: it has asked for it, is about to, or has joined another owner. */
   readonly haAsked: boolean
   /** watchdog-mux was, or was about to be, masked or stopped. */
   readonly muxTouched: boolean
@@ -56,10 +57,8 @@ export type Sight = {
   /** It can be looked at from inside at all. */
   readonly reached: boolean
   readonly inside?: Inside
-  /** Other nodes for whose sake HA is to stay disarmed. */
-  readonly others: readonly string[]
-  /** The plan for power failures relies on HA staying disarmed. */
-  readonly powerFailure?: boolean
+  /** The other features, and other nodes' rows, that have a share in HA being disarmed. */
+  readonly owners: readonly Owner[]
 }
 
 export type Inside = Result<{ at: At; facts: InsideFacts }, Failure<{ at: At }>>

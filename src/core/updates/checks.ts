@@ -5,8 +5,9 @@ import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
 import { anyOnBattery, liveOutage, unknownUnits } from '../ups/battery/supply.ts'
 import type { HostFacts, HostProblem } from './host.ts'
+import { liveRun } from './live.ts'
 import type { FullScene, Scene } from './scene.ts'
-import { runningOn, type UpdateSite } from './site.ts'
+import { runningOn, survivorOf, type UpdateSite } from './site.ts'
 import type { Objection, UpdatesPolicy } from './types.ts'
 
 function waitIf(holds: boolean, code: string, sentence: string): Objection[] {
@@ -49,10 +50,14 @@ export function clusterObjections(state: State, scene: Scene, now: At): Objectio
   const locked = runningOn(site, node.node).filter((guest) => guest.locked)
   return [
     ...nodeObjections(state, scene),
-    ...quorumObjections(scene),
+    ...quorumObjections(state, scene),
     ...waitIf(doubt !== undefined, 'split-brain-risk', doubt ?? ''),
     ...waitIf(ha.busy !== undefined, 'ha-transition', ha.busy ?? ''),
-    ...waitIf(ha.disarmed, 'ha-disarmed', 'HA is disarmed, and ignores maintenance commands until it is armed.'),
+    ...waitIf(
+      ha.disarmed && !isDisarmedByUpdate(state),
+      'ha-disarmed',
+      'HA is disarmed, and ignores maintenance commands until it is armed.',
+    ),
     ...tasks.map((sentence) => ({ code: 'task-running', sentence })),
     ...locked.map(({ name, lock }) => ({ code: 'guest-locked', sentence: `${name} is locked (${lock}).` })),
     ...cephObjections(site),
@@ -74,9 +79,23 @@ function nodeObjections(state: State, { site, node: own }: Scene): Objection[] {
   })
 }
 
-/** A single node has no quorum to lose, and nobody else who could answer. */
-function quorumObjections({ site: { margin, nodes }, node: { node } }: Scene): Objection[] {
+function isDisarmedByUpdate(state: State): boolean {
+  return liveRun(state)?.hosts.some(({ haRelease }) => haRelease?.way === 'disarm') === true
+}
+
+/** A single node has no quorum to lose, and no other node that could answer. */
+function quorumObjections(state: State, { site, node: { node } }: Scene): Objection[] {
+  const { margin, nodes, ha } = site
   if (nodes.length === 1) return []
+  const isOneOfTwo = survivorOf(site, node) !== undefined
+  if (isOneOfTwo && state.policy.updates?.twoNodes === 'disarm-ha') {
+    const isNeeded = ha.inUse || ha.holding.length > 0
+    return stopIf(
+      isNeeded && ha.cannotRelease !== undefined,
+      'privileges',
+      `HA cannot be disarmed: ${ha.cannotRelease}.`,
+    )
+  }
   if (margin.qdevice !== 'none' && margin.qdevice !== 'connected') {
     const where = margin.withQdevice === undefined ? '' : ' on every node'
     return [{ code: 'qdevice', sentence: `The QDevice is not voting${where}; check pvecm status.` }]
@@ -84,7 +103,8 @@ function quorumObjections({ site: { margin, nodes }, node: { node } }: Scene): O
   if (margin.losingCosts[node] === true) {
     const lasting = margin.missingVotes === 0
     const sentence = `Without ${node} the cluster would lose quorum: it has ${margin.presentVotes} votes and needs ${margin.neededVotes}.`
-    return [{ code: 'quorum-cost', sentence: lasting ? `${sentence} Add a QDevice or a node.` : sentence, lasting }]
+    const remedy = `Add a QDevice or a node${isOneOfTwo ? ', or set updates.twoNodes to disarm-ha' : ''}.`
+    return [{ code: 'quorum-cost', sentence: lasting ? `${sentence} ${remedy}` : sentence, lasting }]
   }
   return waitIf(
     !nodes.some((other) => other.node !== node && other.answers),

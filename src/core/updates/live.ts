@@ -30,10 +30,14 @@ export function hasStopped({ paused }: UpdateRun): boolean {
 export function leftovers(run: UpdateRun): readonly string[] {
   const current = currentHost(run)
   if (current === undefined) return []
-  const { host, maintenance, noout, trial, guests } = current
+  const { host, maintenance, haRelease, noout, trial, guests } = current
   const away = guests.filter(({ step }) => step === 'leaving' || step === 'away').map(({ name }) => name)
   return [
     ...(maintenance ? [`${host} is in HA maintenance`] : []),
+    ...(haRelease?.way === 'disarm' ? ['HA is disarmed'] : []),
+    ...(haRelease?.way === 'ignore'
+      ? haRelease.services.map(({ sid, request }) => `the HA resource ${sid} is ignored instead of ${request}`)
+      : []),
     ...(noout ? ['Ceph’s noout flag is set'] : []),
     ...(trial ? [`the previous kernel is the default on ${host}`] : []),
     ...(away.length > 0 ? [`guests of ${host} are moved or shut down (${away.join(', ')})`] : []),

@@ -189,11 +189,19 @@ export function withResult(draft: Draft, last: SentAction, result: ActionResult)
 }
 
 /** Pauses the run and calls a person. The first reason stands until it is resumed. */
-export function stopRun(draft: Draft, run: UpdateRun, code: string, sentence: string): void {
+export function stopRun(draft: Draft, run: UpdateRun, code: string, reason: string): void {
   if (hasStopped(run)) return
+  const sentence = reason + quorumAdvice(currentHost(run))
   const paused = { code, sentence, at: draft.now }
   draft.put('updateRuns', run.id, { ...run, turn: run.turn + 1, waiting: undefined, paused })
   draft.report('update-stopped', `The update has stopped: ${sentence}`, { guards: [code] })
+}
+
+/** The watchdog never forces quorum itself: if the other node were alive, both could run the same guest. */
+function quorumAdvice(update: HostUpdate | undefined): string {
+  const survivor = update?.step === 'booting' ? update.reboot?.survivor : undefined
+  if (survivor === undefined) return ''
+  return ` Without ${update?.host}, ${survivor} has no quorum: its guests keep running, but none can start. If ${update?.host} does not return, first make sure that it is powered off, and only then run "pvecm expected 1" on ${survivor}.`
 }
 
 export function describeWork(work: UpdateWork, { host, cluster }: HostUpdate): string {

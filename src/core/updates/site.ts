@@ -1,5 +1,6 @@
 import { majorOf } from '../audit/access/features.ts'
 import { missingFor, type Permissions } from '../audit/access/missing.ts'
+import type { HaRequestedState } from '../cluster/actions.ts'
 import { isUs } from '../cluster/feeds.ts'
 import type { QuorumMargin } from '../cluster/margin.ts'
 import type { ClusterModel, GuestModel, ReplicationModel } from '../cluster/model-types.ts'
@@ -17,7 +18,19 @@ export type UpdateSite = {
   readonly doubt?: string
   readonly nodes: readonly UpdateNode[]
   readonly guests: readonly UpdateGuest[]
-  readonly ha: { readonly inUse: boolean; readonly disarmed: boolean; readonly busy?: string }
+  readonly ha: {
+    readonly inUse: boolean
+    readonly disarmed: boolean
+    readonly busy?: string
+    /** The resources that HA manages, with their requested states. */
+    readonly services: readonly HaRequestedState[]
+    /** The nodes whose LRM holds the watchdog, or may. */
+    readonly holding: readonly string[]
+    /** HA can be disarmed as a whole, which needs pve-ha-manager 5.1.3. */
+    readonly canDisarm: boolean
+    /** Why the watchdog cannot make HA release the watchdogs at all, such as a missing privilege. */
+    readonly cannotRelease?: string
+  }
   /** A sentence for each node that runs a backup, a migration or the like. */
   readonly tasks: readonly string[]
   readonly replication: readonly { readonly job: string; readonly isStale: boolean }[]
@@ -96,15 +109,13 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
   const isNew = (section: Section) => (sections[section]?.ageMs ?? Number.POSITIVE_INFINITY) <= maxAgeMs
   const needed = model.nodes.length === 1 ? ESSENTIAL : [...ESSENTIAL, ...OF_QUORUM]
   if (margin === undefined || !needed.every(isNew)) return undefined
-  const { guests, ha, ceph, cephFlags } = siteOf(model, sources.hostOf)
+  const { guests, ha, ceph, cephFlags, cephTroubles } = siteOf(model, sources.hostOf, sources.permissions)
   const judged = new Map(model.guests.map((guest) => [guest.id, guest]))
   const jobs = model.replication.filter(({ idle }) => idle === undefined)
   const jobsOf = Map.groupBy(model.replication, ({ guest }) => guest)
   const failures = failedHaTasks(model)
   const cephHangs = model.nodes.some(({ errors }) => errors.ceph?.code === 'timeout')
-  const checks = ceph && isNew('ceph') ? (model.ceph?.value.checks ?? []) : ['its status cannot be read']
-  const harmless = ['OSDMAP_FLAGS: noout flag', ...(model.ceph?.value.muted ?? []).map((name) => `${name}:`)]
-  const troubles = checks.filter((check) => !harmless.some((start) => check.startsWith(start)))
+  const troubles = (isNew('ceph') ? cephTroubles : undefined) ?? ['its status cannot be read']
   return {
     margin,
     doubt: model.agreement.doubt,
@@ -122,7 +133,15 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
         runsWatchdog: isUs(found, sources.ownAddresses),
       }
     }),
-    ha: { inUse: ha.services.length > 0, disarmed: ha.disarmed === true, busy: ha.busy },
+    ha: {
+      inUse: ha.services.length > 0,
+      disarmed: ha.disarmed === true,
+      busy: ha.busy,
+      services: ha.services,
+      holding: ha.holding ?? [],
+      canDisarm: ha.way === 'disarm',
+      cannotRelease: ha.why,
+    },
     tasks: Object.values(uncutTasks(model)),
     replication: jobs.map((job) => ({ job: job.id, isStale: isStale(job, model.at) })),
     ceph: ceph || cephHangs ? { noout: cephFlags?.includes('noout') === true, troubles } : undefined,
@@ -179,6 +198,12 @@ function missingPrivileges({ nodes }: ClusterModel, permissions: Permissions | u
   return (['views', 'host-updates', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const)
     .flatMap((feature) => missingFor(feature, permissions, major))
     .map(({ privilege, path }) => `${privilege} on ${path}`)
+}
+
+/** Returns the other node if this is a cluster of two without a QDevice, which has no quorum without `node`. */
+export function survivorOf({ nodes, margin }: UpdateSite, node: string): string | undefined {
+  if (nodes.length !== 2 || margin.qdevice !== 'none' || margin.losingCosts[node] !== true) return undefined
+  return nodes.find((each) => each.node !== node)?.node
 }
 
 const byNode = memoized((guests: UpdateSite['guests']) => Map.groupBy(guests, ({ node }) => node))

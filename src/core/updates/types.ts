@@ -1,5 +1,5 @@
 import type { Attempt } from '../actions/attempt.ts'
-import type { ActionOf, ActionResult } from '../cluster/actions.ts'
+import type { ActionOf, ActionResult, HaWay } from '../cluster/actions.ts'
 import type { At } from '../time.ts'
 import type { HostAction } from './host.ts'
 import type { Window } from './windows.ts'
@@ -20,6 +20,7 @@ export type UpdatesPolicy = {
   readonly shutDownTags: readonly string[]
   readonly maxMemoryPercent: number
   readonly minChargePercent: number
+  readonly twoNodes: 'refuse' | 'disarm-ha'
   readonly onHungReboot: 'alert' | 'cycle'
   readonly waitDeadlineMs: number
   readonly migrationDeadlineMs: number
@@ -116,6 +117,8 @@ export type HostUpdate = {
   readonly maintenance?: true
   readonly noout?: 'requested' | 'set'
   readonly trial?: 'requested' | 'set'
+  /** How HA was asked to release the watchdogs of two nodes without a QDevice. It is kept like the three above. */
+  readonly haRelease?: HaWay & { readonly isUndoing?: true }
   /** An earlier run fell back to the running kernel, which stays the default until a newer one has booted. */
   readonly hadFallback?: boolean
   /** It has answered probes since the run stopped waiting for its boot. */
@@ -128,7 +131,13 @@ export type HostUpdate = {
     readonly unreachableSince?: At
   }
   /** The boot that is to end, the kernel that is expected next, and power cycles that were requested. */
-  readonly reboot?: { readonly bootId: string; readonly kernel: string; readonly cycles: number }
+  readonly reboot?: {
+    readonly bootId: string
+    readonly kernel: string
+    readonly cycles: number
+    /** The node that has no quorum until this host is back. */
+    readonly survivor?: string
+  }
   /** Of the other nodes, in seconds, when they were first watched. A stop or a power failure clears them. */
   readonly uptimes?: Readonly<Record<string, number>>
   /** The boot in which the canary is observed. */
@@ -162,7 +171,9 @@ export type GuestMove = Placement & {
   readonly returns: number
 }
 
-export type UpdateWork = HostAction | ActionOf<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags'>
+export type UpdateWork =
+  | HostAction
+  | ActionOf<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags' | 'quiet-ha' | 'arm-ha'>
 
 /** As it is sent, once its id is on disk. After `limitMs` its result counts as unclear. */
 export type UpdateAction = {

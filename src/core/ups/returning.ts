@@ -136,7 +136,9 @@ export function comeBack(edit: OutageEdit): void {
   if (isPatient && missing.some((host) => !isOutOfPatience(edit, host))) return
   if (missing.length > 0) reportStuck(edit, missing)
   const clusters = Object.keys(edit.outage.clusters)
-  const areClustersRestored = clusters.map((name) => [armHa(edit, name), clearCephFlags(edit, name)].every(Boolean))
+  const areClustersRestored = clusters.map((name) =>
+    [armHa(edit, name), clearCephFlags(edit, name, isPatient)].every(Boolean),
+  )
   const areGuestsBack = startGuests(edit)
   const isCaughtUp = catchUp(edit)
   const isHealthy = areClustersRestored.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0

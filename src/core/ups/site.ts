@@ -21,6 +21,8 @@ export type PowerSite = {
   readonly ceph: boolean
   /** Flags that are set for all of it, whoever did it. */
   readonly cephFlags?: readonly string[]
+  /** Ceph's health checks, except for muted ones and the one about `noout`. */
+  readonly cephTroubles?: readonly string[]
   /** What our access to its API lacks for the plan, such as `VM.PowerMgmt on /vms`; missing where that is not known. */
   readonly lacks?: readonly { readonly for: 'nodes' | 'guests' | 'ha' | 'ceph'; readonly sentence: string }[]
   readonly replication: readonly {
@@ -111,7 +113,7 @@ export function siteOf(
           },
         }),
     ceph: hasCeph,
-    ...(hasCeph ? { cephFlags: cephFlagsOf(ceph.value) } : {}),
+    ...(hasCeph ? { cephFlags: cephFlagsOf(ceph.value), cephTroubles: cephTroublesOf(ceph.value) } : {}),
     // Nobody waits for a job that is not to run.
     replication: model.replication
       .filter((job) => whyNotReplicated(job, model) === undefined)
@@ -154,6 +156,11 @@ function siteGuest(guest: GuestModel): SiteGuest {
     locked: lock !== undefined,
     lock,
   }
+}
+
+function cephTroublesOf({ checks, muted = [] }: Ceph): readonly string[] {
+  const harmless = ['OSDMAP_FLAGS: noout flag', ...muted.map((name) => `${name}:`)]
+  return checks.filter((check) => !harmless.some((start) => check.startsWith(start)))
 }
 
 /** Ceph reports them as a warning of its health only: `OSDMAP_FLAGS: noout,pauserd,pausewr flag(s) set`. */

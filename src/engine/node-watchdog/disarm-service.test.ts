@@ -18,6 +18,8 @@ const TWO_HOURS: DisarmRequest = {
 }
 const FOR_GOOD: DisarmRequest = { node: 'pve1', by: 'cli:anna', mode: 'ignore', acceptsQuorumLoss: false }
 
+const ON_BATTERY = { one: { phase: 'on-battery', hosts: { pve1: { cluster: 'home' } }, clusters: {} } }
+
 const services: DisarmService[] = []
 afterEach(async () => {
   for (const each of services.splice(0)) await each.stop()
@@ -37,7 +39,7 @@ function site() {
       clock,
       store,
       watches: () => [ha],
-      powerFailure: () => power.hasFailed,
+      state: () => ({ ...kept.state(), powerOutages: power.hasFailed ? ON_BATTERY : {} }),
       shells: () => [shell],
       report: (_, sentence, kind) => reported.push(`${kind}: ${sentence}`),
       late: (row, sentence) => late.set(row.node, sentence),
@@ -81,7 +83,7 @@ describe('for a time', () => {
     power.hasFailed = true
     if (cause === 'an order') {
       expect((await service.arm({ node: 'pve1', by: 'cli:anna' })).sentence).toContain(
-        'until the power failure is over',
+        'stays disarmed for the power failure',
       )
     } else await clock.pass(2 * HOUR)
     await pass(clock, 120_000)
@@ -157,6 +159,31 @@ describe('for a time', () => {
     expect(service.rows().map(({ node }) => node)).toEqual(['pve2'])
     await pass(clock, HOUR, 600_000)
     expect(ha.armed).toBe('armed')
+  })
+
+  test('HA that a person has disarmed stays disarmed past the deadline, until a person orders it armed', async () => {
+    const { clock, ha, open, store, reported } = site()
+    Object.assign(ha, { armed: 'disarmed', holding: [] })
+    const service = open()
+    await service.disarm(TWO_HOURS)
+    await pass(clock, 3 * HOUR, 600_000)
+    expect([ha.asked, store.load()]).toEqual([[], []])
+    expect(reported[1]).toContain('will not arm it at the deadline')
+    await service.disarm(TWO_HOURS)
+    await pass(clock, 20_000)
+    await service.arm({ node: 'pve1', by: 'cli:anna' })
+    await pass(clock, 20_000)
+    expect(ha.asked).toEqual(['arm'])
+  })
+
+  test('a new disarm is refused while the request to arm HA may still take effect', async () => {
+    const { clock, ha, open } = site()
+    const service = open()
+    await service.disarm({ ...TWO_HOURS, forMs: 60_000 })
+    await pass(clock, 20_000)
+    ha.fails = [{ ok: false, code: 'timeout', sentence: 'pve1 gave no whole answer.' }]
+    await pass(clock, 50_000)
+    expect(await service.disarm({ ...TWO_HOURS, node: 'pve2' })).toMatchObject({ ok: false, code: 'ha-transition' })
   })
 
   test('arming that fails is tried on and on, and reported as late', async () => {
@@ -268,7 +295,7 @@ describe('for good', () => {
 
 describe('a crash', () => {
   /** A process that is killed right after so many writes: nothing more of it reaches the disk or the cluster. */
-  function mortal({ clock, ha, store, shell }: ReturnType<typeof site>, writes: number) {
+  function mortal({ clock, ha, kept, store, shell }: ReturnType<typeof site>, writes: number) {
     let left = writes
     const write = (does: () => boolean) => {
       left -= 1
@@ -283,7 +310,7 @@ describe('a crash', () => {
         remove: (row) => write(() => store.remove(row)),
       },
       watches: () => [watch],
-      powerFailure: () => false,
+      state: () => kept.state(),
       shells: () => [shell],
       report: () => {},
       late: () => {},

@@ -1,14 +1,16 @@
+import { letGo, type Owner, ownersOf } from '../../core/actions/shared-settings.ts'
 import { nodeFindings } from '../../core/audit/node-findings.ts'
 import { quorumFindings } from '../../core/audit/quorum-findings.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import { isMasked, muxRuns } from '../../core/node-watchdog/for-good.ts'
-import { waitsForPower } from '../../core/node-watchdog/next-step.ts'
+import { staysDisarmed } from '../../core/node-watchdog/next-step.ts'
 import { refusal } from '../../core/node-watchdog/refuse.ts'
 import { adopted } from '../../core/node-watchdog/restart.ts'
 import { sightOf } from '../../core/node-watchdog/sight.ts'
 import { DISARM_REFUSALS, type DisarmRow, type Inside, keyOf } from '../../core/node-watchdog/types.ts'
 import { spell } from '../../core/phrase.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
+import type { State } from '../../core/state/types.ts'
 import { later } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
@@ -26,7 +28,8 @@ import type {
 import { nodeFacts } from './facts.ts'
 import { DisarmRun, type RunParts } from './run.ts'
 
-export type DisarmServiceParts = Pick<RunParts, 'clock' | 'store' | 'report' | 'late' | 'powerFailure'> & {
+export type DisarmServiceParts = Pick<RunParts, 'clock' | 'store' | 'report' | 'late'> & {
+  readonly state: () => State
   /** As they are now: a reload may change them. */
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
@@ -139,12 +142,16 @@ export class DisarmService implements NodeWatchdogs {
     if ('code' in known) return known
     const now = this.#clock.now()
     const { settledAt: _, askedAt: __, ...rest } = known
-    const row = { ...rest, goal: 'armed' as const, by, since: now, note: 'It is being armed again.' }
+    // This is a person's order, so it also arms HA that a person has disarmed.
+    const isDisarmed = judgeCluster(found.watch.views(), now).ha?.value.armed === 'disarmed'
+    const haAsked = rest.haAsked || isDisarmed
+    const row = { ...rest, haAsked, goal: 'armed' as const, by, since: now, note: 'It is being armed again.' }
     // What cannot be written is done all the same: armed is the safe end.
     this.#store.put(row)
     this.#run(row)
-    const waits = row.haAsked && this.#parts.powerFailure(cluster)
-    const sentence = waits ? waitsForPower(cluster) : `The watchdog of ${name.node} is being armed again.`
+    const next = letGo(haAsked ? this.#owners(cluster, name.node) : [])
+    const sentence =
+      next.do === 'undo' ? `The watchdog of ${name.node} is being armed again.` : staysDisarmed(cluster, next.reason)
     return { ok: true, code: 'arming', sentence }
   }
 
@@ -154,7 +161,7 @@ export class DisarmService implements NodeWatchdogs {
     await watch.refresh(['status', 'ha'])
     const inside = await this.#lookInside(cluster, node)
     const now = this.#clock.now()
-    const { trusted, armed } = sightOf(judgeCluster(watch.views(), now), { node, now, reached: false, others: [] })
+    const { trusted, armed } = sightOf(judgeCluster(watch.views(), now), { node, now, reached: false, owners: [] })
     if (!trusted)
       return failure(
         'not-trusted',
@@ -201,7 +208,7 @@ export class DisarmService implements NodeWatchdogs {
       node: wanted.node,
       now,
       reached: this.#shellOf(watch.cluster)?.reaches(wanted.node) === true,
-      others: [],
+      owners: this.#owners(watch.cluster),
       inside,
     })
     return refusal(wanted, sight)
@@ -226,16 +233,16 @@ export class DisarmService implements NodeWatchdogs {
         ...this.#parts,
         watch: () => this.#parts.watches().find((watch) => watch.cluster === cluster),
         shell: () => this.#shellOf(cluster),
-        others: () =>
-          this.rows()
-            .filter((each) => each.cluster === cluster && each.node !== row.node)
-            .filter((each) => each.goal === 'disarmed' && each.haAsked)
-            .map(({ node }) => node),
+        owners: () => this.#owners(cluster, row.node),
       },
       inside,
     )
     this.#runs.set(key, run)
     run.start()
+  }
+
+  #owners(cluster: string, exceptNode?: string): readonly Owner[] {
+    return ownersOf(this.#parts.state(), cluster, 'ha-disarmed', exceptNode && `disarm/${exceptNode}`)
   }
 
   #shellOf(cluster: string): NodeShell | undefined {

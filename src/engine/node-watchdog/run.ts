@@ -15,9 +15,8 @@ export type RunParts = {
   readonly watch: () => ClusterWatch | undefined
   readonly shell: () => NodeShell | undefined
   readonly store: DisarmStore
-  readonly others: () => readonly string[]
-  /** Whether the plan for power failures relies on HA staying disarmed in this cluster. */
-  readonly powerFailure: (cluster: string) => boolean
+  /** The owners of HA being disarmed, except for this row. */
+  readonly owners: () => Sight['owners']
   readonly report: (row: DisarmRow, sentence: string, kind: 'begun' | 'disarmed' | 'armed' | 'trouble') => void
   /** It is not armed again in time; undefined once it is. */
   readonly late: (row: DisarmRow, sentence: string | undefined) => void
@@ -97,20 +96,19 @@ export class DisarmRun {
   }
 
   async #look(row: DisarmRow): Promise<Sight> {
-    const { clock, others, shell } = this.#parts
+    const { clock, owners, shell } = this.#parts
     const watch = this.#parts.watch()
     const resting = row.settledAt !== undefined && row.goal === 'disarmed'
     if (watch !== undefined && !resting) await watch.refresh(SECTIONS)
     const now = clock.now()
     const views = watch?.views()
-    const sight = sightOf(views === undefined ? undefined : judgeCluster(views, now), {
+    return sightOf(views === undefined ? undefined : judgeCluster(views, now), {
       node: row.node,
       now,
       reached: shell()?.reaches(row.node) === true,
-      others: others(),
+      owners: owners(),
       inside: this.#inside,
     })
-    return { ...sight, powerFailure: this.#parts.powerFailure(row.cluster) }
   }
 
   async #take(step: Step, row: DisarmRow, sight: Sight): Promise<void> {
@@ -144,8 +142,11 @@ export class DisarmRun {
 
   /** On disk before it is asked: whatever happens then, its deadline is known. */
   async #disarmHa(row: DisarmRow, sight: Sight): Promise<void> {
+    // HA ignores a second request, so a row that joins another owner takes over its mode.
+    const joined = sight.armed === 'disarmed' ? sight.owners.find(({ undoes }) => undoes) : undefined
     const asked = {
       ...row,
+      mode: joined?.mode ?? row.mode,
       haAsked: true,
       askedAt: this.#parts.clock.now(),
       note: 'Asking HA to release the watchdogs.',

@@ -94,7 +94,7 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
   }
 
   async run({ work, host, ...action }: UpdateAction): Promise<ActionResult> {
-    if ('guest' in work || work.do === 'ceph-flags') return this.#runner.run({ ...action, ...work })
+    if ('guest' in work || 'way' in work || work.do === 'ceph-flags') return this.#runner.run({ ...action, ...work })
     const updater = this.#parts.updaters().find(({ cluster }) => cluster === action.cluster)
     if (updater === undefined) return { outcome: 'failed', code: 'not-configured', sentence: noSsh(host).sentence }
     return resultOfShell(await updater.act(host, work, this.#closing.signal))

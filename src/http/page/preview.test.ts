@@ -93,13 +93,14 @@ test('the basis outlasts time, but not a reload that moves the host or a host th
 function everything() {
   const clock = new ManualClock()
   const ha = new HaCluster(clock)
-  const store = journalDisarms(new MemoryServiceJournal())
+  const journal = new MemoryServiceJournal()
+  const store = journalDisarms(journal)
   const watchdogs = new DisarmService({
     clock,
     store,
     watches: () => [ha],
     shells: () => [],
-    powerFailure: () => false,
+    state: () => journal.state(),
     report() {},
     late() {},
   })

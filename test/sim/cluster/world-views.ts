@@ -63,11 +63,12 @@ function haOf(world: World, cluster: Cluster, node: ClusterNode): HaStatus {
   return {
     quorate: node.quorate,
     ...(seen.master === undefined ? {} : { master: { node: seen.master, timestampS: seconds(seen.masterStampMs) } }),
-    armed: cluster.ha.armed,
+    armed: cluster.disarmsHa ? cluster.ha.armed : 'unknown',
     lrms: Object.entries(seen.lrms).map(([name, { state, mode, stampMs }]) => {
       const words = mode === 'active' ? name : `${name} (${mode} mode)`
       const dead = world.nowMs - stampMs > DEAD_AFTER_MS && mode !== 'maintenance'
-      return { node: name, timestampS: seconds(stampMs), state, dead, watchdog: 'unknown', words, mode }
+      const watchdog = state === 'wait_for_agent_lock' ? 'standby' : dead ? 'unknown' : 'active'
+      return { node: name, timestampS: seconds(stampMs), state, dead, watchdog, words, mode }
     }),
     services: seen.services.map(({ sid, node: at, state, requested }) => {
       return { sid, node: at, state, requestState: requested }

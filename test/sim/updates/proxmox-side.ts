@@ -107,14 +107,16 @@ export class ProxmoxSide {
     const node = 'node' in action ? this.node(action.node) : cluster.nodes.find((each) => answers(each) && each.quorate)
     const serial = cluster.taskCount + 1
     try {
-      const answer = this.#call(node, ...requestOf(action))
-      if (answer instanceof Afterwards) answer.run()
+      for (const request of requestsOf(action)) {
+        const answer = this.#call(node, ...request)
+        if (answer instanceof Afterwards) answer.run()
+      }
     } catch (error) {
       return this.#sim.at(this.#sim.nowMs + SECOND, () => end(failed(messageOf(error))))
     }
     const task = 'guest' in action ? cluster.tasks.find((each) => each.serial === serial) : undefined
     stepCluster(this.#sim.world, cluster)
-    const endMs = (task?.endsAtMs ?? this.#sim.nowMs) + (action.do === 'quiet-ha' ? 30 : 1) * SECOND
+    const endMs = (task?.endsAtMs ?? this.#sim.nowMs) + ('way' in action ? 30 : 1) * SECOND
     this.#sim.at(endMs, () =>
       end(
         task === undefined || task.status === 'OK' ? DONE : failed(`${task.status}: ${readFailure(task.lines, '')}.`),
@@ -137,7 +139,18 @@ function messageOf(error: unknown): string {
   throw error
 }
 
-function requestOf(action: ClusterAction): [string, string, Record<string, string>?] {
+type Request = [string, string, Record<string, string>?]
+
+function requestsOf(action: ClusterAction): Request[] {
+  if (!('way' in action) || action.way === 'disarm') return [requestOf(action)]
+  return action.services.map(({ sid, request }) => [
+    'PUT',
+    `/cluster/ha/resources/${sid}`,
+    { state: action.do === 'quiet-ha' ? 'ignored' : request },
+  ])
+}
+
+function requestOf(action: ClusterAction): Request {
   switch (action.do) {
     case 'migrate-guest': {
       const how = action.guest.startsWith('lxc') ? 'restart' : 'online'

@@ -27,7 +27,10 @@ export function demandSafe(night: UpdateNight, { id, host, work }: UpdateAction)
     assert(!maintenance && !night.inside(name).dpkg, `${host} and ${name} are out of service together`)
   }
   const votes = others.length + (qdevice?.up ? 1 : 0)
-  assert(others.length === 0 || 2 * votes > nodes.length + (qdevice ? 1 : 0), `${work.do} of ${host} risks quorum`)
+  if (others.length > 0 && 2 * votes <= nodes.length + (qdevice ? 1 : 0)) {
+    assert.equal(sim.policy.updates?.twoNodes, 'disarm-ha', `${work.do} of ${host} risks quorum`)
+    for (const { name, lrm } of nodes) assert.equal(lrm.state, 'wait_for_agent_lock', `${name} holds its watchdog`)
+  }
   assert(!tasks.some(({ type, endMs }) => type === 'vzdump' && endMs === undefined), `${work.do} during a backup`)
   assert(!night.inside(host).dpkg, `${work.do} of ${host} while dpkg runs`)
   if (work.do !== 'reboot') return
@@ -41,6 +44,8 @@ export function demandSafe(night: UpdateNight, { id, host, work }: UpdateAction)
 /** What must hold once a run has ended. */
 export function demandRestored({ proxmox: { cluster }, sim }: UpdateNight): void {
   for (const { name, maintenance } of cluster.nodes) assert(!maintenance, `${name} is left in maintenance`)
+  assert.equal(cluster.ha.armed, 'armed', 'HA is left disarmed')
+  assert(!cluster.ha.services.some(({ requested }) => requested === 'ignored'), 'an HA resource is left ignored')
   assert(!cluster.cephFlags?.has('noout'), 'noout is left set')
   assert(!Object.values(sim.durable.claims).some(({ purpose }) => purpose === 'update'), 'a request is left')
   assert(!sim.inbox.fires('UpdateStopped'), 'the alert still fires')

@@ -4,6 +4,7 @@ import { realProxmoxStories } from './real-proxmox-stories.ts'
 import { rebootStories } from './reboot-stories.ts'
 import { runStories } from './run-stories.ts'
 import type { SiteOptions } from './site.ts'
+import { twoNodeStories } from './two-node-stories.ts'
 import type { UpdateNight } from './update-night.ts'
 
 /** By name. Each opens its nights itself, on the real core or on a mutant. */
@@ -15,4 +16,5 @@ export const STORIES: Stories = {
   ...guestStories,
   ...rebootStories,
   ...realProxmoxStories,
+  ...twoNodeStories,
 }

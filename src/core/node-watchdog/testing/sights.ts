@@ -31,7 +31,7 @@ export function sight(more: Partial<Sight> = {}): Sight {
     online: true,
     costsQuorum: false,
     reached: true,
-    others: [],
+    owners: [],
     ...more,
   }
 }

@@ -9,6 +9,7 @@ import { placeGuests } from '../placement.ts'
 import { describeWork, RunEdit, SETTLE_MS, withResult } from '../run-edit.ts'
 import { type FullScene, fullSceneOf, runsWatchdog } from '../scene.ts'
 import type { UpdateSight } from '../sight.ts'
+import { survivorOf } from '../site.ts'
 import { advance } from '../step.ts'
 import { startedByReboot, triesKernel } from '../steps/reboot.ts'
 import type { HostUpdate, Objection, Placement, UpdateRun, UpdatesPolicy } from '../types.ts'
@@ -81,6 +82,7 @@ function forecastHost(question: Question, update: HostUpdate, startMs: number): 
     ...busyObjections(scene),
     ...serviceObjections(scene),
   ]
+  const survivor = policy.twoNodes === 'disarm-ha' ? survivorOf(scene.site, scene.node.node) : undefined
   const warnings = [...scene.facts.problems, ...pending.problems].filter(({ blocks }) => blocks === 'nothing')
   return {
     ...about,
@@ -90,6 +92,11 @@ function forecastHost(question: Question, update: HostUpdate, startMs: number): 
     objections: distinct([...objections, ...(played.steps.length > 0 ? passing : [])]),
     warnings: [
       ...distinct(warnings).map(({ sentence }) => sentence),
+      ...(boot === undefined || survivor === undefined
+        ? []
+        : [
+            `While ${host} reboots, ${survivor} has no quorum: its guests keep running, but none can start, and HA protects nothing. A QDevice avoids this (docs/rolling-updates.md).`,
+          ]),
       ...(boot === undefined ? [] : startedByReboot(scene)).map(
         ({ name, guest }) =>
           `${name} (${guest}) is stopped, but the reboot starts it because of onboot. It is then shut down again. Turn onboot off if it must not start.`,

@@ -1,3 +1,5 @@
+import type { ActionOf } from '../../cluster/actions.ts'
+import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import type { HostFacts, PendingUpgrade } from '../host.ts'
 import type { FullScene } from '../scene.ts'
 import { guestsOn, runningOn, type UpdateGuest, type UpdateSite } from '../site.ts'
@@ -33,7 +35,7 @@ export class HostModel {
     )
     this.#site = {
       ...site,
-      ha: { ...site.ha, busy: undefined },
+      ha: { ...site.ha, busy: undefined, disarmed: false, holding: site.ha.inUse ? site.ha.holding : [] },
       nodes: site.nodes.map((each) => ({ ...each, online: true, inMaintenance: false, startsGuests: false })),
     }
   }
@@ -73,6 +75,9 @@ export class HostModel {
     switch (work.do) {
       case 'maintenance':
         return this.#setMaintenance(work.enable, moves)
+      case 'quiet-ha':
+      case 'arm-ha':
+        return this.#setHa(work)
       case 'migrate-guest':
         return this.#migrate(work.guest, work.target)
       case 'stop-guest':
@@ -108,6 +113,13 @@ export class HostModel {
       default:
         return ORDER_MS
     }
+  }
+
+  #setHa(work: ActionOf<'quiet-ha' | 'arm-ha'>): number {
+    const isRelease = work.do === 'quiet-ha'
+    const change = work.way === 'disarm' ? { disarmed: isRelease } : { services: isRelease ? [] : work.services }
+    this.#site = { ...this.site, ha: { ...this.site.ha, ...change, holding: [] } }
+    return isRelease && work.way === 'ignore' ? LRM_IDLE_MS : 2 * ORDER_MS
   }
 
   #setMaintenance(inMaintenance: boolean, moves: readonly GuestMove[]): number {

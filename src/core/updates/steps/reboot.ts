@@ -9,9 +9,10 @@ import { isAlone } from '../other-nodes.ts'
 import type { RunEdit } from '../run-edit.ts'
 import { type FullScene, fullSceneOf, type Scene } from '../scene.ts'
 import type { UpdateSight } from '../sight.ts'
-import { guestsOn, type UpdateGuest } from '../site.ts'
+import { guestsOn, survivorOf, type UpdateGuest } from '../site.ts'
 import type { HostUpdate, UpdatesPolicy } from '../types.ts'
 import { isDrained } from './drain.ts'
+import { releaseWatchdogs } from './two-nodes.ts'
 
 type Reboot = NonNullable<HostUpdate['reboot']>
 
@@ -32,12 +33,13 @@ export function reboot(edit: RunEdit, scene: FullScene): void {
   if (rebootReasonsOf(facts).length === 0) return edit.go('starting-guests', { result: 'updated' })
   if (!isDrained(edit, scene)) return edit.go('entering-maintenance')
   if (edit.isHeldBy(busyObjections(scene)) || edit.isHeldBy(problemObjections(facts.problems, true))) return
+  if (!releaseWatchdogs(edit, scene)) return
   if (site.ceph?.noout === false && edit.host.noout !== 'set') {
     const work = { do: 'ceph-flags', set: true, flags: ['noout'] } as const
     if (!edit.hasDone(work)) return edit.send(work, { noout: 'requested' })
     edit.setHost({ noout: 'set' })
   }
-  const marks = { reboot: { bootId, kernel: boot.nextKernel, cycles: 0 } }
+  const marks = { reboot: { bootId, kernel: boot.nextKernel, cycles: 0, survivor: survivorOf(site, scene.node.node) } }
   if (triesKernel(edit.policy, boot) && edit.host.trial !== 'set') {
     const work = { do: 'try-kernel', kernel: boot.nextKernel, fallback: boot.runningKernel } as const
     if (!edit.hasDone(work)) return edit.send(work, { ...marks, trial: 'requested' })

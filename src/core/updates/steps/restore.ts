@@ -1,3 +1,4 @@
+import { ownersOf, type SharedSetting } from '../../actions/shared-settings.ts'
 import { cephObjections } from '../checks.ts'
 import type { RunEdit } from '../run-edit.ts'
 import type { Scene } from '../scene.ts'
@@ -5,6 +6,7 @@ import { guestIn, type UpdateGuest } from '../site.ts'
 import type { GuestMove } from '../types.ts'
 import { GUEST_DOWN_MS, guestOf, lastFailureOf } from './drain.ts'
 import { finishHost, observesCanary } from './finish.ts'
+import { rearmHa } from './two-nodes.ts'
 
 /** HA moves its guests back by itself once a node leaves maintenance; it is asked only after this. */
 const HA_RETURN_MS = 90_000
@@ -13,6 +15,7 @@ const ONBOOT_MS = 90_000
 
 /** Starts what was shut down, unless Proxmox has. HA guests follow after the maintenance. */
 export function startGuests(edit: RunEdit, scene: Scene): void {
+  if (!rearmHa(edit)) return
   if (edit.host.trial !== undefined) {
     if (edit.host.hadFallback && edit.host.result !== 'updated') {
       edit.note(`${scene.host} keeps its previous kernel as the default. Its next boot may try the new one once.`)
@@ -68,7 +71,7 @@ function isBack({ node }: Scene, guest: UpdateGuest | undefined): boolean {
 /** Sent even where maintenance does not show: the command that enables it may still be in HA's queue. */
 export function leaveMaintenance(edit: RunEdit, { node, host }: Scene): void {
   const work = { do: 'maintenance', target: node.node, enable: false } as const
-  if (edit.host.maintenance && !edit.hasDone(work)) {
+  if (hasToUndo(edit, 'ha-maintenance') && !edit.hasDone(work)) {
     const failure = edit.tryTo(work)
     if (failure === undefined) return
     if (node.inMaintenance) return edit.stop('maintenance-failed', failure)
@@ -84,11 +87,13 @@ export function returnGuests(edit: RunEdit, scene: Scene): void {
   for (const move of awayFrom(edit)) {
     const guest = guestOf(scene, move)
     if (guest?.ha && site.ha.busy !== undefined) return edit.wait('ha-transition', site.ha.busy)
+    if (guest?.ha && site.ha.disarmed)
+      return edit.wait('ha-disarmed', `HA is disarmed, so it cannot bring ${move.name} back.`)
     if (guest === undefined) leave(edit, move, `${move.name} no longer exists.`)
     else if (!bringBack(edit, scene, move, guest)) return
   }
   const goesOn = edit.run.abortedBy === undefined && edit.host.trouble === undefined
-  if (edit.host.noout !== undefined) {
+  if (hasToUndo(edit, 'noout')) {
     if (goesOn && edit.isHeldBy(cephObjections(site))) return
     const work = { do: 'ceph-flags', set: false, flags: ['noout'] } as const
     if (!edit.hasDone(work)) return edit.send(work)
@@ -96,6 +101,11 @@ export function returnGuests(edit: RunEdit, scene: Scene): void {
   }
   if (goesOn && observesCanary(edit)) edit.go('observing')
   else finishHost(edit)
+}
+
+/** A setting that the update found in place is a person's, and stays. No other owner is at work while a run takes steps. */
+function hasToUndo({ draft, host }: RunEdit, setting: SharedSetting): boolean {
+  return ownersOf(draft.state, host.cluster, setting).some(({ id }) => id === 'update')
 }
 
 /** In the order in which Proxmox would start them. */

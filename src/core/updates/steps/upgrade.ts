@@ -4,6 +4,7 @@ import type { RunEdit } from '../run-edit.ts'
 import type { FullScene } from '../scene.ts'
 import type { HostSight } from '../sight.ts'
 import type { HostUpdate, UpdateRun } from '../types.ts'
+import { releaseWatchdogs } from './two-nodes.ts'
 
 /** An upgrade may restart the network and sshd, but not for this long. */
 const UNREACHABLE_MS = 5 * 60_000
@@ -17,6 +18,9 @@ export function upgrade(edit: RunEdit, scene: FullScene): void {
   const { host, run, policy } = edit
   if (edit.isHeldBy(busyObjections(scene))) return
   if (host.work?.packages === 0 || host.upgrade?.state === 'done') return afterUpgrade(edit, scene)
+  if (host.work?.restartsCluster === true || host.work?.rebootReasons.length !== 0) {
+    if (!releaseWatchdogs(edit, scene)) return
+  }
   // A unit runs only once, so a start that may have been lost keeps its name, and only a failure gets a new one.
   const attempt = (host.upgrade?.attempt ?? 1) + (host.upgrade?.state === 'failed' ? 1 : 0)
   const { changedFiles, upgradeDeadlineMs: deadlineMs } = policy

@@ -1,4 +1,5 @@
-import { mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
+import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
+import { letGo, ownersOf } from '../../actions/shared-settings.ts'
 import type { CephFlag } from '../../cluster/actions.ts'
 import type { OutageEdit } from '../outage-edit.ts'
 import type { ClusterProgress } from '../types.ts'
@@ -60,11 +61,24 @@ export function noteCephFlags(edit: OutageEdit, name: string): void {
   else edit.setCluster(name, { ...done, ceph: 'set' })
 }
 
-/** Whether no flag of ours is left. */
-export function clearCephFlags(edit: OutageEdit, name: string): boolean {
+/**
+ * Reports whether no flag of the plan is left. While `isPatient`, `noout` stays until Ceph is healthy, so that OSDs which
+ * are still starting are not marked out.
+ */
+export function clearCephFlags(edit: OutageEdit, name: string, isPatient: boolean): boolean {
   const cluster = edit.cluster(name)
   const { ceph, cephAsk } = cluster
   if (ceph === 'clear') return true
+  if (ceph !== 'clearing' && oldFlagsOf(cluster).length === 0) {
+    const next = letGo(ownersOf(edit.state, name, 'noout', 'ups'))
+    if (next.do === 'leave' && !isInFlight(edit.draft, cephAsk)) {
+      edit.setCluster(name, { ceph: 'clear', cephFlags: undefined, cephAsk: NO_ATTEMPT })
+      return true
+    }
+    const site = edit.site(name)
+    const isHealthy = site?.trusted === true && site.ceph && (site.cephTroubles ?? []).length === 0
+    if (next.do !== 'undo' || (isPatient && !isHealthy)) return false
+  }
   if (mayRetry(edit.draft, cephAsk)) {
     const work = { do: 'ceph-flags', cluster: name, set: false, flags: flagsOf(cluster) } as const
     const ask = sendPlanAction(edit.draft, ceph === 'clearing' ? cephAsk : NO_ATTEMPT, work, LIMIT_MS)

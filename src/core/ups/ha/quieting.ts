@@ -1,4 +1,5 @@
 import { type Attempt, isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
+import { letGo, ownersOf } from '../../actions/shared-settings.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { clause, list, spell } from '../../phrase.ts'
 import { feedsOf } from '../../state/initial.ts'
@@ -146,13 +147,23 @@ export function isOursToArm({ ha, haWay }: ClusterProgress): boolean {
   return haWay !== undefined && ha !== 'rearmed' && ha !== 'free'
 }
 
-/** Whether HA is as it was before: asked for until it is. Needs a view with quorum. */
+/** Undoes what the plan did to HA, and reports whether nothing of that is left to do. It needs a view with quorum. */
 export function armHa(edit: OutageEdit, name: string): boolean {
   const cluster = edit.cluster(name)
   // What was asked for once may have been done after all, whatever came of it.
   if (!isOursToArm(cluster) || cluster.haWay === undefined) return true
   const site = edit.site(name)
   if (site?.trusted !== true) return false
+  const next = letGo(cluster.haWay === 'disarm' ? ownersOf(edit.state, name, 'ha-disarmed', 'ups') : [])
+  if (next.do === 'wait' || isStartingPastFreeze(edit, cluster, site)) return false
+  if (next.do === 'leave') {
+    edit.setCluster(name, { ha: 'rearmed', haAsk: NO_ATTEMPT })
+    edit.report(
+      'power-ha-left',
+      `HA in cluster ${name} stays disarmed for ${next.reason}, and is armed again after that.`,
+    )
+    return true
+  }
   if (cluster.ha === 'arming' && isAsBefore(cluster, site) && isSince(cluster.haAsk, site)) return noteArmed(edit, name)
   if (!mayRetry(edit.draft, cluster.haAsk)) return false
   const before = cluster.ha === 'arming' ? cluster.haAsk : NO_ATTEMPT
@@ -160,6 +171,18 @@ export function armHa(edit: OutageEdit, name: string): boolean {
   const haAsk = sendPlanAction(edit.draft, before, { do: 'arm-ha', cluster: name, way, services }, HA_LIMIT_MS)
   edit.setCluster(name, { ha: 'arming', haAsk })
   return false
+}
+
+/** A frozen HA starts nothing, so its guests stay `ignored` until the plan has started them itself. */
+function isStartingPastFreeze(
+  { outage }: OutageEdit,
+  { cluster, ha, haWay }: ClusterProgress,
+  site: PowerSite,
+): boolean {
+  if (haWay !== 'ignore' || ha === 'arming' || site.ha.disarmed !== true) return false
+  return Object.values(outage.guests).some(
+    (guest) => guest.cluster === cluster && guest.step !== 'running' && guest.step !== 'given-up',
+  )
 }
 
 /** By what was asked of it, not by its watchdogs: an LRM that has not let go yet holds one whatever HA manages. */

@@ -1,0 +1,85 @@
+import { list } from '../phrase.ts'
+import type { State } from '../state/types.ts'
+import { currentHost, liveRun } from '../updates/live.ts'
+import { liveOutage } from '../ups/battery/supply.ts'
+import { planNeedsHaDisarmed } from '../ups/hosts/progress.ts'
+
+/** A setting of a whole cluster that several features, and people, may rely on at the same time. */
+export type SharedSetting = 'ha-disarmed' | 'ha-maintenance' | 'noout'
+
+/** One feature's share in a setting. It is derived from that feature's own stored row, so the two cannot disagree. */
+export type Owner = {
+  /** `ups`, `update`, or `disarm/NODE`. */
+  readonly id: string
+  /** What the setting is kept for, such as `work on pve2`. */
+  readonly reason: string
+  /** The setting must stay as it is. */
+  readonly needs: boolean
+  /** This owner set it, or joined an owner that did, and so has to undo it. A setting without such an owner is a person's. */
+  readonly undoes: boolean
+  /** The action that undoes it has been sent, so the setting may end at any moment. */
+  readonly isUndoing?: boolean
+  /** What HA does with its resources while it is disarmed. */
+  readonly mode?: 'freeze' | 'ignore'
+}
+
+/** Returns the owners of a setting, except for the one with the ID `except`. */
+export function ownersOf(state: State, cluster: string, setting: SharedSetting, except?: string): readonly Owner[] {
+  const all = [
+    ...(setting === 'ha-disarmed' ? disarmOwners(state, cluster) : []),
+    planOwner(state, cluster, setting),
+    updateOwner(state, cluster, setting),
+  ]
+  return all.filter(
+    (owner): owner is Owner => owner !== undefined && owner.id !== except && (owner.needs || owner.undoes),
+  )
+}
+
+/**
+ * Decides what an owner that has to undo a setting does when it no longer needs it. It undoes the setting if it is the
+ * last. It leaves it to another owner that will undo it later. Otherwise it keeps the duty and waits.
+ */
+export function letGo(others: readonly Owner[]): { readonly do: 'undo' | 'leave' | 'wait'; readonly reason: string } {
+  const needing = others.filter(({ needs }) => needs)
+  const reason = list(needing.map((owner) => owner.reason))
+  if (needing.length === 0) return { do: 'undo', reason }
+  return { do: needing.some(({ undoes }) => undoes) ? 'leave' : 'wait', reason }
+}
+
+function disarmOwners({ disarms }: State, cluster: string): readonly Owner[] {
+  return Object.values(disarms)
+    .filter((row) => row.cluster === cluster && row.haAsked)
+    .map(({ node, goal, askedAt, mode }) => ({
+      id: `disarm/${node}`,
+      reason: `work on ${node}`,
+      needs: goal === 'disarmed',
+      undoes: true,
+      isUndoing: goal === 'armed' && askedAt !== undefined,
+      mode,
+    }))
+}
+
+/** The plan needs its settings from the power failure until its nodes are back, even before it has set them. */
+function planOwner(state: State, cluster: string, setting: SharedSetting): Owner | undefined {
+  const outage = liveOutage(state)
+  if (outage === undefined || setting === 'ha-maintenance') return undefined
+  const { ha, haWay, ceph = 'clear' } = outage.clusters[cluster] ?? {}
+  const about = { id: 'ups', reason: 'the power failure', needs: planNeedsHaDisarmed(state, cluster) }
+  if (setting === 'noout') return { ...about, undoes: ceph !== 'clear', isUndoing: ceph === 'clearing' }
+  const undoes = haWay === 'disarm' && ha !== 'rearmed' && ha !== 'free'
+  return { ...about, undoes, isUndoing: undoes && ha === 'arming', mode: 'ignore' }
+}
+
+function updateOwner(state: State, cluster: string, setting: SharedSetting): Owner | undefined {
+  const run = liveRun(state)
+  const host = run && currentHost(run)
+  if (host?.cluster !== cluster) return undefined
+  const about = { id: 'update', reason: `the update of ${host.host}` }
+  if (setting !== 'ha-disarmed') {
+    const isSet = (setting === 'noout' ? host.noout : host.maintenance) !== undefined
+    return { ...about, needs: isSet, undoes: isSet }
+  }
+  if (host.haRelease?.way !== 'disarm') return undefined
+  const isUndoing = host.haRelease.isUndoing === true
+  return { ...about, needs: !isUndoing, undoes: true, isUndoing, mode: 'ignore' }
+}

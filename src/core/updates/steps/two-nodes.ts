@@ -1,0 +1,58 @@
+import { letGo, ownersOf } from '../../actions/shared-settings.ts'
+import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
+import { list } from '../../phrase.ts'
+import type { RunEdit } from '../run-edit.ts'
+import type { Scene } from '../scene.ts'
+import { survivorOf } from '../site.ts'
+import type { HostUpdate } from '../types.ts'
+
+type HaRelease = NonNullable<HostUpdate['haRelease']>
+
+/**
+ * Of two nodes without a QDevice, the other node loses quorum when this one reboots or restarts corosync, and fences
+ * itself if its LRM holds the watchdog. Reports whether the current sight proves that no LRM holds it or can take it.
+ * Otherwise it asks HA to release the watchdogs, or waits.
+ */
+export function releaseWatchdogs(edit: RunEdit, { site, node }: Scene): boolean {
+  if (survivorOf(site, node.node) === undefined) return true
+  const { disarmed, services, holding } = site.ha
+  if ((disarmed || services.length === 0) && holding.length === 0) return true
+  const release = releaseFor(edit, site.ha)
+  if (!disarmed && (release.way === 'disarm' || services.length > 0)) {
+    edit.send({ do: 'quiet-ha', ...release }, { haRelease: release })
+  } else {
+    const sentence = `HA has not released the watchdog of ${list(holding)} yet. Before pve-ha-manager 5.1.3 that takes ten minutes.`
+    edit.wait('ha-not-released', sentence, LRM_IDLE_MS + edit.policy.waitDeadlineMs)
+  }
+  return false
+}
+
+function releaseFor({ host, run }: RunEdit, { canDisarm, services }: Scene['site']['ha']): HaRelease {
+  const known = host.haRelease
+  // The client refuses to disarm HA while one node still has an older version, such as after the first host's upgrade.
+  const isRefused = run.lastAction?.result?.code === 'not-supported'
+  if (known?.way !== 'ignore' && canDisarm && !isRefused) return { way: 'disarm' }
+  // A resource that is ignored already is no longer listed, so its requested state has to be kept from the earlier attempt.
+  const before = known?.way === 'ignore' ? known.services : []
+  return {
+    way: 'ignore',
+    services: [...before, ...services.filter(({ sid }) => !before.some((each) => each.sid === sid))],
+  }
+}
+
+/** Undoes `releaseWatchdogs`, and reports whether that is done. A scene exists only while the cluster has quorum. */
+export function rearmHa(edit: RunEdit): boolean {
+  const { haRelease, cluster } = edit.host
+  if (haRelease === undefined) return true
+  const others = haRelease.way === 'disarm' ? ownersOf(edit.draft.state, cluster, 'ha-disarmed', 'update') : []
+  const next = letGo(others)
+  const { isUndoing: _, ...way } = haRelease
+  const work = { do: 'arm-ha', ...way } as const
+  if (next.do === 'leave' || edit.hasDone(work)) {
+    edit.setHost({ haRelease: undefined })
+    edit.set({ turn: edit.run.turn + 1 })
+  } else if (next.do === 'wait') edit.rest('ha-disarmed', `HA stays disarmed for ${next.reason}.`)
+  else edit.send(work, { haRelease: { ...haRelease, isUndoing: true } })
+  // The next step needs a sight in which HA manages its guests again.
+  return false
+}
