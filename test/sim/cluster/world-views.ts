@@ -64,6 +64,7 @@ function haOf(world: World, cluster: Cluster, node: ClusterNode): HaStatus {
     quorate: node.quorate,
     ...(seen.master === undefined ? {} : { master: { node: seen.master, timestampS: seconds(seen.masterStampMs) } }),
     armed: cluster.disarmsHa ? cluster.ha.armed : 'unknown',
+    resourceMode: cluster.ha.mode,
     lrms: Object.entries(seen.lrms).map(([name, { state, mode, stampMs }]) => {
       const words = mode === 'active' ? name : `${name} (${mode} mode)`
       const dead = world.nowMs - stampMs > DEAD_AFTER_MS && mode !== 'maintenance'

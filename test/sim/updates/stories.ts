@@ -3,6 +3,7 @@ import { guestStories } from './guest-stories.ts'
 import { realProxmoxStories } from './real-proxmox-stories.ts'
 import { rebootStories } from './reboot-stories.ts'
 import { runStories } from './run-stories.ts'
+import { sharedSettingStories } from './shared-setting-stories.ts'
 import type { SiteOptions } from './site.ts'
 import { twoNodeStories } from './two-node-stories.ts'
 import type { UpdateNight } from './update-night.ts'
@@ -17,4 +18,5 @@ export const STORIES: Stories = {
   ...rebootStories,
   ...realProxmoxStories,
   ...twoNodeStories,
+  ...sharedSettingStories,
 }

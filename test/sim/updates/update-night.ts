@@ -170,7 +170,7 @@ export class UpdateNight {
   }
 
   #report(): string {
-    const { paused, waiting, ended } = this.run
+    const { paused, waiting, ended } = this.run ?? {}
     return `${(paused ?? waiting ?? ended)?.sentence}\n${this.sim.story(20)}`
   }
 
