@@ -1,4 +1,4 @@
-import { Agent, type IncomingMessage, request } from 'node:http'
+import { request } from 'node:http'
 import { dirname, join, resolve } from 'node:path'
 import type { z } from 'zod'
 import { apiError } from '../api/errors.ts'
@@ -7,6 +7,7 @@ import { ROUTES, type RouteName } from '../api/routes.ts'
 import { SOCKET_NAME } from '../api/socket-name.ts'
 import { parseJson } from '../core/json.ts'
 import type { Failure, Result } from '../core/result.ts'
+import { exchange } from '../http-client/exchange.ts'
 import type { Cli } from './cli.ts'
 import type { Exit } from './exit-codes.ts'
 
@@ -67,27 +68,14 @@ export class Client {
     return { ok: false, exit: 'protocol', sentence }
   }
 
-  #send(method: string, path: string, options: CallOptions): Promise<Reply<{ status: number; text: string }>> {
-    return new Promise((resolve) => {
-      const fail = (error: NodeJS.ErrnoException) => resolve(notReached(this.path, error))
-      const outgoing = request({ socketPath: this.path, method, path, agent: new Agent({ keepAlive: false }) })
-      const timeoutMs = options.timeoutMs ?? TIMEOUT_MS
-      const clock = setTimeout(
-        () => outgoing.destroy(Object.assign(new Error('timeout'), { code: 'ETIMEDOUT' })),
-        timeoutMs,
-      )
-      outgoing.once('close', () => clearTimeout(clock))
-      outgoing.on('error', fail)
-      outgoing.on('response', (incoming) => {
-        incoming.on('error', fail)
-        void textOf(incoming).then((text) => {
-          if (text === undefined) outgoing.destroy(Object.assign(new Error('too large'), { code: 'EMSGSIZE' }))
-          else resolve({ ok: true, value: { status: incoming.statusCode ?? 0, text } })
-        }, fail)
-      })
-      if (options.body !== undefined) outgoing.setHeader('content-type', 'application/json')
-      outgoing.end(options.body === undefined ? undefined : JSON.stringify(options.body))
-    })
+  async #send(method: string, path: string, options: CallOptions): Promise<Reply<{ status: number; text: string }>> {
+    const body = options.body === undefined ? undefined : JSON.stringify(options.body)
+    const headers = body === undefined ? {} : { 'content-type': 'application/json' }
+    const open = () => request({ socketPath: this.path, method, path, headers, agent: false })
+    const end = await exchange(open, { body, timeoutMs: options.timeoutMs ?? TIMEOUT_MS, maxBytes: MAX_ANSWER_BYTES })
+    if (end.ok) return { ok: true, value: { status: end.incoming.statusCode ?? 0, text: end.text } }
+    const code = end.cause === 'timeout' ? 'ETIMEDOUT' : end.cause === 'too-large' ? 'EMSGSIZE' : end.detail
+    return notReached(this.path, { code, message: end.cause })
   }
 }
 
@@ -101,17 +89,6 @@ export function addressOf(path: string, { host, cluster, node, id, query = {} }:
   return given.length === 0 ? address : `${address}?${new URLSearchParams(given as [string, string][])}`
 }
 
-async function textOf(incoming: IncomingMessage): Promise<string | undefined> {
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of incoming) {
-    chunks.push(chunk)
-    bytes += chunk.length
-    if (bytes > MAX_ANSWER_BYTES) return undefined
-  }
-  return Buffer.concat(chunks).toString('utf8')
-}
-
 /** The client of a command, or why there is none. Without `withLab` a lab that happens to run is no answer. */
 export async function clientOf(cli: Cli, withLab = true): Promise<Result<{ client: Client }, CliFailure>> {
   const found = await stateDirectory(cli, withLab)
@@ -119,7 +96,7 @@ export async function clientOf(cli: Cli, withLab = true): Promise<Result<{ clien
 }
 
 /** Why nobody was reached on the control socket, in words for whoever typed the command. */
-export function notReached(path: string, error: NodeJS.ErrnoException): CliFailure {
+export function notReached(path: string, error: { code?: string; message: string }): CliFailure {
   switch (error.code) {
     case 'ENOENT':
     case 'ECONNREFUSED':

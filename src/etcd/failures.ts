@@ -56,13 +56,9 @@ export function refusalOf(status: number, said: string): CodedFailure<EtcdCode> 
   )
 }
 
-export function connectionFailure(
-  { code = 'unknown error' }: NodeJS.ErrnoException,
-  wasReused: boolean,
-): CodedFailure<EtcdCode> {
+export function connectionFailure(code: string, isStale: boolean): CodedFailure<EtcdCode> {
   if (code === 'CERT_HAS_EXPIRED') return failure('tls', 'Its certificate has expired. Renew it.')
   if (/TLS|SSL|CERT|UNABLE_TO|EPROTO/.test(code))
     return failure('tls', `The secure connection failed (${code}). Check \`pair.tls\`.`)
-  const isStale = wasReused && (code === 'ECONNRESET' || code === 'EPIPE')
   return failure(isStale ? 'stale-connection' : 'unreachable', `The connection failed (${code}).`)
 }

@@ -4,6 +4,7 @@ import { Agent, request } from 'node:http'
 import type { Revealable } from '../config/secret.ts'
 import { isRecord, parseJsonObject } from '../core/json.ts'
 import { type CodedFailure, failure, type Result } from '../core/result.ts'
+import { exchange } from '../http-client/exchange.ts'
 import { connectionFailure, type EtcdCode, refusalOf } from './failures.ts'
 
 export type GatewaySettings = {
@@ -124,39 +125,25 @@ async function secureAgent({ caFile, certificateFile, keyFile }: GatewaySettings
   return new https.Agent({ keepAlive: true, secureContext: tls.createSecureContext({ ca, cert, key }) })
 }
 
-function post(url: URL, agent: Agent, body: string, timeoutMs: number, token: string | undefined): Promise<Answer> {
+async function post(
+  url: URL,
+  agent: Agent,
+  body: string,
+  timeoutMs: number,
+  token: string | undefined,
+): Promise<Answer> {
   const headers = {
     'content-type': 'application/json',
     // A member that is cut off from the others then says so at once, instead of waiting for them.
     'grpc-metadata-hasleader': 'true',
     ...(token === undefined ? {} : { authorization: token.replace(/[^\x21-\x7e]/g, '') }),
   }
-  return new Promise((resolve) => {
-    const outgoing = request(url, { method: 'POST', agent, headers })
-    const fail = (failed: CodedFailure<EtcdCode>) => {
-      clearTimeout(timer)
-      resolve(failed)
-      outgoing.destroy()
-    }
-    const timer = setTimeout(() => fail(failure('timeout', `No answer within ${timeoutMs} ms.`)), timeoutMs)
-    outgoing.on('error', (error) => fail(connectionFailure(error, outgoing.reusedSocket)))
-    outgoing.on('response', (incoming) => {
-      const chunks: Buffer[] = []
-      let bytes = 0
-      incoming.on('error', (error) => fail(connectionFailure(error, false)))
-      incoming.on('data', (chunk: Buffer) => {
-        bytes += chunk.length
-        if (bytes > MAX_ANSWER_BYTES)
-          fail(failure('too-large', `etcd's answer is larger than ${MAX_ANSWER_BYTES} bytes.`))
-        else chunks.push(chunk)
-      })
-      incoming.on('end', () => {
-        clearTimeout(timer)
-        resolve(answerOf(incoming.statusCode ?? 0, Buffer.concat(chunks).toString('utf8')))
-      })
-    })
-    outgoing.end(body)
-  })
+  const open = () => request(url, { method: 'POST', agent, headers })
+  const end = await exchange(open, { body, timeoutMs, maxBytes: MAX_ANSWER_BYTES })
+  if (end.ok) return answerOf(end.incoming.statusCode ?? 0, end.text)
+  if (end.cause === 'timeout') return failure('timeout', `No answer within ${timeoutMs} ms.`)
+  if (end.cause === 'too-large') return failure('too-large', `etcd's answer is larger than ${MAX_ANSWER_BYTES} bytes.`)
+  return connectionFailure(end.detail, end.stale)
 }
 
 /** A stream, such as that of a lease's renewal, has one message a line, wrapped in `result` or `error`. */

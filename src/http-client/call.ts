@@ -1,9 +1,10 @@
 import { type ClientRequest, request as plainRequest, type RequestOptions } from 'node:http'
 import { request as tlsRequest } from 'node:https'
 import { connect, isIP, type Socket } from 'node:net'
-import { connect as connectTls, type TLSSocket } from 'node:tls'
+import { connect as connectTls } from 'node:tls'
 import type { Failure } from '../core/result.ts'
 import { loadPin, type Pin, type Pinning } from '../tls/pinning.ts'
+import { type Broken, exchange } from './exchange.ts'
 
 export type HttpCall = {
   readonly url: string
@@ -49,83 +50,30 @@ const MAX_ANSWER_BYTES = 256 * 1024
 const NOT_SENT = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'EHOSTUNREACH', 'ENETUNREACH', 'EADDRNOTAVAIL'])
 
 /** Makes one HTTP call on a connection of its own. Never throws for what a network, a server or an address can do. */
-export function httpCall(call: HttpCall): Promise<HttpAnswer | HttpFailure> {
-  let url: URL
-  try {
-    url = new URL(call.url)
-  } catch {
-    return Promise.resolve(failed('unreachable', 'its address is not a URL', false))
-  }
+export async function httpCall(call: HttpCall): Promise<HttpAnswer | HttpFailure> {
+  const url = URL.parse(call.url)
+  if (url === null) return failed('unreachable', 'its address is not a URL', false)
   if (url.protocol !== 'https:' && url.protocol !== 'http:') {
-    return Promise.resolve(failed('unreachable', 'its address is neither http nor https', false))
+    return failed('unreachable', 'its address is neither http nor https', false)
   }
-  const pin = call.tls === undefined || url.protocol === 'http:' ? undefined : loadPin(call.tls)
-  if (pin?.ok === false) return Promise.resolve(failed('tls', pin.sentence, false))
-  if (call.signal?.aborted === true) return Promise.resolve(failed('aborted', 'the call was cancelled', false))
-  return new Promise((resolve) => run(call, url, pin?.pin, resolve))
-}
-
-function run(call: HttpCall, url: URL, pin: Pin | undefined, resolve: (end: HttpAnswer | HttpFailure) => void): void {
-  let sent = false
-  let outgoing: ClientRequest
+  const loaded = call.tls === undefined || url.protocol === 'http:' ? undefined : loadPin(call.tls)
+  if (loaded?.ok === false) return failed('tls', loaded.sentence, false)
+  const { body, timeoutMs, signal, mayLeave, maxAnswerBytes: maxBytes = MAX_ANSWER_BYTES } = call
+  const pin = loaded?.pin
   let tcp: Socket | undefined
-  const finish = (end: HttpAnswer | HttpFailure) => {
-    clearTimeout(clock)
-    call.signal?.removeEventListener('abort', abort)
-    // Not from within Node's own handler: a reset beneath TLS closes at once, Node 24 then frees its HTTP parser twice,
-    // and a later call crashes the process.
-    queueMicrotask(() => {
-      if (!end.ok && sent && tcp?.readyState === 'open') tcp.resetAndDestroy()
-      outgoing?.destroy()
-    })
-    resolve(end)
+  const open = () => begin(call, url, pin, (socket) => (tcp = socket))
+  const onAbandon = () => tcp?.readyState === 'open' && tcp.resetAndDestroy()
+  const end = await exchange(open, { body, timeoutMs, signal, mayLeave, maxBytes, pin, onAbandon })
+  if (!end.ok) return failureOf(end, timeoutMs, maxBytes)
+  const { statusCode = 0, headers } = end.incoming
+  return {
+    ok: true,
+    status: statusCode,
+    headers,
+    text: end.text,
+    ...(body === undefined ? {} : { sentBytes: Buffer.byteLength(body) }),
+    retryAfterMs: retryAfterMs(headers['retry-after'], Date.now()),
   }
-  const abort = () => finish(failed('aborted', 'the call was cancelled', sent))
-  const clock = setTimeout(
-    () => finish(failed('timeout', `no complete answer in ${call.timeoutMs} ms`, sent)),
-    call.timeoutMs,
-  )
-  call.signal?.addEventListener('abort', abort, { once: true })
-  try {
-    outgoing = begin(call, url, pin, (socket) => {
-      tcp = socket
-    })
-  } catch (error) {
-    // A header or a path that HTTP cannot carry.
-    finish(failed('unreachable', `the request cannot be made (${codeOf(error)})`, false))
-    return
-  }
-  outgoing.on('error', (error: NodeJS.ErrnoException) => finish(failureOf(error, sent)))
-  outgoing.on('response', (incoming) => {
-    const limit = call.maxAnswerBytes ?? MAX_ANSWER_BYTES
-    const chunks: Buffer[] = []
-    let bytes = 0
-    incoming.on('data', (chunk: Buffer) => {
-      bytes += chunk.length
-      if (bytes > limit) finish(failed('malformed-answer', `its answer is larger than ${limit} bytes`, true))
-      else chunks.push(chunk)
-    })
-    incoming.on('error', (error: NodeJS.ErrnoException) => finish(failureOf(error, true)))
-    incoming.on('end', () => {
-      const wait = retryAfterMs(incoming.headers['retry-after'], Date.now())
-      finish({
-        ok: true,
-        status: incoming.statusCode ?? 0,
-        headers: incoming.headers,
-        text: Buffer.concat(chunks).toString('utf8'),
-        ...(call.body === undefined ? {} : { sentBytes: Buffer.byteLength(call.body) }),
-        retryAfterMs: wait,
-      })
-    })
-  })
-  const send = () => {
-    if (call.mayLeave?.() === false) return finish(failed('timeout', 'the request could not be sent in time', false))
-    sent = true
-    outgoing.end(call.body)
-  }
-  if (pin !== undefined) return whenTrusted(outgoing, pin, send, (sentence) => finish(failed('tls', sentence, false)))
-  if (call.mayLeave === undefined) return send()
-  outgoing.on('socket', (socket) => socket.once(url.protocol === 'https:' ? 'secureConnect' : 'connect', send))
 }
 
 function begin(call: HttpCall, url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): ClientRequest {
@@ -155,29 +103,19 @@ function ownConnection(url: URL, pin: Pin | undefined, onTcp: (socket: Socket) =
   return { defaultPort, createConnection }
 }
 
-/** Nothing is sent to a server whose certificate is not the pinned one. */
-function whenTrusted(outgoing: ClientRequest, pin: Pin, send: () => void, refuse: (sentence: string) => void): void {
-  outgoing.on('socket', (socket) => {
-    socket.once('secureConnect', () => {
-      const refusal = pin.refusal(socket as TLSSocket)
-      if (refusal === undefined) send()
-      else refuse(refusal)
-    })
-  })
-}
-
-function failureOf(error: NodeJS.ErrnoException, sent: boolean): HttpFailure {
-  const code = codeOf(error)
-  if (/^(?:ERR_TLS|CERT_|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED|ERR_SSL|EPROTO)/.test(code)) {
-    return failed('tls', `the secure connection was refused (${code})`, false)
+function failureOf({ cause, detail, sent }: Broken, timeoutMs: number, maxBytes: number): HttpFailure {
+  if (cause === 'aborted') return failed('aborted', 'the call was cancelled', sent)
+  if (cause === 'timeout') return failed('timeout', `no complete answer in ${timeoutMs} ms`, sent)
+  if (cause === 'late') return failed('timeout', 'the request could not be sent in time', false)
+  if (cause === 'invalid') return failed('unreachable', `the request cannot be made (${detail})`, false)
+  if (cause === 'untrusted') return failed('tls', detail, false)
+  if (cause === 'too-large') return failed('malformed-answer', `its answer is larger than ${maxBytes} bytes`, true)
+  if (/^(?:ERR_TLS|CERT_|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED|ERR_SSL|EPROTO)/.test(detail)) {
+    return failed('tls', `the secure connection was refused (${detail})`, false)
   }
-  if (code.startsWith('HPE_')) return failed('malformed-answer', `it does not answer in HTTP (${code})`, true)
-  return failed('unreachable', `the connection failed (${code})`, sent && !NOT_SENT.has(code))
-}
-
-function codeOf(error: unknown): string {
-  const { code, name } = error as NodeJS.ErrnoException
-  return code ?? name ?? 'UNKNOWN'
+  if (detail.startsWith('HPE_')) return failed('malformed-answer', `it does not answer in HTTP (${detail})`, true)
+  const mayHaveArrived = (sent || cause === 'truncated') && !NOT_SENT.has(detail)
+  return failed('unreachable', `the connection failed (${detail})`, mayHaveArrived)
 }
 
 function failed(code: HttpFailure['code'], sentence: string, mayHaveArrived: boolean): HttpFailure {

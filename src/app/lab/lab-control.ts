@@ -1,5 +1,7 @@
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
 import { z } from 'zod'
+import { parseJson } from '../../core/json.ts'
+import { exchange } from '../../http-client/exchange.ts'
 import type { Lab } from '../../lab/servers/index.ts'
 import type { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import type { Action } from '../../lab/world/index.ts'
@@ -78,20 +80,9 @@ async function take(
 }
 
 /** Orders something from the running lab. `unavailable` where none runs. */
-export function orderFromLab(
-  socket: string,
-  order: LabOrder,
-): Promise<{ readonly ok: boolean; readonly sentence: string } | 'unavailable'> {
-  return new Promise((resolve) => {
-    const call = request({ socketPath: socket, method: 'POST', path: '/act' }, (incoming) => {
-      const chunks: Buffer[] = []
-      incoming.on('data', (chunk: Buffer) => chunks.push(chunk))
-      incoming.on('end', () => {
-        const parsed = ANSWER.safeParse(JSON.parse(Buffer.concat(chunks).toString('utf8') || 'null'))
-        resolve(parsed.success ? parsed.data : { ok: false, sentence: 'The lab answered something odd.' })
-      })
-    })
-    call.on('error', () => resolve('unavailable'))
-    call.end(JSON.stringify(order))
-  })
+export async function orderFromLab(socket: string, order: LabOrder): Promise<Answer | 'unavailable'> {
+  const open = () => request({ socketPath: socket, method: 'POST', path: '/act' })
+  const end = await exchange(open, { body: JSON.stringify(order), maxBytes: Number.POSITIVE_INFINITY })
+  if (!end.ok) return 'unavailable'
+  return ANSWER.safeParse(parseJson(end.text)).data ?? { ok: false, sentence: 'The lab answered something odd.' }
 }

@@ -1,10 +1,10 @@
-import type { ClientRequest, IncomingMessage } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import { Agent, type RequestOptions, request } from 'node:https'
 import type { Readable } from 'node:stream'
-import type { TLSSocket } from 'node:tls'
 import { createGunzip } from 'node:zlib'
 import type { ApiFailure } from '../../core/cluster/types.ts'
-import type { CodedFailure, Failure, Result } from '../../core/result.ts'
+import type { Failure } from '../../core/result.ts'
+import { type Broken, type Received, exchange as send } from '../../http-client/exchange.ts'
 import { loadPin, type Pin, type Pinning } from '../../tls/pinning.ts'
 
 export type Exchange = {
@@ -15,6 +15,13 @@ export type Exchange = {
   readonly limit: BodyLimit
   /** Ends the exchange at once; what is reported of it is up to whoever aborts. */
   readonly signal: AbortSignal
+}
+
+type BodyLimit = {
+  /** The limit for the text, after unpacking. */
+  readonly maxBytes: number
+  /** A longer text fails, or only its end is kept and the rest is counted, up to `READS_TIMES` times the limit. */
+  readonly beyond: 'fail' | 'keep-end'
 }
 
 export type RawAnswer = {
@@ -39,6 +46,7 @@ export type ExchangeFailure = Failure<{
 /** pveproxy closes a connection that was idle for 5 s: ours are given up before, so that none is used while it closes. */
 const IDLE_MS = 4_000
 const MAX_SOCKETS = 8
+const READS_TIMES = 16
 const SELF_MADE = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER)/
 
 /**
@@ -71,47 +79,19 @@ export class Connection {
     const kept = exchange.method === 'GET'
     const first = await this.#once(exchange, kept)
     // A kept connection that the server had closed meanwhile: once more, on a new one.
-    const end = first === 'stale' ? await this.#once(exchange, false) : first
-    if (end === 'stale') return failure('unreachable', 'closed the connection without an answer', true)
+    const end = !first.ok && first.stale ? await this.#once(exchange, false) : first
+    if (end.ok) return answerOf(end)
+    const failed = failureOf(end, exchange.limit, this.#tls)
     // A CA file may have been replaced.
-    if (!end.ok && end.code === 'tls') this.#pin = undefined
-    return end
+    if (failed.code === 'tls') this.#pin = undefined
+    return failed
   }
 
-  #once(exchange: Exchange, kept: boolean): Promise<RawAnswer | ExchangeFailure | 'stale'> {
-    return new Promise((resolve) => {
-      let sent = false
-      let outgoing: ClientRequest | undefined
-      const finish = (end: RawAnswer | ExchangeFailure | 'stale', broken: boolean) => {
-        exchange.signal.removeEventListener('abort', abort)
-        resolve(end)
-        // A connection whose answer was read to its end goes back to the agent by itself.
-        if (broken) outgoing?.destroy()
-      }
-      const abort = () => finish(failure('aborted', 'had not replied when the call was cancelled', sent), true)
-      if (exchange.signal.aborted) return abort()
-      exchange.signal.addEventListener('abort', abort, { once: true })
-      try {
-        outgoing = request(new URL(exchange.target, this.#base), this.#options(exchange, kept))
-      } catch (error) {
-        return finish(
-          failure('rejected', `cannot be asked: HTTP cannot carry the request (${codeOf(error)})`, false),
-          true,
-        )
-      }
-      const running = outgoing
-      running.on('error', (error: NodeJS.ErrnoException) => {
-        const stale = kept && running.reusedSocket && /^(?:ECONNRESET|EPIPE)$/.test(codeOf(error))
-        finish(stale ? 'stale' : failureOf(error, sent), true)
-      })
-      running.on('response', (incoming) => void answered(incoming, exchange.limit).then((end) => finish(end, !end.ok)))
-      const send = () => {
-        sent = true
-        running.end(exchange.body)
-      }
-      if (this.#pin === undefined) return send()
-      this.#whenTrusted(running, this.#pin, send, (end) => finish(end, true))
-    })
+  #once(exchange: Exchange, kept: boolean): Promise<Received | Broken> {
+    const { target, body, signal, limit } = exchange
+    const open = () => request(new URL(target, this.#base), this.#options(exchange, kept))
+    const keepBytes = limit.beyond === 'keep-end' ? limit.maxBytes : undefined
+    return send(open, { body, signal, pin: this.#pin, decode: unpacked, maxBytes: maxBytesOf(limit), keepBytes })
   }
 
   #options(exchange: Exchange, kept: boolean): RequestOptions {
@@ -132,34 +112,16 @@ export class Connection {
       ...(this.#pin === undefined ? {} : { rejectUnauthorized: false, secureContext: this.#pin.context }),
     }
   }
-
-  /** Nothing is sent to a server whose certificate is not the pinned one. */
-  #whenTrusted(outgoing: ClientRequest, pin: Pin, send: () => void, refuse: (end: ExchangeFailure) => void): void {
-    outgoing.on('socket', (socket) => {
-      if (outgoing.reusedSocket) return send()
-      socket.once('secureConnect', () => {
-        const refusal = pin.refusal(socket as TLSSocket)
-        if (refusal === undefined) return send()
-        const code = this.#tls !== undefined && 'fingerprint' in this.#tls ? 'fingerprint-mismatch' : 'tls'
-        refuse(failure(code, `is not trusted: ${refusal}`, false))
-      })
-    })
-  }
 }
 
-async function answered(incoming: IncomingMessage, limit: BodyLimit): Promise<RawAnswer | ExchangeFailure> {
-  const body = await readBody(incoming, limit)
-  if (!body.ok) return { ...body, mayHaveArrived: true }
-  return {
-    ok: true,
-    status: incoming.statusCode ?? 0,
-    reason: incoming.statusMessage ?? '',
-    contentType: incoming.headers['content-type'] ?? '',
-    date: incoming.headers.date,
-    text: body.text,
-    wireBytes: body.wireBytes,
-    droppedBytes: body.droppedBytes,
-  }
+function maxBytesOf({ maxBytes, beyond }: BodyLimit): number {
+  return beyond === 'fail' ? maxBytes : maxBytes * READS_TIMES
+}
+
+function answerOf({ incoming, ...body }: Received): RawAnswer {
+  const { statusCode = 0, statusMessage = '', headers } = incoming
+  const contentType = headers['content-type'] ?? ''
+  return { ...body, status: statusCode, reason: statusMessage, contentType, date: headers.date }
 }
 
 function newAgent(): Agent {
@@ -172,89 +134,33 @@ function newAgent(): Agent {
   })
 }
 
-function failureOf(error: NodeJS.ErrnoException, sent: boolean): ExchangeFailure {
-  const code = codeOf(error)
-  if (SELF_MADE.test(code)) {
+function failureOf(broken: Broken, limit: BodyLimit, tls: Pinning | undefined): ExchangeFailure {
+  const { cause, detail, sent, wireBytes } = broken
+  if (cause === 'aborted') return failure('aborted', 'had not replied when the call was cancelled', sent)
+  if (cause === 'invalid')
+    return failure('rejected', `cannot be asked: HTTP cannot carry the request (${detail})`, false)
+  if (cause === 'truncated') return failure('malformed-answer', `broke off its reply after ${wireBytes} bytes`, true)
+  if (cause === 'too-large') return failure('too-large', `answers with more than ${maxBytesOf(limit)} bytes`, true)
+  if (cause === 'untrusted') {
+    return failure(
+      tls !== undefined && 'fingerprint' in tls ? 'fingerprint-mismatch' : 'tls',
+      `is not trusted: ${detail}`,
+      false,
+    )
+  }
+  if (SELF_MADE.test(detail)) {
     const advice = 'Proxmox signs its own certificates, so pin its CA or its fingerprint with tls'
-    return failure('tls', `is not trusted: no known authority signed its certificate (${code}); ${advice}`, false)
+    return failure('tls', `is not trusted: no known authority signed its certificate (${detail}); ${advice}`, false)
   }
-  if (/^(?:ERR_TLS|CERT_|ERR_SSL|EPROTO)/.test(code)) {
-    return failure('tls', `could not be connected to securely (${code})`, false)
+  if (/^(?:ERR_TLS|CERT_|ERR_SSL|EPROTO)/.test(detail)) {
+    return failure('tls', `could not be connected to securely (${detail})`, false)
   }
-  if (code.startsWith('HPE_')) return failure('malformed-answer', `does not answer in HTTP (${code})`, true)
-  return failure('unreachable', `cannot be reached (${code})`, sent)
-}
-
-function codeOf(error: unknown): string {
-  const { code, name } = error as NodeJS.ErrnoException
-  return code ?? name ?? 'UNKNOWN'
+  if (detail.startsWith('HPE_')) return failure('malformed-answer', `does not answer in HTTP (${detail})`, true)
+  return failure('unreachable', `cannot be reached (${detail})`, sent)
 }
 
 function failure(code: ApiFailure, sentence: string, mayHaveArrived: boolean): ExchangeFailure {
   return { ok: false, code, sentence, mayHaveArrived }
-}
-
-type BodyLimit = {
-  /** Of the text, after unpacking. */
-  readonly maxBytes: number
-  /** More than that: a failure, or only the end is kept and the rest counted (up to `READS_TIMES` as much). */
-  readonly beyond: 'fail' | 'keep-end'
-}
-
-export type Body = Result<
-  {
-    text: string
-    /** As they came over the wire. */
-    wireBytes: number
-    /** Left out before `text`. */
-    droppedBytes: number
-  },
-  CodedFailure<'too-large' | 'malformed-answer'>
->
-
-/** So many times the limit is read of an answer whose end is wanted. */
-const READS_TIMES = 16
-
-/** Reads a body to its end, unpacked, within a limit. The sentence goes on from `it`. */
-function readBody(incoming: IncomingMessage, limit: BodyLimit): Promise<Body> {
-  return new Promise((resolve) => {
-    const kept: Buffer[] = []
-    let wireBytes = 0
-    let bytes = 0
-    let droppedBytes = 0
-    const stream = unpacked(incoming)
-    const finish = (body: Body) => {
-      // First: `destroy` emits `aborted` at once, which would be taken for the reason.
-      resolve(body)
-      if (!body.ok) incoming.destroy()
-    }
-    const cut = () =>
-      finish({ ok: false, code: 'malformed-answer', sentence: `broke off its reply after ${wireBytes} bytes` })
-    incoming.on('data', (chunk: Buffer) => {
-      wireBytes += chunk.length
-    })
-    incoming.on('aborted', cut)
-    incoming.on('error', cut)
-    stream.on('error', cut)
-    stream.on('data', (chunk: Buffer) => {
-      kept.push(chunk)
-      bytes += chunk.length
-      if (limit.beyond === 'keep-end') {
-        while (bytes - (kept[0]?.length ?? bytes) >= limit.maxBytes) {
-          const first = kept.shift() as Buffer
-          bytes -= first.length
-          droppedBytes += first.length
-        }
-      }
-      const max = limit.beyond === 'fail' ? limit.maxBytes : limit.maxBytes * READS_TIMES
-      if (bytes + droppedBytes > max) {
-        finish({ ok: false, code: 'too-large', sentence: `answers with more than ${max} bytes` })
-      }
-    })
-    stream.on('end', () => {
-      finish({ ok: true, text: Buffer.concat(kept).toString('utf8'), wireBytes, droppedBytes })
-    })
-  })
 }
 
 function unpacked(incoming: IncomingMessage): Readable {

@@ -1,0 +1,131 @@
+import type { ClientRequest, IncomingMessage } from 'node:http'
+import type { Readable } from 'node:stream'
+import type { TLSSocket } from 'node:tls'
+import type { Pin } from '../tls/pinning.ts'
+
+export type ExchangeOptions = {
+  readonly body?: string | Uint8Array
+  /** The time allowed until the last byte of the response. */
+  readonly timeoutMs?: number
+  readonly signal?: AbortSignal
+  /** A response with a longer body fails. The limit applies after `decode`. */
+  readonly maxBytes: number
+  /** Keeps only the end of the body: whole chunks that hold at least this many bytes. */
+  readonly keepBytes?: number
+  readonly decode?: (incoming: IncomingMessage) => Readable
+  /** Each new connection is checked against this pin before anything is sent. */
+  readonly pin?: Pin
+  /** Called once the connection is established. Nothing is sent if it returns false. */
+  readonly mayLeave?: () => boolean
+  /** Called before the connection is closed, if the exchange failed after the request was sent. */
+  readonly onAbandon?: () => void
+}
+
+export type Received = {
+  readonly ok: true
+  readonly incoming: IncomingMessage
+  readonly text: string
+  readonly wireBytes: number
+  /** The number of bytes before `text` that `keepBytes` dropped. */
+  readonly droppedBytes: number
+}
+
+export type Broken = {
+  readonly ok: false
+  /** `invalid`: HTTP cannot carry the request. `late`: `mayLeave` refused. `truncated`: the body broke off. */
+  readonly cause: 'invalid' | 'connection' | 'untrusted' | 'late' | 'timeout' | 'aborted' | 'truncated' | 'too-large'
+  /** Node's error code, such as `ECONNRESET`, or the pin's sentence for `untrusted`. Otherwise it is empty. */
+  readonly detail: string
+  readonly sent: boolean
+  /** The server had closed a kept-alive connection, so the request may succeed on a new one. */
+  readonly stale: boolean
+  readonly wireBytes: number
+}
+
+/**
+ * Sends the request that `open` creates and reads the whole response. It never follows a redirect and never rejects.
+ * The caller chooses the connection (TLS, agent or Unix socket) and words the failures.
+ */
+export function exchange(open: () => ClientRequest, options: ExchangeOptions): Promise<Received | Broken> {
+  const { signal, timeoutMs, pin, mayLeave, maxBytes, keepBytes = Number.POSITIVE_INFINITY } = options
+  const { promise, resolve } = Promise.withResolvers<Received | Broken>()
+  let outgoing: ClientRequest | undefined
+  let sent = false
+  let finished = false
+  let wireBytes = 0
+  const finish = (end: Received | Broken) => {
+    finished = true
+    clearTimeout(timer)
+    signal?.removeEventListener('abort', abort)
+    // This must not run within Node's own handler: a reset beneath TLS closes at once, Node 24 then frees its HTTP
+    // parser twice, and a later call crashes the process.
+    queueMicrotask(() => {
+      if (!end.ok && sent) options.onAbandon?.()
+      // This leaves a kept-alive connection open if it has already returned to its agent.
+      outgoing?.destroy()
+    })
+    resolve(end)
+  }
+  const fail = (cause: Broken['cause'], detail = '', stale = false) =>
+    finish({ ok: false, cause, detail, sent, stale, wireBytes })
+  const abort = () => fail('aborted')
+  const timer = timeoutMs === undefined ? undefined : setTimeout(() => fail('timeout'), timeoutMs)
+
+  const receive = (incoming: IncomingMessage) => {
+    const body = options.decode?.(incoming) ?? incoming
+    const chunks: Buffer[] = []
+    let bytes = 0
+    let droppedBytes = 0
+    incoming.on('data', (chunk: Buffer) => {
+      wireBytes += chunk.length
+    })
+    for (const stream of new Set([incoming, body])) stream.on('error', (error) => fail('truncated', codeOf(error)))
+    body.on('data', (chunk: Buffer) => {
+      bytes += chunk.length
+      if (bytes > maxBytes) return fail('too-large')
+      chunks.push(chunk)
+      while (bytes - droppedBytes - (chunks[0] as Buffer).length >= keepBytes) {
+        droppedBytes += (chunks.shift() as Buffer).length
+      }
+    })
+    body.on('end', () => finish({ ok: true, incoming, text: `${Buffer.concat(chunks)}`, wireBytes, droppedBytes }))
+  }
+
+  const start = (request: ClientRequest) => {
+    outgoing = request
+    request.on('response', receive)
+    request.on('error', (error) => {
+      const code = codeOf(error)
+      fail('connection', code, request.reusedSocket && (code === 'ECONNRESET' || code === 'EPIPE'))
+    })
+    const send = () => {
+      if (finished) return
+      if (mayLeave?.() === false) return fail('late')
+      sent = true
+      request.end(options.body)
+    }
+    if (pin === undefined && mayLeave === undefined) return send()
+    request.on('socket', (socket) => {
+      if (request.reusedSocket) return send()
+      socket.once(request.protocol === 'https:' ? 'secureConnect' : 'connect', () => {
+        const refusal = pin?.refusal(socket as TLSSocket)
+        if (refusal === undefined) send()
+        else fail('untrusted', refusal)
+      })
+    })
+  }
+
+  signal?.addEventListener('abort', abort, { once: true })
+  try {
+    if (signal?.aborted) abort()
+    else start(open())
+  } catch (error) {
+    fail('invalid', codeOf(error))
+  }
+  return promise
+}
+
+function codeOf(error: unknown): string {
+  const { code, name } = error as NodeJS.ErrnoException
+  return code ?? name ?? 'UNKNOWN'
+}
