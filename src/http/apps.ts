@@ -1,5 +1,5 @@
 import type { Hono } from 'hono'
-import { eventsQuery, streamQuery } from '../api/events.ts'
+import { eventsQuery } from '../api/events.ts'
 import { order } from '../api/power.ts'
 import { backupRequest, ROUTES } from '../api/routes.ts'
 import type { Daemon } from '../ports/daemon.ts'
@@ -7,7 +7,6 @@ import { notCopied, type PairFace } from '../ports/pair.ts'
 import type { GuardedParts } from './access/guarded-app.ts'
 import { bodyOf, errorAnswer, parse, routeAnswer } from './answers.ts'
 import { baseApp, limitBody, onDemand, readablePaths } from './base-app.ts'
-import type { EventStreams } from './event-stream.ts'
 import type { Metrics } from './metrics/metrics.ts'
 import { addAlertChanging, addAlertReading } from './routes/alerts.ts'
 import { addClusterReading, addPve, addRebootReading } from './routes/clusters.ts'
@@ -102,17 +101,13 @@ export function tcpApp(parts: AppParts & GuardedParts): Hono {
   return app
 }
 
-export type SocketAppParts = AppParts & { readonly streams: EventStreams }
-
 /** Everything, for whoever may open the socket. */
-export function socketApp(parts: SocketAppParts): Hono {
-  const { daemon, streams } = parts
+export function socketApp(parts: AppParts & { readonly closing: AbortSignal }): Hono {
+  const { daemon, closing, onFault } = parts
   const app = readApp(parts)
   app.use(limitBody)
-  app.get(ROUTES.stream.path, (context) => {
-    const query = parse(streamQuery, context.req.query())
-    return query.ok ? streams.open(context, query.value) : errorAnswer(context, 'bad-request', query.sentence)
-  })
+  const stream = onDemand(async () => (await import('./event-stream.ts')).eventStreamApp(daemon, closing, onFault))
+  app.get(ROUTES.stream.path, ({ req, env }) => stream(req.raw, env))
   app.get(ROUTES.export.path, (context) => context.json(daemon.exportState()))
   if (daemon.pair !== undefined) addLeaderOnly(app, daemon.pair)
   addChanging(app, daemon)

@@ -1,11 +1,14 @@
-import type { Context } from 'hono'
-import { type SSEStreamingApi, streamSSE } from 'hono/streaming'
+import { finished, type Writable } from 'node:stream'
+import type { Hono } from 'hono'
 import type { z } from 'zod'
-import type { streamQuery } from '../api/events.ts'
+import { streamQuery } from '../api/events.ts'
 import { withBothNames } from '../api/former-names.ts'
+import { ROUTES } from '../api/routes.ts'
 import type { Event } from '../core/state/types.ts'
 import type { Daemon, StoredEvent } from '../ports/daemon.ts'
-import { errorAnswer } from './answers.ts'
+import { errorAnswer, parse } from './answers.ts'
+import { baseApp } from './base-app.ts'
+import { eventFrame, streamEvents } from './server-sent-events.ts'
 import { eventOf } from './views/events.ts'
 
 type Query = z.output<typeof streamQuery>
@@ -14,56 +17,43 @@ type Query = z.output<typeof streamQuery>
 const HEARTBEAT_MS = 15_000
 const MAX_STREAMS = 64
 
-/** The open streams of one server. */
-export class EventStreams {
-  readonly #daemon: Daemon
-  readonly #open = new Set<AbortController>()
-
-  constructor(daemon: Daemon) {
-    this.#daemon = daemon
-  }
-
-  open(context: Context, query: Query): Response {
-    if (this.#open.size >= MAX_STREAMS) {
-      return errorAnswer(
-        context,
-        'too-many-streams',
-        `${MAX_STREAMS} event streams are open, and no more are served at once: close one.`,
-      )
+/** Serves the stream of events. The open streams end when `closing` aborts. */
+export function eventStreamApp(daemon: Daemon, closing: AbortSignal, onFault?: (error: unknown) => void): Hono {
+  const open = new Set<EventTail>()
+  closing.addEventListener('abort', () => {
+    for (const tail of open) tail.close()
+  })
+  return baseApp(onFault).get(ROUTES.stream.path, (context) => {
+    const query = parse(streamQuery, context.req.query())
+    if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
+    if (closing.aborted) return errorAnswer(context, 'unavailable', 'The watchdog is stopping.')
+    if (open.size >= MAX_STREAMS) {
+      const sentence = `${MAX_STREAMS} event streams are open, and no more are served at once: close one.`
+      return errorAnswer(context, 'too-many-streams', sentence)
     }
-    const stop = new AbortController()
-    this.#open.add(stop)
-    return streamSSE(context, async (stream) => {
-      stream.onAbort(() => stop.abort())
-      try {
-        await this.#pump(stream, query, stop.signal)
-      } finally {
-        this.#open.delete(stop)
-      }
+    return streamEvents(context, (out) => {
+      const tail = new EventTail(daemon, query.value.after)
+      const heartbeat = setInterval(() => out.writableEnded || out.write(': alive\n\n'), HEARTBEAT_MS)
+      open.add(tail)
+      finished(out, () => {
+        clearInterval(heartbeat)
+        tail.close()
+        open.delete(tail)
+      })
+      void pump(tail, query.value, out)
+        .catch(onFault ?? (() => {}))
+        .then(() => out.end())
     })
-  }
+  })
+}
 
-  async #pump(stream: SSEStreamingApi, query: Query, signal: AbortSignal): Promise<void> {
-    const tail = new EventTail(this.#daemon, query.after)
-    signal.addEventListener('abort', () => tail.close(), { once: true })
-    if (signal.aborted) tail.close()
-    const heartbeat = setInterval(() => void stream.write(': alive\n\n'), HEARTBEAT_MS)
-    try {
-      // Sent at once, so that the client knows from where on it misses nothing.
-      await stream.write(': following\n\n')
-      for await (const next of tail) {
-        if (!matches(next, query)) continue
-        const event = withBothNames('stream', eventOf(next))
-        await stream.writeSSE({ data: JSON.stringify(event), id: event.id?.toString() })
-      }
-    } finally {
-      clearInterval(heartbeat)
-      tail.close()
-    }
-  }
-
-  close(): void {
-    for (const stop of this.#open) stop.abort()
+async function pump(tail: EventTail, query: Query, out: Writable): Promise<void> {
+  // This is sent at once, so that the client knows from when on it misses nothing.
+  out.write(': following\n\n')
+  for await (const next of tail) {
+    if (!matches(next, query)) continue
+    const event = withBothNames('stream', eventOf(next))
+    await new Promise((written) => out.write(eventFrame(event, event.id), written))
   }
 }
 

@@ -7,7 +7,6 @@ import type { Daemon } from '../ports/daemon.ts'
 import { socketApp, tcpApp } from './apps.ts'
 import type { TlsFiles } from './certificate.ts'
 import type { ConnectionRules } from './connections.ts'
-import { EventStreams } from './event-stream.ts'
 import { isForHooks, serveHooks } from './hooks/serve-hooks.ts'
 import { closeServer, type ListenFailureCode, listenSocket, listenTcp } from './listen.ts'
 import { createMetrics } from './metrics/metrics.ts'
@@ -49,9 +48,8 @@ const CLOSED: HookGate = { maxBodyBytes: 0 }
 export async function serveHttp(options: HttpOptions): Promise<Http> {
   const { daemon, socketPath, port, host, tls, access, onFault, onNotice } = options
   const metrics = createMetrics(daemon)
-  const streams = new EventStreams(daemon)
   const closing = new AbortController()
-  const onSocket = socketApp({ daemon, metrics, streams, onFault })
+  const onSocket = socketApp({ daemon, metrics, closing: closing.signal, onFault })
   const onPort = tcpApp({ daemon, metrics, access, control: onSocket, closing: closing.signal, onFault })
   const hooks = serveHooks({ daemon, gate: options.hooks ?? (() => CLOSED), onFault, onNotice })
   const servers: Server[] = []
@@ -76,7 +74,6 @@ export async function serveHttp(options: HttpOptions): Promise<Http> {
     },
     close: async () => {
       closing.abort()
-      streams.close()
       await Promise.all(servers.map(closeServer))
       metrics.close()
     },

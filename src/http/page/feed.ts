@@ -1,5 +1,6 @@
 import type { Writable } from 'node:stream'
 import { HEARTBEAT_MS, type Overview, type Update } from '../../api/page.ts'
+import { eventFrame } from '../server-sent-events.ts'
 import { Changes } from './changes.ts'
 
 export const MAX_PAGE_STREAMS = 100
@@ -95,8 +96,7 @@ export class Feed {
       const isStalled = reader.out.writableNeedDrain
       if (reader.out.destroyed || !reader.mayRead() || (isStalled && quietMs > MAX_STALL_MS)) this.#drop(reader)
       else if (!isStalled) {
-        const frame =
-          frames.get(reader.version) ?? Buffer.from(`data: ${JSON.stringify(this.#update(reader.version))}\n\n`)
+        const frame = frames.get(reader.version) ?? Buffer.from(eventFrame(this.#update(reader.version)))
         frames.set(reader.version, frame)
         reader.out.write(frame)
         reader.version = version

@@ -1,7 +1,5 @@
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import type { HttpBindings } from '@hono/node-server'
-import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response'
 import type { Context, Hono } from 'hono'
 import { z } from 'zod'
 import { type HostHistory, PAGE_PATHS } from '../../api/page.ts'
@@ -10,6 +8,7 @@ import { elapsedMs } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { visitorOf } from '../access/visitor.ts'
 import { bodyOf, errorAnswer } from '../answers.ts'
+import { streamEvents } from '../server-sent-events.ts'
 import { Feed, MAX_PAGE_STREAMS } from './feed.ts'
 import { overviews } from './overview.ts'
 import { forecasts } from './plan.ts'
@@ -21,13 +20,6 @@ export type PageApiParts = {
   readonly closing: AbortSignal
 }
 
-const STREAM_HEADERS = {
-  'content-type': 'text/event-stream',
-  'x-content-type-options': 'nosniff',
-  // Both ask a proxy to pass each event on at once.
-  'cache-control': 'no-store, no-transform',
-  'x-accel-buffering': 'no',
-}
 const COMPRESS_FROM_BYTES = 4_096
 
 /** What only the page asks. Whether the visitor may read has been checked before; nothing here changes anything. */
@@ -44,12 +36,8 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiParts
       const sentence = `${MAX_PAGE_STREAMS} pages are open, and no more are streamed to: poll ${PAGE_PATHS.overview}.`
       return errorAnswer(context, 'too-many-streams', sentence)
     }
-    const { incoming, outgoing } = context.env as HttpBindings
-    if (incoming.method === 'HEAD') return context.body(null, 200, STREAM_HEADERS)
     const visitor = visitorOf(context)
-    // Written to the socket itself: only there can a reader be seen to stall.
-    feed.follow(outgoing.writeHead(200, STREAM_HEADERS), context.req.query('after'), () => visitor.mayStillRead())
-    return RESPONSE_ALREADY_SENT
+    return streamEvents(context, (out) => feed.follow(out, context.req.query('after'), () => visitor.mayStillRead()))
   })
 
   app.get(PAGE_PATHS.history, (context) => {

@@ -1,0 +1,24 @@
+import type { Writable } from 'node:stream'
+import type { HttpBindings } from '@hono/node-server'
+import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response'
+import type { Context } from 'hono'
+
+const HEADERS = {
+  'content-type': 'text/event-stream',
+  'x-content-type-options': 'nosniff',
+  // Both ask a proxy to pass each event on at once.
+  'cache-control': 'no-store, no-transform',
+  'x-accel-buffering': 'no',
+}
+
+/** Starts a stream of server-sent events. `follow` writes to Node's own response, which shows when a reader stalls. */
+export function streamEvents(context: Context, follow: (out: Writable) => void): Response {
+  const { incoming, outgoing } = context.env as HttpBindings
+  if (incoming.method === 'HEAD') return context.body(null, 200, HEADERS)
+  follow(outgoing.writeHead(200, HEADERS))
+  return RESPONSE_ALREADY_SENT
+}
+
+export function eventFrame(data: object, id?: number): string {
+  return `data: ${JSON.stringify(data)}\n${id === undefined ? '' : `id: ${id}\n`}\n`
+}
