@@ -1,7 +1,8 @@
+import { isDeepStrictEqual } from 'node:util'
 import { VARIABLES } from '../environment/variables.ts'
 import { configurationJsonSchema, type JsonSchema } from '../json-schema.ts'
 import type { Registries } from '../registry.ts'
-import { keyTable, table } from './table.ts'
+import { isSecret, keyTable, table } from './table.ts'
 
 const MADE = '<!-- Made by `npm run generate` from the schema. Changes belong there. -->'
 
@@ -14,16 +15,8 @@ export function renderReference(registries: Registries): string {
     INTRODUCTION,
     '## The file',
     keyTable(schema),
-    ...sections(schema),
-    ...devices(schema, registries),
-    ...hosts(schema),
+    ...Object.entries(schema.properties ?? {}).flatMap(([name, section]) => sections([name], section, new Map())),
     ...probes(schema, registries),
-    ...proxmox(schema),
-    ...withLists(schema, 'ups', ['units', 'hosts', 'stages']),
-    ...channels(schema),
-    ...alerting(schema),
-    ...heartbeats(schema),
-    ...withLists(schema, 'images', ['repositories', 'registries']),
     ...environment(),
   ]
   return `${parts.join('\n\n')}\n`
@@ -43,130 +36,69 @@ A file with an error is refused as a whole. \`SIGHUP\` loads it again; a wrong o
 Byte order marks and line ends around it do not count, whatever editor saved it; blanks at its ends count in a password
 and not in a token or an address. \`config check\` names what cannot be right.`
 
-function sections(schema: JsonSchema): string[] {
-  return ['http', 'log', 'history', 'rounds', 'recovery', 'updates'].flatMap((name) => {
-    const section = schema.properties?.[name] ?? {}
-    return [`## ${name}`, section.description ?? '', keyTable(section)]
-  })
-}
-
-function entry(schema: JsonSchema, list: string): JsonSchema {
-  return schema.properties?.[list]?.items ?? {}
-}
-
-function devices(schema: JsonSchema, registries: Registries): string[] {
-  const own = ['name', 'driver', 'outlets']
-  const variants = entry(schema, 'powerDevices').oneOf ?? [entry(schema, 'powerDevices')]
-  const [first = {}] = variants
-  const properties = Object.fromEntries(own.map((key) => [key, first.properties?.[key] ?? {}]))
-  const drivers = Object.keys(registries.drivers)
-  const common: JsonSchema = {
-    properties: { ...properties, driver: { ...properties.driver, const: undefined, enum: drivers } },
-    required: ['name', 'driver'],
+/**
+ * Returns the sections for the key at `path` and for every map below it, or nothing if the key holds a plain value.
+ * `titles` maps each table that is already written to its title, so that a repeated one becomes a link. `kind` is the
+ * driver or type that has the key, if not all entries of the list have it.
+ */
+function sections(path: readonly string[], schema: JsonSchema, titles: Map<string, string>, kind?: string): string[] {
+  // All lists of probes share one section.
+  const forms = path.at(-1) === 'probes' ? [] : mapsIn(schema)
+  // Alternatives with one key each, such as those of `tls`, are shown in the row of their parent.
+  const isInline = forms.length > 1 && forms.every((form) => Object.keys(form.properties ?? {}).length === 1)
+  if (forms.length === 0 || isInline) return []
+  const section = (map: JsonSchema, ofKind: string | undefined, ...introduction: string[]) => {
+    const title = `${path.join('.')}${ofKind === undefined ? '' : `: ${ofKind}`}`
+    const heading = `${path.length === 1 && ofKind === undefined ? '##' : '###'} ${title}`
+    const keys = keyTable(map)
+    const earlier = ofKind === undefined ? titles.get(keys) : undefined
+    if (earlier !== undefined) return [heading, `It has the same keys as [${earlier}](#${anchorOf(earlier)}).`]
+    titles.set(keys, title)
+    const below = Object.entries(map.properties ?? {}).flatMap(([key, one]) =>
+      sections([...path, key], one, titles, ofKind),
+    )
+    return [heading, ...introduction, keys, ...below]
   }
+  const description = path.length === 1 && schema.description !== undefined ? [schema.description] : []
+  const [first = {}] = forms
+  if (forms.length === 1)
+    return section(first, kind, ...description, ...(schema.items ? ['Each entry has these keys:'] : []))
+  const { tag, shared, kinds } = splitByKind(forms)
   return [
-    '## powerDevices',
-    'A list. Each device has these keys and those of its driver:',
-    keyTable(common),
-    '### Outlets of a device',
-    keyTable(first.properties?.outlets?.items ?? {}),
-    ...variants.flatMap((variant) => [`### Driver ${variant.properties?.driver?.const}`, keyTable(variant, [], own)]),
+    ...section(shared, kind, ...description, `Each entry has these keys, and those of its \`${tag}\`:`),
+    ...kinds.flatMap(([name, own]) => section(own, name)),
   ]
 }
 
-/** The variants of a list whose entries differ by `type`: the keys that all have, then those of each. */
-function byType(schema: JsonSchema, list: string, own: readonly string[], word: string): string[] {
-  const variants = entry(schema, list).oneOf ?? [entry(schema, list)]
-  const [first = {}] = variants
-  const types = variants.map((variant) => variant.properties?.type?.const)
-  const shared = Object.fromEntries(own.map((key) => [key, first.properties?.[key] ?? {}]))
-  const common: JsonSchema = {
-    properties: { ...shared, type: { ...shared.type, const: undefined, enum: types } },
-    required: ['name', 'type'],
+const anchorOf = (title: string) => title.toLowerCase().replace(/[.:]/g, '').replaceAll(' ', '-')
+
+/** Returns the maps with fixed keys that a value, or each entry of it, can be. */
+function mapsIn(schema: JsonSchema): JsonSchema[] {
+  if (isSecret(schema)) return []
+  if (schema.properties !== undefined) return [schema]
+  const inner = schema.oneOf ?? schema.anyOf ?? [schema.items ?? schema.additionalProperties]
+  return inner.flatMap((one) => (typeof one === 'object' ? mapsIn(one) : []))
+}
+
+/** Splits maps that differ by a constant key, such as `driver`, into the keys that all share and those of each kind. */
+function splitByKind(forms: readonly JsonSchema[]) {
+  const { properties = {}, required } = forms[0] ?? {}
+  const tag = Object.keys(properties).find((key) => forms.every((form) => form.properties?.[key]?.const !== undefined))
+  if (tag === undefined) throw new Error(`No key tells the alternatives with ${Object.keys(properties)} apart.`)
+  const isShared = (key: string) => forms.every((form) => isDeepStrictEqual(form.properties?.[key], properties[key]))
+  const pick = (form: JsonSchema, shared: boolean) =>
+    Object.fromEntries(Object.entries(form.properties ?? {}).filter(([key]) => key !== tag && isShared(key) === shared))
+  const names = forms.map((form) => `${form.properties?.[tag]?.const}`)
+  const tagged = { [tag]: { description: properties[tag]?.description, enum: names } }
+  return {
+    tag,
+    shared: { properties: { ...tagged, ...pick({ properties }, true) }, required },
+    kinds: forms.map((form, index) => [names[index], { ...form, properties: pick(form, false) }] as const),
   }
-  return [
-    keyTable(common),
-    ...variants.flatMap((variant) => [`### ${word} ${variant.properties?.type?.const}`, keyTable(variant, [], own)]),
-  ]
-}
-
-function proxmox(schema: JsonSchema): string[] {
-  const cluster = entry(schema, 'proxmox')
-  const sections = ['guests', 'netconsole'].flatMap((name) => {
-    const section = schema.properties?.[name] ?? {}
-    return [`## ${name}`, section.description ?? '', keyTable(section)]
-  })
-  return [
-    '## proxmox',
-    'A list of:',
-    keyTable(cluster),
-    '### Entries of proxmox.endpoints',
-    keyTable(cluster.properties?.endpoints?.items ?? {}),
-    ...sections,
-  ]
-}
-
-function withLists(schema: JsonSchema, name: string, keys: readonly string[]): string[] {
-  const section = schema.properties?.[name] ?? {}
-  const lists = keys.flatMap((list) => [
-    `### Entries of ${name}.${list}`,
-    keyTable(section.properties?.[list]?.items ?? {}),
-  ])
-  return [`## ${name}`, section.description ?? '', keyTable(section), ...lists]
-}
-
-function channels(schema: JsonSchema): string[] {
-  return [
-    '## channels',
-    'A list: ways to notify a person. Each has these keys and those of its type:',
-    ...byType(schema, 'channels', ['name', 'type', 'local', 'rate'], 'Channel'),
-  ]
-}
-
-function alerting(schema: JsonSchema): string[] {
-  const alerts = schema.properties?.alerts ?? {}
-  const lists = ['receivers', 'routes', 'inhibit'].flatMap((list) => [
-    `### Entries of alerts.${list}`,
-    keyTable(alerts.properties?.[list]?.items ?? {}),
-  ])
-  const rest = ['hooks', 'relay'].flatMap((name) => {
-    const section = schema.properties?.[name] ?? {}
-    return [`## ${name}`, section.description ?? '', keyTable(section)]
-  })
-  return ['## alerts', alerts.description ?? '', keyTable(alerts), ...lists, ...rest]
-}
-
-function heartbeats(schema: JsonSchema): string[] {
-  const deadman = schema.properties?.deadman ?? {}
-  return [
-    '## heartbeats',
-    'A list: who notices when the watchdog stops. Each has these keys and those of its type:',
-    ...byType(schema, 'heartbeats', ['name', 'type', 'every'], 'Heartbeat'),
-    '## deadman',
-    deadman.description ?? '',
-    '### Entries of deadman.expect',
-    keyTable(deadman.properties?.expect?.items ?? {}),
-    '### Entries of deadman.probe',
-    keyTable(deadman.properties?.probe?.items ?? {}),
-  ]
-}
-
-function hosts(schema: JsonSchema): string[] {
-  const host = entry(schema, 'hosts')
-  return [
-    '## hosts',
-    'A list of:',
-    keyTable(host),
-    '### Entries of power and fallback',
-    keyTable(host.properties?.power?.items ?? {}),
-    '## references',
-    'A list of:',
-    keyTable(entry(schema, 'references')),
-  ]
 }
 
 function probes(schema: JsonSchema, registries: Registries): string[] {
-  const forms = entry(schema, 'hosts').properties?.probes?.items?.anyOf ?? []
+  const forms = schema.properties?.hosts?.items?.properties?.probes?.items?.anyOf ?? []
   const settings = forms.find((form) => form.properties !== undefined)?.properties ?? {}
   return [
     '## Probes',

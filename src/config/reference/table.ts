@@ -1,20 +1,13 @@
 import type { JsonSchema } from '../json-schema.ts'
 
-/** A Markdown table of the keys of a map; keys in `first` lead, the rest follow as the schema has them. */
-export function keyTable(schema: JsonSchema, first: readonly string[] = [], without: readonly string[] = []): string {
-  const properties = schema.properties ?? {}
-  const keys = [...new Set([...first.filter((key) => key in properties), ...Object.keys(properties)])]
-  const rows = keys
-    .filter((key) => !without.includes(key))
-    .map((key) => {
-      const property = properties[key] as JsonSchema
-      return [
-        `\`${key}\``,
-        typeWords(property),
-        defaultWords(property, schema.required?.includes(key) ?? false),
-        property.description ?? '',
-      ]
-    })
+/** Returns a Markdown table of the keys of a map, in the order of the schema. */
+export function keyTable(schema: JsonSchema): string {
+  const rows = Object.entries(schema.properties ?? {}).map(([key, property]) => [
+    `\`${key}\``,
+    typeWords(property),
+    defaultWords(property, schema.required?.includes(key) ?? false),
+    property.description ?? '',
+  ])
   return table(['Key', 'Type', 'Default', 'Meaning'], rows)
 }
 
@@ -65,7 +58,8 @@ function typeWords(schema: JsonSchema): string {
 function mapWords(schema: JsonSchema): string {
   const keys = Object.keys(schema.properties ?? {})
   if (keys.length === 1) return `\`{ ${keys[0]}: ... }\``
-  return 'map'
+  const values = schema.additionalProperties
+  return typeof values === 'object' && keys.length === 0 ? `map of ${plural(typeWords(values))}` : 'map'
 }
 
 export function isDuration({ type, pattern }: JsonSchema): boolean {
