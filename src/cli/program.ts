@@ -38,45 +38,34 @@ import { updatesCommand } from './commands/updates.ts'
 import { upsCommand } from './commands/ups.ts'
 import { whyCommand } from './commands/why.ts'
 
-/** In the order of the help. Each file holds one command and brings what it needs only when it is run. */
-const COMMANDS: readonly ((cli: Cli) => Command)[] = [
-  runCommand,
-  startCommand,
-  labCommand,
-  statusCommand,
-  explainCommand,
-  whyCommand,
-  clusterCommand,
-  guestsCommand,
-  historyCommand,
-  auditCommand,
-  nodesCommand,
-  nodeWatchdogCommand,
-  upsCommand,
-  updatesCommand,
-  patchingCommand,
-  inventoryCommand,
-  eventsCommand,
-  alertsCommand,
-  outletsCommand,
-  pauseCommand,
-  resumeCommand,
-  maintenanceCommand,
-  lockoutCommand,
-  devicesCommand,
-  discoverCommand,
-  initCommand,
-  configCommand,
-  usersCommand,
-  tokensCommand,
-  alertmanagerCommand,
-  imagesCommand,
-  proxmoxCommand,
-  planCommand,
-  stateCommand,
-  healthCommand,
-  uninstallCheckCommand,
-]
+/** The commands by task, in the order of the help. Each one loads what it needs only when it runs. */
+const GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]>> = {
+  'Run the watchdog': [runCommand, startCommand, labCommand],
+  'Set up': [discoverCommand, initCommand, configCommand, proxmoxCommand, nodesCommand, usersCommand, tokensCommand],
+  'See what is happening': [
+    statusCommand,
+    explainCommand,
+    eventsCommand,
+    healthCommand,
+    clusterCommand,
+    guestsCommand,
+    historyCommand,
+    whyCommand,
+  ],
+  'Control power and recovery': [
+    pauseCommand,
+    resumeCommand,
+    maintenanceCommand,
+    lockoutCommand,
+    outletsCommand,
+    devicesCommand,
+    upsCommand,
+    nodeWatchdogCommand,
+  ],
+  'Manage alerts': [alertsCommand, alertmanagerCommand],
+  'Update hosts and guests': [updatesCommand, patchingCommand, inventoryCommand, imagesCommand],
+  'Check and troubleshoot': [auditCommand, planCommand, stateCommand, uninstallCheckCommand],
+}
 
 const EPILOGUE = `
 Most commands talk to the running watchdog over the socket in its state directory. Exit codes: docs/exit-codes.md.`
@@ -90,8 +79,10 @@ export function buildProgram(cli: Cli): Command {
     .option('--lab <number>', 'which lab to use, if several of yours are running', numberArgument(1, 9))
     .version(VERSION, '-V, --version')
     .addHelpText('after', EPILOGUE)
-    .helpCommand('help [command]', 'the help of a command')
     .showHelpAfterError('(use --help for usage)')
-  for (const make of COMMANDS) program.addCommand(make(cli))
-  return program
+  for (const [title, commands] of Object.entries(GROUPS)) {
+    program.commandsGroup(`${title}:`)
+    for (const make of commands) program.addCommand(make(cli))
+  }
+  return program.helpCommand('help [command]', 'show the help of a command')
 }

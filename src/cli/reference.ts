@@ -21,7 +21,13 @@ export function renderCliReference(): string {
     ...optionRows(program.options),
     '',
   ]
-  for (const command of program.commands) lines.push(...section(command, 'proxmox-watchdog', 2))
+  const groups = [...Map.groupBy(program.commands, (command) => command.helpGroup().replace(/:$/, ''))]
+  const link = (command: Command) => `[${command.name()}](#${command.name()})`
+  lines.push('| task | commands |', '|---|---|')
+  lines.push(...groups.map(([title, commands]) => `| ${title} | ${commands.map(link).join(', ')} |`), '')
+  for (const [title, commands] of groups) {
+    lines.push(`## ${title}`, '', ...commands.flatMap((command) => section(command, 'proxmox-watchdog', 3)))
+  }
   return `${lines.join('\n').trimEnd()}\n`
 }
 
