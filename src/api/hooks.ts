@@ -72,7 +72,7 @@ export type Hook = {
   readonly answer: z.ZodType
 }
 
-/** What is taken in on the HTTP port, with a token; made into a section of docs/http-api.md. */
+/** The hooks that the HTTP port accepts with a token, as the OpenAPI document describes them. */
 export const HOOKS = {
   alertmanager: {
     method: 'POST',
@@ -83,7 +83,7 @@ export const HOOKS = {
   proxmox: {
     method: 'POST',
     path: '/hooks/proxmox',
-    says: 'The webhook target of Proxmox notifications, with the template of [hooks.md](hooks.md).',
+    says: 'The webhook target of Proxmox notifications, with the template of docs/hooks.md.',
     answer: hookAnswer,
   },
   generic: {

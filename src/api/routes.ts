@@ -22,7 +22,7 @@ const backupAnswer = z.object({ file: z.string() })
 
 const exported = z.unknown().describe('the situation as `plan FILE` reads it; holds no secret')
 
-/** The whole API. The server, the client of the command line and the reference in docs/ are made from it. */
+/** The whole API. The server, the client of the command line and the OpenAPI document are made from it. */
 export const ROUTES = {
   status: { method: 'GET', path: '/api/v1/status', on: 'both', says: 'Everything at a glance.', answer: status },
   host: {
@@ -90,6 +90,13 @@ export const ROUTES = {
     on: 'socket',
     says: 'The situation as a file for `plan`.',
     answer: exported,
+  },
+  openApi: {
+    method: 'GET',
+    path: '/api/v1/openapi.json',
+    on: 'both',
+    says: 'The description of this API in OpenAPI 3.1.',
+    answer: z.unknown(),
   },
   ...ALERT_ROUTES,
   ...CLUSTER_ROUTES,

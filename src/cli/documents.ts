@@ -1,4 +1,6 @@
-import { renderCodesReference, renderHttpApiReference } from '../api/reference.ts'
+import { Document, isScalar, visit } from 'yaml'
+import { openApiDocument } from '../api/openapi.ts'
+import { renderCodesReference } from '../api/reference.ts'
 import { renderMetricsReference } from '../http/metrics/reference.ts'
 import { renderExitCodesReference } from './exit-codes.ts'
 import { renderCliReference } from './reference.ts'
@@ -9,7 +11,22 @@ export function generatedDocuments(): Readonly<Record<string, string>> {
     'docs/cli.md': renderCliReference(),
     'docs/codes.md': renderCodesReference(),
     'docs/exit-codes.md': renderExitCodesReference(),
-    'docs/http-api.md': renderHttpApiReference(),
     'docs/metrics.md': renderMetricsReference(),
+    'docs/openapi.yaml': renderOpenApi(),
   }
+}
+
+function renderOpenApi(): string {
+  const document = new Document(openApiDocument(), { aliasDuplicateObjects: false })
+  document.commentBefore = ' Generated from the schemas in src/api by `npm run generate`; do not edit.'
+  // A list or map of plain values takes one line.
+  visit(document, {
+    Seq: (_, list) => {
+      list.flow = list.items.every(isScalar)
+    },
+    Map: (_, map) => {
+      map.flow = map.items.every(({ value }) => isScalar(value) && !`${value}`.includes('\n'))
+    },
+  })
+  return document.toString({ lineWidth: 0 })
 }

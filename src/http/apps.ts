@@ -78,6 +78,11 @@ function addReading(app: Hono, daemon: Daemon): void {
     return context.json({ outlets: outletsOf(state, now), devices: devicesOf(state, now) })
   })
   app.get(ROUTES.health.path, (context) => routeAnswer(context, 'health', healthOf(daemon)))
+  let document: Promise<object> | undefined
+  app.get(ROUTES.openApi.path, async (context) => {
+    document ??= import('../api/openapi.ts').then(({ openApiDocument }) => openApiDocument())
+    return context.json(await document)
+  })
 }
 
 /** A history that cannot be read must not take the status with it: that is when it is needed most. */

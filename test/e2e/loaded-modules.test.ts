@@ -5,7 +5,7 @@ import { PROGRAM_FROM_SOURCE } from '../faces/program.ts'
 import { openSite } from './site/lab-site.ts'
 
 const OPTIONAL =
-  /(?:notify\/\w+\/notifier|power-devices\/\w+\/device|probes\/\w+\/probe|http-client\/call|cluster-service|ups-service|updates\/step)(?=\.ts$)|(?<=node_modules\/)nodemailer/gm
+  /(?:notify\/\w+\/notifier|power-devices\/\w+\/device|probes\/\w+\/probe|http-client\/call|api\/openapi|event-stream|cluster-service|ups-service|updates\/step)(?=\.ts$)|(?<=node_modules\/)nodemailer/gm
 const KASA_AND_SOCKETS = ['power-devices/kasa/device', 'probes/socket/probe']
 
 /** A watchdog with a Kasa strip and TCP and HTTPS probes. What a reload adds points at a closed port of its site. */

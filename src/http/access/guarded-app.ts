@@ -57,7 +57,7 @@ export async function guardedApp(parts: GuardedParts, reading: Hono): Promise<Ho
   app.get('*', (context) => assets(context.req.raw, context.env))
   app.all('*', (context) => {
     context.header('allow', 'GET, HEAD')
-    const sentence = `${context.req.method} is not accepted here; docs/http-api.md lists the calls of the port and of the Unix socket.`
+    const sentence = `${context.req.method} is not accepted here; /api/v1/openapi.json lists the calls of the port and of the Unix socket.`
     return errorAnswer(context, 'method-not-allowed', sentence)
   })
   return app

@@ -1,0 +1,266 @@
+import { z } from 'zod'
+import { PORT_RULES, type SocketRoute } from './access.ts'
+import * as alerts from './alerts.ts'
+import { finding } from './audit.ts'
+import * as clusters from './cluster.ts'
+import { API_ERRORS, apiError } from './errors.ts'
+import { event } from './events.ts'
+import { FORMER_FIELDS } from './former-names.ts'
+import { HOOKS, type Hook, hookAnswer } from './hooks.ts'
+import * as power from './power.ts'
+import { reboot } from './reboots.ts'
+import type { Route } from './route.ts'
+import { ROUTES } from './routes.ts'
+import { OPENID_CALLBACK_PATH, OPENID_START_PATH, SESSION_ROUTES, session } from './session.ts'
+import { health, host, probe, reference, refusal } from './status.ts'
+import { future, past } from './values.ts'
+
+type Schema = z.core.JSONSchema.JSONSchema
+
+/** The schemas that have a name under `components`. All others are written out where they are used. */
+const NAMED: Readonly<Record<string, z.ZodType>> = {
+  Host: host,
+  Probe: probe,
+  Refusal: refusal,
+  Outlet: power.outlet,
+  Device: power.device,
+  Reference: reference,
+  PowerOperation: power.operation,
+  Leg: power.leg,
+  PowerRequest: power.request,
+  Event: event,
+  Health: health,
+  HookAnswer: hookAnswer,
+  Alert: alerts.alert,
+  Delivery: alerts.delivery,
+  Silence: alerts.silence,
+  NotificationChannel: alerts.notificationChannel,
+  Drill: alerts.drill,
+  DrillLeg: alerts.drillLeg,
+  HeartbeatIn: alerts.heartbeatIn,
+  HeartbeatOut: alerts.heartbeatOut,
+  Cluster: clusters.cluster,
+  ClusterNode: clusters.clusterNode,
+  Quorum: clusters.quorum,
+  Ha: clusters.ha,
+  ClusterStorage: clusters.clusterStorage,
+  ReplicationJob: clusters.replicationJob,
+  RunningTask: clusters.runningTask,
+  Unread: clusters.unread,
+  GuestsBrief: clusters.guestsBrief,
+  Guest: clusters.guest,
+  HistoryLine: clusters.historyLine,
+  AlertingBrief: alerts.alertingBrief,
+  AuditFinding: finding,
+  Problem: power.problem,
+  Past: past,
+  Future: future,
+  Reboot: reboot,
+  Session: session,
+  Error: apiError,
+}
+
+const INTRODUCTION = `The same API is served on the HTTP port and on the Unix socket \`control.sock\` in the state directory (mode 0660).
+The socket accepts every call from anyone who may open it. Anyone who reaches the port may read, unless \`http.read\` is
+\`login\` or the operation says otherwise. On the port, a change needs an operator's login or token, and the server sets
+\`by\` from it. See docs/access.md.
+
+Responses may gain fields. An optional field is missing if it has no value.`
+
+const HOOK_ACCESS =
+  'Port only, and only if the configuration enables it. It never redirects, and 200 means that what it received is on disk. See docs/hooks.md.'
+
+const SECURITY_SCHEMES = {
+  token: { type: 'http', scheme: 'bearer', description: 'An API token from `proxmox-watchdog tokens add`.' },
+  hookToken: { type: 'http', scheme: 'bearer', description: 'The token that the configuration sets for the hook.' },
+  hookLogin: { type: 'http', scheme: 'basic' },
+  hookQuery: { type: 'apiKey', in: 'query', name: 'token' },
+}
+
+/** Returns the OpenAPI 3.1 document of the HTTP API, generated from the route tables and their schemas. */
+export function openApiDocument() {
+  const routes = Object.entries<Route>({ ...ROUTES, ...SESSION_ROUTES })
+  const hooks = Object.entries<Hook>(HOOKS)
+  const { components, ofAnswer } = answerSchemas([...routes, ...hooks].map(([, { answer }]) => answer))
+  const paths: Record<string, Record<string, object>> = {}
+  const add = (method: string, path: string, operation: Operation) => {
+    const { query, body, isBodyOptional, responses, ...rest } = operation
+    const parameters = parametersOf(path, query)
+    const template = path.replace(/:(\w+)/g, '{$1}')
+    paths[template] ??= {}
+    paths[template][method.toLowerCase()] = {
+      tags: [path.replace('/api/v1', '').split('/')[1]],
+      ...rest,
+      ...(parameters.length > 0 && { parameters }),
+      ...(body && { requestBody: { required: !isBodyOptional, content: json(inputSchema(body)) } }),
+      responses: { ...responses, default: { $ref: '#/components/responses/Error' } },
+    }
+  }
+  for (const [name, route] of routes) add(route.method, route.path, routeOperation(name, route, ofAnswer(route.answer)))
+  for (const [name, { method, path, says, body, answer }] of hooks) {
+    const hook = {
+      description: `${says}\n\n${HOOK_ACCESS}`,
+      security: [{ hookToken: [] }, { hookLogin: [] }, { hookQuery: [] }],
+      responses: { 200: { description: 'Accepted.', content: json(ofAnswer(answer)) } },
+    }
+    const takesGet = method.includes('GET')
+    add('POST', path, {
+      operationId: `${name}Hook`,
+      ...hook,
+      body: body ?? z.looseObject({}),
+      isBodyOptional: takesGet,
+    })
+    if (takesGet) add('GET', path, { operationId: `${name}HookByGet`, ...hook })
+  }
+  for (const [path, operation] of Object.entries(OTHER_ROUTES)) add('GET', path, operation)
+  return {
+    openapi: '3.1.0',
+    info: { title: 'proxmox-watchdog', version: '1', description: INTRODUCTION },
+    servers: [{ url: '{origin}', variables: { origin: { default: 'http://127.0.0.1:8000' } } }],
+    security: [{}, { token: [] }],
+    paths,
+    components: { securitySchemes: SECURITY_SCHEMES, responses: { Error: errorResponse() }, schemas: components },
+  }
+}
+
+type Operation = {
+  readonly operationId: string
+  readonly description: string
+  readonly security?: readonly object[]
+  readonly query?: z.ZodType
+  readonly body?: z.ZodType
+  readonly isBodyOptional?: boolean
+  readonly responses: object
+}
+
+const named = (name: string) => ({ $ref: `#/components/schemas/${name}` })
+const json = (schema: object) => ({ 'application/json': { schema } })
+
+const METRICS = { 200: { description: 'Metrics in the text format of Prometheus.', content: { 'text/plain': {} } } }
+const REDIRECT = { 302: { description: 'The browser is redirected.' } }
+
+function healthCheck(operationId: string, healthy: string): Operation {
+  const content = json({ anyOf: [named('Health'), inputSchema(z.object({ live: z.boolean(), ready: z.boolean() }))] })
+  const access = 'If `http.read` is `login`, a caller without a login gets only `live` and `ready`.'
+  return {
+    operationId,
+    description: `A health check for load balancers and Kubernetes. ${access}\n\n${formerNames('health')}`,
+    responses: { 200: { description: healthy, content }, 503: { description: 'The body has the reasons.', content } },
+  }
+}
+
+/** The GET routes that are not in a route table, because other programs define their form. */
+const OTHER_ROUTES: Readonly<Record<string, Operation>> = {
+  '/metrics': {
+    operationId: 'metrics',
+    description: 'Metrics for Prometheus. See docs/metrics.md.',
+    responses: METRICS,
+  },
+  '/pve': {
+    operationId: 'pveMetrics',
+    description: 'The clusters under the metric names of prometheus-pve-exporter. See docs/prometheus-setup.md.',
+    query: z.object({
+      target: z.string().optional().describe('a cluster or a node; required if there are several clusters'),
+      cluster: z.string().optional().describe('`0` or `false` omits the metrics of the cluster'),
+      node: z.string().optional().describe('`0` or `false` omits the metrics of the node'),
+    }),
+    responses: { ...METRICS, '4XX': { description: 'The target is missing or unknown, or a login is required.' } },
+  },
+  '/healthz': healthCheck('healthz', 'The loop is running and the state can be written.'),
+  '/readyz': healthCheck('readyz', 'The loop is running, the state can be written, and the first round has finished.'),
+  [OPENID_START_PATH]: {
+    operationId: 'startOpenId',
+    description: 'Starts a login with OpenID Connect in a browser. Port only.',
+    query: z.object({ to: z.string().optional().describe('the part of the page to return to, such as `#/alerts/7`') }),
+    responses: REDIRECT,
+  },
+  [OPENID_CALLBACK_PATH]: {
+    operationId: 'finishOpenId',
+    description: 'The identity provider sends the browser back to this address. Port only.',
+    responses: REDIRECT,
+  },
+}
+
+const ACCESS = {
+  both: '',
+  port: 'Port only.',
+  socket: 'Socket only.',
+  viewer: 'On the port: with a login, or from this machine.',
+  operator: 'On the port: operators only.',
+}
+
+function routeOperation(name: string, route: Route, schema: Schema): Operation {
+  const { on, says, query, body, stream, noWith } = route
+  const needs = on === 'socket' ? PORT_RULES[name as SocketRoute].needs : on
+  // OpenAPI 3.1 cannot describe the items of a stream. `itemSchema` is the name that 3.2 gives them.
+  const content = stream ? { 'text/event-stream': { 'x-itemSchema': schema } } : json(schema)
+  return {
+    operationId: name,
+    description: [says, ACCESS[needs], formerNames(name)].filter((part) => part !== '').join('\n\n'),
+    ...(needs === 'operator' && { security: [{ token: ['operator'] }] }),
+    query,
+    body,
+    responses: {
+      200: { description: 'Success.', content },
+      ...(noWith && { [noWith]: { description: 'The request was refused, and `ok` is false.', content } }),
+    },
+  }
+}
+
+function formerNames(route: string): string {
+  const fields = Object.entries(FORMER_FIELDS[route] ?? {}).map(([path, former]) => `\`${path}\` as \`${former}\``)
+  return fields.length === 0 ? '' : `These fields also appear under their former names: ${fields.join(', ')}.`
+}
+
+function errorResponse(): object {
+  const rows = Object.entries(API_ERRORS).map(([code, [status, says]]) => `| \`${code}\` | ${status} | ${says} |`)
+  const description = ['The call failed.', '', '| code | status | meaning |', '|---|---|---|', ...rows].join('\n')
+  return { description, content: json(named('Error')) }
+}
+
+function parametersOf(path: string, query: z.ZodType = z.object({})): object[] {
+  const { properties = {}, required = [] } = inputSchema(query)
+  const inPath = [...path.matchAll(/:(\w+)/g)].map(([, name]) => {
+    return { name, in: 'path', required: true, schema: { type: name === 'id' ? 'integer' : 'string' } }
+  })
+  const inQuery = Object.entries(properties as Record<string, Schema>).map(([name, { description, ...schema }]) => {
+    return { name, in: 'query', required: required.includes(name), description, schema }
+  })
+  return [...inPath, ...inQuery]
+}
+
+function inputSchema(schema: z.ZodType): Schema {
+  return embedded(z.toJSONSchema(schema, { io: 'input', override: ({ jsonSchema }) => dropNoise(jsonSchema) }))
+}
+
+/** Converts all answers together, so that zod writes a reference wherever one contains a named schema. */
+function answerSchemas(answers: readonly z.ZodType[]) {
+  const registry = z.registry<{ id: string }>()
+  for (const [id, schema] of Object.entries(NAMED)) registry.add(schema, { id })
+  const contained = answers.map((answer) => z.array(answer))
+  for (const [index, list] of contained.entries()) registry.add(list, { id: `${index}` })
+  const { schemas } = z.toJSONSchema(registry, {
+    uri: (id) => named(id).$ref,
+    override: ({ jsonSchema }) => {
+      dropNoise(jsonSchema)
+      // Responses may gain fields, and they carry former names.
+      if (jsonSchema.additionalProperties === false) delete jsonSchema.additionalProperties
+    },
+  })
+  return {
+    components: Object.fromEntries(Object.keys(NAMED).map((name) => [name, embedded(schemas[name] as Schema)])),
+    // As the item of a list, an answer becomes a reference if it has a name, and is written out otherwise.
+    ofAnswer: (answer: z.ZodType) => schemas[answers.indexOf(answer)]?.items as Schema,
+  }
+}
+
+function embedded({ $schema, $id, ...schema }: Schema): Schema {
+  return schema
+}
+
+/** Removes what zod adds to every integer and time: the safe range, and a pattern that repeats the format. */
+function dropNoise(schema: Schema): void {
+  if (schema.minimum === Number.MIN_SAFE_INTEGER) delete schema.minimum
+  if (schema.maximum === Number.MAX_SAFE_INTEGER) delete schema.maximum
+  if (schema.format === 'date-time') delete schema.pattern
+}
