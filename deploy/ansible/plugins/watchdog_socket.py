@@ -1,4 +1,4 @@
-"""Calls the watchdog on its control socket, for both plugins. The routes are in docs/http-api.md."""
+"""Calls the watchdog on its control socket, for both plugins. The routes are in docs/openapi.yaml."""
 
 import http.client
 import json
