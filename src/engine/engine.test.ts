@@ -1,9 +1,10 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import type { AlertUpdate, Incoming } from '../core/alerts/types.ts'
 import type { Evidence } from '../core/evidence/types.ts'
+import { row } from '../core/node-watchdog/testing/sights.ts'
 import type { Command } from '../core/power/types.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
-import type { Change, Event, FoundBreadcrumb, Order } from '../core/state/types.ts'
+import type { Change, Event, FoundBreadcrumb, Order, ServiceChange } from '../core/state/types.ts'
 import { later } from '../core/time.ts'
 import { DeviceQueues } from './device-queues.ts'
 import { Engine } from './engine.ts'
@@ -418,4 +419,50 @@ test('an OFF that takes its time is ended when the host comes back to life, and 
   probing.alive = true
   await clock.pass(10_000)
   expect(diary.filter((each) => ['off', 'off ended', 'on'].includes(each))).toEqual(['off', 'off ended', 'on'])
+})
+
+describe('the rows of a service', () => {
+  const disarm = (value: ReturnType<typeof row> | undefined): ServiceChange => ({
+    collection: 'disarms',
+    key: 'main/pve1',
+    value,
+  })
+  const stored = ({ commits }: FakeJournal) =>
+    commits.flatMap(({ changes }) => changes).findLast(({ collection }) => collection === 'disarms')?.value
+
+  test('a row that was written is on disk and in the state until it is removed', async () => {
+    const { engine, journal } = await watching()
+    expect(engine.write([disarm(row())])).toBe(true)
+    expect([stored(journal), engine.state.disarms]).toEqual([row(), { 'main/pve1': row() }])
+    expect(engine.write([disarm(undefined)])).toBe(true)
+    expect([stored(journal), engine.state.disarms]).toEqual([undefined, {}])
+  })
+
+  test.each([
+    ['a new row', undefined, row()],
+    ['a changed row', row(), row({ forGood: true })],
+    ['a removal', row(), undefined],
+  ])('%s that the disk refused is not stored when the disk recovers', async (_, before, wanted) => {
+    const { engine, journal } = await watching()
+    engine.write([disarm(before)])
+    journal.refuses = () => true
+    expect(engine.write([disarm(wanted)])).toBe(false)
+    expect([engine.storeOk, engine.state.disarms['main/pve1']]).toEqual([false, before])
+    journal.refuses = () => false
+    engine.feed({ kind: 'wake' })
+    expect([engine.storeOk, stored(journal)]).toEqual([true, before])
+  })
+
+  test('a write is refused while a decision is being committed, and after the engine has closed', async () => {
+    const { engine, journal } = await watching()
+    const written: boolean[] = []
+    journal.refuses = () => {
+      written.push(engine.write([disarm(row())]))
+      return false
+    }
+    engine.feed({ kind: 'noted', code: 'node-watchdog-trouble', sentence: 'HA is busy.' })
+    engine.close()
+    written.push(engine.write([disarm(row())]))
+    expect([written, engine.state.disarms]).toEqual([[false, false], {}])
+  })
 })

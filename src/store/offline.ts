@@ -19,6 +19,12 @@ export type OfflineState = {
   close(): void
 }
 
+/**
+ * The oldest released schema, so that the state can be read between an upgrade and the first start. Until that start
+ * has migrated it, `load` lacks the collections `disarms` and `guestRecords`.
+ */
+const OLDEST_READABLE_SCHEMA = 3
+
 export type OfflineOpening = StoreResult<{ state: OfflineState }>
 
 /**
@@ -72,7 +78,7 @@ function check(database: DatabaseSync, file: string, migrations: readonly Migrat
   const found = schemaVersion(database)
   const accepted = acceptSchema(file, found, newest)
   if (!accepted.ok) return accepted
-  if (found.version < newest) {
+  if (found.version < OLDEST_READABLE_SCHEMA) {
     return failure(
       'older-schema',
       `The state in ${file} is from an older version: start the watchdog once to update it.`,

@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
 import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
+import { openOffline } from './offline.ts'
 import { openStore } from './open.ts'
 import { atOf, removeDirectory, temporaryDirectory } from './samples.ts'
 import { stateFile } from './state-directory.ts'
@@ -18,18 +19,34 @@ function query(file: string, sql: string) {
   }
 }
 
-/** Opens a copy. `stored`: the core's rows as the released version wrote them. */
-function openReleased(name: string) {
+/** Unpacks a fixture into a new state directory. */
+function copyOf(name: string, folder: string) {
   const directory = temporaryDirectory()
   onTestFinished(() => removeDirectory(directory))
   const file = stateFile(directory)
-  const fixture = new URL(`../../test/fixtures/state/schema-3/state-${name}.db.gz`, import.meta.url)
+  const fixture = new URL(`../../test/fixtures/state/${folder}/state-${name}.db.gz`, import.meta.url)
   writeFileSync(file, gunzipSync(readFileSync(fixture)))
-  const stored = query(file, 'select collection, key, value from entity')
+  return { directory, file }
+}
+
+function open(directory: string) {
   const opening = openStore({ directory, now: () => atOf(0) })
   if (!opening.ok) throw new Error(opening.sentence)
   onTestFinished(() => opening.store.close())
-  return { ...opening, stored }
+  return opening
+}
+
+/** Opens a copy. `stored`: the core's rows as the released version wrote them. */
+function openReleased(name: string) {
+  const { directory, file } = copyOf(name, 'schema-3')
+  const stored = query(file, 'select collection, key, value from entity')
+  return { ...open(directory), stored }
+}
+
+/** The rows of the alert store that have one kind, by key. */
+function keptIn(file: string, kind: string) {
+  const rows = query(file, `select key, value from kept where kind = '${kind}'`)
+  return Object.fromEntries(rows.map(({ key, value }) => [key, JSON.parse(String(value))]))
 }
 
 test.each([
@@ -90,4 +107,54 @@ test('a state of schema 3 keeps its power failure, and the requests that leave t
   expect(Object.values(claims)).toMatchObject(NODES.map(({ node }) => ({ target: node, goal: 'hands-off' })))
   const firing = store.alerts.listIncidents({ ...ALL, status: 'firing' })
   expect(firing.map(({ labels }) => labels.alertname)).toEqual(['UpsLowBattery', 'UpsOnBattery', 'PveGuestNotBackedUp'])
+})
+
+test.each([
+  ['cycling', [], ['main/qemu/100']],
+  ['updating', [], ['main/qemu/100']],
+  ['power-failure', [], ['main/qemu/100']],
+  ['disarmed', ['main/pve1'], ['main/qemu/100', 'main/qemu/102']],
+])(
+  'the state "%s" of 3772619 has its disarm deadlines and reset budgets moved into the journal',
+  (name, nodes, vms) => {
+    const { directory, file } = copyOf(name, 'schema-3-3772619')
+    const [disarms, guestRecords] = [keptIn(file, 'node-watchdog'), keptIn(file, 'guest')]
+    expect([Object.keys(disarms), Object.keys(guestRecords)]).toEqual([nodes, vms])
+    const otherKept = query(file, "select * from kept where kind not in ('guest', 'node-watchdog')")
+    const entities = query(file, 'select * from entity')
+
+    const { store, found } = open(directory)
+    expect(found).toEqual({ created: false, unreadable: [] })
+    const snapshot = store.load()
+    expect([snapshot.disarms, snapshot.guestRecords]).toEqual([disarms, guestRecords])
+    store.close()
+    expect(query(file, 'select * from kept')).toEqual(otherKept)
+    expect(query(file, "select * from entity where collection not in ('disarms', 'guestRecords')")).toEqual(entities)
+  },
+)
+
+test('a kill at any point of the migration loses neither the deadline nor the budget', () => {
+  const { directory, file } = copyOf('disarmed', 'schema-3-3772619')
+  const migrated = open(directory).store.load()
+  expect(migrated.disarms['main/pve1']?.rearmAt).toBeDefined()
+  expect(migrated.guestRecords['main/qemu/102']?.resets).toHaveLength(1)
+  // The store is still open, so the migration is only in the write-ahead log. A kill leaves the beginning of that log.
+  const [database, log] = [readFileSync(file), readFileSync(`${file}-wal`)]
+  const versions = new Set<unknown>()
+  for (let length = log.length; length > 0; length -= 4_096) {
+    const killed = copyOf('disarmed', 'schema-3-3772619')
+    writeFileSync(killed.file, database)
+    writeFileSync(`${killed.file}-wal`, log.subarray(0, length))
+    versions.add(query(killed.file, 'pragma user_version')[0]?.user_version)
+    expect(open(killed.directory).store.load()).toEqual(migrated)
+  }
+  expect(versions).toContain(3)
+  expect(versions).toContain(4)
+})
+
+test('a state of 3772619 can be read offline before a start has migrated it', () => {
+  const opening = openOffline(copyOf('cycling', 'schema-3-3772619').directory)
+  if (!opening.ok) throw new Error(opening.sentence)
+  onTestFinished(() => opening.state.close())
+  expect(opening.state.load()).toMatchObject({ snapshot: { intents: { 'plan-3': { target: 'pve3' } } } })
 })

@@ -297,6 +297,15 @@ const disarms = z
     message: 'a temporary disarm has no deadline',
   })
 
+const guestRecords = z.looseObject({
+  counts: z.looseObject({ watchdog: z.number(), probable: z.number(), recovery: z.number() }),
+  last: z.looseObject({ at, seenBy: texts, unlogged: z.number() }).optional(),
+  lines: texts,
+  resets: z.array(at).readonly(),
+  outageResets: z.number(),
+  run: z.looseObject({ answeredAt: texts.optional() }),
+})
+
 const meta = z.looseObject({
   key: z.literal('meta'),
   epoch: z.number(),
@@ -322,6 +331,7 @@ export const ROWS = {
   learnedTimes,
   updateRuns,
   disarms,
+  guestRecords,
   meta,
 } as const
 

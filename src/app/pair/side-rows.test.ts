@@ -27,15 +27,11 @@ function instance(wallErrorMs: number) {
   }
 }
 
-test('silences and budgets replace those of a follower whose clock is a day ahead; its own records stay', () => {
+test('silences replace those of a follower whose clock is a day ahead; its own records stay', () => {
   const [leader, follower] = [instance(0), instance(86_400_000)]
   leader.silence('pve1')
-  leader.store.transact((rows) => rows.keep('guest', 'main/qemu/100', { resets: [leader.now] }))
   follower.silence('pve2')
-  follower.store.transact((rows) => {
-    rows.keep('guest', 'main/qemu/200', { resets: [] })
-    rows.keep('drill', 'last', {})
-  })
+  follower.store.transact((rows) => rows.keep('drill', 'last', {}))
   const copy = (row: unknown) => decodeRow(encodeRow(row, leader.anchor, leader.now), follower.anchor, follower.now)
   const copied = new Map([...(leader.side.read() ?? [])].map(([path, row]) => [path, copy(row)]))
   follower.side.replace(copied)
@@ -45,7 +41,6 @@ test('silences and budgets replace those of a follower whose clock is a day ahea
   expect(rows.silences(follower.now.wallMs + 1)).toMatchObject([
     { matchers: ['host=pve1'], endsMs: follower.now.wallMs + 60_000 },
   ])
-  expect(rows.kept('guest')).toEqual([['main/qemu/100', { resets: [follower.now] }]])
   expect(rows.kept('drill')).toHaveLength(1)
   expect(follower.changed).toHaveBeenCalledOnce()
 })

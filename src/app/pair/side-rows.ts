@@ -1,42 +1,33 @@
 import { createHash } from 'node:crypto'
-import { isDeepStrictEqual } from 'node:util'
 import type { Silence } from '../../core/alerts/types.ts'
 import { isRecord } from '../../core/json.ts'
 import { isInstant } from '../../core/pair/pair-time.ts'
 import { type Rows, rowKey } from '../../core/pair/rows.ts'
 import type { At } from '../../core/time.ts'
 import type { SideRows } from '../../engine/pair/parts.ts'
-import type { AlertRows, AlertStore, KeptKind } from '../../ports/alert-store.ts'
+import type { AlertRows, AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 
 const SILENCES = rowKey('silences', '')
-/** Nodes whose watchdogs are to be armed again, and the reset budgets of VMs. */
-const SHARED_KINDS: readonly KeptKind[] = ['guest']
 /** Ends that are closer than this are the same end, converted twice. */
 const SAME_END_MS = 1_000
 
 type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment'> & { readonly endsAt: At }
 
-/** The shared rows of the alert store. `onSilences`: called after the silences have changed. */
+/** Silences are shared, but live in the alert store. `onSilences` is called after they have changed. */
 export function sideRowsOf(store: Pick<AlertStore, 'transact'>, clock: Clock, onSilences: () => void): SideRows {
   return {
-    owns: (path) => path.startsWith(SILENCES) || SHARED_KINDS.some((kind) => path.startsWith(rowKey(kind, ''))),
+    owns: (path) => path.startsWith(SILENCES),
     read() {
       const read = store.transact((rows) => {
         // Of two that say the same, the one that lasts longer counts.
         const silences = rows.silences(clock.now().wallMs).toSorted((a, b) => a.endsMs - b.endsMs)
-        return new Map<string, unknown>([
-          ...silences.map((silence) => [pathOf(silence), shared(silence)] as const),
-          ...SHARED_KINDS.flatMap((kind) => rows.kept(kind).map(([key, row]) => [rowKey(kind, key), row] as const)),
-        ])
+        return new Map(silences.map((silence) => [pathOf(silence), shared(silence)]))
       })
       return read.ok ? read.value : undefined
     },
     replace(wanted) {
-      const done = store.transact((rows) => {
-        for (const kind of SHARED_KINDS) replaceKept(rows, kind, wanted)
-        return replaceSilences(rows, wanted, clock.now().wallMs)
-      })
+      const done = store.transact((rows) => replaceSilences(rows, wanted, clock.now().wallMs))
       if (done.ok && done.value) onSilences()
     },
   }
@@ -78,15 +69,4 @@ function replaceSilences(rows: AlertRows, wanted: Rows, nowMs: number): boolean 
     rows.insertSilence({ matchers, by, comment, startsMs: nowMs, endsMs: Math.round(endsAt.wallMs) })
   }
   return hasChanged || missing.size > 0
-}
-
-/** Their owners check them when they read them. */
-function replaceKept(rows: AlertRows, kind: KeptKind, wanted: Rows): void {
-  const folder = rowKey(kind, '')
-  const kept = new Map(rows.kept(kind))
-  for (const key of kept.keys()) if (!wanted.has(`${folder}${key}`)) rows.forget(kind, key)
-  for (const [path, row] of wanted) {
-    const key = path.slice(folder.length)
-    if (path.startsWith(folder) && isRecord(row) && !isDeepStrictEqual(row, kept.get(key))) rows.keep(kind, key, row)
-  }
 }

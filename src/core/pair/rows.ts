@@ -27,7 +27,10 @@ export type Rows = ReadonlyMap<string, unknown>
 export type RowCheck = (collection: DurableName, value: unknown) => string | undefined
 
 /** Collections whose folder in etcd has another name. Released versions read and write these folders. */
-const FOLDERS: ReadonlyMap<string, string> = new Map<DurableName, string>([['disarms', 'node-watchdog']])
+const FOLDERS: ReadonlyMap<string, string> = new Map<DurableName, string>([
+  ['disarms', 'node-watchdog'],
+  ['guestRecords', 'guest'],
+])
 const COLLECTIONS = new Map([...FOLDERS].map(([collection, folder]) => [folder, collection]))
 
 export function rowKey(collection: string, key: string): string {

@@ -4,6 +4,7 @@ import type { Incoming } from '../alerts/types.ts'
 import type { ActionResult, PlanAction } from '../cluster/actions.ts'
 import type { EventCode, Refusal, Severity } from '../codes.ts'
 import type { Evidence, Verdict } from '../evidence/types.ts'
+import type { GuestRecord } from '../guests/types.ts'
 import type { DisarmRow } from '../node-watchdog/types.ts'
 import type { InheritedDebt, PairInput, PairNow } from '../pair/types.ts'
 import type { Policy, WakeOnLan } from '../policy.ts'
@@ -121,6 +122,8 @@ const DURABLE_COLLECTIONS = {
   updateRuns: rowsOfType<UpdateRun>(),
   /** Node watchdogs that are disarmed or have to be armed again, by `CLUSTER/NODE`. */
   disarms: rowsOfType<DisarmRow>(),
+  /** Reset budgets and counts of VMs, by `CLUSTER/qemu/VMID`. */
+  guestRecords: rowsOfType<GuestRecord>(),
   meta: rowsOfType<Meta>(),
 }
 
@@ -290,7 +293,7 @@ export type Change = {
 }[CollectionName]
 
 /** A change to a collection whose rows a service decides on. The core stores them and may read them. */
-export type ServiceChange = Extract<Change, { readonly collection: 'disarms' }>
+export type ServiceChange = Extract<Change, { readonly collection: 'disarms' | 'guestRecords' }>
 
 /** Something that happened and is reported: goes into the event history in the same transaction as the changes. */
 export type Event = {

@@ -2,15 +2,8 @@ import { guestName } from '../../core/cluster/guest-duty.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { expiryEvent, type Noticed } from '../../core/guests/resets.ts'
 import { takeSample } from '../../core/guests/signs.ts'
-import {
-  deviceOf,
-  type GuestEvent,
-  type GuestRecord,
-  type GuestTrack,
-  NEW_TRACK,
-  type VmSample,
-} from '../../core/guests/types.ts'
-import { isRecord } from '../../core/json.ts'
+import { deviceOf, type GuestEvent, type GuestTrack, NEW_TRACK, type VmSample } from '../../core/guests/types.ts'
+import type { ServiceChange } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { GuestParts } from './parts.ts'
 
@@ -25,7 +18,6 @@ export class GuestTracks {
   readonly #parts: GuestParts
   readonly #tracks = new Map<string, GuestTrack>()
   readonly #unsaved = new Set<string>()
-  #loaded = false
 
   constructor(parts: GuestParts) {
     this.#parts = parts
@@ -67,30 +59,22 @@ export class GuestTracks {
     this.#unsaved.add(id)
   }
 
-  /** Whether all records are on disk now. Budgets that could not be read are never overwritten. */
+  /** Writes the records that have changed. Returns whether all records are on disk now. */
   save(): boolean {
     if (this.#parts.gate?.refusal() !== undefined) return false
-    if (!this.#loaded) {
-      this.#load()
-      return false
-    }
     if (this.#unsaved.size === 0) return true
-    const { ok } = this.#parts.store.transact((rows) => {
-      for (const id of this.#unsaved) {
-        const track = this.#tracks.get(id)
-        if (track === undefined) rows.forget('guest', this.keyOf(id))
-        else rows.keep('guest', this.keyOf(id), track.record)
-      }
-    })
-    if (ok) this.#unsaved.clear()
-    return ok
+    const changes = [...this.#unsaved].map(
+      (id): ServiceChange => ({ collection: 'guestRecords', key: this.keyOf(id), value: this.#tracks.get(id)?.record }),
+    )
+    const isWritten = this.#parts.journal.write(changes)
+    if (isWritten) this.#unsaved.clear()
+    return isWritten
   }
 
   /** Drops all evidence and reads the records again. */
   reload(): void {
     this.#tracks.clear()
     this.#unsaved.clear()
-    this.#loaded = false
     this.#load()
   }
 
@@ -100,13 +84,9 @@ export class GuestTracks {
   }
 
   #load(): void {
-    const read = this.#parts.store.transact((rows) => rows.kept('guest'))
-    if (!read.ok) return
-    this.#loaded = true
     const prefix = this.keyOf('')
-    for (const [key, record] of read.value) {
-      if (key.startsWith(prefix) && isGuestRecord(record))
-        this.#tracks.set(key.slice(prefix.length), { record, signs: {} })
+    for (const [key, record] of Object.entries(this.#parts.journal.state().guestRecords)) {
+      if (key.startsWith(prefix)) this.#tracks.set(key.slice(prefix.length), { record, signs: {} })
     }
   }
 }
@@ -114,10 +94,4 @@ export class GuestTracks {
 /** `web1 (qemu/100) on pve1`. */
 export function placed(guest: NamedGuest): string {
   return `${guestName(guest)} on ${guest.node}`
-}
-
-function isGuestRecord(value: unknown): value is GuestRecord {
-  if (!isRecord(value)) return false
-  const { counts, run, lines, resets, outageResets } = value
-  return [counts, run].every(isRecord) && [lines, resets].every(Array.isArray) && typeof outageResets === 'number'
 }

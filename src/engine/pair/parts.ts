@@ -16,7 +16,7 @@ export type PairSettings = VantagePolicy & {
 /** How far this instance has followed etcd. It outlasts a restart. */
 export type Position = { readonly count: number; readonly anchor: Anchor }
 
-/** Durable rows outside the core's state that every instance needs, such as silences. */
+/** The silences: every instance needs them, but they are not part of the core's state. */
 export interface SideRows {
   owns(path: string): boolean
   /** Undefined where they cannot be read now. */

@@ -5,6 +5,7 @@ import type { ServiceJournal } from '../../ports/journal.ts'
 /** Keeps a service's rows in memory, for tests that run the service without an engine. */
 export class MemoryServiceJournal implements ServiceJournal {
   writable = true
+  commits = 0
   #rows = EMPTY_SNAPSHOT
 
   readonly state = (): Snapshot => this.#rows
@@ -16,6 +17,7 @@ export class MemoryServiceJournal implements ServiceJournal {
       const rows = JSON.parse(JSON.stringify({ ...this.#rows[collection], [key]: value }))
       this.#rows = { ...this.#rows, [collection]: rows }
     }
+    this.commits += 1
     return true
   }
 }

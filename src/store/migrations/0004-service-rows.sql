@@ -1,5 +1,6 @@
 -- Disarm deadlines and the reset budgets of VMs become collections of the journal. Keys and values stay the same.
-insert or replace into entity (collection, key, value)
-select 'disarms', key, value from kept where kind = 'node-watchdog';
+insert into entity (collection, key, value)
+select case kind when 'guest' then 'guestRecords' else 'disarms' end, key, value
+from kept where kind in ('guest', 'node-watchdog');
 
-delete from kept where kind = 'node-watchdog';
+delete from kept where kind in ('guest', 'node-watchdog');

@@ -1,0 +1,46 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { decidePaired } from '../../src/core/pair/decide.ts'
+import { decodeRow, encodeRow } from '../../src/core/pair/pair-time.ts'
+import { HEAD } from '../../src/core/pair/records.ts'
+import { adoptRows, sharedRows } from '../../src/core/pair/rows.ts'
+import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
+import { elapsedMs } from '../../src/core/time.ts'
+import { POLICY } from '../../src/engine/testing/fakes.ts'
+import { troubleWith } from '../../src/store/rows.ts'
+
+const FIXTURE = new URL('../fixtures/state/schema-3-3772619/etcd-disarmed.json', import.meta.url)
+const { [HEAD]: head, ...released } = JSON.parse(readFileSync(FIXTURE, 'utf8'))
+const NOW = { wallMs: 1_000_000, bootId: 'follower', monoMs: 500_000 }
+const ANCHOR = { pairMs: head.pairMs, at: NOW, isGuess: false }
+
+/** The state of a follower that has copied the rows which 3772619 wrote to etcd. */
+function follower() {
+  const empty = initialState(EMPTY_SNAPSHOT, POLICY, NOW)
+  const entries = new Map(Object.entries(released).map(([path, row]) => [path, JSON.stringify(row)]))
+  const decode = (text: string) => decodeRow(text, ANCHOR, NOW)
+  const { changes, unreadable } = adoptRows(empty, entries, new Map(), decode, troubleWith)
+  expect(unreadable).toEqual([])
+  const pair = { role: 'follower', policy: { witnesses: 1, aloneForMs: 0, whenAlone: 'hold' }, vantages: {} } as const
+  return decidePaired(empty, { kind: 'pair', pair, rows: changes }, NOW).state
+}
+
+test('a follower reads the disarm deadline and the reset budget of 3772619 in its own time', () => {
+  const { disarms, guestRecords } = follower()
+  const leftMs = released['rows/node-watchdog/main/pve1'].rearmAt.$pairMs - head.pairMs
+  expect(leftMs).toBeGreaterThan(0)
+  expect(elapsedMs(NOW, disarms['main/pve1']!.rearmAt!)).toBe(leftMs)
+  expect(guestRecords['main/qemu/102']).toMatchObject({ outageResets: 1, resets: [{ bootId: 'follower' }] })
+})
+
+test('the rows go back to etcd under the paths and in the form that 3772619 reads', () => {
+  const written = [...sharedRows(follower())].map(([path, row]) => [path, JSON.parse(encodeRow(row, ANCHOR, NOW))])
+  expect(Object.fromEntries(written)).toEqual(released)
+})
+
+test('a follower takes no changes from its own services', () => {
+  const changes = [{ collection: 'disarms', key: 'main/pve1', value: undefined }] as const
+  expect(decidePaired(follower(), { kind: 'service-changes', changes }, NOW).state.disarms).toHaveProperty([
+    'main/pve1',
+  ])
+})
