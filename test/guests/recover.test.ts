@@ -41,13 +41,13 @@ test('a hung VM is reset once, after its time, with the budget on disk first', a
   const { reset } = site.parts.vms
   let stored: unknown
   site.parts.vms.reset = (vm) => {
-    stored = site.store.transact((rows) => new Map(rows.kept('guest')).get(`main/${WEB}`))
+    stored = site.store.state().guestRecords[`main/${WEB}`]
     return reset(vm)
   }
   await site.pass(1.5)
   expect(resets(site)).toBe(0)
   await site.pass(ENOUGH - 1.5)
-  expect(stored).toMatchObject({ value: { outageResets: 1 } })
+  expect(stored).toMatchObject({ outageResets: 1 })
   await site.pass(4)
   expect(site.calls(/reset$/)).toMatchObject([{ path: '/nodes/pve1/qemu/100/status/reset', status: 200 }])
   expect(site.counts()).toEqual({ watchdog: 0, probable: 0, recovery: 1 })
@@ -72,7 +72,7 @@ test.for<[string, string, Happening]>([
     ({ core }) => Object.assign(core, { state: { ...core.state, policy: { ...core.state.policy, mode: 'dry-run' } } }),
   ],
   ['no reference answers', 'self-isolated', ({ core }) => core.round({ referencesAnswer: false })],
-  ['the disk is full', 'store-unavailable', ({ store }) => Object.assign(store, { full: true })],
+  ['the disk is full', 'store-unavailable', ({ store }) => Object.assign(store, { writable: false })],
   [
     'its probes are broken',
     'probes-unknown',
@@ -282,7 +282,8 @@ test('a follower leaves guests alone, and as the leader it keeps to the budget t
   expect(await site.commands.disable({ guest: 'web', by: 'anna' })).toMatchObject({ sentence: 'b leads.' })
   expect(site.calls(/qemu/)).toHaveLength(before)
 
-  site.store.transact((rows) => rows.keep('guest', `main/${WEB}`, { ...site.tracks().of(WEB).record, outageResets: 2 }))
+  const value = { ...site.tracks().of(WEB).record, outageResets: 2 }
+  site.store.write([{ collection: 'guestRecords', key: `main/${WEB}`, value }])
   gate.refusal.mockReturnValue(undefined)
   site.roleChanged()
   await site.pass(ENOUGH)

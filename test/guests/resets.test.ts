@@ -142,10 +142,10 @@ test('without the privilege no file is asked for, and a reset is probable', asyn
 
 test('a guest that is destroyed leaves no record', async () => {
   const site = await watched(true)
-  expect(site.store.transact((rows) => rows.kept('guest').length)).toMatchObject({ value: 1 })
+  expect(Object.keys(site.store.state().guestRecords)).toHaveLength(1)
   Object.assign(site.cluster, { guests: [] })
   await site.pass(0.5)
-  expect(site.store.transact((rows) => rows.kept('guest').length)).toMatchObject({ value: 0 })
+  expect(Object.keys(site.store.state().guestRecords)).toHaveLength(0)
 })
 
 test('only the lines of qmeventd itself are events', () => {

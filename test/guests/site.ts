@@ -7,7 +7,7 @@ import type { Input } from '../../src/core/state/types.ts'
 import { GuestCommands } from '../../src/engine/guests/commands.ts'
 import { GuestMonitor } from '../../src/engine/guests/monitor.ts'
 import type { GuestParts } from '../../src/engine/guests/parts.ts'
-import { MemoryAlertStore } from '../../src/engine/testing/alert-store.ts'
+import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
@@ -54,7 +54,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
   for (const node of cluster.nodes) node.logsQemuEvents = spec.qmeventd
   const guest = (id = WEB) => cluster.guests.find((each) => each.id === id)!
   const inputs: Input[] = []
-  const store = new MemoryAlertStore()
+  const store = new MemoryServiceJournal()
   const { signal } = new AbortController()
   const advance = async (ms: number) => {
     core.pass(ms)
@@ -66,7 +66,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     vms: watch.vms!(signal),
     model: () => judgeCluster(watch.views(), core.now),
     intervalMs: INTERVAL_MS,
-    store,
+    journal: store,
     feed: (input) => {
       inputs.push(input)
       core.change(undefined, input)

@@ -9,7 +9,7 @@ import { FEED_SCRIPT, setupLines } from '../../src/core/guests/setup.ts'
 import { failure } from '../../src/core/result.ts'
 import { GuestCommands } from '../../src/engine/guests/commands.ts'
 import { GuestMonitor } from '../../src/engine/guests/monitor.ts'
-import { MemoryAlertStore } from '../../src/engine/testing/alert-store.ts'
+import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import type { ClusterAsk } from '../../src/proxmox/asking/ask-cluster.ts'
 import { GuestAgent } from '../../src/proxmox/guests/agent.ts'
 import { hangScript, INSPECT_SCRIPT } from '../../src/proxmox/guests/linux.ts'
@@ -56,7 +56,7 @@ function watching(cluster: ClusterAsk, qmp: QemuSocket, watchdog: string) {
     vms: createVmApi(cluster, signal),
     model: () => judgeCluster(views, NOW),
     intervalMs: 30_000,
-    store: new MemoryAlertStore(),
+    journal: new MemoryServiceJournal(),
     feed: (input) => input.kind === 'noted' && input.code === 'guest-watchdog-expired' && expiries.push(input.sentence),
     alerts: () => ({}),
     log: () => {},

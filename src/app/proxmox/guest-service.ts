@@ -11,7 +11,7 @@ import { icmp } from '../../probes/icmp.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import type { ClusterServiceParts } from './cluster-service.ts'
 
-type Parts = Pick<ClusterServiceParts, 'clock' | 'store' | 'feed' | 'state' | 'log' | 'gate'> & {
+type Parts = Pick<ClusterServiceParts, 'clock' | 'write' | 'feed' | 'state' | 'log' | 'gate'> & {
   readonly configuration: () => Configuration
   readonly hostOf: (cluster: string, node: string) => string | undefined
 }
@@ -75,6 +75,7 @@ export class GuestService {
     if (vms === undefined) return
     const monitor: GuestMonitor = new GuestMonitor({
       ...this.#parts,
+      journal: this.#parts,
       watch,
       vms,
       signal,

@@ -3,9 +3,9 @@ import type { Hold } from '../../core/guests/recover.ts'
 import type { ProbeReplies } from '../../core/guests/signs.ts'
 import type { GuestRecoveryPolicy } from '../../core/guests/types.ts'
 import type { Input, State } from '../../core/state/types.ts'
-import type { AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { ServiceJournal } from '../../ports/journal.ts'
 import type { Gate } from '../../ports/pair.ts'
 import type { VmApi } from '../../ports/vms.ts'
 
@@ -18,7 +18,7 @@ export type GuestParts = {
   readonly vms: VmApi
   readonly model: () => ClusterModel
   readonly intervalMs: number
-  readonly store: Pick<AlertStore, 'transact'>
+  readonly journal: ServiceJournal
   readonly feed: (input: Input) => void
   readonly alerts: () => State['alerts']
   readonly log: (level: 'warn' | 'error', sentence: string) => void

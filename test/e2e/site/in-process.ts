@@ -17,7 +17,7 @@ export class InProcess {
     started.daemon.subscribe((reported) => this.reported.push(reported))
   }
 
-  static async start(site: LabSite, clock: Clock): Promise<InProcess> {
+  static async start(site: Pick<LabSite, 'configurationFile'>, clock: Clock): Promise<InProcess> {
     const load = () => loadConfiguration({ file: site.configurationFile, env: {} })
     const started = await startDaemon({ load, clock, log: createLog('silent'), onFatal: () => {} })
     if (!started.ok) throw new Error(JSON.stringify(started))
