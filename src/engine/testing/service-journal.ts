@@ -1,5 +1,5 @@
 import { EMPTY_SNAPSHOT } from '../../core/state/initial.ts'
-import type { ServiceChange, Snapshot } from '../../core/state/types.ts'
+import { type DurableName, mapDurable, type ServiceChange, type Snapshot } from '../../core/state/types.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
 
 /** Keeps a service's rows in memory, for tests that run the service without an engine. */
@@ -12,11 +12,12 @@ export class MemoryServiceJournal implements ServiceJournal {
 
   readonly write = (changes: readonly ServiceChange[]): boolean => {
     if (!this.writable) return false
+    const rows: Record<DurableName, Record<string, unknown>> = mapDurable((name) => ({ ...this.#rows[name] }))
     for (const { collection, key, value } of changes) {
-      // Going through JSON drops a removed row, and copies the others as the disk would.
-      const rows = JSON.parse(JSON.stringify({ ...this.#rows[collection], [key]: value }))
-      this.#rows = { ...this.#rows, [collection]: rows }
+      if (value === undefined) delete rows[collection][key]
+      else rows[collection][key] = JSON.parse(JSON.stringify(value))
     }
+    this.#rows = rows as Snapshot
     this.commits += 1
     return true
   }

@@ -15,6 +15,8 @@ import { PairSite } from './pair-site.ts'
 const RELEASE = '3772619'
 const ROOT = join(import.meta.dirname, '../../..')
 const PACE = 12
+/** Twenty real seconds, within which the leader must have disarmed HA and stopped. */
+const DISARM_MS = 240_000
 
 const hasRelease = spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd: ROOT }).status === 0
 const reason = missingPeers('etcd') ?? (hasRelease ? undefined : `commit ${RELEASE} is not in this clone`)
@@ -69,7 +71,6 @@ test.skipIf(reason)(
     const pair = new PairSite(site, [etcd.url])
     const Released = await importRelease(join(site.directory, RELEASE))
     const clock = new PacedClock(PACE)
-    const disarmMs = site.here(120_000)
     const running = new Set<InProcess>()
     context.onTestFinished(() => Promise.all([...running].map((each) => each.stop())))
 
@@ -83,7 +84,7 @@ test.skipIf(reason)(
     /** The leader disarms HA and stops. Its successor must arm HA again, and not before the deadline. */
     async function handOver(leader: InProcess, successor: InProcess) {
       const watchdogs = leader.daemon.nodeWatchdogs()!
-      const request = { node: 'pve1', by: 'anna', forMs: disarmMs, mode: 'freeze' }
+      const request = { node: 'pve1', by: 'anna', forMs: DISARM_MS, mode: 'freeze' }
       const beganMs = successor.daemon.now().monoMs
       expect(await watchdogs.disarm(request)).toMatchObject({ code: 'disarming' })
       await leader.reports('node-watchdog-disarmed')
@@ -92,7 +93,7 @@ test.skipIf(reason)(
       expect(ha.armed).toBe('disarmed')
       const { at } = await successor.reports('node-watchdog-armed')
       expect(ha.armed).toBe('armed')
-      expect(at.monoMs - beganMs).toBeGreaterThanOrEqual(disarmMs)
+      expect(at.monoMs - beganMs).toBeGreaterThanOrEqual(DISARM_MS)
     }
 
     const hangVm = () => lab.act({ kind: 'guest-hang', guest: 'qemu/102' })
