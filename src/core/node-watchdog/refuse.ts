@@ -1,10 +1,10 @@
+import type { Hold } from '../codes.ts'
 import { list, spell } from '../phrase.ts'
 import { LRM_IDLE_MS } from './holding.ts'
 import type { InsideFacts } from './inside.ts'
 import { isMux } from './inside.ts'
 import type { DisarmRefusal, DisarmRow, Sight } from './types.ts'
 
-export type Refusal = { readonly code: DisarmRefusal; readonly sentence: string }
 type Request = Pick<DisarmRow, 'cluster' | 'node' | 'forGood' | 'acceptsQuorumLoss'>
 
 /** HA has to be asked to let go: somebody may be fenced for it. */
@@ -18,7 +18,7 @@ export function isDisarmedByPerson({ armed, owners }: Sight): boolean {
 }
 
 /** Why disarming does not begin, or does not go on where nothing was written yet. */
-export function refusal(request: Request, sight: Sight): Refusal | undefined {
+export function refusal(request: Request, sight: Sight): Hold<DisarmRefusal> | undefined {
   const { node, cluster } = request
   if (!sight.trusted) {
     return no(
@@ -36,7 +36,7 @@ export function refusal(request: Request, sight: Sight): Refusal | undefined {
   return no('nothing-to-disarm', sentence)
 }
 
-function refusalForGood(request: Request, sight: Sight): Refusal | undefined {
+function refusalForGood(request: Request, sight: Sight): Hold<DisarmRefusal> | undefined {
   const { node } = request
   if (!sight.reached) {
     return no('no-inside', `Stopping watchdog-mux on ${node} permanently requires SSH. Configure ssh for its cluster.`)
@@ -51,7 +51,7 @@ function refusalForGood(request: Request, sight: Sight): Refusal | undefined {
 }
 
 /** Why watchdog-mux is not stopped, by what the node looks like from inside. Connected clients are waited for. */
-export function insideRefusal(node: string, facts: InsideFacts): Refusal | undefined {
+export function insideRefusal(node: string, facts: InsideFacts): Hold<DisarmRefusal> | undefined {
   if (!facts.root)
     return no('not-root', `The SSH user on ${node} is not root and cannot see which process holds the watchdog device.`)
   const foreign = facts.holders.find((holder) => !isMux(holder))
@@ -72,7 +72,7 @@ export function insideRefusal(node: string, facts: InsideFacts): Refusal | undef
 }
 
 /** Nothing is managed any more, and nothing can hasten what is left. */
-function stillHeld(cluster: string, { holding }: Sight): Refusal {
+function stillHeld(cluster: string, { holding }: Sight): Hold<DisarmRefusal> {
   const hold = holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'
   const sentence =
     `HA in cluster ${cluster} no longer manages any service, but ${list(holding)} still ${hold}: an LRM releases it after ` +
@@ -81,7 +81,7 @@ function stillHeld(cluster: string, { holding }: Sight): Refusal {
 }
 
 /** The documented way before pve-ha-manager 5.1.3: the manager lets go of what is ignored, and an LRM without services turns idle. */
-function tooOld(services: readonly string[]): Refusal {
+function tooOld(services: readonly string[]): Hold<DisarmRefusal> {
   const commands = services.map((sid) => `ha-manager set ${sid} --state ignored`)
   const sentence =
     'HA before pve-ha-manager 5.1.3 (Proxmox VE 9.2) cannot be disarmed through the API. Run on any node: ' +
@@ -90,6 +90,6 @@ function tooOld(services: readonly string[]): Refusal {
   return no('too-old', sentence)
 }
 
-function no(code: DisarmRefusal, sentence: string): Refusal {
+function no(code: DisarmRefusal, sentence: string): Hold<DisarmRefusal> {
   return { code, sentence }
 }

@@ -1,3 +1,4 @@
+import { holdsOn } from '../actions/holds.ts'
 import { answer } from '../orders/answer.ts'
 import { list } from '../phrase.ts'
 import { hostOf } from '../power/arbiter.ts'
@@ -6,7 +7,6 @@ import type { Draft } from '../state/draft.ts'
 import { roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import { modeObjections } from './checks.ts'
 import { currentHost, hasStopped, liveRun } from './live.ts'
 import { runsWatchdog } from './scene.ts'
 import { endRun } from './steps/finish.ts'
@@ -81,7 +81,7 @@ export function newRun(
 function start(draft: Draft, order: UpdateOrder & RunOptions): Taken {
   const made = newRun(draft.state, order, order.by, draft.now)
   if (!made.ok) return made
-  const [objection] = modeObjections(draft.state)
+  const [objection] = holdsOn(draft.state, 'update-order', {}, draft.now)
   if (objection !== undefined) return failure(objection.code, objection.sentence)
   const run = { ...made.run, id: draft.newId('update') }
   draft.put('updateRuns', run.id, run)

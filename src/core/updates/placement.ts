@@ -1,12 +1,13 @@
+import type { Hold } from '../codes.ts'
 import { clause, list } from '../phrase.ts'
 import { guestOrders } from '../ups/guests/progress.ts'
 import type { Scene } from './scene.ts'
 import type { Mobility } from './sight.ts'
 import { guestsOn, runningOn, type UpdateGuest, type UpdateNode, type UpdateSite } from './site.ts'
-import type { GuestWay, Objection, Placement, UpdatesPolicy } from './types.ts'
+import type { GuestWay, Placement, UpdatesPolicy } from './types.ts'
 import { volumeRefusal } from './volumes.ts'
 
-export type Placements = { readonly placements: readonly Placement[]; readonly objections: readonly Objection[] }
+export type Placements = { readonly placements: readonly Placement[]; readonly objections: readonly Hold[] }
 
 /**
  * What becomes of each guest that runs on a host, in the order in which Proxmox would stop them. Each goes to the node
@@ -22,7 +23,7 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
   const services = new Map(site.nodes.map((each) => [each, guestsOn(site, each.node).filter(({ ha }) => ha).length]))
   const servicesOn = (target: UpdateNode) => services.get(target) ?? 0
   const placed = new Map<UpdateGuest, Placement>()
-  const objections: Objection[] = []
+  const objections: Hold[] = []
   for (const guest of guests.toSorted((a, b) => Number(b.ha) - Number(a.ha) || b.memoryBytes - a.memoryBytes)) {
     const mobility = scene.mobility[guest.guest]
     if (mobility?.ok !== true) {

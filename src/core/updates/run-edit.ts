@@ -1,21 +1,13 @@
 import { endAttempt, mayRetry, NO_ATTEMPT, sendAttempt } from '../actions/attempt.ts'
 import { type ActionResult, describeAction } from '../cluster/actions.ts'
+import type { Hold } from '../codes.ts'
 import { clause, spell } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
 import { metaOf } from '../state/initial.ts'
 import { sinceMs, sinceStartMs } from '../state/since.ts'
 import type { At } from '../time.ts'
 import { currentHost, hasStopped } from './live.ts'
-import type {
-  GuestMove,
-  HostStep,
-  HostUpdate,
-  Objection,
-  SentAction,
-  UpdateRun,
-  UpdatesPolicy,
-  UpdateWork,
-} from './types.ts'
+import type { GuestMove, HostStep, HostUpdate, SentAction, UpdateRun, UpdatesPolicy, UpdateWork } from './types.ts'
 
 export const MAX_ATTEMPTS = 3
 /** Proxmox lists a change, and HA takes up an order, within two rounds of ten seconds. */
@@ -119,7 +111,7 @@ export class RunEdit {
   }
 
   /** Whether anything objects. If so, the run now waits or has stopped. */
-  isHeldBy(objections: readonly Objection[]): boolean {
+  isHeldBy(objections: readonly Hold[]): boolean {
     const lasting = objections.filter((objection) => objection.lasting)
     const shown = lasting.length > 0 ? lasting : objections
     if (shown[0] === undefined) return false

@@ -1,10 +1,11 @@
+import type { Hold } from '../codes.ts'
 import type { Result } from '../result.ts'
 import { feedsOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import type { HostFacts } from './host.ts'
 import type { HostSight, UpdateSight } from './sight.ts'
 import type { UpdateNode, UpdateSite } from './site.ts'
-import type { HostUpdate, Objection } from './types.ts'
+import type { HostUpdate } from './types.ts'
 
 /** A sight as it concerns one host. */
 export type Scene = HostSight & {
@@ -19,7 +20,7 @@ export type Scene = HostSight & {
 /** With the inside of the host, which nothing is begun without. */
 export type FullScene = Scene & { readonly facts: HostFacts }
 
-type Seen<Found> = Result<{ scene: Found }, Objection & { readonly ok: false }>
+type Seen<Found> = Result<{ scene: Found }, Hold & { readonly ok: false }>
 
 export function sceneOf(state: State, sight: UpdateSight, { host, cluster }: HostUpdate): Seen<Scene> {
   const site = sight.sites[cluster]

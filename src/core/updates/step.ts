@@ -1,4 +1,5 @@
 import { isInFlight } from '../actions/attempt.ts'
+import { holdsOn } from '../actions/holds.ts'
 import type { ActionResult } from '../cluster/actions.ts'
 import { holdLease } from '../power/lease.ts'
 import { endRequest } from '../power/requests.ts'
@@ -6,7 +7,7 @@ import type { Draft } from '../state/draft.ts'
 import { metaOf, roundOf } from '../state/initial.ts'
 import type { Input, State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { clusterObjections, modeObjections, powerObjection, requestObjections } from './checks.ts'
+import { clusterObjections, powerObjection } from './checks.ts'
 import { currentHost, hasStopped, liveRun } from './live.ts'
 import { takeUpdateOrder } from './orders.ts'
 import { watchOtherNodes } from './other-nodes.ts'
@@ -136,9 +137,9 @@ export function advance(edit: RunEdit, sight: UpdateSight): void {
 
 /** An abort is an operator's order, which a pause of automatic actions does not hold back. */
 function mayAct(edit: RunEdit): boolean {
-  const { state } = edit.draft
-  const requests = edit.run.abortedBy === undefined ? requestObjections(state, edit.host.host) : []
-  return !edit.isHeldBy([...modeObjections(state), ...requests])
+  const { state, now } = edit.draft
+  const purpose = edit.run.abortedBy === undefined ? 'update' : 'update-undo'
+  return !edit.isHeldBy(holdsOn(state, purpose, { host: edit.host.host }, now))
 }
 
 function withHost(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene: FullScene) => void): void {

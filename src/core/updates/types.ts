@@ -1,5 +1,6 @@
 import type { Attempt } from '../actions/attempt.ts'
 import type { ActionOf, ActionResult, HaWay } from '../cluster/actions.ts'
+import type { Hold } from '../codes.ts'
 import type { At } from '../time.ts'
 import type { HostAction } from './host.ts'
 import type { Window } from './windows.ts'
@@ -44,9 +45,6 @@ export type UpdateOrder = { readonly by: string } & (
   /** Puts the current host back into service and ends. With `force` it ends at once, and lists what is left to undo. */
   | { readonly order: 'abort'; readonly force?: boolean }
 )
-
-/** A reason not to go on. `lasting`: it does not pass without a person, so it is not waited for. */
-export type Objection = { readonly code: string; readonly sentence: string; readonly lasting?: boolean }
 
 /** One rolling update. At most one is live; the last ended ones are kept. */
 export type UpdateRun = {
@@ -143,7 +141,7 @@ export type HostUpdate = {
   /** The boot in which the canary is observed. */
   readonly observedBootId?: string
   /** Stops the run once this host is back in service. */
-  readonly trouble?: Objection
+  readonly trouble?: Hold
   /** Worth reading afterwards. */
   readonly notes: readonly string[]
 }

@@ -1,3 +1,4 @@
+import type { Hold } from '../../codes.ts'
 import { clause, spell } from '../../phrase.ts'
 import { hostOf } from '../../power/arbiter.ts'
 import { Draft } from '../../state/draft.ts'
@@ -12,7 +13,7 @@ import type { UpdateSight } from '../sight.ts'
 import { survivorOf } from '../site.ts'
 import { advance } from '../step.ts'
 import { startedByReboot, triesKernel } from '../steps/reboot.ts'
-import type { HostUpdate, Objection, Placement, UpdateRun, UpdatesPolicy } from '../types.ts'
+import type { HostUpdate, Placement, UpdateRun, UpdatesPolicy } from '../types.ts'
 import { opensInMs } from '../windows.ts'
 import { HostModel } from './model.ts'
 import type { HostForecast, UpdateForecast } from './types.ts'
@@ -51,8 +52,8 @@ export function forecastUpdate(question: Question): UpdateForecast {
   }
   const all = hosts.flatMap(({ objections }) => objections)
   const bySentence = Map.groupBy(all, ({ sentence }) => sentence)
-  const isShared = ({ sentence }: Objection) => (bySentence.get(sentence)?.length ?? 0) > 1
   const power = powerObjection(state, now)
+  const isShared = ({ sentence }: Hold) => sentence === power?.sentence || (bySentence.get(sentence)?.length ?? 0) > 1
   return {
     securityOnly: run.securityOnly,
     startsInMs: run.ignoresWindows ? 0 : opensInMs(policy.windows, sight.minuteOfWeek),
@@ -78,7 +79,7 @@ function forecastHost(question: Question, update: HostUpdate, startMs: number): 
   // The model leaves out what passes by itself, so that is asked of the cluster as it is.
   const passing = [
     ...clusterObjections(state, scene, now),
-    ...startObjections(state, policy, scene),
+    ...startObjections(state, policy, scene, now),
     ...busyObjections(scene),
     ...serviceObjections(scene),
   ]
@@ -107,9 +108,9 @@ function forecastHost(question: Question, update: HostUpdate, startMs: number): 
 
 /** Notes what objects, and goes on. */
 class OverrulingEdit extends RunEdit {
-  readonly objections: Objection[] = []
+  readonly objections: Hold[] = []
 
-  override isHeldBy(objections: readonly Objection[]): boolean {
+  override isHeldBy(objections: readonly Hold[]): boolean {
     this.objections.push(...objections)
     return false
   }
@@ -119,7 +120,7 @@ function play(question: Question, update: HostUpdate, scene: FullScene, pending:
   const { policy, sight } = question
   const model = new HostModel(scene, pending)
   const onMains = { ...question.state, powerOutages: {}, policy: { ...question.state.policy, ups: undefined } }
-  const objections: Objection[] = []
+  const objections: Hold[] = []
   const steps: HostForecast['steps'][number][] = []
   let run: UpdateRun = { ...question.run, hosts: [update], surveyed: true, ignoresWindows: true }
   let { now } = question
@@ -186,6 +187,6 @@ function ifRebootHangs({ state, policy }: Question, scene: FullScene, boot: Boot
   return `If the reboot hangs, ${then} after ${spell(policy.rebootDeadlineMs)}.${kernel}`
 }
 
-function distinct(objections: readonly Objection[]): Objection[] {
+function distinct(objections: readonly Hold[]): Hold[] {
   return [...new Map(objections.map(({ code, sentence, lasting }) => [sentence, { code, sentence, lasting }])).values()]
 }

@@ -1,5 +1,6 @@
+import type { Hold } from '../../codes.ts'
 import type { PendingUpgrade } from '../host.ts'
-import type { HostStep, Objection, Placement } from '../types.ts'
+import type { HostStep, Placement } from '../types.ts'
 
 /** What a run would do if it began now and nothing objected. Times are rough estimates. */
 export type UpdateForecast = {
@@ -8,7 +9,7 @@ export type UpdateForecast = {
   readonly startsInMs: number
   readonly takesMs: number
   /** What speaks against more than one host, or against the run as such. */
-  readonly objections: readonly Objection[]
+  readonly objections: readonly Hold[]
   readonly hosts: readonly HostForecast[]
 }
 
@@ -26,6 +27,6 @@ export type HostForecast = {
   /** Each action in the imperative, `atMs` after the start of the run. Empty for a host that is up to date. */
   readonly steps: readonly { readonly atMs: number; readonly step: HostStep; readonly what: string }[]
   readonly takesMs: number
-  readonly objections: readonly Objection[]
+  readonly objections: readonly Hold[]
   readonly warnings: readonly string[]
 }

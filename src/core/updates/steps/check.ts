@@ -1,3 +1,4 @@
+import type { Hold } from '../../codes.ts'
 import { list } from '../../phrase.ts'
 import {
   busyObjections,
@@ -11,7 +12,7 @@ import { placeGuests } from '../placement.ts'
 import type { RunEdit } from '../run-edit.ts'
 import { type FullScene, fullSceneOf } from '../scene.ts'
 import type { UpdateSight } from '../sight.ts'
-import type { HostUpdate, Objection, UpdatesPolicy } from '../types.ts'
+import type { HostUpdate, UpdatesPolicy } from '../types.ts'
 import { opensInMs } from '../windows.ts'
 import { finishHost } from './finish.ts'
 
@@ -58,7 +59,7 @@ export function check(edit: RunEdit, scene: FullScene): void {
 }
 
 /** Stores what a check of the packages found, if this sight has one. */
-function takeCheck(edit: RunEdit, scene: FullScene): Objection[] {
+function takeCheck(edit: RunEdit, scene: FullScene): Hold[] {
   const { checked, facts, host } = scene
   // Somebody else's apt makes the check fail, and leaves packages half-configured for a moment.
   if (facts.packagesBusy) return busyObjections(scene)
@@ -71,7 +72,7 @@ function takeCheck(edit: RunEdit, scene: FullScene): Objection[] {
   return problemObjections(problems, rebootReasons.length > 0)
 }
 
-function hostObjections({ draft: { state, now }, policy, run }: RunEdit, scene: FullScene): Objection[] {
+function hostObjections({ draft: { state, now }, policy, run }: RunEdit, scene: FullScene): Hold[] {
   const work = run.hosts.find(({ host }) => host === scene.host)?.work as Work
   const reboots = work.rebootReasons.length > 0
   const problems = problemObjections(scene.facts.problems, reboots)
@@ -79,7 +80,7 @@ function hostObjections({ draft: { state, now }, policy, run }: RunEdit, scene: 
   return [
     ...problems,
     ...clusterObjections(state, scene, now),
-    ...startObjections(state, policy, scene),
+    ...startObjections(state, policy, scene, now),
     ...serviceObjections(scene),
     ...(drains(policy, work) ? placeGuests(policy, scene, reboots).objections : []),
   ]
