@@ -1,5 +1,5 @@
-import { GUARDS, type GuardCode } from '../../src/core/codes.ts'
-import { instanceGuards } from '../../src/core/recovery/guards/instances.ts'
+import type { GuardCode } from '../../src/core/codes.ts'
+import { CODES } from '../../src/core/recovery/guards/evaluate.ts'
 import { ALERT_MUTANTS } from './alert-mutants.ts'
 import { CLUSTER_MUTANTS } from './cluster-mutants.ts'
 import { edit, type Mutant } from './mutant.ts'
@@ -354,16 +354,13 @@ const STORY_OF: Partial<Record<GuardCode, string>> = {
   'store-unavailable': 'with the disk full nothing is begun',
 }
 
-/** Those about other instances have their mutants in pair/. */
-const CODES = (Object.keys(GUARDS) as GuardCode[]).filter((code) => !instanceGuards.some((each) => each.code === code))
-
-/** Each guard that never refuses. `dry-run` of the whole list: no guard is without its story. */
+/** Each guard that never refuses. `dry-run` of the whole list: no guard is without its story. Those about other instances are in pair/. */
 const GUARDLESS: readonly Mutant[] = CODES.map((code) => ({
   name: `no guard ${code}`,
   edits: edit(
     'recovery/guards/evaluate.ts',
-    'const sentence = guard.check(situation)',
-    `const sentence = guard.code === '${code}' ? undefined : guard.check(situation)`,
+    'return found.filter((hold, index) => ',
+    `return found.filter((hold, index) => hold.code !== '${code}' && `,
   ),
   first: STORY_OF[code] ?? code,
 }))

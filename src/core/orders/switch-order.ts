@@ -1,4 +1,4 @@
-import type { Refusal } from '../codes.ts'
+import type { GuardCode, Hold } from '../codes.ts'
 import { clause, spell } from '../phrase.ts'
 import type { HostPolicy } from '../policy.ts'
 import { allOutlets } from '../policy-index.ts'
@@ -39,7 +39,7 @@ export function switchOrder(draft: Draft, order: SwitchOrder): void {
   if (order.goal === 'on' && host !== undefined && isDownWithPower(draft, host)) return start(draft, order, host)
   if (order.goal === 'on') return turnOn(draft, order, target)
   if (refusals.length > 0) {
-    const [first] = refusals as [Refusal]
+    const [first] = refusals as [Hold<GuardCode>]
     return refuse(draft, order, first.code, refusals.map(({ sentence }) => sentence).join(' '), target)
   }
   if (order.goal === 'off') return turnOff(draft, order, target)
@@ -91,7 +91,7 @@ function busyElsewhere(draft: Draft, target: string): string | undefined {
   return other === undefined ? undefined : `${other.target} is being switched through the same outlet.`
 }
 
-function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Refusal[] {
+function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Hold<GuardCode>[] {
   const subject = subjectOf(draft.state, target)
   if (subject === undefined) return []
   const live = operationOn(draft.state, target)

@@ -1,5 +1,5 @@
 import { describeAction } from '../cluster/actions.ts'
-import type { Refusal } from '../codes.ts'
+import type { GuardCode, Hold } from '../codes.ts'
 import type { Verdict } from '../evidence/types.ts'
 import { list, spell } from '../phrase.ts'
 import { hostOf, operationOn } from '../power/arbiter.ts'
@@ -29,7 +29,7 @@ export type HostPlan = {
   readonly verdict: Verdict
   readonly sentence: string
   /** Why its power is not cut; only of hosts that are not healthy. */
-  readonly refusals: readonly Refusal[]
+  readonly refusals: readonly Hold<GuardCode>[]
   readonly next: Explanation['next']
 }
 

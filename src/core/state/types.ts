@@ -2,7 +2,7 @@ import type { ObservedName } from '../alerts/own/table.ts'
 import type { AlertRecord } from '../alerts/own/types.ts'
 import type { Incoming } from '../alerts/types.ts'
 import type { ActionResult, PlanAction } from '../cluster/actions.ts'
-import type { EventCode, Refusal, Severity } from '../codes.ts'
+import type { EventCode, GuardCode, Hold, Severity } from '../codes.ts'
 import type { Evidence, Verdict } from '../evidence/types.ts'
 import type { GuestRecord } from '../guests/types.ts'
 import type { DisarmRow } from '../node-watchdog/types.ts'
@@ -156,7 +156,7 @@ export type HostNow = {
   readonly lastLifeAt?: At
   readonly lastUserlandLifeAt?: At
   readonly healthySince?: At
-  readonly refusals: readonly Refusal[]
+  readonly refusals: readonly Hold<GuardCode>[]
   readonly refusedSince?: At
   readonly heldTold?: boolean
   /** The last operation for it that was given up before anything was cut, and how many in a row. */

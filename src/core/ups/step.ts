@@ -1,7 +1,7 @@
 import { NO_ATTEMPT } from '../actions/attempt.ts'
+import { holdsOn } from '../actions/holds.ts'
 import { list, spell } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
-import { modeOf } from '../state/initial.ts'
 import type { Input, State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
 import { takeAnswer } from './answers.ts'
@@ -86,7 +86,7 @@ function freshOutage(draft: Draft, policy: UpsPolicy, rows: readonly UnitRow[]):
     id: draft.newId('outage'),
     startedAt,
     phase: 'on-battery',
-    dryRun: modeOf(state) === 'dry-run',
+    dryRun: holdsOn(state, 'power-failure', {}, now, ['dry-run']).length > 0,
     relapses: 0,
     units: {},
     stages: policy.stages.map((plan) => ({ name: plan.name, plan })),

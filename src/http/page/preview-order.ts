@@ -1,7 +1,7 @@
 import type { Preview } from '../../api/page.ts'
 import { fedLines, switchedLines, switchSentence } from '../../api/words/actions.ts'
 import { requestLines } from '../../api/words/power.ts'
-import type { GuardCode, Refusal } from '../../core/codes.ts'
+import type { GuardCode, Hold } from '../../core/codes.ts'
 import { takeOrder } from '../../core/orders/take-order.ts'
 import { spell } from '../../core/phrase.ts'
 import type { HostPolicy } from '../../core/policy.ts'
@@ -130,7 +130,7 @@ function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
       facts: [subject, offs.map(({ id }) => id)],
     }
   }
-  const guards: Refusal[] = fed
+  const guards: Hold<GuardCode>[] = fed
     .flatMap((host) => refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state)))
     .filter(({ code, sentence }) => !ONLY_AUTOMATIC.has(code) && !refusal.includes(sentence))
   // That too few rounds have failed is no news about a host that responds.

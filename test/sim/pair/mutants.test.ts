@@ -12,8 +12,8 @@ const engine = (file: string, from: string, to: string) => edit(`../engine/${fil
 const without = (guard: string) =>
   edit(
     'recovery/guards/evaluate.ts',
-    'const sentence = guard.check',
-    `const sentence = guard.code === '${guard}' ? undefined : guard.check`,
+    'return found.filter((hold, index) => ',
+    `return found.filter((hold, index) => hold.code !== '${guard}' && `,
   )
 
 const MUTANTS: readonly Mutant[] = [

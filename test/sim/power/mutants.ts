@@ -227,7 +227,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'recovery does not know of the plan',
     edits: [
-      ...edit('recovery/guards/orders.ts', 'if (state.policy.ups === undefined) return undefined', 'return undefined'),
+      ...edit('actions/holds-rules.ts', 'if (!isPowerFailure(state, now)) return undefined', 'return undefined'),
       ...edit('ups/hosts/leases.ts', "['recovery', 'update', 'maintenance']", '[]'),
     ],
     first: 'what goes wrong a dead host',
@@ -307,7 +307,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
         'return mayStart(edit, host.fed) ? untilCarriedMs',
         'return true ? untilCarriedMs',
       ),
-      ...edit('recovery/guards/orders.ts', "purposes: ['ups'], check: drainsAgain", 'purposes: [], check: drainsAgain'),
+      ...edit('actions/holds.ts', 'battery: [hostOnBattery]', 'battery: []'),
     ],
     first: 'the way back on which mains',
   },

@@ -1,4 +1,4 @@
-import type { Refusal } from '../../codes.ts'
+import type { GuardCode, Hold } from '../../codes.ts'
 import { list } from '../../phrase.ts'
 import { refusalsFor } from '../../recovery/guards/evaluate.ts'
 import { levelFor } from '../../recovery/level.ts'
@@ -82,7 +82,7 @@ function decideToCut(draft: Draft, operation: PowerOperation): void {
 }
 
 /** The guards' last word for a power operation; asked before each OFF. */
-export function guardsFor(draft: Draft, operation: PowerOperation): Refusal[] {
+export function guardsFor(draft: Draft, operation: PowerOperation): Hold<GuardCode>[] {
   const host = subjectOf(draft.state, operation.target)
   if (host?.mappingHash !== operation.mappingHash) return [{ code: 'mapping-suspect', sentence: MAPPING_CHANGED }]
   return refusalsFor(draft.state, host, operation.purpose, draft.now, operation)
