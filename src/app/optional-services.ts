@@ -12,7 +12,7 @@ import type { ClusterService, ClusterServiceParts } from './proxmox/cluster-serv
 import type { UpdateServiceParts } from './updates/update-service.ts'
 import type { UpsService } from './ups/ups-service.ts'
 
-type Parts = Omit<ClusterServiceParts, 'configuration'> & Pick<UpdateServiceParts, 'order' | 'firing'>
+type Parts = Omit<ClusterServiceParts, 'configuration' | 'patchRuns'> & Pick<UpdateServiceParts, 'order' | 'firing'>
 type Proxmox = Pick<
   ClusterService,
   'clusters' | 'shells' | 'hostOf' | 'nodeWatchdogs' | 'guestWatchdogs' | 'reboots' | 'stop'
@@ -135,7 +135,7 @@ export class OptionalServices {
 
   async #createProxmox(configuration: Configuration): Promise<ClusterService> {
     const { ClusterService } = await import('./proxmox/cluster-service.ts')
-    return new ClusterService({ ...this.#parts, configuration })
+    return new ClusterService({ ...this.#parts, configuration, patchRuns: () => this.patchRuns() })
   }
 
   /** A run that has outlived its configuration can still be aborted. */

@@ -47,8 +47,13 @@ export const GUARDS = {
 
 export type GuardCode = keyof typeof GUARDS
 
-/** A guard's word in one situation. `sentence` names what was seen and, where known, until when it holds. */
-export type Refusal = { readonly code: GuardCode; readonly sentence: string }
+/** A reason not to act now. `sentence` names what was seen and, if known, until when it holds. */
+export type Hold<Code extends string = string> = {
+  readonly code: Code
+  readonly sentence: string
+  /** It does not pass without a person, so nothing waits for it. */
+  readonly lasting?: boolean
+}
 
 export type Severity = 'debug' | 'info' | 'warning' | 'critical'
 

@@ -301,25 +301,25 @@ test('no guest is reset in a power failure, or where it is recovered as a host',
   const state = calm()
   const policy = { ...state.policy, ups: { units: [] } }
   const failing = { ...state, policy, powerOutages: { 1: { phase: 'returning', dryRun: false } } } as unknown as State
-  expect(siteHold(state, 'pve1', undefined, NOON)).toBeUndefined()
-  expect(siteHold(failing, 'pve1', undefined, NOON)?.code).toBe('power-failure')
-  expect(siteHold(state, 'pve1', 'pve2', NOON)?.code).toBe('has-power-device')
+  expect(siteHold(state, { host: 'pve1' }, NOON)).toBeUndefined()
+  expect(siteHold(failing, { host: 'pve1' }, NOON)?.code).toBe('power-failure')
+  expect(siteHold(state, { host: 'pve1', guestHost: 'pve2' }, NOON)?.code).toBe('has-power-device')
 })
 
 test.for(['pve1', 'web'])('a pause of %s holds back a guest that is itself a host', (target) => {
   const request = { id: 'r', target, purpose: 'operator', goal: 'hands-off', blocks: ['recovery'] }
   const state = calm({ claims: { r: request as unknown as PowerRequest } })
-  expect(siteHold(state, 'pve1', 'web', NOON)?.code).toBe('paused')
+  expect(siteHold(state, { host: 'pve1', guestHost: 'web' }, NOON)?.code).toBe('paused')
 })
 
 test('no guest is reset from the first second on battery, or in a forced dry run', () => {
   const state = calm()
   const policy = { ...state.policy, ups: { units: [{ name: 'rack' }] } }
   const upsUnits = { rack: { supply: 'battery', heardAt: NOON } }
-  expect(siteHold({ ...state, policy, upsUnits } as unknown as State, 'pve1', undefined, NOON)?.code).toBe(
+  expect(siteHold({ ...state, policy, upsUnits } as unknown as State, { host: 'pve1' }, NOON)?.code).toBe(
     'power-failure',
   )
   const draft = new Draft(state, NOON)
   draft.putMeta({ forcedDryRun: 'The state was lost.' })
-  expect(siteHold(draft.state, 'pve1', undefined, NOON)?.code).toBe('dry-run')
+  expect(siteHold(draft.state, { host: 'pve1' }, NOON)?.code).toBe('dry-run')
 })

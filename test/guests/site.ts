@@ -74,7 +74,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     alerts: () => core.state.alerts,
     log: () => {},
     recovery: () => spec.recovery,
-    siteHold: ({ node }) => siteHold(core.state, node, undefined, core.now),
+    siteHold: ({ node }) => siteHold(core.state, { host: node }, core.now),
     probe: async ({ id }) => (systemOf(guest(id)).frozen ? { answered: [], dead: [id] } : { answered: [id], dead: [] }),
     ownAddresses: () => [],
     signal,

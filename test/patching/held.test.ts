@@ -1,21 +1,24 @@
 import { expect, test } from 'vitest'
-import { patchingHeld } from '../../src/core/patching/restore-point.ts'
+import { holdsOn } from '../../src/core/actions/holds.ts'
 import type { PowerRequest } from '../../src/core/power/types.ts'
 import { decide } from '../../src/core/state/decide.ts'
+import type { State } from '../../src/core/state/types.ts'
 import { NOON } from '../faces/clock.ts'
 import { calm } from '../faces/situation.ts'
 import { onBattery } from '../faces/ups-situation.ts'
 
+const patchingHeld = (state: State, host: string) => holdsOn(state, 'patching', { host }, NOON)[0]?.sentence
+
 test('no guest is patched on battery', () => {
-  expect(patchingHeld(calm(), 'pve1', NOON)).toBeUndefined()
-  expect(patchingHeld(onBattery(calm()), 'pve1', NOON)).toContain('power failure')
+  expect(patchingHeld(calm(), 'pve1')).toBeUndefined()
+  expect(patchingHeld(onBattery(calm()), 'pve1')).toContain('power failure')
 })
 
 test('maintenance holds the guests of that host, and a host update holds all', () => {
   const order = { order: 'maintenance', host: 'pve2', forMs: 60_000, reason: 'a disk', by: 'cli:anna' } as const
   const { state } = decide(calm(), { kind: 'operator', order }, NOON)
-  expect(patchingHeld(state, 'pve1', NOON)).toBeUndefined()
-  expect(patchingHeld(state, 'pve2', NOON)).toBe('pve2 was put in maintenance by cli:anna: a disk.')
+  expect(patchingHeld(state, 'pve1')).toBeUndefined()
+  expect(patchingHeld(state, 'pve2')).toBe('pve2 was put in maintenance by cli:anna: a disk.')
   const update = { ...Object.values(state.claims)[0], purpose: 'update' } as PowerRequest
-  expect(patchingHeld({ ...state, claims: { update } }, 'pve1', NOON)).toContain('is being updated')
+  expect(patchingHeld({ ...state, claims: { update } }, 'pve1')).toContain('is being updated')
 })

@@ -1,10 +1,10 @@
 import type { Configuration } from '../../config/configuration.ts'
+import { holdsOn } from '../../core/actions/holds.ts'
 import { audit } from '../../core/audit/audit.ts'
 import type { Finding } from '../../core/audit/types.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { Clues } from '../../core/cluster/conditions/rule.ts'
 import { nodeReports } from '../../core/cluster/node-reports.ts'
-import { siteHold } from '../../core/guests/recover.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
 import type { RebootWindow } from '../../core/reboots/corroborate.ts'
 import type { RebootVerdict } from '../../core/reboots/types.ts'
@@ -27,6 +27,7 @@ import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
 import type { Gate } from '../../ports/pair.ts'
+import type { PatchRuns } from '../../ports/patching.ts'
 import type { RebootsAnswer } from '../../ports/reboots.ts'
 import { watchCluster } from '../../proxmox/watch.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
@@ -50,6 +51,7 @@ export type ClusterServiceParts = {
   readonly feed: (input: Input) => void
   readonly write: ServiceJournal['write']
   readonly state: () => State
+  readonly patchRuns: () => PatchRuns
   /** Events from then on, oldest first. */
   readonly eventsSince: (wallMs: number) => readonly StoredEvent[]
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
@@ -184,7 +186,7 @@ export class ClusterService {
         hostsInHands: () => hostsInHands(state()),
         powerFailure: (cluster) => powerPlanAtWork(state(), cluster),
         holdsGuests: (cluster, node) =>
-          siteHold(state(), this.hostOf(cluster, node) ?? node, undefined, clock.now()) !== undefined,
+          holdsOn(state(), 'missed-start', { node, host: this.hostOf(cluster, node) }, clock.now()).length > 0,
         clues: (cluster) => this.#clues.of(cluster),
         cleanStops: (cluster) => this.#clues.cleanStops(cluster),
       },

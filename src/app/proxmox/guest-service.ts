@@ -1,8 +1,10 @@
 import type { Configuration } from '../../config/configuration.ts'
+import type { Target } from '../../core/actions/holds-rules.ts'
 import { USUAL_POLL_MS } from '../../core/cluster/freshness.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
+import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { siteHold } from '../../core/guests/recover.ts'
-import { feedsOf } from '../../core/state/initial.ts'
+import { mayBePatched } from '../../core/patching/inventory.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
 import { GuestMonitor } from '../../engine/guests/monitor.ts'
 import { GuestProbes, hostOfGuest } from '../../engine/guests/probes.ts'
@@ -11,7 +13,7 @@ import { icmp } from '../../probes/icmp.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import type { ClusterServiceParts } from './cluster-service.ts'
 
-type Parts = Pick<ClusterServiceParts, 'clock' | 'write' | 'feed' | 'state' | 'log' | 'gate'> & {
+type Parts = Pick<ClusterServiceParts, 'clock' | 'write' | 'feed' | 'state' | 'log' | 'gate' | 'patchRuns'> & {
   readonly configuration: () => Configuration
   readonly hostOf: (cluster: string, node: string) => string | undefined
 }
@@ -67,12 +69,20 @@ export class GuestService {
   }
 
   #start(watch: ClusterWatch): void {
-    const { clock, state, configuration, hostOf } = this.#parts
+    const { clock, state, configuration, hostOf, patchRuns } = this.#parts
     const { cluster, pollMs = USUAL_POLL_MS } = watch
     const stopping = new AbortController()
     const { signal } = stopping
     const vms = watch.vms?.(signal)
     if (vms === undefined) return
+    const model = () => judgeCluster(watch.views(), clock.now(), pollMs)
+    const targetOf = (guest: GuestModel): Target => ({
+      node: guest.node,
+      host: hostOf(cluster, guest.node),
+      guestHost: hostOfGuest(configuration().hosts, guest, monitor.tracks.of(guest.id).record.run.answeredAt ?? [])
+        ?.name,
+      patching: mayBePatched(patchRuns(), guest, model()),
+    })
     const monitor: GuestMonitor = new GuestMonitor({
       ...this.#parts,
       journal: this.#parts,
@@ -81,18 +91,11 @@ export class GuestService {
       signal,
       ownAddresses,
       intervalMs: 2 * pollMs,
-      model: () => judgeCluster(watch.views(), clock.now(), pollMs),
+      model,
       alerts: () => state().alerts,
       recovery: () => configuration().proxmox.find((each) => each.cluster === cluster && each.recover)?.recovery,
       probe: (guest, known) => this.#probes.probe(guest, known, signal),
-      siteHold: (guest) => {
-        const own = hostOfGuest(configuration().hosts, guest, monitor.tracks.of(guest.id).record.run.answeredAt ?? [])
-        const host = hostOf(cluster, guest.node)
-        // A node without a host may be any of the unmatched hosts, so a pause of one of them holds its guests.
-        const unmatched = Object.keys(feedsOf(state()).peers[cluster]?.unmatched ?? {})
-        const names = host !== undefined ? [host] : [guest.node, ...unmatched]
-        return names.map((name) => siteHold(state(), name, own?.name, clock.now())).find((hold) => hold !== undefined)
-      },
+      siteHold: (guest) => siteHold(state(), targetOf(guest), clock.now()),
     })
     const ended = monitor.run()
     const stop = () => {

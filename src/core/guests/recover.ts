@@ -1,20 +1,18 @@
+import { holdsOn } from '../actions/holds.ts'
+import type { Target } from '../actions/holds-rules.ts'
 import { guestName, isManagedByHa } from '../cluster/guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { cephTrouble, holdsGuests } from '../cluster/storage-trouble.ts'
+import type { Hold } from '../codes.ts'
 import { count, list, spell } from '../phrase.ts'
-import { blockerOf } from '../power/requests.ts'
-import { metaOf, roundOf } from '../state/initial.ts'
+import { roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { anyOnBattery, liveOutage } from '../ups/battery/supply.ts'
 import { isHung, isSuspect, stillMs } from './signs.ts'
 import { type GuestRecoveryPolicy, type GuestTrack, NEW_TRACK } from './types.ts'
 
 const DAY_MS = 86_400_000
 const OPT_OUT_TAGS = ['no-recover', 'maintenance']
-
-/** Why a hung VM is not reset. The codes are stable: docs/guest-watchdogs.md. */
-export type Hold = { readonly code: string; readonly sentence: string }
 
 export type RecoveryScene = {
   readonly guest: GuestModel
@@ -131,21 +129,16 @@ export function hasSpentBudget({ record }: GuestTrack, now: At): boolean {
   return record.resets.some((at) => elapsedMs(at, now) < DAY_MS)
 }
 
-/** What holds back the recovery of hosts holds back that of guests. `node` and `own` are names under `hosts`. */
-export function siteHold(state: State, node: string, own: string | undefined, now: At): Hold | undefined {
-  const blocker = blockerOf(state, node, 'recovery') ?? blockerOf(state, own ?? node, 'recovery')
-  if (blocker !== undefined)
-    return { code: 'paused', sentence: `Recovery is paused by ${blocker.by}: ${blocker.reason}.` }
-  if (state.policy.ups !== undefined && (anyOnBattery(state, now) || liveOutage(state)?.dryRun === false)) {
-    return { code: 'power-failure', sentence: 'A power failure is in progress.' }
-  }
+/** Why the state of the watchdog keeps a hung VM from being reset. Dry-run comes last: it says that nothing else holds. */
+export function siteHold(state: State, target: Target, now: At): Hold | undefined {
+  const [hold] = holdsOn(state, 'guest-recovery', target, now)
+  if (hold !== undefined && hold.code !== 'dry-run') return hold
+  const own = target.guestHost
   if (state.policy.hosts.some(({ name, levels }) => name === own && levels.length > 0)) {
     return { code: 'has-power-device', sentence: `It is recovered as host ${own}, by its power device.` }
   }
   if (roundOf(state).referencesAnswer === false) {
     return { code: 'self-isolated', sentence: 'No reference answers: the problem may be the watchdog’s own network.' }
   }
-  const forced = metaOf(state).forcedDryRun
-  if (forced === undefined && state.policy.mode !== 'dry-run') return undefined
-  return { code: 'dry-run', sentence: forced ?? 'The mode is dry-run; otherwise it would be reset now.' }
+  return hold
 }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import type { GuestModel } from '../cluster/model-types.ts'
-import { inventoryOf } from './inventory.ts'
+import { inventoryOf, mayBePatched } from './inventory.ts'
+import type { PatchRun } from './run.ts'
 
 test.each([
   ['alpine', 'its system is alpine'],
@@ -20,4 +21,18 @@ test.each([
   }
   const [host] = inventoryOf([{ cluster: 'main', guests: [guest as GuestModel] }], [])
   expect(host?.vars.proxmox_unpatchable).toBe(reason)
+})
+
+test.each([
+  ['running', 'web', 'running', true],
+  ['running', 'web_main_100', 'running', true],
+  ['running', 'a name from another inventory', 'running', true],
+  ['running', 'db', 'running', false],
+  ['running', 'web', 'waiting', false],
+  ['running', 'web', 'updated', false],
+  ['failed', 'web', 'running', false],
+])('in a %s run in which %s is %s, web may be patched: %s', (state, name, guestState, expected) => {
+  const guests = ['web', 'db'].map((each, index) => ({ name: each, type: 'qemu', vmid: 100 + index }) as GuestModel)
+  const run = { state, guests: [{ name, state: guestState }] } as unknown as PatchRun
+  expect(mayBePatched([run], guests[0] as GuestModel, { cluster: 'main', guests })).toBe(expected)
 })

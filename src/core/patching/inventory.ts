@@ -1,5 +1,6 @@
 import { isUs } from '../cluster/feeds.ts'
 import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
+import type { PatchRun } from './run.ts'
 
 export type InventoryHost = {
   readonly name: string
@@ -36,7 +37,7 @@ export function inventoryOf(
       )
       const address = own.find((each) => !each.includes(':')) ?? own[0]
       return {
-        name: names.get(name) === 1 ? name : `${name || guest.type}_${plain(cluster)}_${guest.vmid}`,
+        name: names.get(name) === 1 ? name : longName(cluster, guest),
         groups,
         vars: {
           ...(address === undefined ? {} : { ansible_host: address }),
@@ -49,6 +50,26 @@ export function inventoryOf(
         },
       }
     })
+}
+
+/**
+ * Reports whether a patch run may be working on a guest. Ansible reports guests by their names in its inventory, and a name
+ * that fits no guest of the cluster may be that of any guest.
+ */
+export function mayBePatched(
+  runs: readonly PatchRun[],
+  guest: GuestModel,
+  { cluster, guests }: Pick<ClusterModel, 'cluster' | 'guests'>,
+): boolean {
+  const isNamed = (each: GuestModel, name: string) => name === plain(each.name) || name === longName(cluster, each)
+  return runs
+    .flatMap((run) => (run.state === 'running' ? run.guests : []))
+    .filter(({ state }) => state === 'running')
+    .some(({ name }) => isNamed(guest, name) || !guests.some((each) => isNamed(each, name)))
+}
+
+function longName(cluster: string, { name, type, vmid }: GuestModel): string {
+  return `${plain(name) || type}_${plain(cluster)}_${vmid}`
 }
 
 export function runsWatchdog(guest: GuestModel, ownAddresses: readonly string[]): boolean {

@@ -1,11 +1,7 @@
-import { whyUnmatched } from '../cluster/matching.ts'
 import type { GuestModel } from '../cluster/model-types.ts'
 import { spell } from '../phrase.ts'
 import type { Result } from '../result.ts'
-import { modeOf } from '../state/initial.ts'
-import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import { anyOnBattery, liveOutage } from '../ups/battery/supply.ts'
 import { shellWord } from '../visible.ts'
 
 export type GuestSnapshot = { readonly name: string; readonly description: string }
@@ -27,29 +23,6 @@ export function ownSnapshots(snapshots: readonly GuestSnapshot[]): string[] {
     )
     .map(({ name }) => name)
     .sort()
-}
-
-/** Why no guest on `host` may be changed now. */
-export function patchingHeld(state: State, host: string | undefined, now: At): string | undefined {
-  if (modeOf(state) === 'dry-run') {
-    return 'The watchdog is in dry-run mode and changes no guest; --check shows what would be patched.'
-  }
-  if (state.policy.ups !== undefined && (anyOnBattery(state, now) || liveOutage(state) !== undefined)) {
-    return 'A power failure is in progress.'
-  }
-  const requests = Object.values(state.claims)
-  // Guests migrate during a host update, also to and from other hosts.
-  const update = requests.find(({ purpose }) => purpose === 'update')
-  if (update !== undefined) return `Host ${update.target} is being updated.`
-  // A node without a host may be any of the unmatched hosts.
-  const mayBeHost = (name: string) => (host === undefined ? whyUnmatched(state, name) !== undefined : name === host)
-  const hold = requests.find(
-    ({ goal, target, blocks }) =>
-      goal === 'hands-off' && (target === '*' || mayBeHost(target)) && blocks.includes('update'),
-  )
-  if (hold === undefined) return undefined
-  const what = hold.purpose === 'maintenance' ? `${hold.target} was put in maintenance` : 'The watchdog was paused'
-  return `${what} by ${hold.by}: ${hold.reason}.`
 }
 
 /** The newest backup that is both verified and fresh, or what is wrong with those that exist. */

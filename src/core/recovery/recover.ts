@@ -1,4 +1,4 @@
-import type { Refusal } from '../codes.ts'
+import type { GuardCode, Hold } from '../codes.ts'
 import { nowOf } from '../evidence/observe.ts'
 import { count, spell } from '../phrase.ts'
 import type { HostPolicy } from '../policy.ts'
@@ -150,7 +150,7 @@ function openOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
  * The limit is reached and the last cycle's boot grace over: stop, lock, and call a person. Answers the refusals as they
  * are then.
  */
-function reachLimit(draft: Draft, host: HostPolicy, refusals: readonly Refusal[]): readonly Refusal[] {
+function reachLimit(draft: Draft, host: HostPolicy, refusals: readonly Hold<GuardCode>[]): readonly Hold<GuardCode>[] {
   const codes = refusals.map(({ code }) => code)
   const record = recordOf(draft.state, host.name)
   if (!codes.includes('cycle-limit') || codes.includes('boot-grace') || record.lockout !== undefined) return refusals
@@ -166,7 +166,7 @@ function reachLimit(draft: Draft, host: HostPolicy, refusals: readonly Refusal[]
   return refusals.map((refusal) => (refusal.code === 'cycle-limit' ? { ...refusal, sentence } : refusal))
 }
 
-function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: readonly Refusal[]): void {
+function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: readonly Hold<GuardCode>[]): void {
   const codes = refusals.map(({ code }) => code)
   const changed = codes.length !== now.refusals.length || now.refusals.some(({ code }, at) => code !== codes[at])
   const isExpectedHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
@@ -193,7 +193,7 @@ function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: re
 }
 
 /** The sentences of the guards that refuse, or else why the last power cycle was given up; empty where there is neither. */
-export function whyNotCycled(refusals: readonly Refusal[], { abandoned }: HostNow): string {
+export function whyNotCycled(refusals: readonly Hold<GuardCode>[], { abandoned }: HostNow): string {
   if (refusals.length > 0) return refusals.map(({ sentence }) => sentence).join(' ')
   return abandoned === undefined ? '' : `The last power cycle was cancelled: ${abandoned.sentence}`
 }

@@ -1,52 +1,31 @@
+import { holdsOn } from '../actions/holds.ts'
+import type { Hold } from '../codes.ts'
 import { list } from '../phrase.ts'
-import { describeRequest, requestsOn } from '../power/requests.ts'
-import { modeOf, roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import { anyOnBattery, liveOutage, unknownUnits } from '../ups/battery/supply.ts'
 import type { HostFacts, HostProblem } from './host.ts'
 import { liveRun } from './live.ts'
 import type { FullScene, Scene } from './scene.ts'
 import { runningOn, survivorOf, type UpdateSite } from './site.ts'
-import type { Objection, UpdatesPolicy } from './types.ts'
+import type { UpdatesPolicy } from './types.ts'
 
-function waitIf(holds: boolean, code: string, sentence: string): Objection[] {
+function waitIf(holds: boolean, code: string, sentence: string): Hold[] {
   return holds ? [{ code, sentence }] : []
 }
 
-function stopIf(holds: boolean, code: string, sentence: string): Objection[] {
+function stopIf(holds: boolean, code: string, sentence: string): Hold[] {
   return holds ? [{ code, sentence, lasting: true }] : []
 }
 
-/** From the first second on battery until everything is back. */
-export function powerObjection(state: State, now: At): Objection | undefined {
-  if (!anyOnBattery(state, now) && liveOutage(state) === undefined) return undefined
-  return { code: 'ups-on-battery', sentence: 'A power failure is in progress; the update waits until it is over.' }
-}
-
-/** Against any action at all. */
-export function modeObjections(state: State): Objection[] {
-  const refusal = roundOf(state).pair?.refusal
-  const isDryRun = modeOf(state) === 'dry-run'
-  return [
-    ...stopIf(isDryRun, 'dry-run', 'The watchdog is in dry-run mode, so it updates nothing.'),
-    ...waitIf(!roundOf(state).storeOk, 'store-unavailable', 'The state cannot be written.'),
-    ...waitIf(refusal !== undefined, 'not-leader', refusal ?? ''),
-  ]
-}
-
-/** A pause, maintenance, or any other request that outranks the update on this host. */
-export function requestObjections(state: State, host: string): Objection[] {
-  return requestsOn(state, host)
-    .filter(({ blocks }) => blocks.includes('update'))
-    .map((request) => ({ code: 'paused', sentence: `${describeRequest(request)} holds the update back.` }))
+/** A run waits for a power failure without a deadline, unlike for other holds. */
+export function powerObjection(state: State, now: At): Hold | undefined {
+  return holdsOn(state, 'update', {}, now, ['battery'])[0]
 }
 
 /** Asked again before every action that takes the host further out of service. */
-export function clusterObjections(state: State, scene: Scene, now: At): Objection[] {
+export function clusterObjections(state: State, scene: Scene, now: At): Hold[] {
   const { site, node } = scene
   const { doubt, ha, tasks } = site
-  const unknown = unknownUnits(state, now)
   const locked = runningOn(site, node.node).filter((guest) => guest.locked)
   return [
     ...nodeObjections(state, scene),
@@ -61,11 +40,11 @@ export function clusterObjections(state: State, scene: Scene, now: At): Objectio
     ...tasks.map((sentence) => ({ code: 'task-running', sentence })),
     ...locked.map(({ name, lock }) => ({ code: 'guest-locked', sentence: `${name} is locked (${lock}).` })),
     ...cephObjections(site),
-    ...waitIf(unknown.length > 0, 'ups-unknown', `The state of UPS ${list(unknown)} is unknown.`),
+    ...holdsOn(state, 'update-take-out', {}, now, ['battery']),
   ]
 }
 
-function nodeObjections(state: State, { site, node: own }: Scene): Objection[] {
+function nodeObjections(state: State, { site, node: own }: Scene): Hold[] {
   const switched = Object.values(state.intents).map(({ target }) => target)
   return site.nodes.flatMap(({ node, host = '', online, stopping, inMaintenance }) => {
     if (!online) return [{ code: 'node-offline', sentence: `${node} is offline.` }]
@@ -84,7 +63,7 @@ function isDisarmedByUpdate(state: State): boolean {
 }
 
 /** A single node has no quorum to lose, and no other node that could answer. */
-function quorumObjections(state: State, { site, node: { node } }: Scene): Objection[] {
+function quorumObjections(state: State, { site, node: { node } }: Scene): Hold[] {
   const { margin, nodes, ha } = site
   if (nodes.length === 1) return []
   const isOneOfTwo = survivorOf(site, node) !== undefined
@@ -113,13 +92,13 @@ function quorumObjections(state: State, { site, node: { node } }: Scene): Object
   )
 }
 
-export function cephObjections({ ceph }: UpdateSite): Objection[] {
+export function cephObjections({ ceph }: UpdateSite): Hold[] {
   const troubles = ceph?.troubles ?? []
   return waitIf(troubles.length > 0, 'ceph', `Ceph is not healthy: ${list(troubles)}.`)
 }
 
 /** Asked only before a host is touched: its own update raises alerts and delays replication. */
-export function startObjections(state: State, policy: UpdatesPolicy, scene: Scene): Objection[] {
+export function startObjections(state: State, policy: UpdatesPolicy, scene: Scene, now: At): Hold[] {
   const { site, node, alerts, patching } = scene
   // Another instance may go down with this host, and etcd's majority with it.
   const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
@@ -134,20 +113,20 @@ export function startObjections(state: State, policy: UpdatesPolicy, scene: Scen
     ...waitIf(stale.length > 0, 'replication', `Replication is failing or overdue: ${list(stale)}.`),
     ...waitIf(low.length > 0, 'ups-charge', `UPS ${list(low)} has less than ${policy.minChargePercent} % charge.`),
     ...waitIf(isDegraded, 'pair-degraded', 'Not all instances of the watchdog are healthy.'),
-    ...waitIf(patching, 'guest-patching', 'Guests are being patched.'),
+    ...holdsOn(state, 'update-take-out', { patching }, now, ['work']),
     ...waitIf(alerts.length > 0, 'blocking-alert', `A blocking alert is firing: ${list(alerts)}.`),
   ]
 }
 
-export function busyObjections({ host, facts }: FullScene): Objection[] {
+export function busyObjections({ host, facts }: FullScene): Hold[] {
   return waitIf(facts.packagesBusy, 'packages-busy', `apt or dpkg is already running on ${host}.`)
 }
 
-export function serviceObjections({ host, facts: { servicesDown } }: FullScene): Objection[] {
+export function serviceObjections({ host, facts: { servicesDown } }: FullScene): Hold[] {
   return waitIf(servicesDown.length > 0, 'services', `Not running on ${host}: ${list(servicesDown)}.`)
 }
 
-export function problemObjections(problems: readonly HostProblem[], reboots: boolean): Objection[] {
+export function problemObjections(problems: readonly HostProblem[], reboots: boolean): Hold[] {
   return problems.flatMap(({ code, sentence, blocks }) =>
     stopIf(blocks === 'upgrade' || (reboots && blocks === 'reboot'), code, sentence),
   )

@@ -1,5 +1,5 @@
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
-import type { Hold } from '../../core/guests/recover.ts'
+import type { Hold } from '../../core/codes.ts'
 import type { ProbeReplies } from '../../core/guests/signs.ts'
 import type { GuestRecoveryPolicy } from '../../core/guests/types.ts'
 import type { Input, State } from '../../core/state/types.ts'

@@ -1,9 +1,9 @@
+import { holdsOn } from '../../core/actions/holds.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { hasTag, inventoryOf, runsWatchdog } from '../../core/patching/inventory.ts'
 import {
   ownSnapshots,
-  patchingHeld,
   restoreCommand,
   rollbackCommand,
   SNAPSHOT_DESCRIPTION,
@@ -66,8 +66,8 @@ export class PatchingService implements Patching {
     if (request.action === 'release' && found.own.length === 0) return { ok: true, sentence: 'No snapshot is left.' }
     const { state, hostOf, clock } = this.#parts
     const { name, node, lock } = found.guest
-    const held = patchingHeld(state(), hostOf(found.cluster, node), clock.now())
-    if (held !== undefined) return refuse(held)
+    const [hold] = holdsOn(state(), 'patching', { node, host: hostOf(found.cluster, node) }, clock.now())
+    if (hold !== undefined) return refuse(hold.sentence)
     if (lock !== undefined) return refuse(`${name} is locked (${lock}): wait until that task has ended.`)
     switch (request.action) {
       case 'protect':

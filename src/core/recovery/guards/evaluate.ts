@@ -1,4 +1,5 @@
-import { GUARDS, type GuardCode, type Refusal } from '../../codes.ts'
+import { holdsOn, type SwitchPurpose } from '../../actions/holds.ts'
+import { GUARDS, type GuardCode, type Hold } from '../../codes.ts'
 import type { HostPolicy } from '../../policy.ts'
 import type { PowerOperation, Purpose } from '../../power/types.ts'
 import { recordOf } from '../../state/initial.ts'
@@ -23,12 +24,24 @@ export const ALL_GUARDS: readonly Guard[] = [
 
 const PAIR_GUARDS = [...instanceGuards, ...ALL_GUARDS]
 const PAIR_CODES = Object.keys(GUARDS) as GuardCode[]
-const CODES = PAIR_CODES.filter((code) => !instanceGuards.some((guard) => guard.code === code))
+/** The codes that apply to a single instance. */
+export const CODES = PAIR_CODES.filter(
+  (code) => code !== 'not-leader' && !instanceGuards.some((guard) => guard.code === code),
+)
+
+/** The row of each purpose in the table of holds. */
+const ROWS: Readonly<Record<Purpose, SwitchPurpose>> = {
+  operator: 'switch-operator',
+  maintenance: 'switch-operator',
+  ups: 'switch-ups',
+  update: 'switch-update',
+  recovery: 'switch-recovery',
+}
 
 const isPaired = (state: State) => state.roundNow.now?.pair !== undefined
 const guardsIn = (state: State) => (isPaired(state) ? PAIR_GUARDS : ALL_GUARDS)
 
-/** The guards that refuse to begin cutting the power of `host` for `purpose`; none where it may begin. */
+/** The guards and holds that refuse to begin cutting the power of `host` for `purpose`; none where it may begin. */
 export function refusalsFor(
   state: State,
   host: HostPolicy,
@@ -36,16 +49,19 @@ export function refusalsFor(
   now: At,
   self?: PowerOperation,
   unresponsive = unresponsiveHosts(state),
-): Refusal[] {
-  const situation = situationOf(state, host, purpose, now, self, unresponsive)
-  const refusals: Refusal[] = []
-  for (const guard of guardsIn(state)) {
-    if (!guard.purposes.includes(purpose)) continue
-    const sentence = guard.check(situation)
-    if (sentence === undefined || refusals.some(({ code }) => code === guard.code)) continue
-    refusals.push({ code: guard.code, sentence })
+): Hold<GuardCode>[] {
+  const found = holdsIn(situationOf(state, host, purpose, now, self, unresponsive))
+  return found.filter((hold, index) => found.findIndex(({ code }) => code === hold.code) === index)
+}
+
+function holdsIn(situation: Situation, skipped?: GuardCode): Hold<GuardCode>[] {
+  const { state, host, purpose, now } = situation
+  const holds: Hold<GuardCode>[] = []
+  for (const { code, purposes, check } of guardsIn(state)) {
+    const sentence = code !== skipped && purposes.includes(purpose) ? check(situation) : undefined
+    if (sentence !== undefined) holds.push({ code, sentence })
   }
-  return refusals
+  return holds.concat(holdsOn(state, ROWS[purpose], { host: host.name }, now))
 }
 
 /** Every guard's word, also of those that do not hold: for explaining. */
@@ -89,8 +105,5 @@ function situationOf(
 }
 
 function isHeldAnyway(situation: Situation): boolean {
-  return guardsIn(situation.state).some(({ code, purposes, check }) => {
-    if (code === 'storm' || code === 'dry-run' || !purposes.includes(situation.purpose)) return false
-    return check(situation) !== undefined
-  })
+  return holdsIn(situation, 'storm').some(({ code }) => code !== 'dry-run')
 }

@@ -8,7 +8,6 @@ import { AUTOMATIC, EVERYONE, type Guard, type Situation } from './guard.ts'
 
 /** Guards about the other instances. They are asked only where `pair` is configured. */
 export const instanceGuards: readonly Guard[] = [
-  { code: 'not-leader', purposes: EVERYONE, check: ({ state }) => roundOf(state).pair?.refusal },
   { code: 'former-leader', purposes: EVERYONE, check: formerLeader },
   { code: 'seen-elsewhere', purposes: AUTOMATIC, check: seenElsewhere },
   { code: 'alone', purposes: ['recovery', 'update'], check: alone },

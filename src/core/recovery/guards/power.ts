@@ -5,7 +5,7 @@ import { turnedOffBy } from '../../power/outlet-faults.ts'
 import { outletOf } from '../../power/outlets.ts'
 import { requestsOn } from '../../power/requests.ts'
 import { outletKey, type PowerOperation } from '../../power/types.ts'
-import { feedsOf, metaOf, roundOf } from '../../state/initial.ts'
+import { feedsOf, metaOf } from '../../state/initial.ts'
 import { operationsIn } from '../../state/rows.ts'
 import { sinceMs } from '../../state/since.ts'
 import type { HostRecord, State } from '../../state/types.ts'
@@ -26,7 +26,6 @@ export const powerGuards: readonly Guard[] = [
   { code: 'outlet-missing', purposes: EVERYONE, check: (situation) => doubted(situation, 'outlet-missing') },
   { code: 'identity-mismatch', purposes: EVERYONE, check: identityMismatch },
   { code: 'power-device-unreachable', purposes: EVERYONE, check: unreachable },
-  { code: 'store-unavailable', purposes: EVERYONE, check: storeUnavailable },
   { code: 'cycle-in-flight', purposes: EVERYONE, check: cycleInFlight },
   { code: 'mapping-suspect', purposes: AUTOMATIC, check: mappingSuspect },
   {
@@ -94,10 +93,6 @@ function unreachable({ state, host, self }: Situation): string | undefined {
     return `${device}: ${error?.sentence ?? 'not checked yet'}`
   })
   return `No power device of ${host.name} can be used (${reasons.join('; ')}).`
-}
-
-function storeUnavailable({ state }: Situation): string | undefined {
-  return roundOf(state).storeOk ? undefined : 'The state cannot be written: a power cycle could be forgotten halfway.'
 }
 
 /** One host at a time, and a pause between two. To start what the power plan has shut down cuts nobody: it waits less. */

@@ -1,0 +1,37 @@
+import { HOLD_REASONS, HOLDS } from '../src/core/actions/holds.ts'
+import type { Rule } from '../src/core/actions/holds-rules.ts'
+
+/** Returns docs/holds.md, which shows the table of holds. */
+export function holdsPage(): Readonly<Record<string, string>> {
+  const notes: string[] = []
+  const cell = (rules: readonly Rule[]) =>
+    rules.map(({ code, when }) => {
+      if (!notes.includes(when)) notes.push(when)
+      return `\`${code}\` (${notes.indexOf(when) + 1})`
+    })
+  const rows = Object.values(HOLDS).map((row) => [
+    row.what,
+    ...HOLD_REASONS.map((reason) => cell(row[reason]).join(', ') || '-'),
+  ])
+  const head = ['action', ...HOLD_REASONS.map((reason) => (reason === 'work' ? 'other work' : reason))]
+  const table = [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`)
+  return {
+    'docs/holds.md': `# What holds an action back
+
+Generated from \`src/core/actions/holds.ts\` by \`npm run generate\`; do not edit.
+
+The watchdog checks this table before it changes a host, a guest or a cluster. A cell shows the code that is reported if the
+action is held, and the number of the condition below. A dash means that this reason never holds the action.
+
+${table.join('\n')}
+
+${notes.map((note, index) => `${index + 1}. ${note}`).join('\n')}
+
+For a guest, "the host" is its node, and also the guest itself if it is listed under \`hosts\`. A power failure is in progress
+from the first second on battery until the plan has brought everything back.
+
+Nothing holds back turning an outlet on. Features also have checks of their own, such as the [guards](codes.md#guards) of
+host recovery.
+`,
+  }
+}

@@ -1,0 +1,208 @@
+import { list, spell } from '../phrase.ts'
+import { describeRequest, endOf, requestsOn } from '../power/requests.ts'
+import type { PowerRequest, Purpose } from '../power/types.ts'
+import { feedsOf, metaOf, modeOf, roundOf } from '../state/initial.ts'
+import type { State } from '../state/types.ts'
+import { type At, elapsedMs } from '../time.ts'
+import { installingOn } from '../updates/live.ts'
+import { anyOnBattery, fedHost, liveOutage, onBattery, unknownUnits } from '../ups/battery/supply.ts'
+import { isIdle, planNeedsHaDisarmed } from '../ups/hosts/progress.ts'
+
+/** What an action would change, and the facts about it that are not in the state. */
+export type Target = {
+  readonly cluster?: string
+  /** The Proxmox node on which the action runs. */
+  readonly node?: string
+  /** The name under `hosts`. Undefined if no configured host is matched to `node`. */
+  readonly host?: string
+  /** The guest's own name under `hosts`, if it has one. */
+  readonly guestHost?: string
+  /** Whether a patch run may be working on the target. */
+  readonly patching?: boolean
+  /** Whether the action is already on disk, so that later failures of the store do not matter to it. */
+  readonly stored?: boolean
+}
+
+/** One entry in a cell of the table of holds. */
+export type Rule<Code extends string = string> = {
+  readonly code: Code
+  /** When the rule holds, for the documentation. */
+  readonly when: string
+  readonly lasting?: boolean
+  /** Returns a sentence for people if the rule holds. */
+  readonly check: (state: State, target: Target, now: At) => string | undefined
+}
+
+export const notLeader: Rule<'not-leader'> = {
+  code: 'not-leader',
+  when: 'This instance is not the leader.',
+  check: (state) => roundOf(state).pair?.refusal,
+}
+
+export const storeUnavailable = (sentence = 'The state cannot be written.'): Rule<'store-unavailable'> => ({
+  code: 'store-unavailable',
+  when: 'The state cannot be written.',
+  check: (state, { stored }) => (stored || roundOf(state).storeOk ? undefined : sentence),
+})
+
+export const dryRun = (sentence: string): Rule<'dry-run'> => ({
+  code: 'dry-run',
+  when: 'The mode is dry-run.',
+  check(state) {
+    if (modeOf(state) === 'act') return undefined
+    const forced = metaOf(state).forcedDryRun
+    if (forced === undefined) return sentence
+    return `${forced} Automatic switching is suspended. Check the outlets, then run proxmox-watchdog resume.`
+  },
+})
+
+/** A plan that has shut hosts down must also bring them back, so it keeps the mode in which it began. */
+export const dryRunAtStart: Rule = {
+  code: 'dry-run',
+  when: 'The mode was dry-run when the power failure began.',
+  check: (state) =>
+    (liveOutage(state)?.dryRun ?? modeOf(state) === 'dry-run')
+      ? 'The mode is dry-run: steps are reported, but not carried out.'
+      : undefined,
+}
+
+const REQUESTED = {
+  operator: 'The host is paused.',
+  maintenance: 'The host is in maintenance.',
+  update: 'The host is being updated.',
+  other: 'Another feature has taken the host over.',
+}
+type Owner = keyof typeof REQUESTED
+
+/** A pause, a maintenance or an update that keeps `blocked` from cutting the power of the host. */
+export const hostRequest = <Code extends string>(
+  code: Code,
+  owner: Exclude<Owner, 'other'>,
+  blocked: Purpose,
+): Rule<Code> => ({
+  code,
+  when: REQUESTED[owner],
+  check(state, { host = '*' }, now) {
+    const found = requestsOn(state, host).find(
+      ({ purpose, goal, blocks }) => purpose === owner && goal === 'hands-off' && blocks.includes(blocked),
+    )
+    if (found === undefined) return undefined
+    const end = endOf(found.until)
+    const left = end === undefined ? 'until it is ended by hand' : `for ${spell(elapsedMs(now, end))} more`
+    const what = { operator: 'Paused', maintenance: 'In maintenance', update: 'Being updated' }[owner]
+    return `${what} by ${found.by} ${left}: ${found.reason}.`
+  },
+})
+
+/** A request that blocks `blocked` on any host that the target may be, or may run on. */
+export const request = (code: string, owner: Exclude<Owner, 'update'>, blocked: Purpose): Rule => ({
+  code,
+  when: REQUESTED[owner],
+  check(state, target) {
+    const found = hostsOf(state, target)
+      .flatMap((host) => requestsOn(state, host))
+      .find((each) => ownerOf(each) === owner && each.blocks.includes(blocked))
+    if (found === undefined) return undefined
+    if (owner === 'other') return `${describeRequest(found)} comes first.`
+    const who = found.target === '*' ? 'The watchdog' : found.target
+    return `${who} was ${owner === 'operator' ? 'paused' : 'put in maintenance'} by ${found.by}: ${found.reason}.`
+  },
+})
+
+function ownerOf({ purpose, goal }: PowerRequest): Owner {
+  return goal === 'hands-off' && (purpose === 'operator' || purpose === 'maintenance') ? purpose : 'other'
+}
+
+/** A node without a host may be any of the unmatched hosts. */
+function hostsOf(state: State, { node, host, guestHost }: Target): readonly string[] {
+  const own = guestHost === undefined ? [] : [guestHost]
+  if (host !== undefined || node === undefined) return [host ?? '*', ...own]
+  return [node, ...own, ...Object.values(feedsOf(state).peers).flatMap(({ unmatched = {} }) => Object.keys(unmatched))]
+}
+
+/** Needs no lease, which may have expired while the watchdog was down. An operator overrides it by pausing the update. */
+export const installing = (holds: 'always' | 'unless-paused'): Rule<'updating'> => ({
+  code: 'updating',
+  when:
+    holds === 'always'
+      ? 'The host is installing packages.'
+      : 'The host is installing packages, and the update is not paused.',
+  check(state, { host = '' }) {
+    const run = installingOn(state, host)
+    if (run === undefined || (holds === 'unless-paused' && run.paused !== undefined)) return undefined
+    const anyway = holds === 'always' ? '' : ' To switch it anyway, first run proxmox-watchdog updates pause.'
+    return `${host} is installing packages, and may not boot again if it loses power now.${anyway}`
+  },
+})
+
+/** Guests migrate during a host update, also to and from other hosts. */
+export const anyHostUpdate: Rule = {
+  code: 'updating',
+  when: 'Any host is being updated.',
+  check(state) {
+    const update = Object.values(state.claims).find(({ purpose }) => purpose === 'update')
+    return update && `Host ${update.target} is being updated.`
+  },
+}
+
+export const guestPatching = (when: string): Rule => ({
+  code: 'guest-patching',
+  when,
+  check: (_, { patching }) => (patching ? 'Guests are being patched.' : undefined),
+})
+
+/**
+ * A power failure lasts from the first second on battery until the plan has brought everything back. A plan in dry-run has
+ * shut nothing down, so then it ends as soon as mains returns.
+ */
+function isPowerFailure(state: State, now: At): boolean {
+  return state.policy.ups !== undefined && (anyOnBattery(state, now) || liveOutage(state)?.dryRun === false)
+}
+
+export const powerFailure = (code: string, sentence = 'A power failure is in progress.'): Rule => ({
+  code,
+  when: 'A power failure is in progress.',
+  check: (state, _, now) => (isPowerFailure(state, now) ? sentence : undefined),
+})
+
+export const powerFailureOfHost: Rule<'ups-on-battery'> = {
+  code: 'ups-on-battery',
+  when: 'A power failure is in progress, unless mains has returned and the host is back.',
+  check(state, { host = '' }, now) {
+    if (!isPowerFailure(state, now)) return undefined
+    if (anyOnBattery(state, now)) return 'The cluster runs on battery: the power plan decides about hosts now.'
+    const outage = liveOutage(state)
+    const progress = outage?.hosts[host]
+    if (outage?.phase === 'returning' && (progress === undefined || isIdle(progress))) return undefined
+    return 'The power failure is not over: the power plan brings hosts back in their order.'
+  },
+}
+
+export const hostOnBattery: Rule<'ups-on-battery'> = {
+  code: 'ups-on-battery',
+  when: 'The host is on battery again.',
+  check(state, { host = '' }, now) {
+    const { ups } = state.policy
+    const fed = fedHost(ups, host)
+    if (ups === undefined || fed === undefined || !onBattery(state, ups, fed, now)) return undefined
+    return `${host} is not started on battery: it would have to go down again.`
+  },
+}
+
+export const upsUnknown: Rule<'ups-unknown'> = {
+  code: 'ups-unknown',
+  when: 'The state of a UPS is unknown.',
+  check(state, _, now) {
+    const names = unknownUnits(state, now)
+    if (names.length === 0) return undefined
+    const responds = names.length === 1 ? 'it responds' : 'they respond'
+    return `The state of UPS ${list(names)} is unknown: until ${responds}, or every battery must be empty, a host may be down because of a power failure.`
+  },
+}
+
+export const haNeededDisarmed: Rule = {
+  code: 'power-failure',
+  when: 'The power failure plan may take quorum away, or is still starting the nodes.',
+  check: (state, { cluster = '' }) =>
+    planNeedsHaDisarmed(state, cluster) ? 'HA stays disarmed until the power failure is over.' : undefined,
+}

@@ -1,0 +1,172 @@
+import type { GuardCode, Hold } from '../codes.ts'
+import type { State } from '../state/types.ts'
+import type { At } from '../time.ts'
+import {
+  anyHostUpdate,
+  dryRun,
+  dryRunAtStart,
+  guestPatching,
+  haNeededDisarmed,
+  hostOnBattery,
+  hostRequest,
+  installing,
+  notLeader,
+  powerFailure,
+  powerFailureOfHost,
+  type Rule,
+  request,
+  storeUnavailable,
+  type Target,
+  upsUnknown,
+} from './holds-rules.ts'
+
+/** The columns of the table, in the order in which holds are reported. `work` is the work of another feature. */
+export const HOLD_REASONS = ['leadership', 'store', 'pause', 'maintenance', 'work', 'battery', 'dry-run'] as const
+export type HoldReason = (typeof HOLD_REASONS)[number]
+
+/** Every row has every column, so a new purpose cannot leave a question out. An empty cell never holds. */
+type Row<Code extends string = string> = { readonly what: string } & Readonly<Record<HoldReason, readonly Rule<Code>[]>>
+
+const ORDER = {
+  leadership: [notLeader],
+  store: [],
+  pause: [],
+  maintenance: [],
+  work: [],
+  battery: [],
+  'dry-run': [],
+} as const
+
+const SWITCH = {
+  leadership: [notLeader],
+  store: [storeUnavailable('The state cannot be written: a power cycle could be forgotten halfway.')],
+  pause: [hostRequest('paused', 'operator', 'recovery')],
+  maintenance: [hostRequest('maintenance', 'maintenance', 'recovery')],
+  battery: [powerFailureOfHost, upsUnknown],
+  'dry-run': [dryRun('The mode is dry-run: actions are only reported, nothing is switched.')],
+} as const
+
+/** These rows are asked before power is cut, so their codes are those of the guards. Nothing holds an ON. */
+const SWITCHING = {
+  'switch-recovery': {
+    what: 'Power-cycle a dead host',
+    ...SWITCH,
+    work: [installing('always'), hostRequest('updating', 'update', 'recovery')],
+  },
+  'switch-update': {
+    what: 'Power-cycle a host whose reboot hangs after an update',
+    ...SWITCH,
+    pause: [hostRequest('paused', 'operator', 'update')],
+    maintenance: [hostRequest('maintenance', 'maintenance', 'update')],
+    work: [],
+  },
+  'switch-ups': {
+    what: 'Power-cycle a host to start it after a power failure',
+    ...SWITCH,
+    pause: [],
+    maintenance: [],
+    work: [],
+    battery: [hostOnBattery],
+  },
+  'switch-operator': {
+    what: 'Cut the power of a host on a person’s order',
+    ...ORDER,
+    store: SWITCH.store,
+    work: [installing('unless-paused')],
+  },
+} satisfies Record<string, Row<GuardCode>>
+
+const UPDATE = {
+  leadership: [notLeader],
+  store: [storeUnavailable()],
+  pause: [request('paused', 'operator', 'update')],
+  maintenance: [request('paused', 'maintenance', 'update')],
+  work: [request('paused', 'other', 'update')],
+  battery: [powerFailure('ups-on-battery', 'A power failure is in progress; the update waits until it is over.')],
+  'dry-run': [{ ...dryRun('The watchdog is in dry-run mode, so it updates nothing.'), lasting: true }],
+} as const
+
+const GUEST = {
+  leadership: [notLeader],
+  pause: [request('paused', 'operator', 'recovery')],
+  maintenance: [request('paused', 'maintenance', 'recovery')],
+  work: [request('paused', 'other', 'recovery')],
+  battery: [powerFailure('power-failure')],
+} as const
+
+/** The table of holds. `npm run generate` writes it to docs/holds.md. */
+export const HOLDS = {
+  ...SWITCHING,
+  'power-failure': {
+    what: 'Carry out a step of the power failure plan',
+    ...ORDER,
+    store: [storeUnavailable()],
+    'dry-run': [dryRunAtStart],
+  },
+  'update-order': {
+    what: 'Accept a new rolling update',
+    ...ORDER,
+    store: UPDATE.store,
+    'dry-run': UPDATE['dry-run'],
+  },
+  update: { what: 'Carry out any step of a rolling update', ...UPDATE },
+  'update-take-out': {
+    what: 'Take a host out of service for a rolling update',
+    ...UPDATE,
+    work: [...UPDATE.work, guestPatching('Guests are being patched, and the host’s update has not begun.')],
+    battery: [...UPDATE.battery, upsUnknown],
+  },
+  'update-undo': { what: 'Undo an aborted rolling update', ...UPDATE, pause: [], maintenance: [], work: [] },
+  'guest-recovery': {
+    what: 'Reset a hung VM',
+    ...GUEST,
+    store: [storeUnavailable()],
+    work: [...GUEST.work, guestPatching('The VM may be the one that is being patched.')],
+    'dry-run': [dryRun('The mode is dry-run; otherwise it would be reset now.')],
+  },
+  'missed-start': {
+    what: 'Start a guest that a boot did not start',
+    ...GUEST,
+    store: [],
+    'dry-run': [dryRun('The mode is dry-run; otherwise it would be started now.')],
+  },
+  patching: {
+    what: 'Take, roll back or remove a snapshot for guest patching',
+    ...UPDATE,
+    // Ansible calls the instance on its own machine, and the snapshots themselves record what is unfinished.
+    leadership: [],
+    store: [],
+    work: [anyHostUpdate, ...UPDATE.work],
+    battery: GUEST.battery,
+    'dry-run': [dryRun('The watchdog is in dry-run mode and changes no guest; --check shows what would be patched.')],
+  },
+  disarm: { what: 'Disarm the watchdog of a node on a person’s order', ...ORDER, store: [storeUnavailable()] },
+  'arm-ha': { what: 'Arm HA again after `node-watchdog disarm`', ...ORDER, battery: [haNeededDisarmed] },
+  order: { what: 'Start watchdog-mux again, or change or test the watchdog of a VM', ...ORDER },
+} satisfies Record<string, Row>
+
+export type ActionPurpose = keyof typeof HOLDS
+export type SwitchPurpose = keyof typeof SWITCHING
+type CodeOf<Purpose> = Purpose extends SwitchPurpose ? GuardCode : string
+
+/**
+ * Returns everything that keeps an action of this purpose from running on this target now. An empty list means that it may
+ * run. A caller that reacts to some reasons in a way of its own can ask for those `reasons` alone.
+ */
+export function holdsOn<Purpose extends ActionPurpose>(
+  state: State,
+  purpose: Purpose,
+  target: Target,
+  now: At,
+  reasons: readonly HoldReason[] = HOLD_REASONS,
+): Hold<CodeOf<Purpose>>[] {
+  const row: Row = HOLDS[purpose]
+  const holds: Hold[] = []
+  for (const reason of reasons) {
+    for (const { code, lasting, check } of row[reason]) {
+      const sentence = check(state, target, now)
+      if (sentence !== undefined) holds.push(lasting ? { code, sentence, lasting } : { code, sentence })
+    }
+  }
+  return holds as Hold<CodeOf<Purpose>>[]
+}

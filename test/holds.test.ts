@@ -1,0 +1,173 @@
+import { readFileSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { holdsPage } from '../scripts/holds-page.ts'
+import { type ActionPurpose, HOLD_REASONS, HOLDS, holdsOn } from '../src/core/actions/holds.ts'
+import type { Target } from '../src/core/actions/holds-rules.ts'
+import { decidePaired } from '../src/core/pair/decide.ts'
+import { makeRequest } from '../src/core/power/requests.ts'
+import type { PowerRequest } from '../src/core/power/types.ts'
+import { decide } from '../src/core/state/decide.ts'
+import { Draft } from '../src/core/state/draft.ts'
+import type { Order, State } from '../src/core/state/types.ts'
+import type { PowerOutage } from '../src/core/ups/types.ts'
+import { NOON } from './faces/clock.ts'
+import { calm } from './faces/situation.ts'
+import { onBattery, outageOf, UPS } from './faces/ups-situation.ts'
+
+const PURPOSES = Object.keys(HOLDS) as ActionPurpose[]
+const PVE2: Target = { cluster: 'home', node: 'pve2', host: 'pve2' }
+
+function edited(change: (draft: Draft) => void, state = calm()): State {
+  const draft = new Draft(state, NOON)
+  change(draft)
+  return draft.state
+}
+
+const ordered = (order: Order) => decide(calm(), { kind: 'operator', order }, NOON).state
+const paused = (target: string) => ordered({ order: 'pause', target, by: 'anna', reason: 'a test' })
+const requested = (fields: Pick<PowerRequest, 'target' | 'purpose' | 'goal' | 'blocks'>) =>
+  edited((draft) => makeRequest(draft, { ...fields, by: 'anna', reason: 'a test', until: 'release' }))
+const updated = (target: string) => requested({ target, purpose: 'update', goal: 'hands-off', blocks: ['recovery'] })
+const inDryRun = (state: State): State => ({ ...state, policy: { ...state.policy, mode: 'dry-run' } })
+
+function installing(run: object = {}): State {
+  const hosts = [{ host: 'pve2', upgrade: { state: 'running' } }]
+  return calm({ updateRuns: { run: { hosts, ...run } } as unknown as State['updateRuns'] })
+}
+
+function onMainsAgain(outage: PowerOutage): State {
+  const state = onBattery(calm())
+  const rack = { ...state.upsUnits.rack!, supply: 'mains' as const }
+  return { ...state, upsUnits: { rack }, powerOutages: { [outage.id]: { ...outage, phase: 'returning' } } }
+}
+
+function follower(): State {
+  const policy = { witnesses: 0, aloneForMs: 0, whenAlone: 'act' } as const
+  const pair = { role: 'follower', refusal: 'b leads.', policy, vantages: {} } as const
+  return decidePaired(calm(), { kind: 'pair', pair }, NOON).state
+}
+
+type Expected = Partial<Record<ActionPurpose, string>>
+const all = (code: string, ...purposes: ActionPurpose[]): Expected =>
+  Object.fromEntries(purposes.map((purpose) => [purpose, code]))
+const allBut = (code: string, ...free: ActionPurpose[]) => all(code, ...PURPOSES.filter((one) => !free.includes(one)))
+
+const GUESTS = ['guest-recovery', 'missed-start'] as const
+const STEPS = ['update', 'update-take-out'] as const
+const CYCLES = ['switch-recovery', 'switch-update'] as const
+const PAUSED = all('paused', ...CYCLES, ...STEPS, ...GUESTS, 'patching')
+const DRY_RUN = allBut('dry-run', 'switch-operator', 'disarm', 'arm-ha', 'order')
+const POWER_FAILURE = { ...all('ups-on-battery', ...STEPS, 'update-undo'), ...all('power-failure', ...GUESTS, 'patching') }
+const ON_BATTERY = { ...POWER_FAILURE, ...all('ups-on-battery', ...CYCLES, 'switch-ups') }
+const diskFull = () => edited((draft) => draft.putRound({ storeOk: false }))
+
+/** A purpose that a situation does not name must be free to act in it. */
+const SITUATIONS: [string, () => State, Expected, Target?][] = [
+  ['all is calm', calm, {}],
+  ['another instance leads', follower, allBut('not-leader', 'patching')],
+  ['the disk is full', diskFull, allBut('store-unavailable', 'missed-start', 'patching', 'arm-ha', 'order')],
+  ['the disk has filled up since the action was stored', diskFull, {}, { ...PVE2, stored: true }],
+  ['all hosts are paused', () => paused('*'), PAUSED],
+  ['the host is paused', () => paused('pve2'), PAUSED],
+  ['another host is paused', () => paused('pve3'), {}],
+  [
+    'the guest is paused as a host',
+    () => paused('pve3'),
+    all('paused', ...STEPS, ...GUESTS, 'patching'),
+    { ...PVE2, guestHost: 'pve3' },
+  ],
+  [
+    'the node has no host, and an unmatched host is paused',
+    () => {
+      const feeds = { key: 'feeds', peers: { home: { unmatched: { pve3: 'Set its node.' } } } }
+      return { ...paused('pve3'), feeds: { feeds } as unknown as State['feeds'] }
+    },
+    all('paused', ...STEPS, ...GUESTS, 'patching'),
+    { node: 'unknown' },
+  ],
+  [
+    'the host is in maintenance',
+    () => ordered({ order: 'maintenance', host: 'pve2', forMs: 60_000, by: 'anna', reason: 'a disk' }),
+    { ...PAUSED, ...all('maintenance', ...CYCLES) },
+  ],
+  [
+    'the host is being updated',
+    () => updated('pve2'),
+    { ...all('updating', 'switch-recovery', 'patching'), ...all('paused', ...GUESTS) },
+  ],
+  ['another host is being updated', () => updated('pve3'), { patching: 'updating' }],
+  ['the host installs packages', installing, all('updating', 'switch-recovery', 'switch-operator')],
+  ['the host installs packages for a paused update', () => installing({ paused: {} }), { 'switch-recovery': 'updating' }],
+  [
+    'a person has turned the host off',
+    () => requested({ target: 'pve2', purpose: 'operator', goal: 'off', blocks: ['recovery'] }),
+    all('paused', ...GUESTS),
+  ],
+  [
+    'the power failure plan has a lease on the host',
+    () => requested({ target: 'pve2', purpose: 'ups', goal: 'hands-off', blocks: ['recovery', 'update'] }),
+    all('paused', ...STEPS, ...GUESTS, 'patching'),
+  ],
+  ['guests are being patched', calm, all('guest-patching', 'guest-recovery', 'update-take-out'), { ...PVE2, patching: true }],
+  ['mains has only just failed', () => ({ ...onBattery(calm()), powerOutages: {} }), ON_BATTERY],
+  ['the plan shuts hosts down', () => onBattery(calm()), { ...ON_BATTERY, 'arm-ha': 'power-failure' }],
+  [
+    'mains has returned and the host is still off',
+    () => onMainsAgain(outageOf({ step: 'off' })),
+    { ...POWER_FAILURE, ...all('ups-on-battery', ...CYCLES), 'arm-ha': 'power-failure' },
+  ],
+  ['mains has returned and the host is back', () => onMainsAgain(outageOf({ step: 'on' })), POWER_FAILURE],
+  [
+    'mains has returned in a power failure that began in dry-run',
+    () => onMainsAgain({ ...outageOf({}), dryRun: true }),
+    { 'power-failure': 'dry-run' },
+  ],
+  [
+    'the UPS has never responded',
+    () => calm({ policy: { ...calm().policy, ups: UPS } }),
+    all('ups-unknown', ...CYCLES, 'update-take-out'),
+  ],
+  ['the mode is dry-run', () => inDryRun(calm()), DRY_RUN],
+  ['dry-run is forced', () => edited((draft) => draft.putMeta({ forcedDryRun: 'The state was lost.' })), DRY_RUN],
+]
+
+describe.each(SITUATIONS)('if %s', (_, stateOf, expected, target = PVE2) => {
+  test('exactly the expected purposes are held, each with its code', () => {
+    const state = stateOf()
+    const held = PURPOSES.flatMap((purpose) => {
+      const codes = holdsOn(state, purpose, target, NOON).map(({ code }) => code)
+      return codes.length === 0 ? [] : [[purpose, codes.join()]]
+    })
+    expect(Object.fromEntries(held)).toEqual(expected)
+  })
+})
+
+test('every rule in every cell of the table holds in one of the situations', () => {
+  const scenes = SITUATIONS.map(([, stateOf, , target = PVE2]) => ({ state: stateOf(), target }))
+  const untested = PURPOSES.flatMap((purpose) =>
+    HOLD_REASONS.flatMap((reason) =>
+      [...HOLDS[purpose][reason]]
+        .filter(({ check }) => scenes.every(({ state, target }) => check(state, target, NOON) === undefined))
+        .map(({ code }) => `${purpose}, ${reason}: ${code}`),
+    ),
+  )
+  expect(untested).toEqual([])
+})
+
+test('a power failure plan that has begun goes on after a switch to dry-run', () => {
+  expect(holdsOn(inDryRun(onBattery(calm())), 'power-failure', PVE2, NOON)).toEqual([])
+})
+
+test('an update stops for dry-run, and waits for a pause', () => {
+  const holds = holdsOn(inDryRun(paused('*')), 'update', PVE2, NOON)
+  expect(holds.map(({ code, lasting }) => [code, lasting])).toEqual([
+    ['paused', undefined],
+    ['dry-run', true],
+  ])
+})
+
+test('the table in the documentation is up to date', () => {
+  for (const [path, text] of Object.entries(holdsPage())) {
+    expect(readFileSync(new URL(`../${path}`, import.meta.url), 'utf8'), 'Run npm run generate.').toBe(text)
+  }
+})
