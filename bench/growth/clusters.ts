@@ -1,6 +1,7 @@
 import { NO_FEEDS } from '../../src/core/state/initial.ts'
 import { ForecastRun } from '../../src/core/ups/forecast/forecast-run.ts'
 import { WatchedCluster } from '../../src/engine/cluster/watched-cluster.ts'
+import { runnerOn } from '../../src/engine/testing/runner.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'
 import { renderPve } from '../../src/http/pve/render.ts'
 import { scopeOf } from '../../src/http/pve/target.ts'
@@ -40,8 +41,10 @@ const PARTS: readonly Sized[] = [
     name: 'a look at the cluster and what is wrong in it',
     prepare: (guests) => {
       const { policy } = new FakeDaemon().current
+      const clock = { pace: 1, now: () => NOON, sleep: async () => {} }
       const parts = {
-        clock: { pace: 1, now: () => NOON, sleep: async () => {} },
+        clock,
+        actions: runnerOn({ clock, watches: () => [] }),
         feed: () => {},
         feeds: () => NO_FEEDS,
         alerts: () => ({}),

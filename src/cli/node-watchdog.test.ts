@@ -10,6 +10,7 @@ import { finding } from '../core/audit/finding.ts'
 import { DisarmService, journalDisarms } from '../engine/node-watchdog/disarm-service.ts'
 import { HaCluster } from '../engine/node-watchdog/testing/ha-cluster.ts'
 import { MuxShell } from '../engine/node-watchdog/testing/mux-shell.ts'
+import { runnerOn } from '../engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../engine/testing/service-journal.ts'
 
 const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, import.meta.url).pathname
@@ -28,6 +29,7 @@ beforeEach(async () => {
   service = new DisarmService({
     clock,
     store: journalDisarms(journal),
+    actions: runnerOn({ clock, watches: () => [ha], shells: () => [shell] }),
     watches: () => [ha],
     shells: () => [shell],
     report: () => {},

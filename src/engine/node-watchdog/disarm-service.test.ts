@@ -3,6 +3,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { DisarmRow } from '../../core/node-watchdog/types.ts'
 import type { DisarmRequest } from '../../ports/node-watchdog.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
+import { runnerOn } from '../testing/runner.ts'
 import { MemoryServiceJournal } from '../testing/service-journal.ts'
 import { DisarmService, journalDisarms } from './disarm-service.ts'
 import { HaCluster } from './testing/ha-cluster.ts'
@@ -38,6 +39,7 @@ function site() {
     const service = new DisarmService({
       clock,
       store,
+      actions: runnerOn({ clock, watches: () => [ha], shells: () => [shell] }),
       watches: () => [ha],
       state: () => ({ ...kept.state(), powerOutages: power.hasFailed ? ON_BATTERY : {} }),
       shells: () => [shell],
@@ -309,6 +311,7 @@ describe('a crash', () => {
         put: (row) => write(() => store.put(row)),
         remove: (row) => write(() => store.remove(row)),
       },
+      actions: runnerOn({ clock, watches: () => [watch], shells: () => [shell] }),
       watches: () => [watch],
       state: () => kept.state(),
       shells: () => [shell],

@@ -28,7 +28,7 @@ import type {
 import { nodeFacts } from './facts.ts'
 import { DisarmRun, type RunParts } from './run.ts'
 
-export type DisarmServiceParts = Pick<RunParts, 'clock' | 'store' | 'report' | 'late'> & {
+export type DisarmServiceParts = Pick<RunParts, 'clock' | 'actions' | 'store' | 'report' | 'late'> & {
   readonly state: () => State
   /** As they are now: a reload may change them. */
   readonly watches: () => readonly ClusterWatch[]

@@ -1,9 +1,10 @@
+import type { ActionResult } from '../../core/cluster/actions.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
-import type { ApiFailure } from '../../core/cluster/types.ts'
 import { armedAgain, nextStep, turned } from '../../core/node-watchdog/next-step.ts'
 import { sightOf } from '../../core/node-watchdog/sight.ts'
 import type { DisarmRow, Inside, Sight, Step } from '../../core/node-watchdog/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
+import type { Action, Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
@@ -14,6 +15,7 @@ export type RunParts = {
   /** Asked again each time: a reload may have changed them. */
   readonly watch: () => ClusterWatch | undefined
   readonly shell: () => NodeShell | undefined
+  readonly actions: Pick<Actions, 'perform'>
   readonly store: DisarmStore
   /** The owners of HA being disarmed, except for this row. */
   readonly owners: () => Sight['owners']
@@ -28,7 +30,7 @@ const MAX_STEPS = 100
 const MAX_SLEEP_MS = 3_600_000
 const SECTIONS = ['status', 'votes', 'qdevice', 'ha'] as const
 /** Trying again changes nothing about these. */
-const HARD: ReadonlySet<ApiFailure> = new Set(['not-supported', 'forbidden', 'rejected', 'not-found', 'unauthorized'])
+const HARD: ReadonlySet<string> = new Set(['not-supported', 'forbidden', 'rejected', 'not-found', 'unauthorized'])
 
 /** Carries out what is wanted of one node, one step after the other, until nothing is left to be undone. */
 export class DisarmRun {
@@ -154,23 +156,19 @@ export class DisarmRun {
     if (!this.#keep(asked)) return this.#turnBack(row, 'Disarming was cancelled: the state database cannot be written.')
     this.#say(asked.note)
     if (sight.trusted && sight.armed === 'disarmed') return
-    const outcome = await this.#parts
-      .watch()
-      ?.act({ do: 'quiet-ha', way: 'disarm', mode: row.mode }, this.#closing.signal)
+    const result = await this.#perform('disarm', row, { do: 'quiet-ha', way: 'disarm', mode: row.mode })
     // Somebody may have asked for something else meanwhile.
-    if (outcome === undefined || outcome.ok || this.#row !== asked) return
-    this.#say(outcome.sentence)
+    if (result.outcome === 'done' || this.#row !== asked) return
+    this.#say(result.sentence)
     // What is refused has not happened; what was there before this request is still to be undone.
-    if (HARD.has(outcome.code)) this.#turnBack({ ...asked, haAsked: row.haAsked }, outcome.sentence)
+    if (HARD.has(result.code)) this.#turnBack({ ...asked, haAsked: row.haAsked }, result.sentence)
   }
 
   async #armHa(row: DisarmRow): Promise<void> {
     this.#keep({ ...row, askedAt: this.#parts.clock.now(), note: 'Arming HA again.' })
     this.#say('Arming HA again.')
-    const watch = this.#parts.watch()
-    if (watch === undefined) return this.#say(`Cluster ${row.cluster} is no longer configured.`)
-    const outcome = await watch.act({ do: 'arm-ha', way: 'disarm' }, this.#closing.signal)
-    if (!outcome.ok) this.#say(outcome.sentence)
+    const result = await this.#perform('arm-ha', row, { do: 'arm-ha', way: 'disarm' })
+    if (result.outcome !== 'done') this.#say(result.sentence)
   }
 
   async #act(step: Extract<Step, { readonly do: 'act' }>, row: DisarmRow): Promise<void> {
@@ -178,13 +176,17 @@ export class DisarmRun {
     if (!kept && row.goal === 'disarmed')
       return this.#turnBack(row, 'Disarming was cancelled: the state database cannot be written.')
     this.#say(step.sentence)
-    const shell = this.#parts.shell()
-    const outcome = await shell?.act(row.node, step.act, this.#closing.signal)
+    const purpose = row.goal === 'disarmed' ? 'disarm' : 'order'
+    const result = await this.#perform(purpose, row, { do: 'on-node', node: row.node, act: step.act })
     // What came of it is looked at, whatever was answered.
     this.#inside = undefined
-    if (outcome?.ok !== false) return
-    this.#say(outcome.sentence)
+    if (result.outcome === 'done') return
+    this.#say(result.sentence)
     await this.#sleep(row)
+  }
+
+  #perform(purpose: Action['purpose'], { cluster }: DisarmRow, work: Action['work']): Promise<ActionResult> {
+    return this.#parts.actions.perform({ purpose, cluster, work }, this.#closing.signal)
   }
 
   #turnBack(row: DisarmRow, sentence: string): void {

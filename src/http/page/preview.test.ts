@@ -14,6 +14,7 @@ import { later } from '../../core/time.ts'
 import { DisarmService, journalDisarms } from '../../engine/node-watchdog/disarm-service.ts'
 import { HaCluster } from '../../engine/node-watchdog/testing/ha-cluster.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
+import { runnerOn } from '../../engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../engine/testing/service-journal.ts'
 import { previewOf } from './preview.ts'
 
@@ -98,6 +99,7 @@ function everything() {
   const watchdogs = new DisarmService({
     clock,
     store,
+    actions: runnerOn({ clock, watches: () => [ha] }),
     watches: () => [ha],
     shells: () => [],
     state: () => journal.state(),

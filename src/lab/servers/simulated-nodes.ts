@@ -1,6 +1,6 @@
 import type { Result } from '../../core/result.ts'
-import type { HostUpdater, NodeAccess } from '../../ports/host-updater.ts'
-import type { NodeShell, ShellFailure } from '../../ports/node-shell.ts'
+import type { ShellFailure } from '../../ports/node-shell.ts'
+import type { NodeAccess, WritableShell, WritableUpdater } from '../../ports/write-access.ts'
 import { answers, HostInside, KERNEL, SECURITY } from '../world/host-inside.ts'
 import type { Action, ClusterNode } from '../world/index.ts'
 import { WatchdogMux } from '../world/watchdog-mux.ts'
@@ -65,7 +65,7 @@ export class SimulatedNodes implements NodeAccess {
     return { ok: true, sentence: `kernel ${kernel}-pve and a security update are pending on every node` }
   }
 
-  updater(cluster: string): HostUpdater {
+  updater(cluster: string): WritableUpdater {
     return {
       cluster,
       inspect: async (node, unit) => this.#call(cluster, node, ({ inside }) => inside.inspect(unit)),
@@ -74,7 +74,7 @@ export class SimulatedNodes implements NodeAccess {
     }
   }
 
-  shell(cluster: string): NodeShell {
+  shell(cluster: string): WritableShell {
     return {
       cluster,
       reaches: (node) => this.#find(cluster, node) !== undefined,

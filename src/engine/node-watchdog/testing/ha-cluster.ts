@@ -2,12 +2,13 @@ import type { ClusterAction } from '../../../core/cluster/actions.ts'
 import { type LabSpec, lab, lrm } from '../../../core/cluster/testing/lab.ts'
 import type { ClusterViews } from '../../../core/cluster/types.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { ApiOutcome, ClusterWatch, JournalPart } from '../../../ports/cluster.ts'
+import type { ApiOutcome, JournalPart } from '../../../ports/cluster.ts'
+import type { WritableCluster } from '../../../ports/write-access.ts'
 
 const NO = { ok: false, code: 'not-supported', sentence: 'This test asks for nothing like it.' } as const
 
 /** A cluster of three whose HA can be disarmed, each LRM letting go a look later than the one before. */
-export class HaCluster implements ClusterWatch {
+export class HaCluster implements WritableCluster {
   readonly cluster = 'home'
   armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown' = 'armed'
   services: readonly string[] = ['vm:100']
@@ -68,7 +69,7 @@ export class HaCluster implements ClusterWatch {
   }
 
   /** The same for a process that may be dead: then nothing that it asks for arrives. */
-  through(alive: () => boolean): ClusterWatch {
+  through(alive: () => boolean): WritableCluster {
     const never = new Promise<never>(() => {})
     return {
       cluster: this.cluster,
