@@ -57,7 +57,10 @@ const STEPS = ['update', 'update-take-out'] as const
 const CYCLES = ['switch-recovery', 'switch-update'] as const
 const PAUSED = all('paused', ...CYCLES, ...STEPS, ...GUESTS, 'patching')
 const DRY_RUN = allBut('dry-run', 'switch-operator', 'disarm', 'arm-ha', 'order')
-const POWER_FAILURE = { ...all('ups-on-battery', ...STEPS, 'update-undo'), ...all('power-failure', ...GUESTS, 'patching') }
+const POWER_FAILURE = {
+  ...all('ups-on-battery', ...STEPS, 'update-undo'),
+  ...all('power-failure', ...GUESTS, 'patching'),
+}
 const ON_BATTERY = { ...POWER_FAILURE, ...all('ups-on-battery', ...CYCLES, 'switch-ups') }
 const diskFull = () => edited((draft) => draft.putRound({ storeOk: false }))
 
@@ -97,7 +100,11 @@ const SITUATIONS: [string, () => State, Expected, Target?][] = [
   ],
   ['another host is being updated', () => updated('pve3'), { patching: 'updating' }],
   ['the host installs packages', installing, all('updating', 'switch-recovery', 'switch-operator')],
-  ['the host installs packages for a paused update', () => installing({ paused: {} }), { 'switch-recovery': 'updating' }],
+  [
+    'the host installs packages for a paused update',
+    () => installing({ paused: {} }),
+    { 'switch-recovery': 'updating' },
+  ],
   [
     'a person has turned the host off',
     () => requested({ target: 'pve2', purpose: 'operator', goal: 'off', blocks: ['recovery'] }),
@@ -108,7 +115,12 @@ const SITUATIONS: [string, () => State, Expected, Target?][] = [
     () => requested({ target: 'pve2', purpose: 'ups', goal: 'hands-off', blocks: ['recovery', 'update'] }),
     all('paused', ...STEPS, ...GUESTS, 'patching'),
   ],
-  ['guests are being patched', calm, all('guest-patching', 'guest-recovery', 'update-take-out'), { ...PVE2, patching: true }],
+  [
+    'guests are being patched',
+    calm,
+    all('guest-patching', 'guest-recovery', 'update-take-out'),
+    { ...PVE2, patching: true },
+  ],
   ['mains has only just failed', () => ({ ...onBattery(calm()), powerOutages: {} }), ON_BATTERY],
   ['the plan shuts hosts down', () => onBattery(calm()), { ...ON_BATTERY, 'arm-ha': 'power-failure' }],
   [

@@ -81,6 +81,14 @@ describe('the rule of directions', () => {
     ['src/app/a.ts', '../cli/b.ts'],
     ['src/cli/a.ts', '../main.ts'],
     ['src/cli/a.ts', '../../scripts/peers.ts'],
+    ['src/engine/guests/a.ts', '../../ports/write-access.ts'],
+    ['src/engine/updates/a.ts', '../actions/runner.ts'],
+    ['src/ports/daemon.ts', './write-access.ts'],
+    ['src/http/a.ts', '../ports/write-access.ts'],
+    ['src/app/ups/a.ts', '../../proxmox/watch.ts'],
+    ['src/app/proxmox/a.ts', '../../proxmox/api/endpoint.ts'],
+    ['src/app/updates/a.ts', '../../ssh/updates/host-updater.ts'],
+    ['src/app/daemon.ts', '../ssh/run-script.ts'],
   ])('%s may not import %s', (path, specifier) => {
     expect(forbidden(path, specifier)).toBeTypeOf('string')
   })
@@ -101,6 +109,9 @@ describe('the rule of directions', () => {
     ['src/web/a.tsx', 'preact/hooks'],
     ['src/lab/a.ts', 'node:http'],
     ['src/main.ts', './cli/a.ts'],
+    ['src/engine/actions/a.ts', '../../ports/write-access.ts'],
+    ['src/engine/guests/a.ts', '../../ports/actions.ts'],
+    ['src/app/proxmox/clients.ts', '../../proxmox/watch.ts'],
   ])('%s may import %s', (path, specifier) => {
     expect(forbidden(path, specifier)).toBeUndefined()
   })

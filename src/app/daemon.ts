@@ -30,7 +30,6 @@ import type {
   StoredEvent,
 } from '../ports/daemon.ts'
 import type { GuestWatchdogs } from '../ports/guest-watchdog.ts'
-import type { NodeAccess } from '../ports/host-updater.ts'
 import type { NodeWatchdogs } from '../ports/node-watchdog.ts'
 import type { PairFace } from '../ports/pair.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
@@ -46,6 +45,7 @@ import type { Assembly } from './assemble.ts'
 import { OptionalServices } from './optional-services.ts'
 import { OwedBreadcrumbs } from './owed-breadcrumbs.ts'
 import type { PairService } from './pair/pair-service.ts'
+import type { ClientsParts } from './proxmox/clients.ts'
 
 export type DaemonParts = {
   readonly about: About
@@ -53,7 +53,7 @@ export type DaemonParts = {
   readonly store: Store
   readonly breadcrumbs: BreadcrumbFolder
   readonly assembly: Assembly
-  readonly nodeAccess?: NodeAccess
+  readonly nodeAccess?: ClientsParts['nodeAccess']
   /** Loaded only where `pair` is configured. */
   readonly PairService?: typeof PairService
   /** Reads the configuration again; answers what is in force then, or why it is refused. */
@@ -117,7 +117,7 @@ export class RunningDaemon implements Daemon {
       probing: assembly.probing,
       queues: this.#queues,
       wakeOnLan: (to) => this.#wakeOnLan?.(to),
-      actions: { run: (action) => this.loaded.then(() => this.#services.ups.actions.run(action)) },
+      actions: { run: (action) => this.loaded.then(() => this.#services.run(action)) },
       updates: () => this.#services.updates,
       state: initialState(journal.load(), assembly.policy, clock.now()),
       onEvents: (event) => this.#publish(event),
@@ -274,7 +274,7 @@ export class RunningDaemon implements Daemon {
   }
 
   clusters(): readonly ClusterWatch[] {
-    return this.#services.proxmox.clusters()
+    return this.#services.clusters()
   }
 
   async audit(): Promise<readonly Finding[]> {

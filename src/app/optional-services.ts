@@ -5,23 +5,23 @@ import { failure } from '../core/result.ts'
 import { liveRun } from '../core/updates/live.ts'
 import type { PatchingService } from '../engine/patching/patching-service.ts'
 import type { UpdateLoop } from '../engine/updates/update-loop.ts'
+import type { Actions } from '../ports/actions.ts'
+import type { ClusterWatch } from '../ports/cluster.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
 import { ownAddresses } from './configuration/surroundings.ts'
 import type { ImageService } from './images/image-service.ts'
+import type { Clients, ClientsParts } from './proxmox/clients.ts'
 import type { ClusterService, ClusterServiceParts } from './proxmox/cluster-service.ts'
 import type { UpdateServiceParts } from './updates/update-service.ts'
 import type { UpsService } from './ups/ups-service.ts'
 
-type Parts = Omit<ClusterServiceParts, 'configuration' | 'patchRuns'> & Pick<UpdateServiceParts, 'order' | 'firing'>
-type Proxmox = Pick<
-  ClusterService,
-  'clusters' | 'shells' | 'hostOf' | 'nodeWatchdogs' | 'guestWatchdogs' | 'reboots' | 'stop'
->
-type Ups = Pick<UpsService, 'actions' | 'control' | 'use' | 'close'>
+type Parts = Omit<ClusterServiceParts, 'configuration' | 'patchRuns' | 'clients'> &
+  Pick<ClientsParts, 'nodeAccess'> &
+  Pick<UpdateServiceParts, 'order' | 'firing'>
+type Proxmox = Pick<ClusterService, 'hostOf' | 'nodeWatchdogs' | 'guestWatchdogs' | 'reboots' | 'stop'>
+type Ups = Pick<UpsService, 'control' | 'use' | 'close'>
 
 const NO_PROXMOX: Proxmox = {
-  clusters: () => [],
-  shells: () => [],
   hostOf: () => undefined,
   guestWatchdogs: () => undefined,
   nodeWatchdogs: () => undefined,
@@ -30,7 +30,6 @@ const NO_PROXMOX: Proxmox = {
 }
 
 const NO_UPS: Ups = {
-  actions: { run: async () => ({ outcome: 'failed', code: 'not-configured', sentence: 'No UPS is configured.' }) },
   control: undefined,
   use: async () => {},
   close: async () => {},
@@ -47,6 +46,7 @@ export class OptionalServices {
   updates: UpdateLoop | undefined
   #patching: PatchingService | undefined
   #proxmox: ClusterService | undefined
+  #clients: Clients | undefined
   #ups = NO_UPS
 
   constructor(parts: Parts, configuration: Configuration) {
@@ -61,6 +61,12 @@ export class OptionalServices {
   get ups(): Ups {
     return this.#ups
   }
+
+  clusters(): readonly ClusterWatch[] {
+    return this.#clients?.watches() ?? []
+  }
+
+  readonly run: Actions['run'] = async (action) => (await this.#loadClients()).actions.run(action)
 
   /** Imports what the configuration needs and starts nothing. Answers the function that puts it into effect. */
   async prepare(configuration: Configuration): Promise<() => Promise<void>> {
@@ -98,12 +104,8 @@ export class OptionalServices {
   /** It has no configuration: it is loaded when Ansible first calls, or where earlier runs are stored. */
   async patching(): Promise<Patching> {
     const { PatchingService } = await import('../engine/patching/patching-service.ts')
-    this.#patching ??= new PatchingService({
-      ...this.#parts,
-      ownAddresses,
-      watches: () => this.proxmox.clusters(),
-      hostOf: (cluster, node) => this.proxmox.hostOf(cluster, node),
-    })
+    const { watches, actions } = await this.#loadClients()
+    this.#patching ??= new PatchingService({ ...this.#parts, ownAddresses, watches, actions, hostOf: this.#hostOf })
     return this.#patching
   }
 
@@ -122,6 +124,16 @@ export class OptionalServices {
     this.#patching?.close()
     await this.ups.close()
     await this.proxmox.stop()
+    await this.#clients?.close()
+  }
+
+  readonly #hostOf = (cluster: string, node: string) => this.proxmox.hostOf(cluster, node)
+
+  async #loadClients(): Promise<Clients> {
+    if (this.#clients !== undefined) return this.#clients
+    const { Clients } = await import('./proxmox/clients.ts')
+    this.#clients ??= new Clients({ ...this.#parts, hostOf: this.#hostOf })
+    return this.#clients
   }
 
   /** A cluster that was removed may have left alerts to resolve, or a node watchdog that is still disarmed. */
@@ -135,32 +147,29 @@ export class OptionalServices {
 
   async #createProxmox(configuration: Configuration): Promise<ClusterService> {
     const { ClusterService } = await import('./proxmox/cluster-service.ts')
-    return new ClusterService({ ...this.#parts, configuration, patchRuns: () => this.patchRuns() })
+    const clients = await this.#loadClients()
+    return new ClusterService({ ...this.#parts, configuration, clients, patchRuns: () => this.patchRuns() })
   }
 
   /** A run that has outlived its configuration can still be aborted. */
   async #createUpdates({ updates }: Configuration): Promise<UpdateLoop | undefined> {
     if (updates === undefined && liveRun(this.#parts.state()) === undefined) return undefined
     const { createUpdateService } = await import('./updates/update-service.ts')
+    const clients = await this.#loadClients()
+    await clients.loadUpdaters()
     return createUpdateService({
       ...this.#parts,
       isPatching: () => this.patchRuns().some(({ state }) => state === 'running'),
       configuration: () => this.#configuration,
-      watches: () => this.proxmox.clusters(),
-      hostOf: (cluster, node) => this.proxmox.hostOf(cluster, node),
+      watches: clients.watches,
+      updaters: clients.updaters,
+      hostOf: this.#hostOf,
     })
   }
 
   async #createUps(): Promise<Ups> {
     const { UpsService } = await import('./ups/ups-service.ts')
-    const { clock, feed, state } = this.#parts
-    return new UpsService({
-      clock,
-      feed,
-      state,
-      watches: () => this.proxmox.clusters(),
-      shells: () => this.proxmox.shells(),
-      hostOf: (cluster, node) => this.proxmox.hostOf(cluster, node),
-    })
+    const { watches, shells } = await this.#loadClients()
+    return new UpsService({ ...this.#parts, watches, shells, hostOf: this.#hostOf })
   }
 }

@@ -7,7 +7,6 @@ import { USUAL_STATE_DIRECTORY } from '../config/locate.ts'
 import type { Problem } from '../config/problem.ts'
 import type { Http } from '../http/serve.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { NodeAccess } from '../ports/host-updater.ts'
 import { type BreadcrumbFolder, breadcrumbsIn } from '../store/breadcrumbs.ts'
 import type { StoreFailure } from '../store/failure.ts'
 import { acquireLock, type StateLock } from '../store/lock.ts'
@@ -21,6 +20,7 @@ import { assemble } from './assemble.ts'
 import { briefly, type ReadAgain } from './configuration/read-apart.ts'
 import { type Reassembled, RunningDaemon } from './daemon.ts'
 import { type Log, logEvent } from './log.ts'
+import type { ClientsParts } from './proxmox/clients.ts'
 import { SystemClock } from './system-clock.ts'
 
 export type StartOptions = {
@@ -30,7 +30,7 @@ export type StartOptions = {
   readonly clock: Clock
   readonly log: Log
   /** The lab passes its simulated nodes, so that the watchdog never runs ssh there. */
-  readonly nodeAccess?: NodeAccess
+  readonly nodeAccess?: ClientsParts['nodeAccess']
   readonly onFatal: (sentence: string) => void
 }
 

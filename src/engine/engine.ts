@@ -10,13 +10,13 @@ import { owesPower } from '../core/state/restart.ts'
 import type { Effect, Event, FoundBreadcrumb, Input, Order, ServiceChange, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { UpdateAction, UpdateOrder } from '../core/updates/types.ts'
+import type { Actions } from '../ports/actions.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { OrderAnswer } from '../ports/daemon.ts'
 import type { Breadcrumbs, Journal } from '../ports/journal.ts'
 import { type Leadership, notCopied, TERM_OVER } from '../ports/pair.ts'
 import type { Probing } from '../ports/probe.ts'
 import type { UpdatesPart } from '../ports/updates.ts'
-import type { PlanActions } from '../ports/ups.ts'
 import type { DeviceQueues } from './device-queues.ts'
 import { Memory } from './memory.ts'
 import { WakeTimer } from './wake-timer.ts'
@@ -27,8 +27,7 @@ export type EngineParts = {
   readonly breadcrumbs: Breadcrumbs
   readonly probing: Probing
   readonly queues: DeviceQueues
-  /** Missing where no UPS is configured. */
-  readonly actions?: PlanActions
+  readonly actions?: Pick<Actions, 'run'>
   /** Answers undefined until rolling updates are configured and loaded. */
   readonly updates?: () => UpdatesPart | undefined
   /** Sends one magic packet. Never rejects. */
@@ -286,11 +285,10 @@ export class Engine {
   }
 
   async #run(action: PlanAction | UpdateAction): Promise<ActionResult> {
-    const { actions, updates, leadership } = this.#parts
+    const { actions, leadership } = this.#parts
     const permit = leadership && (await leadership.permit())
     if (permit?.ok === false) return notDone(permit.code, permit.sentence)
-    const running = 'work' in action ? updates?.()?.run(action) : actions?.run(action)
-    return running ?? notDone('not-configured', 'Nothing is configured that could carry out this action.')
+    return actions?.run(action) ?? notDone('not-configured', 'Nothing is configured that could carry out this action.')
   }
 
   /** Like an ON, it waits for no disk. */

@@ -1,4 +1,3 @@
-import type { ClusterAction } from '../core/cluster/actions.ts'
 import type { GuestLook } from '../core/cluster/missed-starts.ts'
 import type { ApiFailure, ClusterViews, Section, StorageStatus } from '../core/cluster/types.ts'
 import type { GuestSnapshot, StoredBackup } from '../core/patching/restore-point.ts'
@@ -38,19 +37,12 @@ export type HistoryQuery = {
 
 export type TaskEnd = { readonly upid: string; readonly exitStatus: string; readonly ok: boolean }
 
-/** With the end of its task where the action is waited for: starting and stopping a guest. */
-export type ActOutcome = ApiOutcome<TaskEnd | undefined>
-
 export type GuestPlace = { readonly type: 'qemu' | 'lxc'; readonly vmid: number; readonly node: string }
 
-/** The snapshots and backups of one guest. A change answers when its task has ended. */
+/** The snapshots and backups of one guest. */
 export interface RestorePoints {
   snapshots(): Promise<ApiOutcome<readonly GuestSnapshot[]>>
   backups(): Promise<ApiOutcome<readonly StoredBackup[]>>
-  take(snapshot: string, description: string): Promise<ApiOutcome<TaskEnd>>
-  remove(snapshot: string): Promise<ApiOutcome<TaskEnd>>
-  /** Starts the guest afterwards. */
-  rollBack(snapshot: string): Promise<ApiOutcome<TaskEnd>>
 }
 
 export type CallStat = {
@@ -69,7 +61,7 @@ export type EndpointState = {
   readonly lastError?: { readonly code: ApiFailure; readonly sentence: string }
 }
 
-/** One Proxmox cluster: what is seen of it, and the few things that may be asked of it. Nothing here throws. */
+/** One Proxmox cluster: what is seen of it, and what can be read from it. Nothing here throws. */
 export interface ClusterWatch {
   readonly cluster: string
   /** How often what changes fast is read, by which others judge what is stale. 15 s where it is missing. */
@@ -105,7 +97,5 @@ export interface ClusterWatch {
   explainTask?(upid: string, status: string, signal?: AbortSignal): Promise<string>
   restorePoints?(guest: GuestPlace, signal?: AbortSignal): RestorePoints
 
-  /** Carries out an action through the API. One of several calls stops at the first that fails. */
-  act(action: ClusterAction, signal?: AbortSignal): Promise<ActOutcome>
   close(): Promise<void>
 }

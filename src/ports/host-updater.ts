@@ -1,8 +1,8 @@
 import type { Result } from '../core/result.ts'
-import type { HostAction, HostFacts, PendingUpgrade } from '../core/updates/host.ts'
-import type { NodeShell, ShellFailure } from './node-shell.ts'
+import type { HostFacts, PendingUpgrade } from '../core/updates/host.ts'
+import type { ShellFailure } from './node-shell.ts'
 
-/** Updates the nodes of one cluster from inside. Nothing here throws; every call has a deadline of its own. */
+/** Inspects the nodes of one cluster for updates. Nothing here throws; every call has a deadline of its own. */
 export interface HostUpdater {
   readonly cluster: string
   /** Changes nothing. `unit`: the upgrade to report on. Ends within a minute. */
@@ -17,12 +17,4 @@ export interface HostUpdater {
     securityOnly: boolean,
     signal?: AbortSignal,
   ): Promise<Result<{ pending: PendingUpgrade }, ShellFailure>>
-  /** Ends within three minutes. */
-  act(node: string, action: HostAction, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
-}
-
-/** Takes the place of SSH for every cluster that has `ssh` configured. Only the lab provides one. */
-export interface NodeAccess {
-  updater(cluster: string): HostUpdater
-  shell(cluster: string): NodeShell
 }

@@ -33,5 +33,4 @@ export interface NodeShell {
   /** Whether the node can be looked at from inside at all. */
   reaches(node: string): boolean
   look(node: string, signal?: AbortSignal): Promise<Result<{ facts: InsideFacts }, ShellFailure>>
-  act(node: string, act: NodeAct, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
 }

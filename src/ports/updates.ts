@@ -1,8 +1,7 @@
-import type { ActionResult } from '../core/cluster/actions.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { Slice } from '../core/state/decide.ts'
 import type { UpdateForecast } from '../core/updates/forecast/types.ts'
-import type { RunOptions, UpdateAction, UpdateOrder } from '../core/updates/types.ts'
+import type { RunOptions, UpdateOrder } from '../core/updates/types.ts'
 import type { OrderAnswer } from './daemon.ts'
 
 export type PlanAnswer = Result<{ forecast: UpdateForecast }, CodedFailure>
@@ -20,6 +19,4 @@ export interface UpdatesControl {
 /** What the engine needs for updates, once that code is loaded. */
 export interface UpdatesPart {
   readonly step: Slice
-  /** Never throws; ends by the action's limit. */
-  run(action: UpdateAction): Promise<ActionResult>
 }

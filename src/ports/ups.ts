@@ -1,4 +1,3 @@
-import type { ActionResult, PlanAction } from '../core/cluster/actions.ts'
 import type { UpsReading } from '../core/ups/battery/reading.ts'
 
 export type UpsAnswer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
@@ -41,9 +40,4 @@ export interface UpsControl extends Pick<UpsWatch, 'variables' | 'commands' | 'c
   look(): void
   /** Checks on the real systems whether each part of the plan could be done, and changes nothing. */
   rehearse(): Promise<readonly RehearsedPart[]>
-}
-
-/** Carries out what the plan for a power failure asks of the world. Never throws; ends by the action's limit. */
-export interface PlanActions {
-  run(action: PlanAction): Promise<ActionResult>
 }

@@ -1,5 +1,5 @@
 import type { ApiFailure } from '../core/cluster/types.ts'
-import type { GuestBoot, GuestInspection, VmSample, WatchdogDevice, WatchdogSettings } from '../core/guests/types.ts'
+import type { GuestBoot, GuestInspection, VmSample, WatchdogSettings } from '../core/guests/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 
 export type Vm = { readonly node: string; readonly vmid: number }
@@ -11,24 +11,16 @@ export type Vm = { readonly node: string; readonly vmid: number }
 export type VmFailure = ApiFailure | 'agent-no-reply' | 'agent-error' | 'agent-missing'
 export type VmOutcome<T = unknown> = Result<{ value: T }, CodedFailure<VmFailure>>
 
-/** The VMs of one cluster and their agents. Nothing here throws, and no call that may have arrived is repeated. */
+/** Reads the VMs of one cluster and asks their agents. Nothing here throws, and no call that may have arrived is repeated. */
 export interface VmApi {
   /** All VMs of a node, in one call. */
   samples(node: string): Promise<VmOutcome<readonly VmSample[]>>
   sample(vm: Vm): Promise<VmOutcome<VmSample>>
   settings(vm: Vm): Promise<VmOutcome<WatchdogSettings>>
-  /** Without a device it is removed. */
-  setWatchdog(vm: Vm, device: WatchdogDevice | undefined): Promise<VmOutcome>
-  /** Succeeds once its task has. */
-  reset(vm: Vm): Promise<VmOutcome>
   ping(vm: Vm): Promise<VmOutcome>
   /** `debian`, `mswindows`. */
   systemId(vm: Vm): Promise<VmOutcome<string>>
   /** Only reads files. `known` saves reading again what cannot change within a boot. */
   boot(vm: Vm, known?: GuestBoot): Promise<VmOutcome<GuestBoot>>
   inspect(vm: Vm): Promise<VmOutcome<GuestInspection>>
-  /** Makes the guest's systemd feed the watchdog. */
-  setUpFeeding(vm: Vm): Promise<VmOutcome>
-  /** Panics the guest's kernel, which reboots by itself after `fallbackS` if nothing resets it. */
-  hang(vm: Vm, fallbackS: number): Promise<VmOutcome>
 }

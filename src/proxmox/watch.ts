@@ -2,16 +2,8 @@ import type { ClusterAction } from '../core/cluster/actions.ts'
 import type { ClusterViews, Section } from '../core/cluster/types.ts'
 import { failure } from '../core/result.ts'
 import type { Clock } from '../ports/clock.ts'
-import type {
-  ApiOutcome,
-  CallStat,
-  ClusterWatch,
-  EndpointState,
-  GuestPlace,
-  HistoryQuery,
-  JournalQuery,
-} from '../ports/cluster.ts'
-import type { Gate } from '../ports/pair.ts'
+import type { ApiOutcome, CallStat, EndpointState, GuestPlace, HistoryQuery, JournalQuery } from '../ports/cluster.ts'
+import type { WritableCluster } from '../ports/write-access.ts'
 import { type CallOutcome, Endpoint } from './api/endpoint.ts'
 import { Slots } from './api/slots.ts'
 import { act } from './asking/actions.ts'
@@ -38,25 +30,22 @@ export type WatchParts = {
   readonly clock: Clock
   /** 0 to 1: so that the nodes are not asked all at once. */
   readonly random: () => number
-  /** Asked before each action, where several instances run. */
-  readonly gate?: Gate
 }
 
 /** Calls at a time over all endpoints: never so few that some that hang could keep the others waiting. */
 const CALLS_PER_ENDPOINT = 4
 
 /** Begins to watch a cluster at once. Nothing of it is left after `close`. */
-export function watchCluster(settings: ProxmoxSettings, parts: WatchParts): ClusterWatch {
+export function watchCluster(settings: ProxmoxSettings, parts: WatchParts): WritableCluster {
   const watch = new Watch(settings, parts)
   watch.start()
   return watch
 }
 
-class Watch implements ClusterWatch {
+class Watch implements WritableCluster {
   readonly cluster: string
   readonly pollMs: number
   readonly #clock: Clock
-  readonly #gate: Gate | undefined
   readonly #pollers: readonly EndpointPoller[]
   readonly #listeners = new Set<() => void>()
   readonly #asking: ClusterAsk
@@ -64,8 +53,7 @@ class Watch implements ClusterWatch {
   #standing: Standing | undefined
   #askedOnce: EndpointPoller | undefined
 
-  constructor(settings: ProxmoxSettings, { clock, random, gate }: WatchParts) {
-    this.#gate = gate
+  constructor(settings: ProxmoxSettings, { clock, random }: WatchParts) {
     this.cluster = settings.cluster
     this.#clock = clock
     this.pollMs = settings.pollMs
@@ -158,9 +146,7 @@ class Watch implements ClusterWatch {
     return explainTask(this.#asking, upid, status, signal)
   }
 
-  async act(action: ClusterAction, signal?: AbortSignal) {
-    const permit = this.#gate && (await this.#gate.permit())
-    if (permit?.ok === false) return { ...permit, code: 'aborted' as const }
+  act(action: ClusterAction, signal?: AbortSignal) {
     return act(this.#asking, action, signal)
   }
 

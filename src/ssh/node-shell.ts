@@ -1,6 +1,6 @@
 import { parseInside } from '../core/node-watchdog/inside.ts'
-import type { NodeAct, NodeShell } from '../ports/node-shell.ts'
-import type { Gate } from '../ports/pair.ts'
+import type { NodeAct } from '../ports/node-shell.ts'
+import type { WritableShell } from '../ports/write-access.ts'
 import { ACT_SCRIPTS } from './act-scripts.ts'
 import { LOOK_SCRIPT } from './look-script.ts'
 import { addressOf, runScript, unexpectedOutput } from './run-script.ts'
@@ -10,8 +10,6 @@ export type ShellParts = {
   /** Of OpenSSH: a path, or a name in the PATH. */
   readonly program?: string
   readonly timeoutMs?: number
-  /** Asked before each action, where several instances run. */
-  readonly gate?: Gate
 }
 
 const LOOK_MS = 20_000
@@ -19,11 +17,22 @@ const LOOK_MS = 20_000
 const ACT_MS = 120_000
 
 /** OpenSSH as a supervised child: one connection a question. */
-export function createNodeShell(cluster: string, settings: SshSettings, parts: ShellParts = {}): NodeShell {
+export function createNodeShell(cluster: string, settings: SshSettings, parts: ShellParts = {}): WritableShell {
   return new Shell(cluster, settings, parts)
 }
 
-class Shell implements NodeShell {
+/** SSH knows addresses by the names of hosts, while the callers of a shell name nodes. */
+export function byNodeName(shell: WritableShell, hostOf: (node: string) => string | undefined): WritableShell {
+  const nameOf = (node: string) => hostOf(node) ?? `node ${node}`
+  return {
+    cluster: shell.cluster,
+    reaches: (node) => shell.reaches(nameOf(node)),
+    look: (node, signal) => shell.look(nameOf(node), signal),
+    act: (node, act, signal) => shell.act(nameOf(node), act, signal),
+  }
+}
+
+class Shell implements WritableShell {
   readonly cluster: string
   readonly #settings: SshSettings
   readonly #parts: ShellParts
@@ -46,8 +55,6 @@ class Shell implements NodeShell {
   }
 
   async act(node: string, act: NodeAct, signal?: AbortSignal) {
-    const permit = this.#parts.gate && (await this.#parts.gate.permit())
-    if (permit?.ok === false) return { ...permit, code: 'aborted' as const, mayHaveHappened: false }
     const outcome = await this.#run(node, ACT_SCRIPTS[act], ACT_MS, signal)
     if (!outcome.ok) return outcome
     return outcome.stdout.trimEnd().endsWith('done') ? { ok: true as const } : unexpectedOutput(node)

@@ -3,8 +3,8 @@ import { SystemClock } from '../../src/app/system-clock.ts'
 import type { AddressedAction } from '../../src/core/cluster/actions.ts'
 import { OLD_CEPH_FLAGS } from '../../src/core/ups/ha/ceph-flags.ts'
 import { DisarmService, journalDisarms } from '../../src/engine/node-watchdog/disarm-service.ts'
+import { runnerOn } from '../../src/engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
-import { ActionRunner } from '../../src/engine/ups/action-runner.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../src/lab/world/index.ts'
@@ -34,7 +34,7 @@ async function site(over: Partial<ClusterSpec> = {}) {
   const watch = watchCluster(settings, { clock, random: () => 0 })
   cleanup.push(() => watch.close())
   await expect.poll(() => Object.keys(watch.views().views).length).toBe(nodes.length)
-  const actions = new ActionRunner({
+  const actions = runnerOn({
     clock,
     watches: () => [watch],
     shells: () => [],
@@ -56,6 +56,7 @@ test.each([
     const disarms = new DisarmService({
       clock,
       store: journalDisarms(journal),
+      actions: runnerOn({ clock, watches: () => [watch] }),
       watches: () => [watch],
       shells: () => [],
       report: (_row, sentence, kind) => events.push(`${kind}: ${sentence}`),

@@ -6,6 +6,7 @@ import { DeviceQueues } from '../../src/engine/device-queues.ts'
 import { Engine } from '../../src/engine/engine.ts'
 import { FakeBreadcrumbs, FakeJournal, FakeProbing } from '../../src/engine/testing/fakes.ts'
 import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
+import { runnerOn } from '../../src/engine/testing/runner.ts'
 import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
@@ -65,17 +66,22 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
     queues: new DeviceQueues([], clock),
     state: initialState(EMPTY_SNAPSHOT, policy, clock.now()),
     updates: () => loop,
+    actions: { run: (action) => runner.run(action) },
     onEvents: () => {},
   })
   const runs = () => Object.values(engine.state.updateRuns)
   const isActing = () => runs().some(({ lastAction }) => lastAction !== undefined && lastAction.result === undefined)
-  const loop = new UpdateLoop({
+  const shared = {
     clock: clockOf(30_000, isActing),
     state: () => engine.state,
-    feed: (input) => engine.feed(input),
-    order: (order) => engine.orderUpdate(order),
     watches: () => [watch],
     updaters: () => [updater],
+  }
+  const runner = runnerOn(shared)
+  const loop = new UpdateLoop({
+    ...shared,
+    feed: (input) => engine.feed(input),
+    order: (order) => engine.orderUpdate(order),
     hostOf: (_cluster, node) => node,
     ownAddresses: () => [],
     isPatching: () => false,

@@ -8,6 +8,7 @@ import { GuestCommands } from '../../src/engine/guests/commands.ts'
 import { GuestMonitor } from '../../src/engine/guests/monitor.ts'
 import type { GuestParts } from '../../src/engine/guests/parts.ts'
 import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
+import { runnerOn } from '../../src/engine/testing/runner.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
@@ -60,10 +61,16 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     core.pass(ms)
     lab.catchUp()
   }
+  const clock = { pace: 1, now: () => core.now, sleep: advance }
+  const vms = watch.vms!(signal)
+  // The runner gets the same object as the monitor, so that tests can observe its calls.
+  const watches = () => [Object.assign(watch, { vms: () => vms })]
+  const runner = runnerOn({ clock, watches, state: () => core.state, gate: spec.parts?.gate })
   const parts: GuestParts = {
-    clock: { pace: 1, now: () => core.now, sleep: advance },
+    clock,
     watch,
-    vms: watch.vms!(signal),
+    vms,
+    act: (purpose, { node, vmid }, work) => runner.perform({ purpose, cluster: 'main', work: { ...work, node, vmid } }),
     model: () => judgeCluster(watch.views(), core.now),
     intervalMs: INTERVAL_MS,
     journal: store,

@@ -1,6 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ImageService } from '../../src/app/images/image-service.ts'
-import { Disclosed } from '../../src/config/secret.ts'
 import { decidePaired } from '../../src/core/pair/decide.ts'
 import { decodeRow, encodeRow } from '../../src/core/pair/pair-time.ts'
 import type { Sightings } from '../../src/core/pair/types.ts'
@@ -18,10 +17,9 @@ import { alertUpdate } from '../../src/engine/testing/alert-samples.ts'
 import { MemoryAlertStore } from '../../src/engine/testing/alert-store.ts'
 import { FakeBreadcrumbs, FakeJournal, FakeProbing, POLICY } from '../../src/engine/testing/fakes.ts'
 import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
+import { runnerOn } from '../../src/engine/testing/runner.ts'
 import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
 import { type Permit, TERM_OVER } from '../../src/ports/pair.ts'
-import { watchCluster } from '../../src/proxmox/watch.ts'
-import { createNodeShell } from '../../src/ssh/node-shell.ts'
 import { UpdatingDaemon } from '../faces/updating-daemon.ts'
 
 // Every way to act other than by a power device; those are in test/sim/pair.
@@ -46,7 +44,7 @@ test.each([
     state: initialState(EMPTY_SNAPSHOT, POLICY, clock.now()),
     onEvents: () => {},
     actions: { run },
-    updates: () => ({ run, step: () => {} }),
+    updates: () => ({ step: () => {} }),
     wakeOnLan: run,
     leadership: {
       term: {},
@@ -74,18 +72,15 @@ test.each([
 })
 
 test('a follower asks neither Proxmox nor a node to act', async () => {
-  const auth = { kind: 'token', id: 'a@pve!b', secret: new Disclosed('c') } as const
-  const settings = { cluster: 'main', endpoints: [], auth, pollMs: 15_000, timeoutMs: 1_000 }
-  const watch = watchCluster(settings, { clock: new ManualClock(), random: () => 0, gate: FOLLOWER })
-  onTestFinished(() => watch.close())
-  const shell = createNodeShell(
-    'main',
-    { user: 'root', port: 22, keyFile: '', knownHostsFile: '', addresses: {} },
-    { gate: FOLLOWER },
-  )
-  const refused = { ok: false, sentence: TERM_OVER.sentence }
-  expect(await watch.act({ do: 'start-guest', guest: 'qemu/100', node: 'pve1' })).toMatchObject(refused)
-  expect(await shell.act('pve1', 'shut-down')).toMatchObject({ ...refused, mayHaveHappened: false })
+  const client = { cluster: 'main', reaches: () => true, act: vi.fn() }
+  const clients = () => [client as never]
+  const runner = runnerOn({ clock: new ManualClock(), gate: FOLLOWER, watches: clients, shells: clients })
+  const refused = { outcome: 'failed', code: 'not-leader', sentence: TERM_OVER.sentence }
+  const start = { do: 'start-guest', guest: 'qemu/100', node: 'pve1' } as const
+  expect(await runner.perform({ purpose: 'missed-start', cluster: 'main', work: start })).toEqual(refused)
+  const stop = { do: 'on-node', node: 'pve1', act: 'stop-mux' } as const
+  expect(await runner.perform({ purpose: 'disarm', cluster: 'main', work: stop })).toEqual(refused)
+  expect(client.act).not.toHaveBeenCalled()
 })
 
 test.each([

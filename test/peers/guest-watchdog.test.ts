@@ -10,6 +10,7 @@ import { failure } from '../../src/core/result.ts'
 import { GuestCommands } from '../../src/engine/guests/commands.ts'
 import { GuestMonitor } from '../../src/engine/guests/monitor.ts'
 import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
+import { runnerOn } from '../../src/engine/testing/runner.ts'
 import type { ClusterAsk } from '../../src/proxmox/asking/ask-cluster.ts'
 import { GuestAgent } from '../../src/proxmox/guests/agent.ts'
 import { hangScript, INSPECT_SCRIPT } from '../../src/proxmox/guests/linux.ts'
@@ -50,10 +51,13 @@ function watching(cluster: ClusterAsk, qmp: QemuSocket, watchdog: string) {
   })
   const unavailable = async () => failure('not-supported', '')
   const expiries: string[] = []
+  const vms = createVmApi(cluster, signal)
+  const runner = runnerOn({ clock: cluster.clock, watches: () => [{ cluster: 'home', vms: () => vms } as never] })
   const monitor = new GuestMonitor({
     clock: cluster.clock,
     watch: { cluster: 'home', refresh: async () => {}, lookAtGuest: unavailable, permissions: unavailable },
-    vms: createVmApi(cluster, signal),
+    vms,
+    act: (purpose, { node, vmid }, work) => runner.perform({ purpose, cluster: 'home', work: { ...work, node, vmid } }),
     model: () => judgeCluster(views, NOW),
     intervalMs: 30_000,
     journal: new MemoryServiceJournal(),

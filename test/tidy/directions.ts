@@ -31,6 +31,13 @@ const LEAVES = [
   'nut/protocol.ts',
 ]
 
+/** Importing one of these gives write access to Proxmox or SSH: their types, the runner's constructor, or a client. */
+const WRITE_ACCESS = /^(?:ports\/write-access\.ts|engine\/actions\/|(?:proxmox|ssh)\/(?!settings\.ts))/
+/** The runner, the clients themselves, their stand-ins, and the one file that connects them in the daemon. */
+const WRITERS = /^(?:engine\/actions\/|proxmox\/|ssh\/|lab\/|app\/proxmox\/clients\.ts$)|\/testing\//
+/** These files serve commands that a person runs outside the daemon. */
+const OFFLINE = /^app\/(?:node-package\/|proxmox\/(?:audit-offline|check|check-endpoint)\.ts$)/
+
 /** The specifiers that a source file imports or re-exports from, types included. */
 export function importsOf(source: string): string[] {
   const code = source.replace(/\/\*[\s\S]*?\*\//g, '').replace(/^\s*\/\/.*$/gm, '')
@@ -52,6 +59,9 @@ export function forbidden(path: string, specifier: string): string | undefined {
   if (target.startsWith('../')) return 'src imports nothing outside itself'
   // Fixtures start from the defaults of the schema, so that none has to list every key.
   if (own.includes('/testing/') && target === 'config/testing/defaults.ts') return undefined
+  if (WRITE_ACCESS.test(target) && !WRITERS.test(own) && !OFFLINE.test(own)) {
+    return 'only the runner in engine/actions/ has write access to Proxmox and SSH'
+  }
   const to = part(target)
   if (to === from) return undefined
   if (to === 'main.ts') return 'nothing imports main'

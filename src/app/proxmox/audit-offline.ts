@@ -3,11 +3,11 @@ import { audit } from '../../core/audit/audit.ts'
 import type { Finding } from '../../core/audit/types.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import { watchCluster } from '../../proxmox/watch.ts'
-import { createNodeShell } from '../../ssh/node-shell.ts'
+import { byNodeName, createNodeShell } from '../../ssh/node-shell.ts'
 import { SystemClock } from '../system-clock.ts'
 import { configuredClusters } from './configured.ts'
 import { gatherAudit } from './gather-audit.ts'
-import { byNodeName, HostMatching } from './host-matching.ts'
+import { HostMatching } from './host-matching.ts'
 
 const LIMIT_MS = 20_000
 const STEP_MS = 200

@@ -18,19 +18,16 @@ import { RebootWatch } from '../../engine/reboots/reboot-watch.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { StoredEvent } from '../../ports/daemon.ts'
 import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
-import type { NodeAccess } from '../../ports/host-updater.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
 import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
-import type { NodeShell } from '../../ports/node-shell.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
 import type { Gate } from '../../ports/pair.ts'
 import type { PatchRuns } from '../../ports/patching.ts'
 import type { RebootsAnswer } from '../../ports/reboots.ts'
-import { watchCluster } from '../../proxmox/watch.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
+import type { Clients } from './clients.ts'
 import { type ConfiguredCluster, configuredClusters } from './configured.ts'
 import { gatherAudit } from './gather-audit.ts'
 import { GuestService } from './guest-service.ts'
@@ -42,7 +39,7 @@ export type ClusterServiceParts = {
   readonly clock: Clock
   readonly configuration: Configuration
   readonly tails: JournalTails
-  readonly nodeAccess?: NodeAccess
+  readonly clients: Clients
   /** Missing on an instance that runs alone. */
   readonly gate?: Gate
   /** Where the small durable records are. */
@@ -60,7 +57,7 @@ export type ClusterServiceParts = {
 /** The Proxmox clusters of the configuration: asked, judged, their reboots explained; rebuilt where it changes. */
 export class ClusterService {
   readonly #parts: ClusterServiceParts
-  readonly #watches: Watches
+  readonly #clients: Clients
   /** Made with the first watches: a monitor without clusters would end what an earlier process began about them. */
   #disarms: ClusterMonitor | undefined
   readonly #clues: NodeClues
@@ -73,11 +70,11 @@ export class ClusterService {
   #reboots: RebootWatch | undefined
 
   constructor(parts: ClusterServiceParts) {
-    const { clock, configuration, tails, log } = parts
+    const { clock, configuration, tails, log, clients } = parts
     this.#parts = parts
     this.#configuration = configuration
     this.#clusters = configuredClusters(configuration)
-    this.#watches = new Watches(clock, parts.gate)
+    this.#clients = parts.clients
     this.#clues = new NodeClues(clock)
     this.#matching = new HostMatching(clock, () => this.#configuration)
     this.#guests = new GuestService({
@@ -86,21 +83,17 @@ export class ClusterService {
       hostOf: (cluster, node) => this.hostOf(cluster, node),
     })
     this.#netconsole = new NetconsoleService({ clock, tails, log })
-    this.#nodeWatchdogs = new NodeWatchdogService({
-      ...parts,
-      watches: () => this.#watches.all(),
-      hostOf: (cluster, node) => this.hostOf(cluster, node),
-    })
+    const { watches, shells, actions } = clients
+    this.#nodeWatchdogs = new NodeWatchdogService({ ...parts, watches, shells, actions })
   }
 
   async start(): Promise<void> {
-    this.#watches.use(this.#clusters)
+    this.#clients.use(this.#clusters)
     this.#disarms = this.#newMonitor()
     this.#disarms.start()
-    await this.#guests.use(this.#watches.all())
+    await this.#guests.use(this.#clients.watches())
     this.#reboots = this.#rebootWatch()
     this.#reboots.start()
-    this.#nodeWatchdogs.use(this.#clusters)
     this.#nodeWatchdogs.followRole()
     await this.#netconsole.use(this.#configuration)
   }
@@ -108,11 +101,10 @@ export class ClusterService {
   async reconfigure(configuration: Configuration): Promise<void> {
     this.#configuration = configuration
     this.#clusters = configuredClusters(configuration)
-    const gone = this.#watches.use(this.#clusters)
-    this.#nodeWatchdogs.use(this.#clusters)
+    const gone = this.#clients.use(this.#clusters)
     await this.#reboots?.stop()
     await this.#disarms?.reconfigure(this.#monitoredClusters())
-    await this.#guests.use(this.#watches.all())
+    await this.#guests.use(this.#clients.watches())
     await Promise.all(gone.map((watch) => watch.close()))
     this.#reboots = this.#rebootWatch()
     this.#reboots.start()
@@ -123,7 +115,6 @@ export class ClusterService {
     const { disarms } = this.#nodeWatchdogs
     await Promise.all([this.#reboots?.stop(), this.#disarms?.close(), this.#netconsole.close(), disarms.stop()])
     await this.#guests.stop()
-    await this.#watches.close()
   }
 
   /** What was said to the core in another role was not kept, and is said again. */
@@ -131,15 +122,6 @@ export class ClusterService {
     this.#guests.roleChanged()
     this.#nodeWatchdogs.followRole()
     void this.#disarms?.reconfigure(this.#monitoredClusters())
-  }
-
-  clusters(): readonly ClusterWatch[] {
-    return this.#watches.all()
-  }
-
-  /** Where nodes may be acted upon from inside. */
-  shells(): readonly NodeShell[] {
-    return this.#nodeWatchdogs.shells
   }
 
   reboots(node: string, boot?: number): Promise<RebootsAnswer> {
@@ -157,13 +139,13 @@ export class ClusterService {
 
   /** Looks now. */
   async audit(): Promise<readonly Finding[]> {
-    const { shells, disarms } = this.#nodeWatchdogs
+    const { disarms } = this.#nodeWatchdogs
     return audit(
       await gatherAudit({
         configuration: this.#configuration,
         clock: this.#parts.clock,
-        watches: this.#watches.all(),
-        shells,
+        watches: this.#clients.watches(),
+        shells: this.#clients.shells(),
         matching: this.#matching,
         disarmed: disarms.rows(),
         guestTracks: (cluster) => this.#guests.monitorOf(cluster)?.tracks.all,
@@ -185,6 +167,7 @@ export class ClusterService {
         ownAddresses,
         hostsInHands: () => hostsInHands(state()),
         powerFailure: (cluster) => powerPlanAtWork(state(), cluster),
+        actions: this.#clients.actions,
         holdsGuests: (cluster, node) =>
           holdsOn(state(), 'missed-start', { node, host: this.hostOf(cluster, node) }, clock.now()).length > 0,
         clues: (cluster) => this.#clues.of(cluster),
@@ -196,7 +179,7 @@ export class ClusterService {
 
   #monitoredClusters() {
     return this.#clusters.flatMap(({ settings, features }) => {
-      const watch = this.#watches.of(settings.cluster)
+      const watch = this.#clients.watchOf(settings.cluster)
       if (watch === undefined) return []
       const leads = this.#parts.gate?.refusal() === undefined
       return [{ watch, pollMs: settings.pollMs, startMissed: leads && features.includes('start-missed') }]
@@ -210,7 +193,7 @@ export class ClusterService {
       tails,
       log,
       clusters: this.#clusters.flatMap(({ settings, features }) => {
-        const watch = this.#watches.of(settings.cluster)
+        const watch = this.#clients.watchOf(settings.cluster)
         if (watch === undefined) return []
         const hostOf = (node: string) => this.hostOf(settings.cluster, node)
         return [{ watch, journals: features.includes('journals'), hostOf }]
@@ -253,7 +236,7 @@ export class ClusterService {
 
   /** Our name of a node. */
   hostOf(cluster: string, node: string): string | undefined {
-    return this.#matching.hostOf(cluster, node, this.#watches.of(cluster)?.views())
+    return this.#matching.hostOf(cluster, node, this.#clients.watchOf(cluster)?.views())
   }
 
   #history(window: RebootWindow): readonly Event[] {
@@ -263,50 +246,6 @@ export class ClusterService {
 
 function hostsInHands(state: State): readonly string[] {
   return state.policy.hosts.filter((host) => isInHands(state, host)).map(({ name }) => name)
-}
-
-/** One watch for each configured cluster. A reload leaves those alone whose settings stay. */
-class Watches {
-  readonly #clock: Clock
-  readonly #gate: Gate | undefined
-  #watches = new Map<string, { readonly watch: ClusterWatch; readonly settings: string }>()
-
-  constructor(clock: Clock, gate: Gate | undefined) {
-    this.#gate = gate
-    this.#clock = clock
-  }
-
-  /** Answers those that are of no use any more, for the caller to close. */
-  use(clusters: readonly ConfiguredCluster[]): readonly ClusterWatch[] {
-    const before = this.#watches
-    const kept = new Set<ClusterWatch>()
-    this.#watches = new Map(
-      clusters.map(({ settings }) => {
-        // Secrets are in it by reference, so a secret that was changed in its file takes effect by itself.
-        const text = JSON.stringify(settings)
-        const known = before.get(settings.cluster)
-        const watch =
-          known?.settings === text
-            ? known.watch
-            : watchCluster(settings, { clock: this.#clock, random: Math.random, gate: this.#gate })
-        kept.add(watch)
-        return [settings.cluster, { watch, settings: text }]
-      }),
-    )
-    return [...before.values()].map(({ watch }) => watch).filter((watch) => !kept.has(watch))
-  }
-
-  of(cluster: string): ClusterWatch | undefined {
-    return this.#watches.get(cluster)?.watch
-  }
-
-  all(): readonly ClusterWatch[] {
-    return [...this.#watches.values()].map(({ watch }) => watch)
-  }
-
-  async close(): Promise<void> {
-    await Promise.all(this.all().map((watch) => watch.close()))
-  }
 }
 
 type Fence = NonNullable<Clues['fences']>[string]

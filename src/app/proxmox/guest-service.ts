@@ -13,7 +13,10 @@ import { icmp } from '../../probes/icmp.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import type { ClusterServiceParts } from './cluster-service.ts'
 
-type Parts = Pick<ClusterServiceParts, 'clock' | 'write' | 'feed' | 'state' | 'log' | 'gate' | 'patchRuns'> & {
+type Parts = Pick<
+  ClusterServiceParts,
+  'clock' | 'write' | 'feed' | 'state' | 'log' | 'gate' | 'patchRuns' | 'clients'
+> & {
   readonly configuration: () => Configuration
   readonly hostOf: (cluster: string, node: string) => string | undefined
 }
@@ -69,7 +72,7 @@ export class GuestService {
   }
 
   #start(watch: ClusterWatch): void {
-    const { clock, state, configuration, hostOf, patchRuns } = this.#parts
+    const { clock, state, configuration, hostOf, patchRuns, clients } = this.#parts
     const { cluster, pollMs = USUAL_POLL_MS } = watch
     const stopping = new AbortController()
     const { signal } = stopping
@@ -96,6 +99,10 @@ export class GuestService {
       recovery: () => configuration().proxmox.find((each) => each.cluster === cluster && each.recover)?.recovery,
       probe: (guest, known) => this.#probes.probe(guest, known, signal),
       siteHold: (guest) => siteHold(state(), targetOf(guest), clock.now()),
+      act(purpose, guest, change) {
+        const work = { ...change, node: guest.node, vmid: guest.vmid }
+        return clients.actions.perform({ purpose, cluster, work, target: targetOf(guest) }, signal)
+      },
     })
     const ended = monitor.run()
     const stop = () => {

@@ -3,7 +3,9 @@ import { sharedNodeFindings } from '../../config/schema/hosts.ts'
 import { lab } from '../../core/cluster/testing/lab.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
-import { byNodeName, HostMatching } from './host-matching.ts'
+import type { WritableShell } from '../../ports/write-access.ts'
+import { byNodeName } from '../../ssh/node-shell.ts'
+import { HostMatching } from './host-matching.ts'
 
 const attic = { name: 'attic', address: 'attic.example', cluster: 'home', levels: [] }
 const site = {
@@ -33,7 +35,7 @@ it('sends an SSH action for a node to its host, and not to a host that only has 
     async () => [],
   )
   const look = vi.fn<NodeShell['look']>()
-  const inner: NodeShell = { cluster: 'home', reaches: (name) => name === 'pve1', look, act: vi.fn() }
+  const inner: WritableShell = { cluster: 'home', reaches: (name) => name === 'pve1', look, act: vi.fn() }
   const shell = byNodeName(inner, (node) => matching.hostOf('home', node, lab()))
   expect(['pve1', 'pve3'].map((node) => shell.reaches(node))).toEqual([false, true])
   void shell.look('pve3')

@@ -6,7 +6,6 @@ import { NO_NODE } from '../../core/policy.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import { type Lookup, systemLookup } from '../../netconsole/senders.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { NodeShell } from '../../ports/node-shell.ts'
 
 const RESOLVE_EVERY_MS = 60_000
 
@@ -83,16 +82,5 @@ export class HostMatching {
     void this.resolve()
     const hosts = this.#site().hosts.filter(isWanted)
     return hosts.map(({ name, address, node }) => ({ name, address, node, resolved: this.#resolved.get(address) }))
-  }
-}
-
-/** SSH knows addresses by the names of hosts, while the callers of a shell name nodes. */
-export function byNodeName(shell: NodeShell, hostOf: (node: string) => string | undefined): NodeShell {
-  const nameOf = (node: string) => hostOf(node) ?? `node ${node}`
-  return {
-    cluster: shell.cluster,
-    reaches: (node) => shell.reaches(nameOf(node)),
-    look: (node, signal) => shell.look(nameOf(node), signal),
-    act: (node, act, signal) => shell.act(nameOf(node), act, signal),
   }
 }

@@ -2,25 +2,22 @@ import type { EventCode } from '../../core/codes.ts'
 import { type DisarmRow, keyOf } from '../../core/node-watchdog/types.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { DisarmService, journalDisarms } from '../../engine/node-watchdog/disarm-service.ts'
+import type { Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
-import type { NodeAccess } from '../../ports/host-updater.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
 import type { Gate } from '../../ports/pair.ts'
-import { createNodeShell } from '../../ssh/node-shell.ts'
-import type { ConfiguredCluster } from './configured.ts'
-import { byNodeName } from './host-matching.ts'
 
 export type NodeWatchdogServiceParts = {
   readonly clock: Clock
   readonly write: ServiceJournal['write']
   readonly gate?: Gate
-  readonly nodeAccess?: NodeAccess
   readonly feed: (input: Input) => void
   readonly state: () => State
   readonly watches: () => readonly ClusterWatch[]
-  readonly hostOf: (cluster: string, node: string) => string | undefined
+  readonly shells: () => readonly NodeShell[]
+  readonly actions: Actions
 }
 
 const CODES = {
@@ -34,7 +31,6 @@ const CODES = {
 export class NodeWatchdogService {
   readonly disarms: DisarmService
   readonly #parts: NodeWatchdogServiceParts
-  #shells: readonly NodeShell[] = []
 
   constructor(parts: NodeWatchdogServiceParts) {
     this.#parts = parts
@@ -42,33 +38,18 @@ export class NodeWatchdogService {
       clock: parts.clock,
       store: journalDisarms(parts),
       watches: parts.watches,
-      shells: () => this.#shells,
+      shells: parts.shells,
+      actions: parts.actions,
       state: parts.state,
       report: (_row, sentence, kind) => parts.feed({ kind: 'noted', code: CODES[kind], sentence }),
       late: (row, sentence) => this.#late(row, sentence),
     })
   }
 
-  get shells(): readonly NodeShell[] {
-    return this.#shells
-  }
-
   /** Only the leader carries on what is stored. */
   followRole(): void {
     if (this.#parts.gate?.refusal() === undefined) this.disarms.start()
     else void this.disarms.stop()
-  }
-
-  use(clusters: readonly ConfiguredCluster[]): void {
-    const { gate, hostOf, nodeAccess } = this.#parts
-    this.#shells = clusters.flatMap(({ settings: { cluster }, ssh }) =>
-      ssh === undefined
-        ? []
-        : [
-            nodeAccess?.shell(cluster) ??
-              byNodeName(createNodeShell(cluster, ssh, { gate }), (node) => hostOf(cluster, node)),
-          ],
-    )
   }
 
   #late(row: DisarmRow, sentence: string | undefined): void {

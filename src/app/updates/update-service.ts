@@ -2,35 +2,25 @@ import type { Configuration } from '../../config/configuration.ts'
 import { matchedLabels, matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
 import type { Incident } from '../../core/alerts/types.ts'
 import { UpdateLoop, type UpdateLoopParts } from '../../engine/updates/update-loop.ts'
-import type { NodeAccess } from '../../ports/host-updater.ts'
-import { createHostUpdater } from '../../ssh/updates/host-updater.ts'
 import { minuteOfWeek, ownTimeZone } from '../alerting/local-time.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
-import { configuredClusters } from '../proxmox/configured.ts'
 import { forecastApart } from './forecast-apart.ts'
 
 export type UpdateServiceParts = Pick<
   UpdateLoopParts,
-  'clock' | 'gate' | 'state' | 'feed' | 'order' | 'watches' | 'hostOf' | 'isPatching'
+  'clock' | 'gate' | 'state' | 'feed' | 'order' | 'watches' | 'updaters' | 'hostOf' | 'isPatching'
 > & {
   /** The one in force. */
   readonly configuration: () => Configuration
   readonly firing: () => readonly Incident[]
-  readonly nodeAccess?: NodeAccess
 }
 
-/** Rolling updates, wired to SSH, the alert path and the local time. */
+/** Rolling updates, wired to the alert path and the local time. */
 export function createUpdateService({ configuration, firing, ...parts }: UpdateServiceParts): UpdateLoop {
   return new UpdateLoop({
     forecast: forecastApart,
     ...parts,
     ownAddresses,
-    updaters: () =>
-      configuredClusters(configuration()).flatMap(({ settings, ssh }) =>
-        ssh === undefined
-          ? []
-          : [parts.nodeAccess?.updater(settings.cluster) ?? createHostUpdater(settings.cluster, ssh)],
-      ),
     blockingAlerts: () => blockingAlerts(configuration().updates?.blockingAlerts ?? [], firing()),
     minuteOfWeek() {
       const { windows = [], timeZone } = configuration().updates ?? {}

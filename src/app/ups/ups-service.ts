@@ -6,13 +6,11 @@ import { type At, elapsedMs } from '../../core/time.ts'
 import { liveOutage } from '../../core/ups/battery/supply.ts'
 import type { PowerSite } from '../../core/ups/site.ts'
 import { siteOf } from '../../core/ups/site.ts'
-import { ActionRunner } from '../../engine/ups/action-runner.ts'
 import { rehearse } from '../../engine/ups/rehearsal.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { NodeShell } from '../../ports/node-shell.ts'
-import type { PlanActions, UpsControl, UpsWatch } from '../../ports/ups.ts'
-import { wakeByPacket } from '../../wake-on-lan/magic-packet.ts'
+import type { UpsControl, UpsWatch } from '../../ports/ups.ts'
 
 export type UpsServiceParts = {
   readonly clock: Clock
@@ -34,9 +32,8 @@ const PERMISSIONS_EVERY_MS = 10 * 60_000
 type Wakeable = Readonly<Record<string, boolean>>
 const LONG_AGO: At = { wallMs: 0, bootId: '', monoMs: 0 }
 
-/** The UPSes of the configuration: read, their clusters shown to the plan for power failures, its actions carried out. */
+/** The UPSes of the configuration: it reads them, and shows their clusters to the plan for power failures. */
 export class UpsService {
-  readonly actions: PlanActions
   readonly #parts: UpsServiceParts
   #settings = ''
   #watch: UpsWatch | undefined
@@ -47,8 +44,6 @@ export class UpsService {
 
   constructor(parts: UpsServiceParts) {
     this.#parts = parts
-    const { clock, watches, shells } = parts
-    this.actions = new ActionRunner({ clock, watches, shells, wake: (mac) => wakeByPacket(mac) })
   }
 
   /** Begins to watch, or begins again where something about the UPSes has changed. */

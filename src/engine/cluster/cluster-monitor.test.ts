@@ -6,6 +6,7 @@ import { DeviceQueues } from '../device-queues.ts'
 import { Engine } from '../engine.ts'
 import { FakeBreadcrumbs, FakeDevice, FakeJournal, FakeProbing, POLICY } from '../testing/fakes.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
+import { runnerOn } from '../testing/runner.ts'
 import { ClusterMonitor } from './cluster-monitor.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 import { ScriptedWatch } from './testing/scripted-watch.ts'
@@ -53,6 +54,7 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
       hostsOf: () => [{ name: 'pve1', address: '10.0.0.1' }],
       ownAddresses: () => [],
       holdsGuests: () => false,
+      actions: runnerOn({ clock, watches: () => [watch] }),
       ...parts,
     },
     [{ watch, startMissed }],
@@ -271,7 +273,7 @@ describe('guests that a boot has not started', () => {
     await live(booted(clock), 120)
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
     expect(events.find(({ code }) => code === 'guest-start-failed')?.sentence).toBe(
-      'qemu/102 did not start when pve1 booted, and the watchdog failed to start it: no such volume',
+      'qemu/102 did not start when pve1 booted, and the watchdog failed to start it. The task ended with: no such volume.',
     )
   })
 

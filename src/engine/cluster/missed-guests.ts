@@ -16,6 +16,7 @@ import type { ClusterMonitorParts } from './parts.ts'
 /** Starts guests of one cluster that a boot has not started, one after the other. */
 export class MissedGuests {
   readonly #feed: ClusterMonitorParts['feed']
+  readonly #actions: ClusterMonitorParts['actions']
   readonly #watch: ClusterWatch
   readonly #isHeld: (node: string) => boolean
   readonly #onEnd: () => void
@@ -23,9 +24,14 @@ export class MissedGuests {
   #state: MissedStarts = {}
   #running: Promise<void> | undefined
 
-  constructor(watch: ClusterWatch, parts: Pick<ClusterMonitorParts, 'feed' | 'holdsGuests'>, onEnd: () => void) {
+  constructor(
+    watch: ClusterWatch,
+    parts: Pick<ClusterMonitorParts, 'feed' | 'actions' | 'holdsGuests'>,
+    onEnd: () => void,
+  ) {
     this.#watch = watch
     this.#feed = parts.feed
+    this.#actions = parts.actions
     this.#isHeld = (node) => parts.holdsGuests(watch.cluster, node)
     this.#onEnd = onEnd
   }
@@ -71,14 +77,15 @@ export class MissedGuests {
 
   async #start(start: MissedStart): Promise<void> {
     const { guest, node } = start
-    const outcome = await this.#watch.act({ do: 'start-guest', guest: guest.id, node }, this.#closing.signal)
+    const work = { do: 'start-guest', guest: guest.id, node } as const
+    const { cluster } = this.#watch
+    const result = await this.#actions.perform({ purpose: 'missed-start', cluster, work }, this.#closing.signal)
     if (this.#closing.signal.aborted) return
-    if (outcome.ok && outcome.value?.ok === true) {
+    if (result.outcome === 'done') {
       this.#feed({ kind: 'noted', code: 'guest-started', sentence: sayStarted(start) })
       return
     }
-    const why = outcome.ok ? (outcome.value?.exitStatus ?? 'unknown status') : outcome.sentence
-    const failed = `${guest.id} did not start when ${node} booted, and the watchdog failed to start it: ${why}`
+    const failed = `${guest.id} did not start when ${node} booted, and the watchdog failed to start it. ${result.sentence}`
     this.#feed({ kind: 'noted', code: 'guest-start-failed', sentence: failed })
   }
 }

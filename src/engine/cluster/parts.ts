@@ -3,6 +3,7 @@ import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { Clues } from '../../core/cluster/conditions/rule.ts'
 import type { ClusterHost } from '../../core/cluster/matching.ts'
 import type { Feeds, Input } from '../../core/state/types.ts'
+import type { Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 
@@ -34,6 +35,7 @@ export type ClusterMonitorParts = {
   readonly powerFailure?: (cluster: string) => string | undefined
   /** Whether no guest may be started on this node now: dry-run, a pause, maintenance, an update or a power failure. */
   readonly holdsGuests: (cluster: string, node: string) => boolean
+  readonly actions: Pick<Actions, 'perform'>
   /** What nodes' journals report, by node. Whatever is missing is judged by nobody here. */
   readonly clues?: (cluster: string) => Omit<Clues, 'inHands' | 'powerFailure'>
   /** Clean ends that nodes' journals report, by node. */

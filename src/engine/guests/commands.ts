@@ -14,7 +14,6 @@ import type {
   GuestWatchdogs,
   GuestWatchdogTest,
 } from '../../ports/guest-watchdog.ts'
-import type { VmFailure } from '../../ports/vms.ts'
 import { readFacts } from './facts.ts'
 import { HangTest, whyUntestable } from './hang-test.ts'
 import type { GuestMonitor } from './monitor.ts'
@@ -57,8 +56,8 @@ export class GuestCommands implements GuestWatchdogs {
     const notInside = (why: string) =>
       failure('refused', `The device is configured, but the inside is not set up. ${why}`)
     if (status.value.inside === undefined) return notInside(status.value.trouble ?? 'That needs a running Linux guest.')
-    const outcome = await monitor.parts.vms.setUpFeeding(guest)
-    if (!outcome.ok) return notInside(outcome.sentence)
+    const result = await monitor.parts.act('order', guest, { do: 'set-up-feeding' })
+    if (result.outcome !== 'done') return notInside(result.sentence)
     const sentence = `${order.by} installed feed-i6300esb.service in ${placed(guest)}.`
     monitor.tracks.report(guest, { code: 'guest-watchdog-changed', sentence })
     return statusOf(found.value)
@@ -154,14 +153,14 @@ async function change(
   if (!settings.ok) return notDone(settings)
   const device = wanted(settings.value.next ?? settings.value.current)
   if (isSameDevice(device, settings.value.next)) return statusOf(target)
-  const outcome = await monitor.parts.vms.setWatchdog(guest, device)
-  if (!outcome.ok) return notDone(outcome)
+  const result = await monitor.parts.act('order', guest, { do: 'set-watchdog', device })
+  if (result.outcome !== 'done') return notDone(result)
   const what = device === undefined ? 'disabled the watchdog' : `enabled the watchdog (action ${device.action})`
   monitor.tracks.report(guest, { code: 'guest-watchdog-changed', sentence: `${by} ${what} of ${placed(guest)}.` })
   return statusOf(target)
 }
 
-function notDone({ code, sentence }: CodedFailure<VmFailure>): GuestAnswer<never> {
+function notDone({ code, sentence }: Omit<CodedFailure, 'ok'>): GuestAnswer<never> {
   if (code !== 'forbidden') return failure(code === 'server-error' ? 'refused' : 'unavailable', sentence)
   const remedy =
     'Set guests.watchdogPrivileges to manage, and run the commands that proxmox-watchdog proxmox role prints.'

@@ -8,7 +8,6 @@ import { spell } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
 import { elapsedMs } from '../../core/time.ts'
 import type { GuestAnswer, GuestWatchdogTest } from '../../ports/guest-watchdog.ts'
-import type { VmFailure } from '../../ports/vms.ts'
 import { readFacts } from './facts.ts'
 import type { GuestMonitor } from './monitor.ts'
 import { placed } from './tracks.ts'
@@ -18,7 +17,14 @@ const FALLBACK_S = 120
 const BOOT_MS = 300_000
 const POLL_MS = 2_000
 /** After any other failure the command may have run. */
-const NOT_RUN: readonly VmFailure[] = ['forbidden', 'unauthorized', 'rejected', 'agent-error', 'agent-no-reply']
+const NOT_RUN: readonly string[] = [
+  'not-leader',
+  'forbidden',
+  'unauthorized',
+  'rejected',
+  'agent-error',
+  'agent-no-reply',
+]
 /** Every machine with Docker has it. */
 const DOCKER_BRIDGE = '172.17.0.1'
 
@@ -62,8 +68,8 @@ export class HangTest {
     const { timeoutS } = boot.timer
     const sentence = `${by} is hanging ${placed(guest)} as a test. Its watchdog should reset it in ${timeoutS} s.`
     tracks.report(guest, { code: 'guest-test-started', sentence })
-    const hung = await parts.vms.hang(guest, timeoutS + FALLBACK_S)
-    if (!hung.ok && NOT_RUN.includes(hung.code)) {
+    const hung = await parts.act('order', guest, { do: 'hang-vm', fallbackS: timeoutS + FALLBACK_S })
+    if (NOT_RUN.includes(hung.code)) {
       this.#end('failed', `was not hung. ${hung.sentence}`)
       return failure('refused', this.progress.sentence)
     }

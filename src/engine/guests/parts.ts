@@ -1,8 +1,10 @@
+import type { ActionResult } from '../../core/cluster/actions.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Hold } from '../../core/codes.ts'
 import type { ProbeReplies } from '../../core/guests/signs.ts'
 import type { GuestRecoveryPolicy } from '../../core/guests/types.ts'
 import type { Input, State } from '../../core/state/types.ts'
+import type { VmWork } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
@@ -25,6 +27,8 @@ export type GuestParts = {
   /** Undefined while `guests.recover` is off. A reload may change it at any time. */
   readonly recovery: () => GuestRecoveryPolicy | undefined
   readonly siteHold: (guest: GuestModel) => Hold | undefined
+  /** Changes a VM through the runner. */
+  readonly act: (purpose: 'guest-recovery' | 'order', guest: GuestModel, work: VmWork) => Promise<ActionResult>
   /** `known`: addresses that used to answer, which the agent of a hung guest no longer reports. */
   readonly probe: (guest: GuestModel, known: readonly string[]) => Promise<ProbeReplies>
   readonly ownAddresses: () => readonly string[]

@@ -99,17 +99,15 @@ export class GuestRecovery {
     const today = `That makes ${count(charged.record.resets.length, 'reset')} in 24 hours.`
     const sentence = `${placed(guest)} hangs and is being reset: ${signs}, and it no longer answers probes. ${today}`
     this.#tracks.report(guest, { code: 'guest-recovering', sentence })
-    const { gate, vms } = this.#parts
-    const permit = gate && (await gate.permit())
-    const outcome = permit?.ok === false ? permit : await vms.reset(guest)
-    if (outcome.ok) {
+    const result = await this.#parts.act('guest-recovery', guest, { do: 'reset-vm' })
+    if (result.outcome === 'done') {
       this.#tracks.update(guest, ({ record, signs }) => ({
         record: { ...record, counts: { ...record.counts, recovery: record.counts.recovery + 1 } },
         signs,
       }))
       return
     }
-    const failed = `The reset of ${placed(guest)} failed or was not confirmed. ${outcome.sentence}`
+    const failed = `The reset of ${placed(guest)} failed or was not confirmed. ${result.sentence}`
     this.#tracks.report(guest, { code: 'guest-recovery-failed', sentence: failed })
   }
 

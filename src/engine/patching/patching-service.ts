@@ -1,4 +1,5 @@
 import { holdsOn } from '../../core/actions/holds.ts'
+import type { ActionResult } from '../../core/cluster/actions.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { hasTag, inventoryOf, runsWatchdog } from '../../core/patching/inventory.ts'
@@ -14,12 +15,14 @@ import type { PatchReport } from '../../core/patching/run.ts'
 import { count } from '../../core/phrase.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import type { State } from '../../core/state/types.ts'
-import type { ApiOutcome, ClusterWatch, RestorePoints, TaskEnd } from '../../ports/cluster.ts'
+import type { Actions, SnapshotWork } from '../../ports/actions.ts'
+import type { ClusterWatch, RestorePoints } from '../../ports/cluster.ts'
 import type { GuestAnswer, GuestRequest, Patching } from '../../ports/patching.ts'
 import { RunLog, type RunLogParts } from './run-log.ts'
 
 export type PatchingParts = RunLogParts & {
   readonly state: () => State
+  readonly actions: Pick<Actions, 'perform'>
   readonly watches: () => readonly ClusterWatch[]
   readonly hostOf: (cluster: string, node: string) => string | undefined
   readonly ownAddresses: () => readonly string[]
@@ -75,7 +78,7 @@ export class PatchingService implements Patching {
       case 'roll-back':
         return this.#rollBack(found, request.snapshot)
       case 'release':
-        return remove(found.points, found.own)
+        return this.#remove(found, found.own)
     }
   }
 
@@ -109,17 +112,17 @@ export class PatchingService implements Patching {
     return snapshots.ok ? { ok: true, ...match, own: ownSnapshots(snapshots.value) } : refuse(snapshots.sentence)
   }
 
-  async #protect({ guest, points, own }: Found, maxBackupAgeMs: number): Promise<GuestAnswer> {
+  async #protect(found: Found, maxBackupAgeMs: number): Promise<GuestAnswer> {
+    const { guest, points, own } = found
     const { clock, ownAddresses } = this.#parts
     if (guest.running !== true)
       return refuse(`${guest.name} is not running, so another machine answers at its address.`)
     const isSelf = runsWatchdog(guest, ownAddresses())
     const snapshot = snapshotName(new Date(clock.now().wallMs).toISOString())
-    const taken = await points.take(snapshot, SNAPSHOT_DESCRIPTION)
-    const trouble = troubleOf(taken)
-    if (trouble === undefined) {
+    const taken = await this.#change(found, { do: 'take-snapshot', snapshot, description: SNAPSHOT_DESCRIPTION })
+    if (taken.outcome === 'done') {
       // Failed runs must not pile snapshots up. The oldest stays: it is from before the first of them.
-      await remove(points, own.slice(1))
+      await this.#remove(found, own.slice(1))
       const older = own.length === 0 ? '' : ` Snapshot ${own[0]} is from before the first failed run.`
       return {
         ok: true,
@@ -131,8 +134,11 @@ export class PatchingService implements Patching {
       }
     }
     // A backup stands in only where snapshots are impossible. Any other failure may be a full or failing storage.
-    const isImpossible = taken.ok ? trouble.includes('snapshot feature is not available') : taken.code === 'forbidden'
-    const noSnapshot = `No snapshot of ${guest.name} could be taken: ${trouble}`
+    const isImpossible =
+      taken.code === 'task-failed'
+        ? taken.sentence.includes('snapshot feature is not available')
+        : taken.code === 'forbidden'
+    const noSnapshot = `No snapshot of ${guest.name} could be taken: ${taken.sentence}`
     if (!isImpossible) return refuse(noSnapshot)
     const backups = await points.backups()
     const backup = backups.ok ? usableBackup(backups.value, maxBackupAgeMs, clock.now()) : backups
@@ -146,29 +152,30 @@ export class PatchingService implements Patching {
     }
   }
 
-  async #rollBack({ guest, points, own }: Found, snapshot: string): Promise<GuestAnswer> {
+  async #rollBack(found: Found, snapshot: string): Promise<GuestAnswer> {
+    const { guest, own } = found
     const { name } = guest
     if (!hasTag(guest, 'auto-rollback')) return refuse(`${name} does not have the tag auto-rollback.`)
     if (runsWatchdog(guest, this.#parts.ownAddresses())) return refuse(`${name} runs the watchdog itself.`)
     if (own.at(-1) !== snapshot) return refuse(`${snapshot} is not the last snapshot taken before patching ${name}.`)
     const sentence = `${name} (${guest.id}) is being rolled back to snapshot ${snapshot}, because patching it failed.`
     this.#parts.feed({ kind: 'noted', code: 'patching-rollback', sentence })
-    const trouble = troubleOf(await points.rollBack(snapshot))
-    return trouble === undefined ? { ok: true, sentence: `${name} was rolled back.` } : refuse(trouble)
+    const result = await this.#change(found, { do: 'roll-back', snapshot })
+    return result.outcome === 'done' ? { ok: true, sentence: `${name} was rolled back.` } : refuse(result.sentence)
   }
-}
 
-async function remove(points: RestorePoints, snapshots: readonly string[]): Promise<GuestAnswer> {
-  for (const snapshot of snapshots) {
-    const trouble = troubleOf(await points.remove(snapshot))
-    if (trouble !== undefined) return refuse(`Snapshot ${snapshot} could not be removed: ${trouble}`)
+  async #remove(found: Found, snapshots: readonly string[]): Promise<GuestAnswer> {
+    for (const snapshot of snapshots) {
+      const { outcome, sentence } = await this.#change(found, { do: 'remove-snapshot', snapshot })
+      if (outcome !== 'done') return refuse(`Snapshot ${snapshot} could not be removed: ${sentence}`)
+    }
+    return { ok: true, sentence: `${count(snapshots.length, 'snapshot')} removed.` }
   }
-  return { ok: true, sentence: `${count(snapshots.length, 'snapshot')} removed.` }
-}
 
-function troubleOf(outcome: ApiOutcome<TaskEnd>): string | undefined {
-  if (!outcome.ok) return outcome.sentence
-  return outcome.value.ok ? undefined : `${outcome.value.exitStatus}.`
+  #change({ cluster, guest: { type, vmid, node } }: Found, change: SnapshotWork): Promise<ActionResult> {
+    const work = { ...change, type, vmid, node }
+    return this.#parts.actions.perform({ purpose: 'patching', cluster, work }, this.#closed.signal)
+  }
 }
 
 function noView(cluster: string): Failure {

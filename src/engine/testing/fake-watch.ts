@@ -198,6 +198,5 @@ export class FakeWatch implements ClusterWatch {
   wakeAddress = async () => NOT_HERE
   mobility = async () => NOT_HERE
   lookAtGuest = async () => NOT_HERE
-  act = async () => NOT_HERE
   close = async () => undefined
 }

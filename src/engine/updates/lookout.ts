@@ -167,6 +167,6 @@ async function readOwnStorages(watch: ClusterWatch, signal: AbortSignal): Promis
   return Object.fromEntries(await Promise.all(answers))
 }
 
-export function noSsh(host: string) {
+function noSsh(host: string) {
   return failure('not-configured', `SSH is not configured for ${host}.`)
 }

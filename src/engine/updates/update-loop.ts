@@ -1,4 +1,3 @@
-import type { ActionResult } from '../../core/cluster/actions.ts'
 import { failure } from '../../core/result.ts'
 import { sinceStartMs } from '../../core/state/since.ts'
 import type { Input, State } from '../../core/state/types.ts'
@@ -6,13 +5,12 @@ import { forecastUpdate, type Question } from '../../core/updates/forecast/forec
 import { liveRun } from '../../core/updates/live.ts'
 import { newRun } from '../../core/updates/orders.ts'
 import { stepUpdates, wantedSight } from '../../core/updates/step.ts'
-import type { RunOptions, UpdateAction, UpdateOrder } from '../../core/updates/types.ts'
+import type { RunOptions, UpdateOrder } from '../../core/updates/types.ts'
 import { isRunDue, opensInMs } from '../../core/updates/windows.ts'
 import type { OrderAnswer } from '../../ports/daemon.ts'
 import type { Gate } from '../../ports/pair.ts'
 import type { PlanAnswer, UpdatesControl, UpdatesPart } from '../../ports/updates.ts'
-import { ActionRunner, resultOfShell } from '../ups/action-runner.ts'
-import { Lookout, type LookoutParts, noSsh } from './lookout.ts'
+import { Lookout, type LookoutParts } from './lookout.ts'
 
 export type UpdateLoopParts = LookoutParts & {
   readonly state: () => State
@@ -28,12 +26,11 @@ const LOOK_EVERY_MS = 5_000
 const IDLE_MS = 30_000
 const SCHEDULE_AFTER_MS = 2 * 60_000
 
-/** Shows a live run what it wants to see, carries out its actions, and starts automatic runs. */
+/** Shows a live run what it wants to see, and starts automatic runs. */
 export class UpdateLoop implements UpdatesPart, UpdatesControl {
   readonly step = stepUpdates
   readonly #parts: UpdateLoopParts
   readonly #lookout: Lookout
-  readonly #runner: ActionRunner
   readonly #closing = new AbortController()
   #nap = new AbortController()
   #looping: Promise<void> | undefined
@@ -44,14 +41,12 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
   constructor(parts: UpdateLoopParts) {
     this.#parts = parts
     this.#lookout = new Lookout(parts)
-    this.#runner = new ActionRunner({ clock: parts.clock, watches: parts.watches, closing: this.#closing.signal })
   }
 
   start(): void {
     this.#looping ??= this.#loop()
   }
 
-  /** What runs on a host or in Proxmox goes on, and the next process finds it. */
   async close(): Promise<void> {
     this.#closing.abort()
     this.#nap.abort()
@@ -91,13 +86,6 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
     const sight = await this.#lookout.look(wanted, this.#closing.signal)
     const question = { state: state(), policy, run, sight, now: clock.now() }
     return this.#parts.forecast?.(question, this.#closing.signal) ?? { ok: true, forecast: forecastUpdate(question) }
-  }
-
-  async run({ work, host, ...action }: UpdateAction): Promise<ActionResult> {
-    if ('guest' in work || 'way' in work || work.do === 'ceph-flags') return this.#runner.run({ ...action, ...work })
-    const updater = this.#parts.updaters().find(({ cluster }) => cluster === action.cluster)
-    if (updater === undefined) return { outcome: 'failed', code: 'not-configured', sentence: noSsh(host).sentence }
-    return resultOfShell(await updater.act(host, work, this.#closing.signal))
   }
 
   async #loop(): Promise<void> {

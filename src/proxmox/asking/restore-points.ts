@@ -1,6 +1,7 @@
 import type { StoredBackup } from '../../core/patching/restore-point.ts'
 import { failure } from '../../core/result.ts'
-import type { ApiOutcome, GuestPlace, RestorePoints } from '../../ports/cluster.ts'
+import type { ApiOutcome, GuestPlace } from '../../ports/cluster.ts'
+import type { WritableRestorePoints } from '../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { flag, number, type Row, row, rows, text } from '../reading/loose.ts'
 import { waitForTask, write } from './actions.ts'
@@ -19,7 +20,7 @@ export function restorePoints(
   cluster: ClusterAsk,
   { type, vmid, node }: GuestPlace,
   signal?: AbortSignal,
-): RestorePoints {
+): WritableRestorePoints {
   const base = `/nodes/{node}/${type}/{vmid}/snapshot`
   const list = async (path: string, params: ApiRequest['params']): Promise<ApiOutcome<readonly Row[]>> => {
     const outcome = await cluster.ask('read', node, (endpoint) =>

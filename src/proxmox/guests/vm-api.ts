@@ -1,6 +1,7 @@
 import { FEED_SCRIPT } from '../../core/guests/setup.ts'
 import { failure } from '../../core/result.ts'
-import type { Vm, VmApi, VmOutcome } from '../../ports/vms.ts'
+import type { Vm, VmOutcome } from '../../ports/vms.ts'
+import type { WritableVms } from '../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { waitForTask } from '../asking/actions.ts'
 import type { ClusterAsk } from '../asking/ask-cluster.ts'
@@ -12,7 +13,7 @@ import { hangScript, INSPECT_SCRIPT, readBoot, readInspection } from './linux.ts
 const RESET_LIMIT_MS = 60_000
 
 /** The calls of PVE/API2/Qemu.pm (qemu-server 9.2.6) about watchdogs and resets. `signal` ends them all. */
-export function createVmApi(cluster: ClusterAsk, signal: AbortSignal): VmApi {
+export function createVmApi(cluster: ClusterAsk, signal: AbortSignal): WritableVms {
   // As writes, which are not repeated: every endpoint would forward to the same node and get the same error.
   const send = async (node: string, request: ApiRequest): Promise<VmOutcome> => {
     const outcome = await cluster.ask('write', node, (endpoint) => endpoint.call(request, { section: 'vms', signal }))

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import type { Result } from '../../core/result.ts'
 import type { HostAction } from '../../core/updates/host.ts'
 import { shellWord } from '../../core/visible.ts'
-import type { HostUpdater } from '../../ports/host-updater.ts'
 import type { ShellFailure } from '../../ports/node-shell.ts'
+import type { WritableUpdater } from '../../ports/write-access.ts'
 import { nodeFile } from '../node-files.ts'
 import { runScript, unexpectedOutput } from '../run-script.ts'
 import type { SshSettings } from '../settings.ts'
@@ -35,7 +35,7 @@ export const HOST_FUNCTIONS = ['prelude', 'apt', 'upgrade', 'boot', 'inspect']
   .join('\n')
 
 /** Updates nodes over SSH, with one connection for each call. Nothing has to be installed on them. */
-export function createHostUpdater(cluster: string, settings: SshSettings, parts: UpdaterParts = {}): HostUpdater {
+export function createHostUpdater(cluster: string, settings: SshSettings, parts: UpdaterParts = {}): WritableUpdater {
   async function call(
     node: string,
     words: readonly string[],

@@ -1,13 +1,19 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { NOON } from '../../../test/faces/clock.ts'
 import { healthyViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
+import { calm } from '../../../test/faces/situation.ts'
 import type { ActionResult, AddressedAction, ClusterAction } from '../../core/cluster/actions.ts'
 import type { ClusterViews, HaStatus } from '../../core/cluster/types.ts'
+import { decide } from '../../core/state/decide.ts'
+import type { State } from '../../core/state/types.ts'
 import { OLD_CEPH_FLAGS } from '../../core/ups/ha/ceph-flags.ts'
+import type { Action } from '../../ports/actions.ts'
 import type { ApiOutcome, ClusterWatch, TaskEnd } from '../../ports/cluster.ts'
 import type { NodeAct, NodeShell, ShellFailure } from '../../ports/node-shell.ts'
+import { type Gate, TERM_OVER } from '../../ports/pair.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
-import { ActionRunner } from './action-runner.ts'
+import { runnerOn } from '../testing/runner.ts'
 
 const DONE = { ok: true, value: undefined } as const
 const ENDED: ApiOutcome<TaskEnd> = { ok: true, value: { ok: true, exitStatus: 'OK' } as TaskEnd }
@@ -63,7 +69,7 @@ function bench() {
     return { ok: true }
   }
   const watches = () => [cluster as unknown as ClusterWatch]
-  const runner = new ActionRunner({ clock, watches, shells: () => [shell], wake })
+  const runner = runnerOn({ clock, watches, shells: () => [shell], wake })
   const run = (work: AddressedAction, limitMs = 60_000) => runner.run({ id: 'action-1', limitMs, ...work })
   return { clock, cluster, shell, sent, run }
 }
@@ -291,5 +297,87 @@ describe('any action', () => {
       throw new Error('no such shape')
     }
     expect(await run(stop)).toEqual({ outcome: 'failed', code: 'mistake', sentence: 'no such shape' })
+  })
+})
+
+describe('the gate', () => {
+  const VM = { node: 'pve2', vmid: 100 }
+  const START = { do: 'start-guest', guest: 'qemu/100', node: 'pve2' } as const
+  const SNAPSHOT = { do: 'remove-snapshot', snapshot: 'a', type: 'qemu', ...VM } as const
+  const pause = { order: 'pause', target: 'pve2', by: 'anna', reason: 'a test' } as const
+  const paused = () => decide(calm(), { kind: 'operator', order: pause }, NOON).state
+  const dryRun = (): State => calm({ policy: { ...calm().policy, mode: 'dry-run' } })
+
+  /** `write` stands for every call that changes something. */
+  function gated(state: () => State, gate?: Gate) {
+    const write = vi.fn(async () => ENDED)
+    const client = {
+      cluster: 'home',
+      refresh: async () => {},
+      views: healthyViews,
+      reaches: () => true,
+      act: write,
+      vms: () => ({ reset: write, setWatchdog: write }),
+      restorePoints: () => ({ remove: write }),
+    }
+    const clients = () => [client as never]
+    const clock = new ManualClock()
+    const runner = runnerOn({ clock, state, gate, watches: clients, shells: clients, updaters: clients })
+    const perform = (purpose: Action['purpose'], work: Action['work']) =>
+      runner.perform({ purpose, cluster: 'home', work })
+    return { runner, write, perform }
+  }
+
+  test.each<[Action['purpose'], Action['work']]>([
+    ['missed-start', START],
+    ['guest-recovery', { do: 'reset-vm', ...VM }],
+    ['patching', SNAPSHOT],
+    ['update', START],
+  ])('sends nothing for %s in dry-run or on a paused host', async (purpose, work) => {
+    for (const [state, code, writes] of [
+      [dryRun, 'dry-run', 0],
+      [paused, 'paused', 0],
+      [calm, 'done', 1],
+    ] as const) {
+      const { perform, write } = gated(state)
+      expect(await perform(purpose, work)).toMatchObject({ code })
+      expect(write).toHaveBeenCalledTimes(writes)
+    }
+  })
+
+  test.each<[Action['purpose'], Action['work']]>([
+    ['disarm', { do: 'quiet-ha', way: 'disarm' }],
+    ['arm-ha', { do: 'arm-ha', way: 'disarm' }],
+    ['order', { do: 'on-node', node: 'pve2', act: 'start-mux' }],
+    ['order', { do: 'set-watchdog', device: undefined, ...VM }],
+  ])('lets a person’s %s pass in dry-run and on a paused host', async (purpose, work) => {
+    const { perform, write } = gated(() => ({ ...paused(), policy: dryRun().policy }))
+    expect(await perform(purpose, work)).toMatchObject({ outcome: 'done' })
+    expect(write).toHaveBeenCalledOnce()
+  })
+
+  test('sees a pause that begins while etcd confirms the leadership', async () => {
+    let state = calm()
+    const permit = async () => {
+      state = paused()
+      return { ok: true } as const
+    }
+    const { perform, write } = gated(() => state, { refusal: () => undefined, permit })
+    expect(await perform('missed-start', START)).toMatchObject({ outcome: 'failed', code: 'paused' })
+    expect(write).not.toHaveBeenCalled()
+  })
+
+  test('lets a follower serve Ansible', async () => {
+    const { perform } = gated(calm, { refusal: () => TERM_OVER.sentence, permit: async () => TERM_OVER })
+    expect(await perform('patching', SNAPSHOT)).toMatchObject({ outcome: 'done' })
+  })
+
+  test('lets a pause hold an update, but neither its abort nor the power failure plan', async () => {
+    const sent = { id: 'action-1', cluster: 'home', limitMs: 60_000 }
+    const update = { ...sent, host: 'pve2', work: { do: 'end-trial' } } as const
+    const aborted = () => ({ ...paused(), updateRuns: { run: { abortedBy: 'anna' } } }) as unknown as State
+    expect(await gated(paused).runner.run(update)).toMatchObject({ code: 'paused' })
+    expect(await gated(aborted).runner.run(update)).toMatchObject({ outcome: 'done' })
+    expect(await gated(paused).runner.run({ ...sent, ...START })).toMatchObject({ outcome: 'done' })
   })
 })

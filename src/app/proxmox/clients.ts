@@ -1,0 +1,85 @@
+import { ActionRunner, type ActionRunnerParts } from '../../engine/actions/runner.ts'
+import type { Actions } from '../../ports/actions.ts'
+import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { HostUpdater } from '../../ports/host-updater.ts'
+import type { NodeShell } from '../../ports/node-shell.ts'
+import type { NodeAccess, WritableCluster, WritableShell, WritableUpdater } from '../../ports/write-access.ts'
+import { watchCluster } from '../../proxmox/watch.ts'
+import { byNodeName, createNodeShell } from '../../ssh/node-shell.ts'
+import type { createHostUpdater } from '../../ssh/updates/host-updater.ts'
+import { wakeByPacket } from '../../wake-on-lan/magic-packet.ts'
+import type { ConfiguredCluster } from './configured.ts'
+
+export type ClientsParts = Pick<ActionRunnerParts, 'clock' | 'state' | 'gate' | 'hostOf'> & {
+  readonly nodeAccess?: NodeAccess
+}
+
+/** Owns the daemon's clients of Proxmox and SSH. It gives them to the runner as they are, and to all others read-only. */
+export class Clients {
+  readonly actions: Actions
+  readonly #parts: ClientsParts
+  readonly #closing = new AbortController()
+  #clusters: readonly ConfiguredCluster[] = []
+  #watches = new Map<string, WritableCluster>()
+  #createUpdater: typeof createHostUpdater | undefined
+
+  constructor(parts: ClientsParts) {
+    this.#parts = parts
+    this.actions = new ActionRunner({
+      ...parts,
+      closing: this.#closing.signal,
+      watches: () => [...this.#watches.values()],
+      shells: () => this.#shells(),
+      updaters: () => this.#updaters(),
+      wake: (mac) => wakeByPacket(mac),
+    })
+  }
+
+  readonly watches = (): readonly ClusterWatch[] => [...this.#watches.values()]
+  readonly shells = (): readonly NodeShell[] => this.#shells()
+  /** Empty until `loadUpdaters` has been called. */
+  readonly updaters = (): readonly HostUpdater[] => this.#updaters()
+
+  watchOf(cluster: string): ClusterWatch | undefined {
+    return this.watches().find((watch) => watch.cluster === cluster)
+  }
+
+  async loadUpdaters(): Promise<void> {
+    this.#createUpdater = (await import('../../ssh/updates/host-updater.ts')).createHostUpdater
+  }
+
+  /** Keeps the watches whose settings are unchanged, and returns the others for the caller to close. */
+  use(clusters: readonly ConfiguredCluster[]): readonly ClusterWatch[] {
+    const before = this.#watches
+    this.#clusters = clusters
+    this.#watches = new Map(
+      clusters.map(({ settings }) => {
+        // Secrets are in it by reference, so a secret that was changed in its file takes effect by itself.
+        const key = JSON.stringify(settings)
+        return [key, before.get(key) ?? watchCluster(settings, { clock: this.#parts.clock, random: Math.random })]
+      }),
+    )
+    return [...before].flatMap(([key, watch]) => (this.#watches.has(key) ? [] : [watch]))
+  }
+
+  /** Whatever is running on a host or in Proxmox continues there, and the next process finds it. */
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await Promise.all(this.watches().map((watch) => watch.close()))
+  }
+
+  #shells(): readonly WritableShell[] {
+    const { nodeAccess, hostOf } = this.#parts
+    return this.#clusters.flatMap(({ settings: { cluster }, ssh }) => {
+      if (ssh === undefined) return []
+      return nodeAccess?.shell(cluster) ?? byNodeName(createNodeShell(cluster, ssh), (node) => hostOf(cluster, node))
+    })
+  }
+
+  #updaters(): readonly WritableUpdater[] {
+    return this.#clusters.flatMap(({ settings: { cluster }, ssh }) => {
+      if (ssh === undefined) return []
+      return this.#parts.nodeAccess?.updater(cluster) ?? this.#createUpdater?.(cluster, ssh) ?? []
+    })
+  }
+}

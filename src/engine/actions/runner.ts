@@ -1,0 +1,267 @@
+import { HOLDS, holdsOn } from '../../core/actions/holds.ts'
+import type { ActionOf, ActionResult, HaRequestedState, PlanAction } from '../../core/cluster/actions.ts'
+import { judgeCluster } from '../../core/cluster/model.ts'
+import type { Hold } from '../../core/codes.ts'
+import { holdingNodes } from '../../core/node-watchdog/holding.ts'
+import type { CodedFailure, Result } from '../../core/result.ts'
+import type { State } from '../../core/state/types.ts'
+import type { At } from '../../core/time.ts'
+import { liveRun } from '../../core/updates/live.ts'
+import type { UpdateAction } from '../../core/updates/types.ts'
+import type { Action, Actions, SnapshotWork, VmWork } from '../../ports/actions.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { ApiOutcome, ClusterWatch, TaskEnd } from '../../ports/cluster.ts'
+import type { NodeAct, ShellFailure } from '../../ports/node-shell.ts'
+import type { Gate } from '../../ports/pair.ts'
+import type { Vm, VmOutcome } from '../../ports/vms.ts'
+import type {
+  ActOutcome,
+  WritableCluster,
+  WritableRestorePoints,
+  WritableShell,
+  WritableUpdater,
+  WritableVms,
+} from '../../ports/write-access.ts'
+
+export type ActionRunnerParts = {
+  readonly clock: Clock
+  readonly state: () => State
+  /** Missing on an instance that runs alone. */
+  readonly gate?: Gate
+  /** Returns the configured name of a node. */
+  readonly hostOf: (cluster: string, node: string) => string | undefined
+  readonly watches: () => readonly WritableCluster[]
+  readonly shells?: () => readonly WritableShell[]
+  readonly updaters?: () => readonly WritableUpdater[]
+  /** Sends a magic packet from this machine. */
+  readonly wake?: (mac: string) => Promise<{ readonly ok: boolean; readonly sentence?: string }>
+  /** Ends all waiting for results. */
+  readonly closing?: AbortSignal
+}
+
+const LOOK_EVERY_MS = 2_000
+
+const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
+
+const TIMED_OUT: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
+
+/**
+ * The only code in the daemon with write access to Proxmox and SSH. Once the caller has committed an action, the runner
+ * confirms the leadership, asks the table of holds, sends the action, and reads back what can be verified, since an order
+ * that was accepted has not taken effect yet.
+ */
+export class ActionRunner implements Actions {
+  readonly #parts: ActionRunnerParts
+
+  constructor(parts: ActionRunnerParts) {
+    this.#parts = parts
+  }
+
+  run(action: PlanAction | UpdateAction): Promise<ActionResult> {
+    const { cluster, limitMs } = action
+    if (!('work' in action)) {
+      return this.perform({ purpose: 'power-failure', cluster, work: action, target: { stored: true }, limitMs })
+    }
+    const purpose = liveRun(this.#parts.state())?.abortedBy === undefined ? 'update' : 'update-undo'
+    return this.perform({ purpose, cluster, work: action.work, target: { host: action.host, stored: true }, limitMs })
+  }
+
+  async perform(action: Action, caller?: AbortSignal): Promise<ActionResult> {
+    const { clock, closing } = this.#parts
+    const ended = new AbortController()
+    const signal = AbortSignal.any([ended.signal, caller, closing].filter((each) => each !== undefined))
+    try {
+      const hold = await this.#holdOf(action)
+      if (hold !== undefined) return failed(hold.code, hold.sentence)
+      const timeout = action.limitMs === undefined ? [] : [clock.sleep(action.limitMs, signal).then(() => TIMED_OUT)]
+      return await Promise.race([this.#send(action, signal), ...timeout])
+    } catch (error) {
+      return failed('mistake', error instanceof Error ? error.message : String(error))
+    } finally {
+      ended.abort()
+    }
+  }
+
+  /** The table is asked last, because the state may change while etcd confirms the leadership. */
+  async #holdOf({ purpose, cluster, work, target }: Action): Promise<Hold | undefined> {
+    const { gate, state, hostOf, clock } = this.#parts
+    const permit = HOLDS[purpose].leadership.length > 0 ? await gate?.permit() : undefined
+    if (permit?.ok === false) return permit
+    const place = 'node' in work ? { node: work.node, host: hostOf(cluster, work.node) } : {}
+    return holdsOn(state(), purpose, { cluster, ...place, ...target }, clock.now())[0]
+  }
+
+  async #send({ cluster, work, target, limitMs }: Action, signal: AbortSignal): Promise<ActionResult> {
+    const watch = this.#parts.watches().find((each) => each.cluster === cluster)
+    const noApi = failed('not-configured', `No Proxmox cluster is configured for ${cluster}.`)
+    switch (work.do) {
+      case 'on-node':
+        return this.#onNode(cluster, work.node, work.act, signal)
+      case 'wake':
+        return this.#wake(watch, work, signal)
+      case 'maintenance':
+      case 'upgrade':
+      case 'try-kernel':
+      case 'end-trial':
+      case 'reboot': {
+        const updater = this.#parts.updaters?.().find((each) => each.cluster === cluster)
+        if (updater === undefined || target?.host === undefined) return noSsh(target?.host ?? cluster)
+        return resultOfShell(await updater.act(target.host, work, signal))
+      }
+      case 'reset-vm':
+      case 'set-watchdog':
+      case 'set-up-feeding':
+      case 'hang-vm': {
+        if (watch?.vms === undefined) return noApi
+        const outcome = await changeVm(watch.vms(signal), work)
+        return outcome.ok ? DONE : failedBy(outcome)
+      }
+      case 'take-snapshot':
+      case 'roll-back':
+      case 'remove-snapshot': {
+        if (watch?.restorePoints === undefined) return noApi
+        const outcome = await changeSnapshots(watch.restorePoints(work, signal), work)
+        if (!outcome.ok) return failedBy(outcome)
+        return outcome.value.ok ? DONE : failed('task-failed', `${outcome.value.exitStatus}.`)
+      }
+    }
+    if (work.do === 'shutdown-node' && work.by === 'ssh') return this.#onNode(cluster, work.node, 'shut-down', signal)
+    if (watch === undefined) return noApi
+    const outcome = await watch.act(work, signal)
+    if (signal.aborted) return TIMED_OUT
+    if (work.do === 'stop-guest') return this.#verifyStopped(watch, work.guest, outcome, signal)
+    if (work.do === 'start-guest') return verifyStarted(watch, work.guest, outcome)
+    if (!outcome.ok) return failedBy(outcome)
+    if (work.do === 'migrate-guest' && outcome.value?.ok !== true) return taskFailed('not-migrated', outcome.value)
+    return 'way' in work && limitMs !== undefined ? this.#verifyHa(watch, work, signal) : DONE
+  }
+
+  async #onNode(cluster: string, node: string, act: NodeAct, signal: AbortSignal): Promise<ActionResult> {
+    const shell = this.#parts.shells?.().find((each) => each.cluster === cluster && each.reaches(node))
+    return shell === undefined ? noSsh(node) : resultOfShell(await shell.act(node, act, signal))
+  }
+
+  async #wake(
+    watch: WritableCluster | undefined,
+    action: ActionOf<'wake'>,
+    signal: AbortSignal,
+  ): Promise<ActionResult> {
+    const sent = action.mac === undefined ? undefined : await this.#parts.wake?.(action.mac)
+    const asked = await watch?.act(action, signal)
+    if (sent?.ok === true || asked?.ok === true) return DONE
+    if (asked !== undefined) return failedBy(asked)
+    return failed('not-configured', sent?.sentence ?? 'Waking it needs its MAC address or another running node.')
+  }
+
+  async #verifyHa(
+    watch: ClusterWatch,
+    action: ActionOf<'quiet-ha' | 'arm-ha'>,
+    signal: AbortSignal,
+  ): Promise<ActionResult> {
+    for (;;) {
+      await watch.refresh(['ha'])
+      if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'HA has not applied the change yet.' }
+      if (hasFollowed(watch, action, this.#parts.clock.now())) return DONE
+      await this.#parts.clock.sleep(LOOK_EVERY_MS, signal)
+    }
+  }
+
+  async #verifyStopped(
+    watch: ClusterWatch,
+    guest: string,
+    outcome: ActOutcome,
+    signal: AbortSignal,
+  ): Promise<ActionResult> {
+    for (;;) {
+      await watch.refresh(['resources'])
+      const running = isRunning(watch, guest)
+      if (running === false) return DONE
+      if (!outcome.ok) return failedBy(outcome)
+      if (outcome.value?.ok !== true) return taskFailed('not-stopped', outcome.value)
+      if (running === undefined) return DONE
+      // A task that only asks HA to stop it succeeds at once.
+      if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'It is still running.' }
+      await this.#parts.clock.sleep(LOOK_EVERY_MS, signal)
+    }
+  }
+}
+
+function changeVm(vms: WritableVms, work: VmWork & Vm): Promise<VmOutcome> {
+  switch (work.do) {
+    case 'reset-vm':
+      return vms.reset(work)
+    case 'set-watchdog':
+      return vms.setWatchdog(work, work.device)
+    case 'set-up-feeding':
+      return vms.setUpFeeding(work)
+    case 'hang-vm':
+      return vms.hang(work, work.fallbackS)
+  }
+}
+
+function changeSnapshots(points: WritableRestorePoints, work: SnapshotWork): Promise<ApiOutcome<TaskEnd>> {
+  if (work.do === 'take-snapshot') return points.take(work.snapshot, work.description)
+  return work.do === 'roll-back' ? points.rollBack(work.snapshot) : points.remove(work.snapshot)
+}
+
+async function verifyStarted(watch: ClusterWatch, guest: string, outcome: ActOutcome): Promise<ActionResult> {
+  await watch.refresh(['resources'])
+  if (isRunning(watch, guest) === true) return DONE
+  if (!outcome.ok) return failedBy(outcome)
+  return outcome.value?.ok === true ? DONE : taskFailed('not-started', outcome.value)
+}
+
+/**
+ * HA is disarmed once every LRM has let go, too. What is ignored is out of its hands once the manager has dropped it, a
+ * round after it was asked: until then it starts again what is stopped.
+ */
+function hasFollowed(watch: ClusterWatch, action: ActionOf<'quiet-ha' | 'arm-ha'>, now: At): boolean {
+  const views = Object.values(watch.views().views)
+  const ha = views.flatMap(({ ha: read }) => (read?.value.quorate === true ? [read] : []))
+  const newest = ha.sort((a, b) => b.at.wallMs - a.at.wallMs)[0]?.value
+  if (newest === undefined) return false
+  const isQuiet = action.do === 'quiet-ha'
+  if (action.way === 'disarm') {
+    if (!isQuiet) return newest.armed === 'armed' || newest.armed === 'standby'
+    return newest.armed === 'disarmed' && holdingNodes(judgeCluster(watch.views(), now)).length === 0
+  }
+  const isAs = ({ sid, request }: HaRequestedState): boolean => {
+    const service = newest.services.find((each) => each.sid === sid)
+    const isIgnored = service === undefined || service.state === 'ignored'
+    return isQuiet ? isIgnored : service?.requestState === request
+  }
+  return action.services.every(isAs)
+}
+
+function isRunning(watch: ClusterWatch, guest: string): boolean | undefined {
+  const rows = Object.values(watch.views().views).flatMap(({ resources }) =>
+    resources === undefined ? [] : [resources],
+  )
+  const newest = rows.sort((a, b) => b.at.wallMs - a.at.wallMs)[0]?.value
+  const found = newest?.guests.find(({ id }) => id === guest)
+  return found === undefined ? undefined : found.status === 'running'
+}
+
+function resultOfShell(outcome: Result<unknown, ShellFailure>): ActionResult {
+  if (outcome.ok) return DONE
+  const { code, sentence, mayHaveHappened } = outcome
+  return mayHaveHappened ? { outcome: 'unclear', code, sentence } : failed(code, sentence)
+}
+
+function failed(code: string, sentence: string): ActionResult {
+  return { outcome: 'failed', code, sentence }
+}
+
+function noSsh(node: string): ActionResult {
+  return failed('not-configured', `SSH is not configured for ${node}.`)
+}
+
+/** A call that was not answered may have arrived. */
+function failedBy(outcome: CodedFailure): ActionResult {
+  const isLost = outcome.code === 'timeout' || outcome.code === 'unreachable' || outcome.code === 'aborted'
+  return { outcome: isLost ? 'unclear' : 'failed', code: outcome.code, sentence: outcome.sentence }
+}
+
+function taskFailed(code: string, end: TaskEnd | undefined): ActionResult {
+  return failed(code, `The task ended with: ${end?.exitStatus ?? 'unknown status'}.`)
+}
