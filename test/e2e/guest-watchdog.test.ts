@@ -87,6 +87,8 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
       .calls()
       .filter(({ path }) => path.endsWith(end)).length
   await expect.poll(() => calls('/102/agent/ping')).toBeGreaterThan(0)
+  const patching = await running.daemon.patching()
+  patching.report({ run: 'r1', guests: [{ name: 'nas', state: 'running' }] })
   await Promise.all([lab.act({ kind: 'guest-hang', guest: 'qemu/102' }), lab.act({ kind: 'hang', host: 'nas' })])
   const before = calls('/journal')
   await expect.poll(() => calls('/journal')).toBeGreaterThan(before)
@@ -97,6 +99,11 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
     .poll(async () => (await run('alerts list --all --json')).text, { interval: 250 })
     .toMatch(/(?=.*"ProxmoxGuestReset")(?=.*"guest": "qemu\/101").*db \(qemu\/101\) on pve1 was reset by its watchdog/s)
   expect(await run('guests watchdog disable web')).toEqual(shows('ok', /removal.*qm reboot 100/s))
+  await expect
+    .poll(async () => (await run('alerts list --all --json')).text, { interval: 250, timeout: 120_000 })
+    .toContain('Not reset (guest-patching)')
+  expect(calls('/102/status/reset')).toBe(0)
+  patching.report({ run: 'r1', guests: [], ended: true })
   await expect
     .poll(metrics.scrape, { interval: 250, timeout: 120_000 })
     .toContain('guest="qemu/102",cause="recovery"} 1')
