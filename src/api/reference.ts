@@ -21,7 +21,7 @@ what programs may test for.
 
 ## Guards
 
-Reasons not to begin cutting power. A guard never stops an ON.
+Reasons not to begin cutting power. A guard never stops an ON. [holds.md](holds.md) shows which of them also hold back other actions.
 
 | code | meaning |
 |---|---|

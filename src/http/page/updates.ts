@@ -12,8 +12,8 @@ import {
   scheduleSentence,
   startSentence,
 } from '../../api/words/updates.ts'
+import { holdsOn } from '../../core/actions/holds.ts'
 import { summaryOf } from '../../core/patching/run.ts'
-import { modeOf } from '../../core/state/initial.ts'
 import type { At } from '../../core/time.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { named } from '../views/cluster.ts'
@@ -104,7 +104,8 @@ function foreseeStart(daemon: Daemon, action: UpdateAction & { order: 'plan-upda
   if (action.order === 'plan-update') {
     return { will: [`\`apt-get update\` and the checks will run on ${named(only)}. Nothing is installed.`] }
   }
-  if (modeOf(state) !== 'act') return refuse('dry-run', 'The watchdog is in dry-run mode and updates nothing.')
+  const [hold] = holdsOn(state, 'update-order', {}, daemon.now())
+  if (hold !== undefined) return refuse(hold.code, hold.sentence)
   const waits = action.now !== true && (daemon.updates?.()?.windowOpensInMs() ?? 0) > 0
   return {
     will: [
