@@ -117,6 +117,7 @@ export const order = z.discriminatedUnion('order', [
   switchOrder,
   z.strictObject({ by, order: z.literal('pause'), target: name, forMs: forMs.optional(), reason }),
   z.strictObject({ by, order: z.literal('resume'), target: name }),
+  z.strictObject({ by, order: z.literal('postpone'), forMs: forMs.describe('how much later the next stage begins') }),
   z.strictObject({ by, order: z.literal('maintenance'), host: name, forMs, reason }),
   z.strictObject({ by, order: z.literal('maintenance-end'), host: name }),
   z.strictObject({ by, order: z.literal('clear-lockout'), host: name }),

@@ -63,7 +63,7 @@ export const ROUTES = {
     method: 'POST',
     path: '/api/v1/orders',
     on: 'socket',
-    says: 'Orders something: switch, pause, resume, maintenance, clear a lockout, accept a replaced device.',
+    says: 'Orders something: switch, pause, resume, maintenance, clear a lockout, accept a replaced device, postpone a power failure stage.',
     body: order,
     answer: orderAnswer,
     noWith: 409,

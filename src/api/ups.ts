@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { Route } from './route.ts'
-import { instant, past } from './values.ts'
+import { future, instant, past } from './values.ts'
 
 const unit = z.object({
   name: z.string(),
@@ -19,6 +19,7 @@ export type UpsUnit = z.infer<typeof unit>
 
 const stage = z.object({
   name: z.string(),
+  postponedTo: future.optional().describe('when it begins, if an operator has postponed it'),
   begun: past.optional(),
   why: z.string().optional(),
   committed: z.boolean().describe('from here on it is finished whatever mains does'),

@@ -202,6 +202,8 @@ export const EVENT_CODES = {
     'critical',
     'A stage would make the other nodes fence themselves; it waits for the last one.',
   ],
+  'power-stage-postponed': ['warning', 'An operator has postponed a stage of the power failure plan.'],
+  'power-postponement-ended': ['warning', 'A postponement has ended: the configured times of the stages apply again.'],
   'power-stage-finished': ['info', 'A stage of the power failure plan is finished.'],
   'power-ha-quiet': ['warning', 'HA has released the watchdogs of a cluster for the duration of a power failure.'],
   'power-ha-letting-go': [

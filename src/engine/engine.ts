@@ -177,7 +177,9 @@ export class Engine {
     const decision = leadership?.decide(this.state, input, now, slice) ?? decide(this.state, input, now, slice)
     const before = this.#memory.settled
     const { outcome, incoming } = this.#memory.take(decision)
-    const isLost = !outcome.ok && isStandingOrder(input) && !this.#memory.reserve(decision)
+    // The reserve has no room for the row of a power failure, which holds a postponement.
+    const isPostponement = input.kind === 'operator' && input.order.order === 'postpone'
+    const isLost = !outcome.ok && isStandingOrder(input) && (isPostponement || !this.#memory.reserve(decision))
     this.#parts.queues.endUnwanted()
     for (const event of decision.events) this.#parts.onEvents(event)
     for (const effect of decision.effects) this.#act(isLost ? notStored(effect) : effect, outcome.ok)

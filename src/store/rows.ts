@@ -197,6 +197,7 @@ const powerOutages = z.looseObject({
           shedTags: z.array(z.string()).readonly(),
           hosts: z.array(z.string()).readonly(),
         }),
+        postponedToMs: z.number().optional(),
         begunAt: at.optional(),
         committedAt: at.optional(),
       }),

@@ -411,6 +411,7 @@ export type Order = { readonly by: string } & (
     }
   | { readonly order: 'pause'; readonly target: string; readonly forMs?: number; readonly reason: string }
   | { readonly order: 'resume'; readonly target: string }
+  | { readonly order: 'postpone'; readonly forMs: number }
   | { readonly order: 'maintenance'; readonly host: string; readonly forMs: number; readonly reason: string }
   | { readonly order: 'maintenance-end'; readonly host: string }
   | { readonly order: 'clear-lockout'; readonly host: string }

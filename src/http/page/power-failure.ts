@@ -3,7 +3,7 @@ import { stageSentence, stageWork } from '../../api/words/ups-plan.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import { anyOnBattery, liveOutage } from '../../core/ups/battery/supply.ts'
-import { dueInMs } from '../../core/ups/timing/due.ts'
+import { stagesAhead } from '../../core/ups/timing/due.ts'
 import type { PowerOutage } from '../../core/ups/types.ts'
 import { maybe, pastOf } from '../views/moments.ts'
 import { upsOf } from '../views/ups.ts'
@@ -39,23 +39,11 @@ export function powerFailureOf(state: State, now: At): Sections['powerFailure'] 
 
 /** The stage that is due first, which need not be the first in the plan. */
 function nextStage(state: State, outage: PowerOutage, now: At): Sentence | undefined {
-  const policy = state.policy.ups
-  if (policy === undefined) return undefined
-  const ahead = outage.stages.flatMap(({ plan, begunAt }, index) => {
-    if (begunAt !== undefined) return []
-    const sheds = plan.shedTags.length > 0
-    const hosts = Object.values(outage.hosts).filter(({ stage, step }) =>
-      sheds ? stage < 0 || stage >= index : stage === index && step === 'running',
-    )
-    // Hosts that are fed alike are due together.
-    const kinds = new Map(hosts.map((host) => [`${host.cluster} ${host.fed.onBatteryWhen} ${host.fed.units}`, host]))
-    const times = [...kinds.values()].flatMap((host) => dueInMs({ state, policy, outage, host, now }, index) ?? [])
-    return times.length === 0 ? [] : [{ plan, inMs: Math.min(...times) }]
-  })
-  const [next] = ahead.sort((one, other) => one.inMs - other.inMs)
+  const [next] = stagesAhead(state, outage, now).toSorted((one, other) => one.inMs - other.inMs)
   if (next === undefined) return undefined
-  const { plan, inMs } = next
-  const sentence = `${outage.dryRun ? 'Next would be' : 'Next is'} stage ${plan.name}: ${stageWork(plan)}.`
+  const { stage, inMs } = next
+  const postponed = stage.postponedToMs === undefined ? '' : ' (postponed)'
+  const sentence = `${outage.dryRun ? 'Next would be' : 'Next is'} stage ${stage.name}${postponed}: ${stageWork(stage.plan)}.`
   // One that is due already waits for the stage before it, for as long as that takes.
   return { sentence, due: inMs > 0 && Number.isFinite(inMs) ? Math.round(now.wallMs + inMs) : undefined }
 }

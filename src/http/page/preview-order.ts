@@ -2,6 +2,7 @@ import type { Preview } from '../../api/page.ts'
 import { fedLines, switchedLines, switchSentence } from '../../api/words/actions.ts'
 import { requestLines } from '../../api/words/power.ts'
 import type { GuardCode, Hold } from '../../core/codes.ts'
+import { notStoppedByPause } from '../../core/orders/postpone-order.ts'
 import { takeOrder } from '../../core/orders/take-order.ts'
 import { spell } from '../../core/phrase.ts'
 import type { HostPolicy } from '../../core/policy.ts'
@@ -50,6 +51,7 @@ export function foreseeOrder(daemon: Daemon, order: Order): Foreseen {
     ],
     against: [
       ...lifted(order, look.state),
+      ...(order.order === 'pause' ? notStoppedByPause(look.state) : []),
       ...(freed.length === 0
         ? []
         : [`No guard would hold any more for ${named(freed)}: a power cycle begins at once.`]),
@@ -76,6 +78,7 @@ function willOf(order: Exclude<Order, Switch>): string | undefined {
     case 'clear-lockout':
       return `The lockout, the cycle counter and any outlet mapping warning of ${order.host} will be cleared.`
     case 'accept-device':
+    case 'postpone':
       return undefined
   }
 }

@@ -1,11 +1,12 @@
 import type { UpsAnswer, UpsOutage, UpsUnit } from '../../api/ups.ts'
 import type { State } from '../../core/state/types.ts'
-import type { At } from '../../core/time.ts'
+import { type At, later } from '../../core/time.ts'
 import { isHeard, liveOutage, saysOff, supplyOf, wordsOf } from '../../core/ups/battery/supply.ts'
 import type { UnitPolicy } from '../../core/ups/policy.ts'
 import { reportOf } from '../../core/ups/report.ts'
+import { type StageAhead, stagesAhead } from '../../core/ups/timing/due.ts'
 import type { PowerOutage } from '../../core/ups/types.ts'
-import { isoOf, maybe, pastOf } from './moments.ts'
+import { futureOf, isoOf, maybe, pastOf } from './moments.ts'
 
 export function upsOf(state: State, now: At): UpsAnswer {
   const live = liveOutage(state)
@@ -13,7 +14,7 @@ export function upsOf(state: State, now: At): UpsAnswer {
   return {
     configured: state.policy.ups !== undefined,
     units: (state.policy.ups?.units ?? []).map((unit) => unitOf(state, unit, now)),
-    outage: maybe(live, (one) => outageOf(one, now)),
+    outage: maybe(live, (one) => outageOf(one, now, stagesAhead(state, one, now))),
     ended: ended.sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs).map((one) => outageOf(one, now)),
   }
 }
@@ -38,15 +39,20 @@ function unitOf(state: State, unit: UnitPolicy, now: At): UpsUnit {
   }
 }
 
-function outageOf(outage: PowerOutage, now: At): UpsOutage {
+function outageOf(outage: PowerOutage, now: At, ahead: readonly StageAhead[] = []): UpsOutage {
+  const postponed = ahead.filter(({ stage }) => stage.postponedToMs !== undefined)
   return {
     id: outage.id,
     started: isoOf(outage.startedAt.wallMs),
     ended: maybe(outage.endedAt, ({ wallMs }) => isoOf(wallMs)),
     stage: outage.phase,
     dryRun: outage.dryRun,
-    stages: outage.stages.map(({ name, begunAt, why, committedAt, finishedAt, deferred }) => ({
+    stages: outage.stages.map(({ name, begunAt, why, committedAt, finishedAt, deferred }, at) => ({
       name,
+      postponedTo: maybe(
+        postponed.find(({ index }) => index === at),
+        ({ inMs }) => futureOf(later(now, inMs), now),
+      ),
       begun: maybe(begunAt, (at) => pastOf(at, now)),
       why,
       committed: committedAt !== undefined,
