@@ -25,7 +25,9 @@ async function named(client: Client, order: Without<OrderRequest>): Promise<With
   const { spelled } = await import('./names.ts')
   if ('device' in order) return { ...order, device: await spelled(client, 'device', order.device) }
   if ('host' in order) return { ...order, host: await spelled(client, 'host', order.host) }
-  return order.target === '*' ? order : { ...order, target: await spelled(client, 'host', order.target) }
+  return !('target' in order) || order.target === '*'
+    ? order
+    : { ...order, target: await spelled(client, 'host', order.target) }
 }
 
 /** Who gives an order, for the history: `cli:anna`; behind sudo the person, not root. */

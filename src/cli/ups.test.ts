@@ -1,6 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { run } from '../../test/faces/command-line.ts'
 import { type Serving, serving } from '../../test/faces/serving.ts'
 import { calm } from '../../test/faces/situation.ts'
@@ -21,7 +21,7 @@ afterEach(() => {
 const command = (...args: readonly string[]) => run(['--state-directory', served.directory, ...args])
 
 /** A night up to some second of a power failure. */
-function shown(seconds: number, isBack = false): void {
+function shown(seconds: number, isBack = false): PowerNight {
   const night = new PowerNight({
     world: { hosts: [{ name: 'pve1' }, { name: 'pve2' }], guests: [{ id: 'qemu/100', host: 'pve2', stopS: 60 }] },
   })
@@ -34,6 +34,7 @@ function shown(seconds: number, isBack = false): void {
   }
   served.daemon.current = night.state
   served.daemon.clock = night.now()
+  return night
 }
 
 test('without a UPS it says where to begin', async () => {
@@ -52,6 +53,31 @@ test('on battery it shows each UPS, each stage, each host, and what happened las
   expect(out).toContain('last: not started')
   expect(out).toMatch(/pve2 {2}stopping-guests/)
   expect(out).toContain('Stage secondaries begins')
+})
+
+test('postpone says how far it went, and the status and the plan show the new time', async () => {
+  const night = shown(120)
+  const { daemon } = served
+  vi.spyOn(daemon, 'order').mockImplementation(async (order) => {
+    const answer = night.postpone(order.order === 'postpone' ? order.forMs / 1_000 : 0)
+    daemon.current = night.state
+    return answer
+  })
+  onTestFinished(() => void vi.restoreAllMocks())
+  expect(await command('ups', 'postpone', '20m')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(
+      /^Stage secondaries will begin in 23 min.*, 20 min later than planned. The battery would allow/,
+    ),
+  })
+  expect((await command('ups', 'status')).out).toMatch(/secondaries: postponed to [\d:]+, in 23m\ds/)
+  expect((await command('ups', 'plan')).out).toMatch(/^ +23:\d\d {2}Stage secondaries begins/m)
+  expect((await command('ups', 'postpone', '5h')).out).toContain('The battery does not allow the full 5 h.')
+  expect(await command('ups', 'postpone', '1m')).toMatchObject({
+    code: 1,
+    err: 'Refused: The battery does not allow stage secondaries to begin any later.\n',
+  })
+  expect(await command('ups', 'postpone', 'soon')).toMatchObject({ code: 64 })
 })
 
 test('it is JSON for programs', async () => {

@@ -88,6 +88,7 @@ test('a power failure counts down to each stage, and notifications that do not g
   const atFirst = await secondsLeft()
   await expect.poll(secondsLeft).toBeLessThan(atFirst)
   await shows(headline(page), 'On battery')
+  expect(await button(banner, 'Postpone').isVisible()).toBe(true)
 
   await shows(undelivered, 'discord')
   expect((await undelivered.boundingBox())?.y).toBe(0)

@@ -14,7 +14,7 @@ export function pauseCommand(cli: Cli): Command {
     .option('--reason <text>', 'recorded in the event history', 'by hand')
     .addHelpText(
       'after',
-      '\nExamples:\n  proxmox-watchdog pause --for 2h --reason "moving the rack"\n  proxmox-watchdog pause pve2',
+      '\nA pause does not stop the shutdown of hosts in a power failure; `ups postpone` delays that.\n\nExamples:\n  proxmox-watchdog pause --for 2h --reason "moving the rack"\n  proxmox-watchdog pause pve2',
     )
     .action(async (host: string | undefined, options: Options) => cli.end(await pause(cli, host, options)))
 }

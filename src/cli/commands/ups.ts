@@ -1,8 +1,9 @@
 import { Command } from 'commander'
 import type { UpsAnswer } from '../../api/ups.ts'
-import { refuseWords } from '../arguments.ts'
+import { durationOf, refuseWords } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
+import { giveOrder } from '../orders.ts'
 import type { TestOptions } from '../ups/control.ts'
 import type { PlanOptions } from '../ups/plan.ts'
 
@@ -26,6 +27,7 @@ export function upsCommand(cli: Cli): Command {
     .option('--json', 'as JSON')
     .action(async (options: Options) => cli.end(await show(cli, options, 'renderUpsHistory')))
   addPlan(ups, cli)
+  addPostpone(ups, cli)
   addRehearse(ups, cli)
   addTest(ups, cli)
   addChanging(ups, cli)
@@ -64,6 +66,25 @@ function addPlan(ups: Command, cli: Cli): void {
     .action(async (file: string | undefined, options: PlanOptions) => {
       const { planPowerFailure } = await import('../ups/plan.ts')
       cli.end(await planPowerFailure(cli, file, options))
+    })
+}
+
+const POSTPONE_EPILOGUE = `
+Only the time on battery after which a stage begins is moved, and only as far as the battery allows. A low battery
+or a forced shutdown still shuts everything down at once. Exits with 1 if nothing can be postponed.
+
+Example:
+  proxmox-watchdog ups postpone 15m`
+
+function addPostpone(ups: Command, cli: Cli): void {
+  ups
+    .command('postpone')
+    .description('delay the next stage of the current power failure')
+    .argument('<duration>', 'how much later it begins, such as 15m')
+    .addHelpText('after', POSTPONE_EPILOGUE)
+    .action(async (text: string) => {
+      const delay = await durationOf('ups postpone', text)
+      cli.end(delay.ok ? await giveOrder(cli, { order: 'postpone', forMs: delay.ms }) : fail(cli, delay))
     })
 }
 

@@ -8,6 +8,7 @@ import { recordOf } from '../state/initial.ts'
 import type { Order } from '../state/types.ts'
 import { later } from '../time.ts'
 import { answer, refuse, unknownHost } from './answer.ts'
+import { notStoppedByPause, postponeOrder } from './postpone-order.ts'
 import { switchOrder } from './switch-order.ts'
 
 /** Carries out what an operator asked for, or refuses it with a reason. Exactly one answer for each order. */
@@ -19,6 +20,8 @@ export function takeOrder(draft: Draft, order: Order): void {
       return pause(draft, order)
     case 'resume':
       return resume(draft, order)
+    case 'postpone':
+      return postponeOrder(draft, order)
     case 'maintenance':
       return maintenance(draft, order)
     case 'maintenance-end':
@@ -52,7 +55,7 @@ function pause(draft: Draft, order: Extract<Order, { order: 'pause' }>): void {
   const long = order.forMs === undefined ? 'until resumed' : `for ${spell(order.forMs)}`
   const sentence = `Recovery of ${what} is paused ${long}. A power cycle already in progress will finish.`
   draft.report('claim-made', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
-  answer(draft, true, 'paused', sentence)
+  answer(draft, true, 'paused', [sentence, ...notStoppedByPause(draft.state)].join(' '))
 }
 
 function resume(draft: Draft, order: Extract<Order, { order: 'resume' }>): void {

@@ -10,11 +10,13 @@ import { isIdle, isSettled, runsWatchdog } from './hosts/progress.ts'
 import { shutHostDown } from './hosts/shut-down.ts'
 import type { OutageEdit } from './outage-edit.ts'
 import { type Due, dueFor } from './timing/due.ts'
+import { reviewPostponement } from './timing/postpone.ts'
 import type { HostProgress } from './types.ts'
 
 /** One step of the plan while the battery carries the site, or while a stage that was committed is finished. */
 export function runStages(edit: OutageEdit): void {
   noteUrgency(edit)
+  reviewPostponement(edit)
   edit.outage.stages.forEach((_stage, index) => {
     runStage(edit, index)
   })

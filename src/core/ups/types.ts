@@ -99,6 +99,8 @@ export type OutageUnit = {
 export type StageProgress = {
   readonly name: string
   readonly plan: StagePolicy
+  /** Time on battery that replaces `plan.afterMs` while an operator's postponement is in force. */
+  readonly postponedToMs?: number
   readonly begunAt?: At
   readonly why?: string
   /** The first node's shutdown was written down: from here on the stage is finished whatever mains does. */

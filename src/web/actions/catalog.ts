@@ -14,6 +14,8 @@ export function pausing(target: string): Action {
   return { order: 'pause', target, forMs: DEFAULT_FOR_MS, reason: DEFAULT_REASON }
 }
 
+export const POSTPONING = { order: 'postpone', forMs: 600_000 } as const satisfies Action
+
 /** The words on an action's buttons, and the title of its dialog. */
 export function namesOf(action: Action): readonly [verb: string, title: string] {
   switch (action.order) {
@@ -55,6 +57,8 @@ export function namesOf(action: Action): readonly [verb: string, title: string] 
       return ['Abort update', 'Abort the update']
     case 'rehearse':
       return ['Rehearse', 'Rehearse the power plan']
+    case 'postpone':
+      return ['Postpone', 'Postpone the next stage']
     case 'force-shutdown':
       return [`Shut down ${action.ups}`, `Shut down everything on UPS ${action.ups}`]
   }

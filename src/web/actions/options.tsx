@@ -12,6 +12,7 @@ const DURATIONS: Options<number> = [
   [24 * HOUR_MS, '1 day'],
   [168 * HOUR_MS, '1 week'],
 ]
+const DELAYS: Options<number> = [5, 10, 15, 30, 60].map((minutes) => [minutes * 60_000, `${minutes} minutes`])
 /** Each outlasts the time for which an order is left pending: see `send` in dialog.tsx. */
 const HOLDS: Options<number> = [
   [0, 'the default'],
@@ -76,6 +77,8 @@ export function ActionOptions({ action, set, refusal }: Props) {
           set={(ms) => set({ ...action, forMs: ms || undefined })}
         />
       )
+    case 'postpone':
+      return <Choice label="Delay" value={action.forMs} options={DELAYS} set={(forMs) => set({ ...action, forMs })} />
     case 'maintenance':
     case 'silence':
       return (

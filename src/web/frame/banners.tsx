@@ -1,6 +1,8 @@
 import type { Overview, Remark } from '../../api/page.ts'
 import { span } from '../../api/words/format.ts'
 import { clock } from '../../api/words/ups-plan.ts'
+import { ActionButton } from '../actions/button.tsx'
+import { POSTPONING } from '../actions/catalog.ts'
 import { ageMs, ageOf, isStale, live, now } from '../data/live.ts'
 import { Icon } from '../parts/icon.tsx'
 import { Words } from '../parts/words.tsx'
@@ -45,16 +47,19 @@ export function ConnectionBanner() {
 }
 
 export function PowerFailureBanner({ tone, sentence, since, next }: NonNullable<Overview['powerFailure']>) {
+  const isPaused = live.value.overview?.mode.state === 'paused'
   return (
     <section class={`countdown ${tone}`} aria-label="Power failure">
       {next?.due !== undefined && <b role="timer">{clock(Math.max(0, next.due - now()))}</b>}
       <div>
         <b>{sentence}</b> {next && <p>{next.sentence}</p>}
+        {next?.due !== undefined && isPaused && <p>Recovery is paused, but that does not stop this shutdown.</p>}
         <p class="dim">
           {' '}
           Mains failed {ageOf(since)} ago. <a href="#/ups">See the plan</a>
         </p>
       </div>
+      {next?.due !== undefined && <ActionButton action={POSTPONING} />}
     </section>
   )
 }

@@ -72,7 +72,7 @@ export type Site = typeof arbitrarySite extends fc.Arbitrary<infer S> ? S : neve
 
 const scatter = (number: number): number => Math.imul(number, 2_654_435_761) >>> 16
 
-export function begin({ hosts, guests, faults, ...spec }: Site, core?: Core): PowerNight {
+export function begin({ hosts, guests, faults, ...spec }: Site & { batteryS?: number }, core?: Core): PowerNight {
   const named = hosts.map(
     (each, index): HostSpec => ({
       ...each,
@@ -86,7 +86,7 @@ export function begin({ hosts, guests, faults, ...spec }: Site, core?: Core): Po
     return { ...each, id: `qemu/${100 + index}`, host: on, ...(order === undefined ? {} : { order }) }
   })
   // Enough for a shutdown in order, guests that ignore it and lost actions included.
-  const world = { ...spec, hosts: named, guests: running, batteryS: 4_800 }
+  const world = { batteryS: 4_800, ...spec, hosts: named, guests: running }
   // Scattered, so that no action falls every time.
   const fault = (_action: unknown, number: number) =>
     scatter(number) % 3 === 0 ? (faults[number % faults.length] ?? 'none') : 'none'

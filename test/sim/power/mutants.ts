@@ -62,11 +62,21 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     first: 'a short power failure again and again',
   },
   {
+    name: 'a postponement never ends early',
+    edits: edit('ups/stages.ts', '  reviewPostponement(edit)\n', ''),
+    first: 'a postponed stage begins at once when the UPS stops',
+  },
+  {
+    name: 'a postponement runs into the low battery',
+    edits: edit('ups/timing/due.ts', 'Math.max(...lowMs) + ', ''),
+    first: 'a postponed stage is finished before',
+  },
+  {
     name: 'the budget is not looked at',
     edits: edit(
       'ups/timing/due.ts',
-      'dueByItself(stage.plan, battery) ?? dueByBudget(question, index, battery)',
-      'dueByItself(stage.plan, battery)',
+      'dueByItself(stage, battery) ?? dueByBudget(question, index, battery)',
+      'dueByItself(stage, battery)',
     ),
     first: 'a long power failure that empties the battery sooner',
   },

@@ -146,7 +146,15 @@ export class PowerNight {
     return Object.values(this.state.powerOutages).find(({ phase }) => phase !== 'over')
   }
 
-  deliver(input: Input): void {
+  /** Orders a postponement as an operator, and returns the answer. */
+  postpone(seconds: number): Extract<Effect, { kind: 'answer' }> {
+    const effects = this.deliver({ kind: 'operator', order: { by: 'op', order: 'postpone', forMs: seconds * SECOND } })
+    const answer = effects.find((effect) => effect.kind === 'answer')
+    if (answer === undefined) throw new Error('the order was not answered')
+    return answer
+  }
+
+  deliver(input: Input): readonly Effect[] {
     const before = this.state
     const decision = this.#core.decide(this.state, input, this.now())
     this.state = this.#core.apply(this.state, decision.changes)
@@ -161,6 +169,7 @@ export class PowerNight {
     const live = Object.values(this.state.powerOutages).filter(({ phase }) => phase !== 'over')
     if (live.length > 1) this.broken.push('two power failures at once')
     if (before.policy !== this.state.policy) this.broken.push('the policy was changed')
+    return decision.effects
   }
 
   /** The machine that runs the watchdog goes down and comes back like any other. */
@@ -207,11 +216,12 @@ export class PowerNight {
       if (!unit.heard || this.world.nowS < (this.#blackout?.upsdAtS ?? 0))
         return { ...base, hearing: 'unreachable', status: [], sentence: 'No answer.' }
       const runtimeS = this.world.runtimeS(name)
-      const low = !unit.mains && runtimeS < 120 ? ['LB'] : []
-      const status = [unit.mains ? 'OL' : 'OB', ...low, ...(unit.fsd ? ['FSD'] : [])]
       const chargePercent = this.world.chargePercent(name)
-      const heard = { ...base, hearing: 'heard' as const, status, chargePercent, runtimeMs: runtimeS * SECOND }
-      const { nominalWatts } = this.world.spec
+      const { nominalWatts, lowChargePercent } = this.world.spec
+      const low = !unit.mains && (runtimeS < 120 || chargePercent < (lowChargePercent ?? 0)) ? ['LB'] : []
+      const status = [unit.mains ? 'OL' : 'OB', ...low, ...(unit.fsd ? ['FSD'] : [])]
+      const runtimeMs = unit.hidesRuntime === true ? undefined : runtimeS * SECOND
+      const heard = { ...base, hearing: 'heard' as const, status, chargePercent, lowChargePercent, runtimeMs }
       return nominalWatts === undefined
         ? { ...heard, watts: 300 }
         : { ...heard, watts: this.world.wattsOn(name), nominalWatts }

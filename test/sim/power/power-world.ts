@@ -30,6 +30,7 @@ type Unit = {
   switchedOnS?: number
   batteryS?: number
   overloaded?: true
+  hidesRuntime?: boolean
   /** It gives no power, and does not answer, until mains is back. */
   dark?: boolean
 }

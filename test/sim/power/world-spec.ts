@@ -36,6 +36,8 @@ export type WorldSpec = {
   readonly batteryS?: number
   /** What each UPS can carry; missing where it does not report its load. */
   readonly nominalWatts?: number
+  /** The charge below which each UPS calls its battery low; otherwise it does so with two minutes left. */
+  readonly lowChargePercent?: number
   readonly qdevice?: boolean
   readonly haWay?: 'disarm' | 'ignore' | 'none'
   readonly ceph?: boolean

@@ -2,8 +2,8 @@ import { spell } from '../../phrase.ts'
 import type { State } from '../../state/types.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import { type Battery, batteryOf, hurryOf } from '../battery/runtime.ts'
-import type { StagePolicy, UpsPolicy } from '../policy.ts'
-import type { HostProgress, PowerOutage } from '../types.ts'
+import type { UpsPolicy } from '../policy.ts'
+import type { HostProgress, PowerOutage, StageProgress } from '../types.ts'
 import { HA_NEED_MS, lrmWaitMs, needOf, stageNeedMs } from './budget.ts'
 
 /** The runtime that a UPS reckons with jumps: so wide is the mark that it has to meet, at least. */
@@ -31,12 +31,18 @@ export function dueFor(question: DueQuestion, index: number): Due | undefined {
   const hurry = hurryOf(state, policy, outage, host.fed, now)
   if (hurry !== undefined) return hurry
   if (stage === undefined || battery === undefined) return undefined
-  return dueByItself(stage.plan, battery) ?? dueByBudget(question, index, battery)
+  return dueByItself(stage, battery) ?? dueByBudget(question, index, battery)
 }
 
-function dueByItself(plan: StagePolicy, battery: Battery): Due | undefined {
+/** The time on battery after which a stage is due, or undefined if it does not go by the clock. */
+export function clockOf({ plan, postponedToMs }: StageProgress): number | undefined {
+  return postponedToMs ?? plan.afterMs
+}
+
+function dueByItself(stage: StageProgress, battery: Battery): Due | undefined {
+  const { plan } = stage
   const { onBatteryMs, chargePercent, runtimeMs } = battery
-  if (plan.afterMs !== undefined && onBatteryMs >= plan.afterMs) {
+  if (onBatteryMs >= (clockOf(stage) ?? Number.POSITIVE_INFINITY)) {
     return { because: 'time', sentence: `on battery for ${spell(onBatteryMs)}` }
   }
   if (plan.chargeBelowPercent !== undefined && chargePercent !== undefined && chargePercent < plan.chargeBelowPercent) {
@@ -68,15 +74,21 @@ function dueByBudget(question: DueQuestion, index: number, { runtimeMs }: Batter
  * When `dueFor` will say yes if the battery drains as the UPS reckons: for a countdown, never for deciding. Infinite where
  * the UPS reports too little to tell; undefined where the host is not on battery.
  */
-export function dueInMs(question: DueQuestion, index: number): number | undefined {
+function dueInMs(question: DueQuestion, index: number): number | undefined {
   if (dueFor(question, index) !== undefined) return 0
   const { outage, host, policy, state, now } = question
-  const plan = outage.stages[index]?.plan
+  const stage = outage.stages[index]
   const battery = batteryOf(state, policy, outage, host.fed, now)
-  if (plan === undefined || battery === undefined) return undefined
-  const { onBatteryMs, chargePercent, runtimeMs } = battery
-  const byTimeMs = (plan.afterMs ?? Number.POSITIVE_INFINITY) - onBatteryMs
-  if (runtimeMs === undefined) return byTimeMs
+  if (stage === undefined || battery === undefined) return undefined
+  const byTimeMs = (clockOf(stage) ?? Number.POSITIVE_INFINITY) - battery.onBatteryMs
+  return Math.min(byTimeMs, dueByBatteryInMs(question, index, battery))
+}
+
+/** When a stage will be due by charge, runtime or budget. */
+function dueByBatteryInMs(question: DueQuestion, index: number, { chargePercent, runtimeMs }: Battery): number {
+  const { outage, policy } = question
+  const plan = outage.stages[index]?.plan
+  if (plan === undefined || runtimeMs === undefined) return Number.POSITIVE_INFINITY
   const needMs = needFrom(question, index)
   const waitMs = waitFrom(question, index)
   const dueAtRuntimeMs = Math.max(
@@ -85,7 +97,55 @@ export function dueInMs(question: DueQuestion, index: number): number | undefine
     needMs + policy.marginMs,
     waitMs > 0 && runtimeMs >= needMs + waitMs ? needMs + waitMs + Math.max(policy.marginMs, MIN_BAND_MS) : 0,
   )
-  return Math.min(byTimeMs, runtimeMs - dueAtRuntimeMs)
+  return runtimeMs - dueAtRuntimeMs
+}
+
+/**
+ * How long a stage can still be put off. The shutdown has to be over before the UPS calls its battery low, because upsmon
+ * then forces a shutdown and cuts the power. Returns 0 if the runtime is unknown.
+ */
+export function spareMs(question: DueQuestion, index: number): number {
+  const { outage, host, policy, state, now } = question
+  const battery = batteryOf(state, policy, outage, host.fed, now)
+  if (battery?.runtimeMs === undefined) return 0
+  const { runtimeMs, chargePercent } = battery
+  const lowMs = host.fed.units.map((unit) => {
+    const { lowRuntimeMs = 0, lowChargePercent = 0 } = state.upsNow[unit]?.heard ?? {}
+    return Math.max(lowRuntimeMs, chargePercent ? (runtimeMs * lowChargePercent) / chargePercent : 0)
+  })
+  const keptMs = Math.max(...lowMs) + needFrom(question, index) + waitFrom(question, index) + policy.marginMs
+  return Math.min(runtimeMs - keptMs, dueByBatteryInMs(question, index, battery))
+}
+
+/** A stage that has not begun, with one question for each kind of host on battery that can make it due. */
+export type StageAhead = {
+  readonly index: number
+  readonly stage: StageProgress
+  readonly questions: readonly DueQuestion[]
+  /** The time until it is due, for a countdown. */
+  readonly inMs: number
+}
+
+export function stagesAhead(state: State, outage: PowerOutage, now: At): readonly StageAhead[] {
+  const policy = state.policy.ups
+  if (policy === undefined || outage.phase !== 'on-battery') return []
+  return outage.stages.flatMap((stage, index) => {
+    if (stage.begunAt !== undefined) return []
+    const sheds = stage.plan.shedTags.length > 0
+    const hosts = Object.values(outage.hosts).filter((host) =>
+      sheds ? host.stage < 0 || host.stage >= index : host.stage === index && host.step === 'running',
+    )
+    // Hosts that are fed alike are due together.
+    const kinds = new Map(hosts.map((host) => [`${host.cluster} ${host.fed.onBatteryWhen} ${host.fed.units}`, host]))
+    const due = [...kinds.values()].flatMap((host) => {
+      const question = { state, policy, outage, host, now }
+      const inMs = dueInMs(question, index)
+      return inMs === undefined ? [] : [{ question, inMs }]
+    })
+    if (due.length === 0) return []
+    const questions = due.map(({ question }) => question)
+    return [{ index, stage, questions, inMs: Math.min(...due.map(({ inMs }) => inMs)) }]
+  })
 }
 
 /** Whether what is still to be done from this stage on only just fits into what the battery has left. */

@@ -1,0 +1,132 @@
+import { spell } from '../../phrase.ts'
+import { type CodedFailure, failure, type Result } from '../../result.ts'
+import { feedsOf, roundOf } from '../../state/initial.ts'
+import type { State } from '../../state/types.ts'
+import { type At, elapsedMs } from '../../time.ts'
+import { batteryOf, drainingUnits, hurryOf } from '../battery/runtime.ts'
+import { isHeard, unitOf } from '../battery/supply.ts'
+import type { OutageEdit } from '../outage-edit.ts'
+import type { PowerOutage, StageProgress } from '../types.ts'
+import { clockOf, type DueQuestion, type StageAhead, spareMs, stagesAhead } from './due.ts'
+
+/** A new process or leader has this long to read the guests of a cluster. */
+const SITE_WAIT_MS = 60_000
+const MIN_DELAY_MS = 1_000
+
+export type Postponement = {
+  /** The stage that is next by the clock. */
+  readonly stage: string
+  readonly beginsInMs: number
+  readonly delayMs: number
+  /** How much further it could be postponed. */
+  readonly furtherMs: number
+  /** All stages of the power failure, with their new times. */
+  readonly stages: readonly StageProgress[]
+}
+
+/**
+ * Delays the next stage that is due by the clock by `forMs`, or by as much as the battery allows. Later stages whose time
+ * would come before that wait as well, so the order of the stages is kept.
+ */
+export function postponement(
+  state: State,
+  outage: PowerOutage,
+  now: At,
+  forMs: number,
+): Result<Postponement, CodedFailure> {
+  const ahead = stagesAhead(state, outage, now)
+  const obstacle = stageInProgress(outage) ?? batteryObstacle(ahead, true)
+  if (obstacle !== undefined) return obstacle
+  const timed = ahead.flatMap(({ index, stage, questions }) => {
+    const onBatteryMs = Math.max(...questions.map(timeOnBatteryMs))
+    const afterMs = clockOf(stage)
+    return afterMs === undefined ? [] : [{ index, stage, onBatteryMs, afterMs, inMs: afterMs - onBatteryMs }]
+  })
+  const [next] = timed.toSorted((one, other) => one.inMs - other.inMs)
+  if (next === undefined) return failure('nothing-to-postpone', 'No stage is waiting for its time on battery.')
+  const dueInMs = Math.max(0, next.inMs)
+  const possibleMs = Math.floor(roomMs(ahead) - dueInMs)
+  if (possibleMs < MIN_DELAY_MS) {
+    return failure('no-time-left', `The battery does not allow stage ${next.stage.name} to begin any later.`)
+  }
+  const delayMs = Math.min(forMs, possibleMs)
+  const beginsInMs = dueInMs + delayMs
+  const stages = outage.stages.map((stage, index) => {
+    const own = timed.find((each) => each.index === index)
+    if (own === undefined || own.inMs >= beginsInMs) return stage
+    return { ...stage, postponedToMs: Math.round(own.onBatteryMs + beginsInMs) }
+  })
+  return { ok: true, stage: next.stage.name, beginsInMs, delayMs, furtherMs: possibleMs - delayMs, stages }
+}
+
+/** Ends a postponement as soon as it is no longer known to be safe. The configured times then apply again. */
+export function reviewPostponement(edit: OutageEdit): void {
+  const { state, outage, now } = edit
+  const postponed = outage.stages.filter(({ postponedToMs }) => postponedToMs !== undefined)
+  const [first] = postponed
+  if (first === undefined) return
+  const ahead = stagesAhead(state, outage, now)
+  const begun = postponed.find(({ begunAt }) => begunAt !== undefined)
+  const obstacle = begun === undefined ? (stageInProgress(outage) ?? batteryObstacle(ahead, false)) : hasBegun(begun)
+  if (obstacle === undefined && roomMs(ahead) > 0) return
+  edit.set({ stages: outage.stages.map(({ postponedToMs: _ended, ...stage }) => stage) })
+  const why = obstacle?.sentence ?? 'The battery allows no further delay.'
+  edit.report('power-postponement-ended', `The postponement of stage ${first.name} has ended. ${why}`)
+}
+
+function hasBegun({ name }: StageProgress): CodedFailure {
+  return failure('stage-begun', `Stage ${name} has already begun.`)
+}
+
+/** In dry-run a stage is only reported, so it never finishes. */
+function stageInProgress({ stages, dryRun }: PowerOutage): CodedFailure | undefined {
+  const stage = stages.find(({ begunAt, finishedAt }) => begunAt !== undefined && finishedAt === undefined)
+  return stage === undefined || dryRun ? undefined : hasBegun(stage)
+}
+
+/**
+ * Returns why the battery cannot be relied on for a delay. A new postponement needs fresh data. One that is in force
+ * outlasts the moments in which a new process or leader has not read the UPS and the cluster yet.
+ */
+function batteryObstacle(ahead: readonly StageAhead[], isNew: boolean): CodedFailure | undefined {
+  for (const { state, policy, outage, host, now } of ahead.flatMap(({ questions }) => questions)) {
+    const hurry = hurryOf(state, policy, outage, host.fed, now)
+    if (hurry !== undefined) return failure(hurry.because, `There is no time to wait: ${hurry.sentence}.`)
+    for (const row of drainingUnits(state, policy, host.fed, now)) {
+      const unit = unitOf(policy, row.unit)
+      const known = state.upsNow[row.unit]
+      const isLost = isNew || known?.told.some((trouble) => trouble === 'silent' || trouble === 'off') === true
+      if (unit === undefined || (isLost && !isHeard(state, unit, now))) {
+        return failure('ups-silent', `UPS ${row.unit} is not responding, so its runtime is unknown.`)
+      }
+      if ((known?.heard ?? row).runtimeMs === undefined) {
+        return failure('runtime-unknown', `UPS ${row.unit} does not report how long its battery will last.`)
+      }
+    }
+    const isUnread = feedsOf(state).peersConfigured.includes(host.cluster) && !state.powerSites[host.cluster]
+    if (isUnread && (isNew || elapsedMs(roundOf(state).graceFrom, now) > SITE_WAIT_MS)) {
+      const sentence = `The guests of cluster ${host.cluster} could not be read, so the time to shut them down is unknown.`
+      return failure('peers-unknown', sentence)
+    }
+  }
+  return undefined
+}
+
+/** Every remaining stage limits the delay, or a later one could fall due by its charge and overtake the postponed one. */
+function roomMs(ahead: readonly StageAhead[]): number {
+  return Math.min(...ahead.flatMap(({ index, questions }) => questions.map((question) => spareMs(question, index))))
+}
+
+function timeOnBatteryMs({ state, policy, outage, host, now }: DueQuestion): number {
+  return batteryOf(state, policy, outage, host.fed, now)?.onBatteryMs ?? 0
+}
+
+/** Reads correctly both as the preview of an order and as its answer. */
+export function postponementSentence({ stage, beginsInMs, delayMs, furtherMs }: Postponement, forMs: number): string {
+  const begins = `Stage ${stage} will begin in ${spell(beginsInMs)}, ${spell(delayMs)} later than planned.`
+  const limit =
+    delayMs < forMs
+      ? `The battery does not allow the full ${spell(forMs)}.`
+      : `The battery would allow ${spell(furtherMs)} more.`
+  return `${begins} ${limit} The stage begins earlier if the battery drains faster or the UPS stops responding.`
+}
