@@ -7,7 +7,7 @@ export const GUARDS = {
   'self-isolated': 'No reference target answered this round: the problem may be the watchdog’s network, not the host.',
   storm: 'Too many hosts of the cluster are not responding: a shared cause, such as the network, is likely.',
   'startup-grace': 'The watchdog has just started or was suspended: it has not watched long enough yet.',
-  'boot-grace': 'The host was switched on a short while ago and may still be booting.',
+  'boot-grace': 'The host was switched on, or may have got its power back, a short while ago and may still be booting.',
   'network-rescue': 'The node may only have lost its address: its own network rescue is given time first.',
   rebooting: 'A clean stop, reboot or self-fence of the host was seen: it is given its boot grace.',
   'shut-down': 'The host was shut down cleanly or draws idle watts only: a person may have wanted that.',

@@ -63,7 +63,7 @@ export const recovery = section({
   bootGraceMs: bootGrace()
     .optional()
     .describe(
-      'How long after an ON a host that is not responding may still be booting. Default: the value of `offHold`.',
+      'How long after an ON or a blackout a host that is not responding may still be booting. Default: the value of `offHold`.',
     ),
   startupGraceMs: duration(0, DAY_MS)
     .optional()

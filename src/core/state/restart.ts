@@ -19,6 +19,7 @@ type Started = Extract<Input, { kind: 'started' }>
 export function takeOver(draft: Draft, { breadcrumbs, storeLost, unreadBreadcrumbs }: Started): void {
   const { epoch } = metaOf(draft.state)
   draft.putMeta({ epoch: epoch + 1, ...(storeLost === undefined ? {} : { forcedDryRun: storeLost }) })
+  noteBoot(draft)
   const open = Object.values(draft.state.intents)
   draft.report(
     'watchdog-started',
@@ -33,6 +34,14 @@ export function takeOver(draft: Draft, { breadcrumbs, storeLost, unreadBreadcrum
   if (unreadBreadcrumbs !== undefined) draft.putRound({ marksUnread: true })
   honourAll(draft, breadcrumbs)
   draft.wakeIn(0)
+}
+
+/** The monotonic clock counts from the boot of the machine. */
+function noteBoot(draft: Draft): void {
+  const { now } = draft
+  const { lastBootId } = metaOf(draft.state)
+  if (lastBootId === now.bootId) return
+  draft.putMeta({ lastBootId: now.bootId, ...(lastBootId === undefined ? {} : { rebootedAt: later(now, -now.monoMs) }) })
 }
 
 /**

@@ -93,6 +93,9 @@ export type Meta = {
   readonly key: 'meta'
   readonly epoch: number
   readonly nextId: number
+  /** The boot in which the watchdog last started, and when that boot began if an earlier start was in another one. */
+  readonly lastBootId?: string
+  readonly rebootedAt?: At
   readonly lastCycleEndedAt?: At
   readonly forcedDryRun?: string
   /** How many nodes each Proxmox cluster has, as it was last reported. */

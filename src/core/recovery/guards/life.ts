@@ -1,7 +1,8 @@
 import { list, spell } from '../../phrase.ts'
-import { roundOf } from '../../state/initial.ts'
-import { sinceStartMs } from '../../state/since.ts'
-import { elapsedMs, reached } from '../../time.ts'
+import { metaOf, roundOf } from '../../state/initial.ts'
+import { sinceMs, sinceStartMs } from '../../state/since.ts'
+import { type At, elapsedMs, reached } from '../../time.ts'
+import { fedHost } from '../../ups/battery/supply.ts'
 import { type Guard, RECOVERY, type Situation } from './guard.ts'
 
 /** Guards about what was seen of the host itself, and whether the watchdog has a network at all. */
@@ -12,17 +13,22 @@ export const lifeGuards: readonly Guard[] = [
   { code: 'self-isolated', purposes: ['recovery', 'update'], check: selfIsolated },
   { code: 'startup-grace', purposes: ['recovery', 'update'], check: startupGrace },
   { code: 'boot-grace', purposes: RECOVERY, check: bootGrace },
+  { code: 'boot-grace', purposes: RECOVERY, check: bootsAfterBlackout },
   { code: 'network-rescue', purposes: RECOVERY, check: networkRescue },
 ]
 
 function hostAlive({ state, now, host, hostNow }: Situation): string | undefined {
-  const lastLife = host.onWedged === 'cycle' ? hostNow?.lastUserlandLifeAt : hostNow?.lastLifeAt
-  const life = hasUserland(host) ? lastLife : hostNow?.lastLifeAt
+  const life = lastLifeOf(host, hostNow)
   if (life === undefined) return undefined
   const { intervalMs, failureThreshold } = state.policy
   const ms = elapsedMs(life, now)
   if (ms > (failureThreshold - 0.5) * intervalMs) return undefined
   return `${host.name} answered ${spell(ms)} ago.`
+}
+
+function lastLifeOf(host: Situation['host'], hostNow: Situation['hostNow']): At | undefined {
+  const lastLife = host.onWedged === 'cycle' ? hostNow?.lastUserlandLifeAt : hostNow?.lastLifeAt
+  return hasUserland(host) ? lastLife : hostNow?.lastLifeAt
 }
 
 function hasUserland(host: Situation['host']): boolean {
@@ -76,6 +82,28 @@ function bootGrace({ state, now, host, record }: Situation): string | undefined 
   const leftMs = until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - sinceStartMs(state, now)
   if (leftMs <= 0) return undefined
   return `${host.name} was switched on a short while ago; ${spell(leftMs)} of its boot grace are left.`
+}
+
+/**
+ * A host may have lost its power together with the watchdog's machine or its UPS, without any plan noticing. If it has not
+ * responded since they came back, it gets the same time to boot as after an ON.
+ */
+function bootsAfterBlackout({ state, now, host, hostNow }: Situation): string | undefined {
+  const life = lastLifeOf(host, hostNow)
+  const signs = [
+    { at: metaOf(state).rebootedAt, what: 'the machine of the watchdog booted' },
+    ...(fedHost(state.policy.ups, host.name)?.units ?? []).map((unit) => ({
+      at: state.upsUnits[unit]?.restoredAt,
+      what: `UPS ${unit} came back`,
+    })),
+  ]
+  for (const { at, what } of signs) {
+    if (at === undefined) continue
+    const agoMs = sinceMs(state, at, now)
+    if (agoMs >= host.bootGraceMs || (life !== undefined && elapsedMs(life, now) < agoMs)) continue
+    return `${host.name} may be booting after a blackout, because ${what} ${spell(agoMs)} ago; ${spell(host.bootGraceMs - agoMs)} of its boot grace are left.`
+  }
+  return undefined
 }
 
 /** A wedged host has its address. One that goes down during its own power cycle has not merely lost it. */
