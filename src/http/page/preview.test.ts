@@ -4,6 +4,7 @@ import { HOUR, NOON } from '../../../test/faces/clock.ts'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { calm, cycling, hostNow, POLICY } from '../../../test/faces/situation.ts'
 import { onBattery } from '../../../test/faces/ups-situation.ts'
+import { night } from '../../../test/sim/power/story.ts'
 import type { Action } from '../../api/page.ts'
 import type { Route } from '../../api/route.ts'
 import { ROUTES, type RouteName } from '../../api/routes.ts'
@@ -139,4 +140,18 @@ test('disarming is refused beforehand in the words in which it would be refused'
     ok: false,
     ...refused,
   })
+})
+
+test('a postponement says when the stage will begin, and a pause says that it does not stop it', async () => {
+  const site = night()
+  site.world.mains(false)
+  site.run(120)
+  const during = (action: Action) => preview(action, site.state, { clock: site.now() })
+  expect(await during({ order: 'postpone', forMs: 600_000 })).toMatchObject({
+    will: [expect.stringMatching(/^Stage secondaries will begin in 13 min.*, 10 min later than planned/)],
+    call: { path: ROUTES.orders.path, body: { order: 'postpone', forMs: 600_000 } },
+  })
+  const pause = { order: 'pause', target: '*', reason: 'test' } as const
+  expect((await during(pause)).against).toEqual([expect.stringContaining('does not stop the shutdown')])
+  expect((await preview({ order: 'postpone', forMs: 600_000 })).refused?.code).toBe('no-power-failure')
 })
