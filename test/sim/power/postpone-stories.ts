@@ -1,5 +1,7 @@
 import { expect } from 'vitest'
+import { decodeRow, encodeRow } from '../../../src/core/pair/pair-time.ts'
 import type { StagePolicy } from '../../../src/core/ups/policy.ts'
+import type { PowerOutage } from '../../../src/core/ups/types.ts'
 import type { NightOptions, PowerNight } from './power-night.ts'
 import { about, comesBack, HOUR, MINUTE, night, story, three } from './story.ts'
 
@@ -106,6 +108,16 @@ about('a postponed stage', () => {
     })
   }
 
+  story('stays postponed when its row has passed through etcd to another leader', () => {
+    const site = postponed()
+    site.run(8 * MINUTE)
+    const now = site.now()
+    const anchor = { pairMs: 7_000, at: now, isGuess: false }
+    site.upgrade((outage) => decodeRow(encodeRow(outage, anchor, now), anchor, now) as PowerOutage)
+    site.run(20 * MINUTE)
+    expect(begunAfterMinutes(site)).toBe(25)
+  })
+
   story('begins when the UPS does not respond after a restart', () => {
     const site = postponed()
     site.run(8 * MINUTE)
@@ -121,6 +133,16 @@ about('a postponed stage', () => {
     site.run(30 * MINUTE)
     expect(Math.round((site.when('power-stage-would-begin') - FAILED_S) / MINUTE)).toBe(25)
     expect(site.actions).toEqual([])
+  })
+})
+
+about('a pause', () => {
+  story('does not delay a stage, and says so', () => {
+    const site = onBattery()
+    const effects = site.deliver({ kind: 'operator', order: { by: 'op', order: 'pause', target: '*', reason: 'test' } })
+    expect(effects).toContainEqual(expect.objectContaining({ sentence: expect.stringContaining('ups postpone') }))
+    site.run(5 * MINUTE)
+    expect(begunAfterMinutes(site)).toBe(5)
   })
 })
 
