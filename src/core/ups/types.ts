@@ -14,6 +14,8 @@ export type UnitRow = {
   /** Since when it is that. */
   readonly since: At
   readonly heardAt: At
+  /** When it was last found on mains after a time on battery or without contact, in which its hosts may have lost power. */
+  readonly restoredAt?: At
   readonly low: boolean
   /**
    * `latched`: FSD was there when we first looked; reported, not obeyed. `ordered`: it came while we watched; obeyed until

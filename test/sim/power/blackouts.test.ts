@@ -51,6 +51,52 @@ test('a stage is finished on mains if only the machine of the watchdog has reboo
   expect(trouble(site)).toEqual([])
 })
 
+/** pve3 boots for longer than the start-up grace of 90 s, and for less than its boot grace of 10 min. */
+const slowBoot = { ...three, hosts: [{ name: 'pve1' }, { name: 'pve2' }, { name: 'pve3', bootS: 7 * MINUTE }] }
+
+test.each([
+  ['the watchdog lost its power, too', 0, { lastsS: HOUR, watchdogS: 5 }],
+  ['the UPS was on battery for a moment', 10, { lastsS: HOUR, watchdogS: 5, upsdS: 100 }],
+  ['the watchdog kept its power', 0, { lastsS: HOUR }],
+  ['the UPS dropped its load for a moment', 10, { lastsS: 2 }],
+])('a node that boots slowly after a blackout before the plan is not cut when %s', (_, afterS, blackout) => {
+  const site = night({ world: slowBoot })
+  site.world.mains(false)
+  site.run(afterS)
+  site.blackout(blackout)
+  site.run(blackout.lastsS + 15 * MINUTE)
+  expect([site.has('power-outage-begun'), site.has('cycle-begun')]).toEqual([false, false])
+  expect(trouble(site)).toEqual([])
+})
+
+test('a node that boots slowly after a blackout is not cut when there is no UPS', () => {
+  const site = night({ world: slowBoot })
+  site.policy = { ...site.policy, ups: undefined }
+  site.restart()
+  site.blackout({ lastsS: MINUTE, watchdogS: 5 })
+  site.run(15 * MINUTE)
+  expect([site.has('cycle-begun'), site.world.hosts.pve3?.state]).toEqual([false, 'up'])
+})
+
+test('a node that does not come up after a blackout is power-cycled once its boot grace is over', () => {
+  const site = night()
+  site.blackout({ lastsS: MINUTE, watchdogS: 5 })
+  site.unreached.add('pve3')
+  site.peersSay = () => ({ members: ['pve1', 'pve2'] })
+  site.run(MINUTE + 10 * MINUTE - 5)
+  expect(site.has('cycle-planned')).toBe(false)
+  expect(site.until(() => site.has('cycle-planned', 'pve3'), MINUTE)).toBe(true)
+})
+
+test('a node that has responded since a blackout gets no boot grace when it dies', () => {
+  const site = night()
+  site.blackout({ lastsS: MINUTE, watchdogS: 5 })
+  site.run(4 * MINUTE)
+  site.unreached.add('pve3')
+  site.peersSay = () => ({ members: ['pve1', 'pve2'] })
+  expect(site.until(() => site.has('cycle-planned', 'pve3'), 3 * MINUTE)).toBe(true)
+})
+
 test('the plan needs HA disarmed from the power failure until its nodes are back', () => {
   const site = night()
   const isNeeded = () => planNeedsHaDisarmed(site.state, 'main')
@@ -65,11 +111,12 @@ test('the plan needs HA disarmed from the power failure until its nodes are back
 })
 
 const arbitraryBlackout = fc.record({
-  // Most blackouts fall into one of the two stages, which begin after 5 and 15 minutes. The plan itself begins after 30 s.
+  // Most blackouts fall into the stages, which begin after 5 and 15 minutes, or into the 30 s before the plan begins.
   atS: fc.oneof(
     fc.integer({ min: 300, max: 520 }),
     fc.integer({ min: 900, max: 1_100 }),
-    fc.integer({ min: 40, max: 1_500 }),
+    fc.integer({ min: 0, max: 40 }),
+    fc.integer({ min: 0, max: 1_500 }),
   ),
   lastsS: fc.oneof(fc.integer({ min: 2, max: 300 }), fc.integer({ min: 2, max: HOUR })),
   watchdogS: fc.option(fc.integer({ min: 1, max: 400 }), { nil: undefined }),

@@ -364,9 +364,15 @@ export class PowerNight {
     return host?.state === 'up' && host.bootedS > this.#blackout.atS && this.world.mainsFailedS <= this.#blackout.atS
   }
 
+  #isFirstBoot(name: string): boolean {
+    const host = this.world.hosts[name]
+    return host?.state === 'booting' && host.bootedS === this.#blackout?.mainsAtS
+  }
+
   #command({ op, ref }: Command): CommandResult {
     if (op === 'off') {
       if (this.world.lives(ref.outlet)) this.broken.push(`${ref.outlet} was cut while it lived`)
+      if (this.#isFirstBoot(ref.outlet)) this.broken.push(`${ref.outlet} was cut while it booted after a blackout`)
       if (this.outage()?.phase === 'on-battery' || this.world.drains(ref.outlet))
         this.broken.push(`${ref.outlet} was cut during a power failure`)
       this.world.switchOutlet(ref.outlet, false)

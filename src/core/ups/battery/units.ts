@@ -56,6 +56,7 @@ function takeWords(draft: Draft, { reading, supply, tells }: Meaning, before: Un
     supply: supply ?? before?.supply ?? 'unknown',
     since: isSame ? before.since : reading.at,
     heardAt: supply === undefined ? (before?.heardAt ?? reading.at) : reading.at,
+    restoredAt: supply === 'mains' && wasInterrupted(draft, before) ? reading.at : before?.restoredAt,
     low: supply === undefined ? before?.supply === 'battery' && (before.low || isLow) : supply === 'battery' && isLow,
     fsd,
     ...numbersOf(supply === undefined ? before : reading),
@@ -63,6 +64,13 @@ function takeWords(draft: Draft, { reading, supply, tells }: Meaning, before: Un
   }
   report(draft, row, before, reading)
   if (before === undefined || isWorthKeeping(row, before)) draft.put('upsUnits', row.unit, row)
+}
+
+/** A worn battery drops its load at once, and upsd may then be gone before it has reported anything. */
+function wasInterrupted({ state }: Draft, before: UnitRow | undefined): boolean {
+  if (before === undefined) return false
+  const reported = state.upsNow[before.unit]?.told ?? []
+  return before.supply !== 'mains' || reported.includes('silent') || reported.includes('off')
 }
 
 function numbersOf(from: Pick<UnitRow, 'chargePercent' | 'runtimeMs'> | undefined) {
@@ -75,7 +83,7 @@ function numbersOf(from: Pick<UnitRow, 'chargePercent' | 'runtimeMs'> | undefine
 
 function isWorthKeeping(row: UnitRow, before: UnitRow): boolean {
   if (row.supply !== before.supply || row.low !== before.low || row.fsd !== before.fsd) return true
-  if (row.tells?.length !== before.tells?.length) return true
+  if (row.tells?.length !== before.tells?.length || row.restoredAt !== before.restoredAt) return true
   const keptMs = row.supply === 'battery' ? KEPT_ON_BATTERY_MS : KEPT_ON_MAINS_MS
   return elapsedMs(before.heardAt, row.heardAt) >= keptMs
 }
