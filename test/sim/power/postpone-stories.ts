@@ -40,7 +40,7 @@ about('a postponed stage', () => {
     site.run(40 * MINUTE)
     expect(begunAfterMinutes(site)).toBe(25)
     expect(site.when('power-node-off', 'pve3')).toBeLessThan(site.when('power-node-shutting-down', 'pve1'))
-    expect(endings(site)).toEqual([expect.stringContaining('Stage secondaries has already begun.')])
+    expect(endings(site)).toEqual([expect.stringContaining('Stage secondaries has begun.')])
     comesBack(site)
   })
 

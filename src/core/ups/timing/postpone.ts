@@ -75,7 +75,7 @@ export function reviewPostponement(edit: OutageEdit): void {
 }
 
 function hasBegun({ name }: StageProgress): CodedFailure {
-  return failure('stage-begun', `Stage ${name} has already begun.`)
+  return failure('stage-begun', `Stage ${name} has begun.`)
 }
 
 /** In dry-run a stage is only reported, so it never finishes. */
