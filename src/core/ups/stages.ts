@@ -5,7 +5,7 @@ import { guestKey } from './guests/progress.ts'
 import { shedGuests, stopGroups } from './guests/stop.ts'
 import { releaseOldFlags } from './ha/ceph-flags.ts'
 import { quietHa } from './ha/quieting.ts'
-import { isBatteryInDoubt, standingOf } from './hosts/after-blackout.ts'
+import { isBatteryInDoubt, staleBatteryAt, standingOf } from './hosts/after-blackout.ts'
 import { isIdle, isSettled, runsWatchdog } from './hosts/progress.ts'
 import { shutHostDown } from './hosts/shut-down.ts'
 import type { OutageEdit } from './outage-edit.ts'
@@ -85,7 +85,11 @@ function waits({ state, outage }: OutageEdit, host: HostProgress): boolean {
 function beginStage(edit: OutageEdit, index: number, due: Due, own: readonly { host: HostProgress }[]): void {
   const stage = edit.outage.stages[index]
   if (stage === undefined) return
-  edit.setStage(index, { begunAt: edit.now, why: due.sentence })
+  edit.setStage(index, {
+    begunAt: edit.now,
+    why: due.sentence,
+    batteryHeardAt: own[0] && staleBatteryAt(edit, own[0].host),
+  })
   const names = own.map(({ host }) => host.host)
   const shed = stage.plan.shedTags
   const what = [

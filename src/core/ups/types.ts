@@ -104,6 +104,8 @@ export type StageProgress = {
   /** Time on battery that replaces `plan.afterMs` while an operator's postponement is in force. */
   readonly postponedToMs?: number
   readonly begunAt?: At
+  /** If it began while the UPS was not responding: when the UPS had last reported that it was on battery. */
+  readonly batteryHeardAt?: At
   readonly why?: string
   /** The first node's shutdown was written down: from here on the stage is finished whatever mains does. */
   readonly committedAt?: At

@@ -58,6 +58,7 @@ test.each([
   ['the watchdog lost its power, too', 0, { lastsS: HOUR, watchdogS: 5 }],
   ['the UPS was on battery for a moment', 10, { lastsS: HOUR, watchdogS: 5, upsdS: 100 }],
   ['the watchdog kept its power', 0, { lastsS: HOUR }],
+  ['the watchdog kept its power and upsd starts late', 0, { lastsS: HOUR, upsdS: 12 * MINUTE }],
   ['the UPS dropped its load for a moment', 10, { lastsS: 2 }],
 ])('a node that boots slowly after a blackout before the plan is not cut when %s', (_, afterS, blackout) => {
   const site = night({ world: slowBoot })
@@ -76,6 +77,27 @@ test('a node that boots slowly after a blackout is not cut when there is no UPS'
   site.blackout({ lastsS: MINUTE, watchdogS: 5 })
   site.run(15 * MINUTE)
   expect([site.has('cycle-begun'), site.world.hosts.pve3?.state]).toEqual([false, 'up'])
+})
+
+test('hosts get their boot grace when their strip is back while upsd is still down', () => {
+  const site = night({ world: { ...three, hosts: three.hosts.map((host) => ({ ...host, bootS: 7 * MINUTE })) } })
+  site.blackout({ lastsS: HOUR, upsdS: 8 * MINUTE })
+  site.stripResponds = false
+  site.run(HOUR)
+  site.stripResponds = true
+  site.run(2 * MINUTE)
+  expect(site.state.hostsNow.pve1?.refusals.map(({ code }) => code)).toContain('boot-grace')
+  expect(trouble(site)).toEqual([])
+})
+
+test('a node that was booting when its stage began on the last word of the UPS stays up on mains', () => {
+  const site = night({ world: { hosts: [{ name: 'pve1' }, { name: 'pve2', bootS: 150 }], qdevice: true } })
+  site.world.mains(false)
+  site.run(5)
+  site.blackout({ lastsS: 210, upsdS: 5 * MINUTE })
+  site.run(20 * MINUTE)
+  expect(site.has('power-stage-begun')).toBe(true)
+  expect(trouble(site)).toEqual([])
 })
 
 test('a node that does not come up after a blackout is power-cycled once its boot grace is over', () => {

@@ -57,6 +57,7 @@ export class PowerNight {
   /** The uptime that each host last reported to this process. */
   #boots: Record<string, { at: At; readAt: At }> = {}
   wallJumpMs = 0
+  stripResponds = true
   /** Hosts that our probes do not reach, whatever becomes of them. */
   readonly unreached = new Set<string>()
   /** What the cluster says besides. */
@@ -315,6 +316,10 @@ export class PowerNight {
   }
 
   #devices(): void {
+    if (!this.stripResponds) {
+      this.deliver({ kind: 'device-failed', device: 'strip', code: 'unreachable', sentence: 'No answer.' })
+      return
+    }
     const readings = Object.fromEntries(Object.keys(this.world.hosts).map((name) => [name, this.#reading(name)]))
     this.deliver({ kind: 'device-read', device: 'strip', identity: { deviceId: 'ID', model: 'M' }, readings })
   }

@@ -55,17 +55,23 @@ export function isBatteryReported(edit: OutageEdit, host: HostProgress): boolean
   })
 }
 
+/** When a UPS of the host last reported that it was on battery. Undefined if one is still reporting that, or none has. */
+export function staleBatteryAt(edit: OutageEdit, host: HostProgress): At | undefined {
+  if (isBatteryReported(edit, host)) return undefined
+  return unitsOf(edit, host)
+    .filter(({ supply, fsd }) => supply === 'battery' || fsd === 'ordered')
+    .map(({ unit, heardAt }) => edit.state.upsNow[unit]?.heard?.at ?? heardAt)
+    .toSorted((one, other) => elapsedMs(one, edit.now) - elapsedMs(other, edit.now))[0]
+}
+
 /**
  * A UPS that stopped responding on battery still counts as on battery. But upsd often starts later than the nodes after a
  * blackout, so that status says nothing about a host that has booted since it was read.
  */
 export function isBatteryInDoubt(edit: OutageEdit, host: HostProgress): boolean {
   const boot = bootOf(edit.state, host.host)
-  if (boot === undefined || isBatteryReported(edit, host)) return false
-  const heard = unitsOf(edit, host)
-    .filter(({ supply, fsd }) => supply === 'battery' || fsd === 'ordered')
-    .map(({ unit, heardAt }) => edit.state.upsNow[unit]?.heard?.at ?? heardAt)
-  return heard.length > 0 && heard.every((at) => isAfter(boot.at, at))
+  const heardAt = staleBatteryAt(edit, host)
+  return boot !== undefined && heardAt !== undefined && isAfter(boot.at, heardAt)
 }
 
 /**

@@ -51,7 +51,10 @@ function turnBack(edit: OutageEdit, host: HostProgress): void {
 }
 
 function standing(edit: OutageEdit, host: HostProgress): Standing {
-  return standingOf(edit, host, edit.outage.stages[host.stage]?.begunAt ?? host.since)
+  const { begunAt, batteryHeardAt } = edit.outage.stages[host.stage] ?? {}
+  // The host may have been booting already when its stage began. One that has accepted the order is going down anyway.
+  const decidedAt = host.ask.taken === true ? begunAt : (batteryHeardAt ?? begunAt)
+  return standingOf(edit, host, decidedAt ?? host.since)
 }
 
 /** The battery may have died in the middle of the stage. A host goes on down only once that is ruled out for it. */
