@@ -41,7 +41,10 @@ function noteBoot(draft: Draft): void {
   const { now } = draft
   const { lastBootId } = metaOf(draft.state)
   if (lastBootId === now.bootId) return
-  draft.putMeta({ lastBootId: now.bootId, ...(lastBootId === undefined ? {} : { rebootedAt: later(now, -now.monoMs) }) })
+  draft.putMeta({
+    lastBootId: now.bootId,
+    ...(lastBootId === undefined ? {} : { rebootedAt: later(now, -now.monoMs) }),
+  })
 }
 
 /**

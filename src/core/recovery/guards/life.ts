@@ -1,8 +1,8 @@
 import { list, spell } from '../../phrase.ts'
-import { metaOf, roundOf } from '../../state/initial.ts'
+import { roundOf } from '../../state/initial.ts'
 import { sinceMs, sinceStartMs } from '../../state/since.ts'
 import { type At, elapsedMs, reached } from '../../time.ts'
-import { fedHost } from '../../ups/battery/supply.ts'
+import { powerReturns } from '../../ups/hosts/power-returns.ts'
 import { type Guard, RECOVERY, type Situation } from './guard.ts'
 
 /** Guards about what was seen of the host itself, and whether the watchdog has a network at all. */
@@ -84,21 +84,10 @@ function bootGrace({ state, now, host, record }: Situation): string | undefined 
   return `${host.name} was switched on a short while ago; ${spell(leftMs)} of its boot grace are left.`
 }
 
-/**
- * A host may have lost its power together with the watchdog's machine or its UPS, without any plan noticing. If it has not
- * responded since they came back, it gets the same time to boot as after an ON.
- */
+/** A host that has not responded since its power may have returned gets the same time to boot as after an ON. */
 function bootsAfterBlackout({ state, now, host, hostNow }: Situation): string | undefined {
   const life = lastLifeOf(host, hostNow)
-  const signs = [
-    { at: metaOf(state).rebootedAt, what: 'the machine of the watchdog booted' },
-    ...(fedHost(state.policy.ups, host.name)?.units ?? []).map((unit) => ({
-      at: state.upsUnits[unit]?.restoredAt,
-      what: `UPS ${unit} came back`,
-    })),
-  ]
-  for (const { at, what } of signs) {
-    if (at === undefined) continue
+  for (const { at, what } of powerReturns(state, host)) {
     const agoMs = sinceMs(state, at, now)
     if (agoMs >= host.bootGraceMs || (life !== undefined && elapsedMs(life, now) < agoMs)) continue
     return `${host.name} may be booting after a blackout, because ${what} ${spell(agoMs)} ago; ${spell(host.bootGraceMs - agoMs)} of its boot grace are left.`
