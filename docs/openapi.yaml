@@ -326,7 +326,7 @@ paths:
       tags: [ orders ]
       operationId: orders
       description: |-
-        Orders something: switch, pause, resume, maintenance, clear a lockout, accept a replaced device.
+        Orders something: switch, pause, resume, maintenance, clear a lockout, accept a replaced device, postpone a power failure stage.
 
         On the port: operators only.
 
@@ -373,6 +373,13 @@ paths:
                     order: { type: string, const: resume }
                     target: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
                   required: [ by, order, target ]
+                  additionalProperties: false
+                - type: object
+                  properties:
+                    by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
+                    order: { type: string, const: postpone }
+                    forMs: { type: integer, minimum: 1000, maximum: 31622400000, description: how much later the next stage begins }
+                  required: [ by, order, forMs ]
                   additionalProperties: false
                 - type: object
                   properties:
@@ -2547,6 +2554,7 @@ paths:
                           type: object
                           properties:
                             name: { type: string }
+                            postponedTo: { description: "when it begins, if an operator has postponed it", $ref: "#/components/schemas/Future" }
                             begun: { $ref: "#/components/schemas/Past" }
                             why: { type: string }
                             committed: { type: boolean, description: from here on it is finished whatever mains does }
@@ -2612,6 +2620,7 @@ paths:
                             type: object
                             properties:
                               name: { type: string }
+                              postponedTo: { description: "when it begins, if an operator has postponed it", $ref: "#/components/schemas/Future" }
                               begun: { $ref: "#/components/schemas/Past" }
                               why: { type: string }
                               committed: { type: boolean, description: from here on it is finished whatever mains does }
