@@ -87,11 +87,6 @@ const switchedOutlets = derived((operations: State['intents']) => {
   return new Set(operationsIn(operations).flatMap(({ legs }) => legs.map(({ ref }) => outletKey(ref))))
 })
 
-/** One look is gone through several times, and keys that are numbers are slow to list. */
-const entriesOf = derived((readings: Readonly<Record<string, Reading>>): readonly (readonly [string, Reading])[] =>
-  Object.keys(readings).map((outlet) => [outlet, readings[outlet] as Reading]),
-)
-
 /** Takes in a look at a whole device: its identity, and what each outlet does. */
 export function observeDevice(
   draft: Draft,
@@ -118,7 +113,7 @@ export function observeDevice(
     identityOk,
   } satisfies Record<keyof DeviceNow, unknown>)
   if (identityOk === false) return
-  for (const [outlet, reading] of entriesOf(readings)) observeSwitch(draft, { device, outlet }, reading)
+  for (const [outlet, reading] of Object.entries(readings)) observeSwitch(draft, { device, outlet }, reading)
   for (const host of policyIndex(draft.state.policy).hostsOfDevice(device))
     observeMapping(draft, host, device, before, readings)
 }
@@ -127,7 +122,7 @@ export function observeDevice(
 function onlyOf(taken: Readonly<Record<string, Reading>>, before: DeviceNow, fresh: Readonly<Record<string, Reading>>) {
   if (fresh === taken) return taken
   return Object.fromEntries(
-    entriesOf(taken).map(([outlet, reading]) => [outlet, fresh[outlet] ?? before.readings[outlet] ?? reading]),
+    Object.entries(taken).map(([outlet, reading]) => [outlet, fresh[outlet] ?? before.readings[outlet] ?? reading]),
   )
 }
 
@@ -140,7 +135,7 @@ function newerThan(
     const last = known[outlet]?.at
     return last !== undefined && last.bootId === at.bootId && last.monoMs > at.monoMs
   }
-  const entries = entriesOf(taken)
+  const entries = Object.entries(taken)
   if (!entries.some(([outlet, reading]) => stale(outlet, reading))) return taken
   return Object.fromEntries(entries.filter(([outlet, reading]) => !stale(outlet, reading)))
 }
@@ -171,7 +166,7 @@ export function checkIdentity(
   areAll = false,
 ): boolean {
   const pin = draft.state.pins[device]
-  const outlets = areAll ? entriesOf(readings).map(([outlet]) => outlet) : undefined
+  const outlets = areAll ? Object.keys(readings) : undefined
   if (pin === undefined) {
     draft.put('pins', device, { device, ...identity, at: draft.now, aliases: aliasesOf(readings), outlets })
     draft.report('identity-pinned', `${device} is ${identity.model} with id ${identity.deviceId}: pinned.`, { device })
@@ -203,14 +198,14 @@ function isSameList(one: readonly string[], other: readonly string[] | undefined
 
 function aliasesOf(readings: Readonly<Record<string, Reading>>): Record<string, string> {
   const aliases: Record<string, string> = {}
-  for (const [outlet, { alias }] of entriesOf(readings)) if (alias !== undefined) aliases[outlet] = alias
+  for (const [outlet, { alias }] of Object.entries(readings)) if (alias !== undefined) aliases[outlet] = alias
   return aliases
 }
 
 /** A renamed outlet may be a moved plug: its host's mapping is not trusted until that is verified. */
 function rememberAliases(draft: Draft, pin: Pin, readings: Readonly<Record<string, Reading>>): void {
   const fresh: Record<string, string> = {}
-  for (const [outlet, { alias }] of entriesOf(readings)) {
+  for (const [outlet, { alias }] of Object.entries(readings)) {
     if (alias === undefined) continue
     const pinned = pin.aliases[outlet]
     if (pinned === undefined) fresh[outlet] = alias
@@ -349,7 +344,7 @@ function observePower(
   readings: Readonly<Record<string, Reading>>,
 ): DeviceNow['highPower'] {
   const high: Record<string, { since: DeviceNow['since']; told: boolean }> = {}
-  for (const [outlet, { watts }] of entriesOf(readings)) {
+  for (const [outlet, { watts }] of Object.entries(readings)) {
     const maxWatts = outletOf(draft.state, { device, outlet })?.maxWatts
     const known = before.highPower[outlet]
     if (watts === undefined || maxWatts === undefined || watts <= maxWatts) {

@@ -1,6 +1,5 @@
 import type { Policy } from '../policy.ts'
 import type { At } from '../time.ts'
-import { sized } from './apply.ts'
 import {
   type Feeds,
   type HostRecord,
@@ -28,7 +27,7 @@ export function initialState(snapshot: Snapshot, policy: Policy, now: At): State
     brokenChannels: [],
     stopping: false,
   }
-  return sized({
+  return {
     ...snapshot,
     hostsNow: {},
     devicesNow: {},
@@ -37,7 +36,7 @@ export function initialState(snapshot: Snapshot, policy: Policy, now: At): State
     upsNow: {},
     powerSites: {},
     policy,
-  })
+  }
 }
 
 export const NO_FEEDS: Feeds = { peers: {}, peersConfigured: [] }

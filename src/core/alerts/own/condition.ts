@@ -1,12 +1,11 @@
 import { SHUT_DOWN_MS } from '../../cluster/clean-stops.ts'
 import type { Verdict } from '../../evidence/types.ts'
-import type { DevicePolicy, HostPolicy, Policy } from '../../policy.ts'
+import type { DevicePolicy, HostPolicy } from '../../policy.ts'
 import { policyIndex } from '../../policy-index.ts'
 import { OUTLET, operationOn } from '../../power/arbiter.ts'
 import { isInHands } from '../../power/in-hands.ts'
 import type { PowerOperation } from '../../power/types.ts'
-import { memoized } from '../../state/derived.ts'
-import { Draft } from '../../state/draft.ts'
+import type { Draft } from '../../state/draft.ts'
 import { feedsOf } from '../../state/initial.ts'
 import { operationsIn } from '../../state/rows.ts'
 import { sinceMs, sinceStartMs } from '../../state/since.ts'
@@ -44,25 +43,11 @@ export function wordOf(record: AlertRecord): string {
   return record.raised?.sentence ?? ''
 }
 
-/** By host and verdict, the key of the alert that says it. */
-const deadKeysIn = memoized((policy: Policy) => new Map(policy.hosts.map(({ name }) => [name, deadKeysOf(name)])))
-
-function deadKeysOf(host: string): Readonly<Record<Verdict, string | undefined>> {
-  return {
-    up: undefined,
-    down: `ProxmoxHostDown/${host}`,
-    wedged: `ProxmoxHostWedged/${host}`,
-    unknown: `ProxmoxHostUnknown/${host}`,
-  }
-}
+/** The alert that reports each verdict. */
+const ALERT_OF_VERDICT = { down: 'ProxmoxHostDown', wedged: 'ProxmoxHostWedged', unknown: 'ProxmoxHostUnknown' }
 
 /** What alerts are judged by: the state at the end of a decision, and `before` it. */
 export class Sight {
-  /**
-   * Never read. Between decisions no other Sight, Draft or Folder is alive: a full garbage collection would free their
-   * hidden classes, and with them V8 discards the optimised code of the core.
-   */
-  static readonly specimen: unknown = new Sight(new Draft({} as State, {} as At), {} as State, false)
   readonly draft: Draft
   readonly before: State
   /** A start or a reload: what was judged before was judged by another policy, or by another process. */
@@ -91,7 +76,7 @@ export class Sight {
   }
 
   saysDead(name: string, verdict: Verdict): string | undefined {
-    return deadKeysIn(this.state.policy).get(name)?.[verdict]
+    return verdict === 'up' || this.host(name) === undefined ? undefined : `${ALERT_OF_VERDICT[verdict]}/${name}`
   }
 
   device(name: string): DevicePolicy | undefined {
