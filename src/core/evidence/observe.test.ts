@@ -1,3 +1,4 @@
+import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { POLICY } from '../../../test/faces/situation.ts'
 import { apply } from '../state/apply.ts'
@@ -35,4 +36,28 @@ test('references that cannot be asked are no isolation: the broken probe is name
 
 test('references that are not responding are an isolation', () => {
   expect(roundWith('silence', 'no reply in 1s')).toEqual({ events: ['self-isolated'], referencesAnswer: false })
+})
+
+test('each answer counts for its own host and no other, in any order and with any of them missing', () => {
+  const hosts = policy.hosts.map(({ name }) => name)
+  const answer = fc.record({
+    host: fc.constantFrom(...hosts, 'reference:gateway', 'removed'),
+    channel: fc.constantFrom('icmp', 'https'),
+    says: fc.constantFrom('life', 'silence', 'probe-broken'),
+    detail: fc.string(),
+  })
+  const common = { vantage: 'here', round: 1, proves: 'kernel', sentAt: at(500), receivedAt: at(900) } as const
+  fc.assert(
+    fc.property(fc.array(answer), (answers) => {
+      const evidence = answers.map((each) => ({ ...common, ...each }))
+      const input = { kind: 'round', round: 1, evidence } as const
+      const { hostsNow } = decide(initialState(EMPTY_SNAPSHOT, policy, at(0)), input, at(1_000)).state
+      expect(Object.keys(hostsNow)).toEqual(hosts)
+      for (const name of hosts) {
+        const own = evidence.filter(({ host }) => host === name)
+        expect(hostsNow[name]?.latest).toEqual(Object.fromEntries(own.map((each) => [each.channel, each])))
+      }
+    }),
+    { seed: 1 },
+  )
 })

@@ -9,8 +9,7 @@ import { feedsOf, roundOf } from '../state/initial.ts'
 import type { HostNow, State } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { type Conclusion, conclude } from './conclude.ts'
-import type { RoundAnswers } from './round-answers.ts'
-import type { Evidence, Verdict } from './types.ts'
+import type { AnswersByHost, Evidence, Verdict } from './types.ts'
 
 /** Views of the cluster are some seconds behind. */
 const VIEW_LAG_MS = 30_000
@@ -56,17 +55,15 @@ export function freshOf(draft: Draft, evidence: readonly Evidence[]): readonly E
 }
 
 /** Takes in one round: who lives, who is not responding, and whether the watchdog has a network at all. */
-export function observeRound(draft: Draft, number: number, answers: RoundAnswers): void {
+export function observeRound(draft: Draft, number: number, byHost: AnswersByHost): void {
   // The cause before what follows from it.
-  observeBroken(draft, answers.broken)
-  observeReferences(draft, number, answers)
-  draft.state.policy.hosts.forEach((host, at) => {
-    observeHost(draft, host, answers.ofHosts[at] ?? [])
-  })
+  observeBroken(draft, byHost)
+  observeReferences(draft, number, byHost)
+  for (const host of draft.state.policy.hosts) observeHost(draft, host, byHost.get(host.name) ?? [])
 }
 
 /** Takes in answers outside the rounds. They can prove life at once; silence waits for the rounds to count it. */
-export function observeProbed(draft: Draft, byHost: ReadonlyMap<string, readonly Evidence[]>): void {
+export function observeProbed(draft: Draft, byHost: AnswersByHost): void {
   for (const [name, answers] of byHost) {
     const host = policyIndex(draft.state.policy).host(name)
     if (host === undefined) continue
@@ -106,12 +103,9 @@ function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[
   const verdict = seen === 'down' && longContradicted(draft, contradictedSince) ? 'wedged' : seen
   const latest: Record<string, Evidence> = {}
   for (const each of answers) latest[each.channel] = each
-  const { lastLifeAt, lastUserlandLifeAt } = lifeOf(answers, before)
-  // Field by field: this runs for each host in each round, and spreading rows of many shapes is slow.
-  const after = {
-    host: host.name,
-    lastLifeAt,
-    lastUserlandLifeAt,
+  const after: HostNow = {
+    ...before,
+    ...lifeOf(answers, before),
     latest,
     verdict,
     verdictSince: verdict === before.verdict ? before.verdictSince : draft.now,
@@ -120,11 +114,7 @@ function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[
     unknownRounds,
     contradictedSince,
     healthySince: verdict !== 'up' || conclusion !== 'up' ? undefined : (before.healthySince ?? draft.now),
-    refusals: before.refusals,
-    refusedSince: before.refusedSince,
-    heldTold: before.heldTold,
-    abandoned: before.abandoned,
-  } satisfies Record<keyof HostNow, unknown>
+  }
   draft.put('hostsNow', host.name, after)
   reportHost(draft, host, before, after, answers)
 }
@@ -224,12 +214,12 @@ export function describe(answers: readonly Evidence[]): string {
  * With all hosts but one known to be off no other can answer, and the default gateway stands in. With more of them it does
  * not: what lies between it and them may have failed, and they would seem dead.
  */
-function observeReferences(draft: Draft, number: number, { ofHosts, ofOthers }: RoundAnswers): void {
+function observeReferences(draft: Draft, number: number, byHost: AnswersByHost): void {
   const round = roundOf(draft.state)
   const configured = draft.state.policy.references.some(({ standsIn }) => standsIn !== true)
   const standsIn = !configured && mayBeOn(draft.state).length <= 1
-  const asked = configured ? [] : ofHosts.filter((answers) => answers !== undefined)
-  for (const [name, answers] of ofOthers) if (standsIn || configured === name.startsWith(REFERENCE)) asked.push(answers)
+  const asked: (readonly Evidence[])[] = []
+  for (const [name, answers] of byHost) if (standsIn || configured === name.startsWith(REFERENCE)) asked.push(answers)
   const answered = asked.some((answers) => answers.some(({ says }) => says === 'life'))
   const couldAsk = asked.some((answers) => answers.some(({ says }) => says !== 'probe-broken'))
   const referencesAnswer = asked.length === 0 || (!configured && asked.length === 1 && !answered) ? undefined : answered
@@ -259,13 +249,14 @@ function mayBeOn(state: State): readonly HostPolicy[] {
  * A probe kind that cannot work is reported once, however many hosts it concerns. A name that nobody knows is no fault
  * of it.
  */
-function observeBroken(draft: Draft, ofBrokenProbes: readonly Evidence[]): void {
+function observeBroken(draft: Draft, byHost: AnswersByHost): void {
   const before = roundOf(draft.state).brokenChannels
-  if (ofBrokenProbes.length === 0 && before.length === 0) return
   const broken = new Map<string, string>()
-  for (const { host, channel, detail, noSuchName } of ofBrokenProbes) {
-    if (noSuchName === true && !host.startsWith(REFERENCE)) continue
-    if (!broken.has(channel)) broken.set(channel, detail)
+  for (const [host, answers] of byHost) {
+    for (const { says, channel, detail, noSuchName } of answers) {
+      if (says !== 'probe-broken' || (noSuchName === true && !host.startsWith(REFERENCE))) continue
+      if (!broken.has(channel)) broken.set(channel, detail)
+    }
   }
   if (broken.size === 0 && before.length === 0) return
   for (const [channel, detail] of broken) {

@@ -29,3 +29,6 @@ export type Evidence = {
 
 /** What is concluded about a host from its fresh evidence. */
 export type Verdict = 'up' | 'wedged' | 'down' | 'unknown'
+
+/** Evidence, grouped by the name of the host or reference that it is about. */
+export type AnswersByHost = ReadonlyMap<string, readonly Evidence[]>

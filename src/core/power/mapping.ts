@@ -1,5 +1,4 @@
-import type { AnswersByHost } from '../evidence/round-answers.ts'
-import type { Evidence } from '../evidence/types.ts'
+import type { AnswersByHost, Evidence } from '../evidence/types.ts'
 import type { Draft } from '../state/draft.ts'
 import { operationsIn } from '../state/rows.ts'
 import { later, reached } from '../time.ts'

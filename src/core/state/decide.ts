@@ -1,6 +1,5 @@
 import { announce } from '../alerts/own/announce.ts'
 import { freshOf, observeProbed, observeRound, voidAfterGap } from '../evidence/observe.ts'
-import { sortAnswers } from '../evidence/round-answers.ts'
 import { takeOrder } from '../orders/take-order.ts'
 import { count } from '../phrase.ts'
 import { advanceOperations } from '../power/advance.ts'
@@ -52,7 +51,7 @@ export function observe(draft: Draft, input: Input): void {
     case 'configured':
       return configured(draft, input.moved ?? [])
     case 'round': {
-      const answers = sortAnswers(draft.state.policy, freshOf(draft, input.evidence))
+      const answers = Map.groupBy(freshOf(draft, input.evidence), ({ host }) => host)
       observeRound(draft, input.round, answers)
       return observeForOperations(draft, answers)
     }
