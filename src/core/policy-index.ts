@@ -5,8 +5,7 @@ import { memoized } from './state/derived.ts'
 /** Who is who in a policy, found without going through all of it for each question. Each part is made when first asked. */
 class PolicyIndex {
   readonly #policy: Policy
-  #hostNames: readonly string[] | undefined
-  #positions: ReadonlyMap<string, number> | undefined
+  #hosts: ReadonlyMap<string, HostPolicy> | undefined
   #protecting: ReadonlySet<string> | undefined
   #devices: ReadonlyMap<string, DevicePolicy> | undefined
   #byCluster: ReadonlyMap<string, readonly HostPolicy[]> | undefined
@@ -18,19 +17,8 @@ class PolicyIndex {
   }
 
   host(name: string): HostPolicy | undefined {
-    const at = this.positionOf(name)
-    return at === undefined ? undefined : this.#policy.hosts[at]
-  }
-
-  get hostNames(): readonly string[] {
-    this.#hostNames ??= this.#policy.hosts.map(({ name }) => name)
-    return this.#hostNames
-  }
-
-  /** Where a host stands in the policy. */
-  positionOf(name: string): number | undefined {
-    this.#positions ??= new Map(this.hostNames.map((each, at) => [each, at] as const).reverse())
-    return this.#positions.get(name)
+    this.#hosts ??= firsts(this.#policy.hosts, (host) => host.name)
+    return this.#hosts.get(name)
   }
 
   hasProtectedOutlet(device: string): boolean {
@@ -46,9 +34,8 @@ class PolicyIndex {
   }
 
   outlet({ device, outlet }: DeviceRef): OutletPolicy | undefined {
-    const outlets = this.device(device)?.outlets ?? []
-    if (outlets.length > FEW_OUTLETS) return outletsByName(outlets).get(outlet)
-    return outlets.find((each) => each.outlet === outlet)
+    const found = this.device(device)
+    return found && outletsByName(found).get(outlet)
   }
 
   /** The hosts of each cluster, in their order. */
@@ -70,16 +57,12 @@ class PolicyIndex {
   }
 }
 
-/** The outlets of all levels of a host. `flat` takes many times as long, and guards ask for each dead host. */
+/** Returns the outlets of all levels of a host. */
 export function allOutlets({ levels }: Pick<HostPolicy, 'levels'>): readonly DeviceRef[] {
-  const refs: DeviceRef[] = []
-  for (const level of levels) for (const ref of level) refs.push(ref)
-  return refs
+  return levels.flat()
 }
 
-/** A BMC, a plug or a small strip, of which a site may have thousands, needs no table. */
-const FEW_OUTLETS = 8
-const outletsByName = memoized((outlets: readonly OutletPolicy[]) => firsts(outlets, ({ outlet }) => outlet))
+const outletsByName = memoized(({ outlets }: DevicePolicy) => firsts(outlets, ({ outlet }) => outlet))
 
 const NONE: readonly HostPolicy[] = []
 

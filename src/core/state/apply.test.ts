@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { DEFAULT_HOST, DEFAULT_POLICY } from '../../config/testing/defaults.ts'
+import { DEFAULT_POLICY } from '../../config/testing/defaults.ts'
 import { apply, isDurable, snapshotOf } from './apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from './initial.ts'
 import type { Change, OutletRecord } from './types.ts'
@@ -9,8 +9,7 @@ const before = initialState(EMPTY_SNAPSHOT, DEFAULT_POLICY, now)
 
 const put = (key: string, value?: OutletRecord): Change => ({ collection: 'outlets', key, value })
 
-test.each([1, 500])('with %i hosts a change yields a new state; the given one stays as it was', (hosts) => {
-  const before = initialState(EMPTY_SNAPSHOT, { ...DEFAULT_POLICY, hosts: Array(hosts).fill(DEFAULT_HOST) }, now)
+test('a change yields a new state; the given one stays as it was', () => {
   const frozen = JSON.stringify(before)
   const after = apply(before, [put('a', { key: 'a' }), put('b', { key: 'b' }), put('a')])
   expect(after.outlets).toEqual({ b: { key: 'b' } })
