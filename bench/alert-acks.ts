@@ -6,13 +6,13 @@ import { WebhookManners } from '../src/lab/servers/channels/webhook.ts'
 import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
 import { type Acks, payload, postAll } from './hook-clients.ts'
 import { median } from './median.ts'
-import type { BenchModule } from './row.ts'
+import { atLeast, atMost, type BenchModule } from './row.ts'
 
 const CLIENTS = 64
 const POSTS = 6_000
-const ROUNDS = 5
-const MIN_ACKS = 5_000
-const MAX_P99_MS = 25
+const ROUNDS = 3
+const MIN_RATE_RATIO = 0.5
+const MAX_P99_RATIO = 3
 
 /** Durable acknowledgements of the whole program over HTTP; beside it the same hooks in front of nothing. */
 export const alertAcks: BenchModule = async () => {
@@ -50,28 +50,13 @@ export const alertAcks: BenchModule = async () => {
 }
 
 function rows(rounds: readonly { readonly ours: Acks; readonly peer: Acks }[]) {
-  const acks = median(rounds.map(({ ours }) => ours.perSecond))
-  const bareAcks = median(rounds.map(({ peer }) => peer.perSecond))
-  const p99 = median(rounds.map(({ ours }) => ours.p99Ms))
-  const bareP99 = median(rounds.map(({ peer }) => peer.p99Ms))
+  const medians = (figure: keyof Acks) => ({
+    ours: median(rounds.map(({ ours }) => ours[figure])),
+    peer: median(rounds.map(({ peer }) => peer[figure])),
+  })
+  const name = `durable acks over HTTP, ${CLIENTS} clients (peer: the same without a write)`
   return [
-    {
-      name: `durable acks over HTTP, ${CLIENTS} clients (peer: the same without a write)`,
-      ours: acks,
-      peer: bareAcks,
-      ratio: acks / bareAcks,
-      limit: `>= ${MIN_ACKS.toLocaleString('en')}`,
-      unit: 'acks/s',
-      ok: acks >= MIN_ACKS,
-    },
-    {
-      name: 'slowest of a hundred acks (peer: the same without a write)',
-      ours: p99,
-      peer: bareP99,
-      ratio: p99 / bareP99,
-      limit: `${MAX_P99_MS} ms`,
-      unit: 'ms',
-      ok: p99 <= MAX_P99_MS,
-    },
+    atLeast(MIN_RATE_RATIO, { name, ...medians('perSecond'), unit: 'acks/s' }),
+    atMost(MAX_P99_RATIO, { name: 'their 99th percentile', ...medians('p99Ms'), unit: 'ms' }),
   ]
 }

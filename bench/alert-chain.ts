@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { alertmanagerMissing, startAlertmanager } from '../test/peers/alertmanager.ts'
 import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
-import type { BenchModule } from './row.ts'
+import { type BenchModule, unlimited } from './row.ts'
 
 /** One after another, each in a group of its own: how long from its POST until the sink has it. */
 const ALONE = 200
@@ -103,7 +103,7 @@ function configuration(sink: string): string {
 const at = (sorted: readonly number[], part: number) => sorted[Math.floor(sorted.length * part)] ?? 0
 
 function row(name: string, ours: number, peer: number) {
-  return { name, ours, peer, ratio: ours / peer, limit: 'none', unit: 'ms', ok: true }
+  return unlimited({ name, ours, peer, unit: 'ms' })
 }
 
 /** Takes whatever is posted, and remembers when it saw an alert first. */

@@ -3,7 +3,7 @@ import { ChannelServer } from '../src/lab/servers/channels/channel-server.ts'
 import { WebhookManners } from '../src/lab/servers/channels/webhook.ts'
 import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
 import { payload, postAll } from './hook-clients.ts'
-import type { BenchModule } from './row.ts'
+import { type BenchModule, unlimited, within } from './row.ts'
 
 const ALERTS = 10_000
 const MAX_MB = 150
@@ -34,25 +34,11 @@ export const alertOutbox: BenchModule = async () => {
       mostMb = Math.max(mostMb, daemon.memoryMb('VmRSS'))
     }
     const drainMs = performance.now() - begun
+    const name = `memory with ${ALERTS.toLocaleString('en')} alerts behind a dead channel, and while it drains`
+    const draining = 'draining them (peer: what the rate limit lets through)'
     return [
-      {
-        name: `memory with ${ALERTS.toLocaleString('en')} alerts behind a dead channel, and while it drains`,
-        ours: mostMb,
-        peer: MAX_MB,
-        ratio: mostMb / MAX_MB,
-        limit: `${MAX_MB} MB`,
-        unit: 'MB',
-        ok: mostMb <= MAX_MB,
-      },
-      {
-        name: 'draining them (peer: what the rate limit lets through)',
-        ours: drainMs,
-        peer: MIN_DRAIN_MS,
-        ratio: drainMs / MIN_DRAIN_MS,
-        limit: 'none',
-        unit: 'ms',
-        ok: true,
-      },
+      within(MAX_MB, { name, ours: mostMb, unit: 'MB' }),
+      unlimited({ name: draining, ours: drainMs, peer: MIN_DRAIN_MS, unit: 'ms' }),
     ]
   } finally {
     await daemon.stop()

@@ -2,17 +2,16 @@ import { Agent, get } from 'node:http'
 import { largeViews } from '../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../test/faces/fake-cluster.ts'
 import { serving } from '../test/faces/serving.ts'
+import { calibrated } from './calibration.ts'
 import type { BenchModule, BenchRow } from './row.ts'
 
 const NODES = 5
 const GUESTS = 500
 const SCRAPES = 100
-/** The quietest counts, and it ends with the first that keeps the limit: others may use the machine. */
-const MAX_BATCHES = 12
+/** The quietest batch counts, since other programs may use the machine. */
+const BATCHES = 3
 const WARM_UP = 100
 const LIMIT_MS = 10
-/** prometheus-pve-exporter 3.10 with 3 nodes and one guest: 400 to 800 ms. */
-const PEER_MS = 400
 
 /**
  * Scrapes over HTTP on loopback, the whole body read, of a cluster whose views are new each time: nothing that was
@@ -42,29 +41,25 @@ async function measure(path: string, scrape: () => Promise<number>): Promise<Ben
   for (let index = 0; index < WARM_UP; index += 1) bytes = await scrape()
   const cpu = process.cpuUsage()
   let bestMs = Number.POSITIVE_INFINITY
-  let count = 0
-  for (let batch = 0; batch < MAX_BATCHES && bestMs > LIMIT_MS; batch += 1) {
+  for (let batch = 0; batch < BATCHES; batch += 1) {
     const took: number[] = []
     for (let index = 0; index < SCRAPES; index += 1) {
       const startedMs = performance.now()
       await scrape()
       took.push(performance.now() - startedMs)
     }
-    count += SCRAPES
     bestMs = Math.min(bestMs, percentile99(took))
   }
   const { user, system } = process.cpuUsage(cpu)
   const what = `${path} of ${NODES} nodes and ${GUESTS} guests, ${Math.round(bytes / 1024)} KiB`
-  return [row(`${what}, p99 of the quietest ${SCRAPES}`, bestMs), row(`${what}, CPU`, (user + system) / 1000 / count)]
+  return [
+    calibrated(`${what}, p99 of the quietest ${SCRAPES}`, bestMs, LIMIT_MS),
+    calibrated(`${what}, mean`, (user + system) / 1000 / (BATCHES * SCRAPES), LIMIT_MS, 'CPU ms'),
+  ]
 }
 
 function percentile99(took: readonly number[]): number {
   return took.toSorted((a, b) => a - b)[Math.ceil(took.length * 0.99) - 1] ?? Number.NaN
-}
-
-function row(name: string, ours: number): BenchRow {
-  const judged = { ours, peer: PEER_MS, ratio: ours / PEER_MS, ok: ours <= LIMIT_MS }
-  return { name: `${name} (peer: the other exporter)`, limit: `${LIMIT_MS} ms`, unit: 'ms', ...judged }
 }
 
 function bytesOf(url: string, agent: Agent): Promise<number> {
@@ -79,5 +74,3 @@ function bytesOf(url: string, agent: Agent): Promise<number> {
     }).on('error', reject)
   })
 }
-
-if (import.meta.main) console.table(await clusterFaces())

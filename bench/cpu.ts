@@ -23,3 +23,11 @@ export async function cpuOf(act: () => Promise<unknown>): Promise<CpuSeconds> {
   const after = cpuSeconds()
   return { own: after.own - before.own, children: after.children - before.children }
 }
+
+/** Returns the CPU time that this process spent on `act`, in milliseconds. It is finer than `cpuOf`, but omits children. */
+export async function cpuMsOf(act: () => Promise<unknown>): Promise<number> {
+  const before = process.cpuUsage()
+  await act()
+  const { user, system } = process.cpuUsage(before)
+  return (user + system) / 1_000
+}

@@ -7,8 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { peer } from '../test/peers/find-peer.ts'
 import { loopbackAddresses } from './probing-targets.ts'
-import { programs } from './programs.ts'
-import type { BenchModule, BenchRow } from './row.ts'
+import { builtProgram } from './programs.ts'
+import { type BenchModule, unlimited, within } from './row.ts'
 
 const TARGETS = 1_000
 const ROUNDS = 2
@@ -29,31 +29,15 @@ export const daemonMemory: BenchModule = async () => {
     const file = join(directory, 'config.yaml')
     writeFileSync(file, configuration(directory, Number(line.toString())))
     const path = `${dirname(fping.path)}${delimiter}${process.env.PATH ?? ''}`
-    const rows: BenchRow[] = []
-    for (const program of programs()) {
-      // Once before, so that the compiled code is kept, as it is from the second start on.
-      await memoryOf([program.path, 'run', '--config', file], directory, path, 4_000)
-      const { peakMb: idle } = await memoryOf([program.path, 'health'], directory, path, 0)
-      const forMs = (ROUNDS + 0.5) * INTERVAL_S * 1000
-      const { peakMb, residentMb } = await memoryOf([program.path, 'run', '--config', file], directory, path, forMs)
-      const row = (what: string, ours: number) => ({
-        name: `${name}, ${program.name}, ${what} (peer: one short command)`,
-        ours,
-        peer: idle,
-        ratio: ours / idle,
-        unit: 'MB',
-      })
-      const isLimited = program.name === 'built'
-      rows.push(
-        {
-          ...row('in operation', residentMb),
-          limit: isLimited ? `${LIMIT_MB} MB` : 'none',
-          ok: !isLimited || residentMb <= LIMIT_MB,
-        },
-        { ...row('peak at its start', peakMb), limit: 'none', ok: true },
-      )
+    const run = [builtProgram(), 'run', '--config', file]
+    // Once before, so that the compiled code is kept, as it is from the second start on.
+    await memoryOf(run, directory, path, 4_000)
+    const { peakMb: idle } = await memoryOf([builtProgram(), 'health'], directory, path, 0)
+    const { peakMb, residentMb } = await memoryOf(run, directory, path, (ROUNDS + 0.5) * INTERVAL_S * 1000)
+    const figures = (what: string, ours: number) => {
+      return { name: `${name}, ${what} (peer: one short command)`, ours, peer: idle, unit: 'MB' }
     }
-    return rows
+    return [within(LIMIT_MB, figures('in operation', residentMb)), unlimited(figures('peak at its start', peakMb))]
   } finally {
     server.kill()
     rmSync(directory, { recursive: true, force: true })

@@ -2,10 +2,11 @@ import { SystemClock } from '../src/app/system-clock.ts'
 import { InProcess } from '../test/e2e/site/in-process.ts'
 import { LabSite } from '../test/e2e/site/lab-site.ts'
 import { until } from '../test/e2e/site/until.ts'
+import { calibrated } from './calibration.ts'
 import { median } from './median.ts'
 import type { BenchRow } from './row.ts'
 
-const RUNS = 7
+const RUNS = 5
 const LIMIT_MS = 250
 const VICTIM = 'pve2'
 
@@ -16,15 +17,8 @@ const VICTIM = 'pve2'
 export async function firstByte(): Promise<readonly BenchRow[]> {
   const took: number[] = []
   for (let run = 0; run < RUNS; run += 1) took.push(await once())
-  const row = (name: string, ours: number): BenchRow => ({
-    name: `first byte to the strip after the deciding probe, ${name} of ${RUNS}`,
-    ours,
-    peer: LIMIT_MS,
-    ratio: ours / LIMIT_MS,
-    limit: `${LIMIT_MS} ms`,
-    unit: 'ms',
-    ok: ours <= LIMIT_MS,
-  })
+  const row = (name: string, ms: number) =>
+    calibrated(`first byte to the strip after the deciding probe, ${name} of ${RUNS}`, ms, LIMIT_MS)
   return [row('median', median(took)), row('slowest', Math.max(...took))]
 }
 

@@ -1,5 +1,5 @@
-// `npm run bench`: what was measured beside its peer or limit, a part at a time. Ends with 1 where a limit is missed.
-// `npm run bench -- probing` runs only the parts named.
+// `npm run bench` prints each measurement beside its peer, and exits with 1 if a limit is missed.
+// `npm run bench -- probing` runs only the parts named. docs/benchmarks.md describes them.
 import { delimiter, dirname } from 'node:path'
 import { bringPeers } from '../scripts/peers.ts'
 import { peer } from '../test/peers/find-peer.ts'
@@ -17,7 +17,6 @@ import { pair } from './pair.ts'
 import { probing } from './probing.ts'
 import { proxmox, proxmoxMemory } from './proxmox.ts'
 import type { BenchModule, BenchRow, BenchSkip } from './row.ts'
-import { simulation } from './simulation.ts'
 import { benchStore } from './store.ts'
 import { ups } from './ups.ts'
 
@@ -26,7 +25,6 @@ const MODULES: Record<string, BenchModule> = {
   'daemon-memory': daemonMemory,
   'first-byte': firstByte,
   'overdue-on': overdueOn,
-  simulation,
   'growing-hosts': growing('hosts'),
   'growing-clusters': growing('clusters'),
   'growing-alerts': growing('alerts'),
@@ -49,6 +47,9 @@ const MODULES: Record<string, BenchModule> = {
 /** Run only where named. */
 const LONG: ReadonlySet<string> = new Set(['proxmox-memory'])
 
+/** These mostly wait, and measure only other processes, so they run at the same time. */
+const WAITING: ReadonlySet<string> = new Set(['daemon-memory', 'pair', 'page-load'])
+
 const wanted = process.argv.slice(2)
 const unknown = wanted.filter((name) => !(name in MODULES))
 if (unknown.length > 0) {
@@ -59,14 +60,20 @@ if (unknown.length > 0) {
 await usePeers()
 console.log(line(['ours', 'peer', 'ratio', 'unit', 'limit', '', '']))
 let missed = 0
-for (const [name, run] of Object.entries(MODULES)) {
-  if (wanted.length > 0 ? !wanted.includes(name) : LONG.has(name)) continue
+const parts = Object.entries(MODULES).filter(([name]) => (wanted.length > 0 ? wanted.includes(name) : !LONG.has(name)))
+await Promise.all(parts.filter(([name]) => WAITING.has(name)).map(measure))
+for (const part of parts.filter(([name]) => !WAITING.has(name))) await measure(part)
+console.error(`The benchmarks took ${Math.round(process.uptime())} s.`)
+process.exitCode = missed > 0 ? 1 : 0
+
+async function measure([name, run]: readonly [string, BenchModule]): Promise<void> {
   console.error(`measuring: ${name} ...`)
+  const startedMs = performance.now()
   const rows = await run().catch((error: unknown) => failed(name, error))
   for (const row of rows) console.log('skipped' in row ? `skipped: ${row.name}: ${row.skipped}` : line(cells(row)))
   missed += rows.filter((row) => 'ok' in row && !row.ok).length
+  console.error(`${name} took ${Math.round((performance.now() - startedMs) / 1000)} s.`)
 }
-process.exitCode = missed > 0 ? 1 : 0
 
 /** What the tests have brought serves here as well: the program finds it in the PATH, as on a machine that has it. */
 async function usePeers(): Promise<void> {

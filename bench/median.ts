@@ -4,3 +4,11 @@ export function median(values: readonly number[]): number {
   const upper = sorted[middle] ?? Number.NaN
   return sorted.length % 2 === 1 ? upper : ((sorted[middle - 1] ?? Number.NaN) + upper) / 2
 }
+
+/** Two measurements that were taken one right after the other. */
+export type Pair = { readonly ours: number; readonly peer: number }
+
+/** Returns the pair with the median ratio. The speed of a shared machine drifts, so only neighbours can be compared. */
+export function medianPair(pairs: readonly Pair[]): Pair {
+  return pairs.toSorted((a, b) => a.ours / a.peer - b.ours / b.peer)[Math.floor(pairs.length / 2)] as Pair
+}

@@ -4,11 +4,11 @@ import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { LabSite } from '../test/e2e/site/lab-site.ts'
 import { median } from './median.ts'
-import { programs } from './programs.ts'
-import type { BenchRow } from './row.ts'
+import { builtProgram } from './programs.ts'
+import { atMost, type BenchRow } from './row.ts'
 
-const RUNS = 4
-const LIMIT_MS = 1_000
+const RUNS = 3
+const MAX_RATIO = 20
 const HOLD_MS = 1_000
 const NODE = fileURLToPath(new URL('../bin/node', import.meta.url))
 
@@ -17,7 +17,7 @@ const NODE = fileURLToPath(new URL('../bin/node', import.meta.url))
  * mid-hold and is started when the hold is over. Beside it a Node that starts and does nothing.
  */
 export async function overdueOn(): Promise<readonly BenchRow[]> {
-  const took = new Map(programs().map(({ name }) => [name, [] as number[]]))
+  const took: number[] = []
   const bare: number[] = []
   const site = await LabSite.open()
   try {
@@ -26,25 +26,14 @@ export async function overdueOn(): Promise<readonly BenchRow[]> {
       recovery: { ...configuration.recovery, offHold: `${HOLD_MS}ms`, maxCyclesPerOutage: 100, maxCyclesPerDay: 100 },
     }))
     for (let run = 0; run < RUNS; run += 1) {
-      for (const { name, path } of programs()) took.get(name)?.push(await oneOverdue(site, path))
+      took.push(await oneOverdue(site, builtProgram()))
       bare.push(await bareStart())
     }
   } finally {
     await site.close()
   }
-  const peer = Math.min(...bare)
-  return [...took].map(([name, all]): BenchRow => {
-    const ours = Math.min(...all)
-    return {
-      name: `overdue ON after the process starts, ${name}, quickest of ${RUNS} (median ${Math.round(median(all))} ms; peer: bare node)`,
-      ours,
-      peer,
-      ratio: ours / peer,
-      limit: name === 'built' ? `${LIMIT_MS} ms` : 'none',
-      unit: 'ms',
-      ok: name !== 'built' || ours <= LIMIT_MS,
-    }
-  })
+  const name = `overdue ON after the process starts, median of ${RUNS} (peer: the start of a bare Node)`
+  return [atMost(MAX_RATIO, { name, ours: median(took), peer: median(bare), unit: 'ms' })]
 }
 
 async function oneOverdue(site: LabSite, program: string): Promise<number> {

@@ -12,13 +12,13 @@ import { until } from '../test/e2e/site/until.ts'
 import { peer } from '../test/peers/find-peer.ts'
 import { cpuSeconds } from './cpu.ts'
 import { loopbackAddresses } from './probing-targets.ts'
-import type { BenchModule, BenchRow } from './row.ts'
+import { atMost, type BenchModule, type BenchRow } from './row.ts'
 
 const HOSTS = 1_000
 const PAGES = 50
 const INTERVAL_S = 25
-const MEASURED_S = 2 * INTERVAL_S
-const LIMIT_PERCENT = 10
+const MEASURED_S = INTERVAL_S
+const MAX_RATIO = 10
 const PORT = 18_987
 const BASE = `http://127.0.0.1:${PORT}`
 const NAME = `CPU of the daemon, ${HOSTS.toLocaleString('en')} hosts and ${PAGES} open pages, no late round (peer: no page)`
@@ -64,8 +64,8 @@ async function measure(pid: number | undefined): Promise<BenchRow> {
   const ours = await percentOfCore(pid)
   if (pages.some(({ statusCode, destroyed }) => statusCode !== 200 || destroyed))
     throw new Error('a stream was refused or cut')
-  const ok = ours <= LIMIT_PERCENT && (await health()).lateRounds === 0
-  return { name: NAME, ours, peer: alone, ratio: ours / alone, unit: '% core', limit: `${LIMIT_PERCENT} %`, ok }
+  const row = atMost(MAX_RATIO, { name: NAME, ours, peer: alone, unit: '% core' })
+  return { ...row, ok: row.ok && (await health()).lateRounds === 0 }
 }
 
 async function percentOfCore(pid: number | undefined): Promise<number> {

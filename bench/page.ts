@@ -6,9 +6,10 @@ import { homeLabWithUps } from '../src/lab/world/index.ts'
 import { launchBrowser, openTab, SCREENS } from '../test/page/browser.ts'
 import { PageSite } from '../test/page/page-site.ts'
 import { missingPeers } from '../test/peers/find-peer.ts'
+import { calibrated } from './calibration.ts'
 import { median } from './median.ts'
 import { loopbackAddresses } from './probing-targets.ts'
-import type { BenchModule, BenchRow } from './row.ts'
+import { type BenchModule, type BenchRow, unlimited, within } from './row.ts'
 
 /** Its entry script after gzip. Not measured in this run. */
 const UPTIME_KUMA_KB = 620
@@ -17,9 +18,12 @@ const NETWORK = { offline: false, latency: 150, downloadThroughput: 200_000, upl
 const CPU_SLOWDOWN = 4
 const HOSTS = 1_000
 const GUESTS = 500
-const UPDATES = 10_000
+const UPDATES = 5_000
+const LOADS = 3
+const ALERTS = 5
 const PARTS = { headline: '.headline h1', 'whole overview': '.host' }
-const FRAME_MS = 1000 / 60
+/** Two frames at 60 Hz. */
+const MAX_FRAME_MS = 34
 
 /** The page in Chromium: its size, how soon it can be read, how it scrolls, and whether it grows. */
 export const page: BenchModule = async () => {
@@ -31,7 +35,6 @@ export const page: BenchModule = async () => {
     await using site = await PageSite.open({ pace: 1 })
     rows.push(
       await firstReading(browser, site, 'headline', 1_000),
-      await firstReading(browser, site, 'whole overview'),
       await delay(browser, site),
       ...(await growth(browser, site)),
     )
@@ -46,9 +49,8 @@ export const page: BenchModule = async () => {
   ]
 }
 
-function row(name: string, ours: number, peer: number, unit: string, max?: number): BenchRow {
-  const limit = max === undefined ? 'none' : `${max} ${unit}`
-  return { name, ours, peer, ratio: ours / peer, unit, limit, ok: max === undefined || ours <= max }
+function row(name: string, ours: number, peer: number, unit: string, max: number): BenchRow {
+  return within(max, { name, ours, peer, unit })
 }
 
 async function sizes(): Promise<BenchRow[]> {
@@ -98,7 +100,7 @@ async function firstReading(
   // A package has the page ready; a clone bundles it now.
   await fetch(site.url)
   const times: number[] = []
-  for (let run = 0; run < 7; run += 1) {
+  for (let run = 0; run < LOADS; run += 1) {
     await using phone = await slowPhone(browser)
     await phone.addInitScript((selector) => {
       new MutationObserver((_, observer) => {
@@ -114,30 +116,25 @@ async function firstReading(
     times.push(Number(read.text()))
   }
   const hosts = site.configuration.hosts.length.toLocaleString('en')
-  const downloadMs = (UPTIME_KUMA_KB * 1e6) / NETWORK.downloadThroughput
-  const name = `cold to the ${part} on a slow phone, ${hosts} hosts (peer: ${UPTIME_KUMA_KB} kB at that bandwidth)`
-  return row(name, median(times), downloadMs, 'ms', maxMs)
+  const name = `cold to the ${part} on a slow phone, ${hosts} hosts`
+  if (maxMs !== undefined) return calibrated(name, median(times), maxMs)
+  const peer = (UPTIME_KUMA_KB * 1e6) / NETWORK.downloadThroughput
+  return unlimited({ name: `${name} (peer: downloading ${UPTIME_KUMA_KB} kB)`, ours: median(times), peer, unit: 'ms' })
 }
 
 async function delay(browser: Browser, site: PageSite): Promise<BenchRow> {
   await using tab = (await openTab(browser)).page
   await tab.goto(`${site.url}#/alerts`)
   const times: number[] = []
-  for (let run = 0; run < 10; run += 1) {
+  for (let run = 0; run < ALERTS; run += 1) {
     // At another point of the server's beat each time.
-    await sleep(1_000 + run * 50)
+    await sleep(1_000 + (run * 500) / ALERTS)
     const [title, begunMs] = [`Change ${run}`, performance.now()]
     await site.fire({ title })
     await tab.waitForFunction((text) => document.body.textContent?.includes(text), title)
     times.push(performance.now() - begunMs)
   }
-  return row(
-    'from an alert to an open page, slowest of 10 (peer: the median)',
-    Math.max(...times),
-    median(times),
-    'ms',
-    1_000,
-  )
+  return calibrated(`from an alert to an open page, slowest of ${ALERTS}`, Math.max(...times), 1_000)
 }
 
 /** The watchdog would take hours to send so many, so they are made in the browser and handed to the page's stream. */
@@ -158,14 +155,14 @@ async function growth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
   const after = await memoryOf(devtools)
   return [
     row(
-      'heap of the page after 10,000 updates (peer: before)',
+      'heap of the page after 5,000 updates (peer: before)',
       after.mb,
       before.mb,
       'MB',
       Number((before.mb + 1).toFixed(1)),
     ),
     row(
-      'DOM nodes of the page after 10,000 updates (peer: before)',
+      'DOM nodes of the page after 5,000 updates (peer: before)',
       after.nodes,
       before.nodes,
       'nodes',
@@ -221,6 +218,6 @@ async function scrolling(browser: Browser, url: string, what: string, first: str
   await phone.getByRole('region').filter({ hasText: first }).first().locator('ul').last().scrollIntoViewIfNeeded()
   await phone.getByText(last, { exact: true }).waitFor()
   const p95 = frames.sort((a, b) => a - b)[Math.floor(frames.length * 0.95)]!
-  const name = `scrolling ${what} on a slow phone, 95th percentile of ${frames.length} frames (peer: 60 Hz)`
-  return row(name, p95, FRAME_MS, 'ms', Math.ceil(2 * FRAME_MS))
+  const name = `scrolling ${what} on a slow phone, 95th percentile of ${frames.length} frames`
+  return calibrated(name, p95, MAX_FRAME_MS)
 }

@@ -8,12 +8,14 @@ import { Etcd } from '../test/peers/etcd.ts'
 import { missingPeers } from '../test/peers/find-peer.ts'
 import { cpuSeconds } from './cpu.ts'
 import { median } from './median.ts'
-import { programs } from './programs.ts'
-import type { BenchModule, BenchRow } from './row.ts'
+import { builtProgram } from './programs.ts'
+import { atMost, type BenchModule, type BenchRow, unlimited } from './row.ts'
 
 const LEASE_MS = 15_000
-const FAILOVER_LIMIT_MS = 30_000
-const IDLE_MS = 60_000
+const MAX_FAILOVER_LEASES = 2
+const SETTLE_MS = 10_000
+/** One round at the default interval. */
+const IDLE_MS = 30_000
 const OUTLETS = [0, 1, 2, 3]
 
 /** Two instances on three members of etcd, beside one that runs alone; all on this machine, with the default times. */
@@ -32,7 +34,7 @@ export const pair: BenchModule = async () => {
   try {
     await Promise.all(etcds.map((etcd) => etcd.start()))
     for (const each of [site, otherSite]) each.configure((all) => ({ ...all, rounds: {}, deviceCheck: '1m' }))
-    const options = { program: programs().find(({ name }) => name === 'built')?.path }
+    const options = { program: builtProgram() }
     const single = await otherSite.startWatching(options)
     const [leader, follower] = [
       await instances.join(1, undefined, options),
@@ -45,16 +47,12 @@ export const pair: BenchModule = async () => {
     await follower.logs('pair-failover')
     const failoverMs = Date.now() - diedMs
     return [
-      {
-        ...row(
-          'from kill -9 of the leader to the next one’s first decision (peer: the lease)',
-          failoverMs,
-          LEASE_MS,
-          'ms',
-        ),
-        limit: `${FAILOVER_LIMIT_MS} ms`,
-        ok: failoverMs <= FAILOVER_LIMIT_MS,
-      },
+      atMost(MAX_FAILOVER_LEASES, {
+        name: 'from kill -9 of the leader to the next one’s first decision (peer: the lease)',
+        ours: failoverMs,
+        peer: LEASE_MS,
+        unit: 'ms',
+      }),
       row(
         `from the decision to the OFF at the strip, median of ${OUTLETS.length} (peer: one instance)`,
         gatedMs,
@@ -71,16 +69,16 @@ export const pair: BenchModule = async () => {
 }
 
 function row(name: string, ours: number, peer: number, unit: string): BenchRow {
-  return { name, ours, peer, ratio: ours / peer, unit, limit: 'none', ok: true }
+  return unlimited({ name, ours, peer, unit })
 }
 
-/** In its second minute: the first has the start in it. */
+/** Returns the memory of a daemon that has finished starting, and its CPU time per minute. */
 async function idleCost({ pid }: DaemonProcess) {
-  await setTimeout(IDLE_MS)
+  await setTimeout(SETTLE_MS)
   const before = cpuSeconds(pid).own
   await setTimeout(IDLE_MS)
   const kilobytes = Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1])
-  return { cpuMs: (cpuSeconds(pid).own - before) * 1000, megabytes: kilobytes / 1024 }
+  return { cpuMs: (cpuSeconds(pid).own - before) * 1000 * (60_000 / IDLE_MS), megabytes: kilobytes / 1024 }
 }
 
 async function untilOff(site: LabSite, daemon: DaemonProcess): Promise<number> {

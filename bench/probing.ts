@@ -10,16 +10,19 @@ import { https } from '../src/probes/https.ts'
 import { icmp } from '../src/probes/icmp.ts'
 import { runChild } from '../src/process/run-child.ts'
 import { missingPeers } from '../test/peers/find-peer.ts'
-import { cpuOf } from './cpu.ts'
+import { cpuMsOf, cpuOf } from './cpu.ts'
+import { medianPair, type Pair } from './median.ts'
 import { httpsTargets, icmpTargets, loopbackAddresses } from './probing-targets.ts'
-import type { BenchRow, BenchSkip } from './row.ts'
+import { atMost, type BenchRow, type BenchSkip, within } from './row.ts'
 
 const ICMP_TARGETS = 10_000
-const ICMP_ROUNDS = 2
 const HTTPS_TARGETS = 1_000
+const HTTPS_BATCH = 200
+/** Odd, so that one pair is the median. */
+const HTTPS_PAIRS = 9
 const ROUND_MS = 30_000
 const MAX_ICMP_RATIO = 1.5
-const MAX_HTTPS_SECONDS = 1.5
+const MAX_HTTPS_RATIO = 1.3
 const MAX_MEMORY_MB = 110
 
 /** The probing part of the table. Traffic to loopback only. */
@@ -43,24 +46,10 @@ async function icmpCpu(): Promise<BenchRow> {
   const probe = await icmp.create()
   const targets = icmpTargets(ICMP_TARGETS)
   await mustLive(probe, targets.slice(0, 100))
-  let seconds = 0
-  let alone = 0
-  // In turn, so that whatever else the machine does falls on both.
-  for (let i = 0; i < ICMP_ROUNDS; i += 1) {
-    const ours = await cpuOf(() => mustLive(probe, targets))
-    seconds += (ours.own + ours.children) / ICMP_ROUNDS
-    alone += (await cpuOf(fpingAlone)).children / ICMP_ROUNDS
-  }
-  const ratio = seconds / alone
-  return {
-    name: `${ICMP_TARGETS.toLocaleString('en')} ICMP targets, one round (peer: fping alone)`,
-    ours: seconds,
-    peer: alone,
-    ratio,
-    limit: `${MAX_ICMP_RATIO} x peer`,
-    unit: 'CPU s',
-    ok: ratio <= MAX_ICMP_RATIO,
-  }
+  const { own, children } = await cpuOf(() => mustLive(probe, targets))
+  const peer = (await cpuOf(fpingAlone)).children
+  const name = `${ICMP_TARGETS.toLocaleString('en')} ICMP targets, one round (peer: fping alone)`
+  return atMost(MAX_ICMP_RATIO, { name, ours: own + children, peer, unit: 'CPU s' })
 }
 
 /** The arguments of our sweep over so many targets, its output thrown away. */
@@ -74,22 +63,18 @@ async function fpingAlone(): Promise<void> {
 
 async function httpsCpu(port: number): Promise<BenchRow> {
   const probe = await https.create()
-  const targets = httpsTargets(HTTPS_TARGETS, port)
-  // So that neither of the two has all of the warming up.
-  await cpuOf(() => bareConnects(port, 100))
-  await mustLive(probe, targets.slice(0, 100))
-  const peer = await cpuOf(() => bareConnects(port, HTTPS_TARGETS))
-  const ours = await cpuOf(() => mustLive(probe, targets))
+  const targets = httpsTargets(HTTPS_BATCH, port)
+  const pair = async () => ({
+    ours: (await cpuMsOf(() => mustLive(probe, targets))) / HTTPS_BATCH,
+    peer: (await cpuMsOf(() => bareConnects(port, HTTPS_BATCH))) / HTTPS_BATCH,
+  })
+  // The first pair pays for compiling the code.
+  await pair()
+  const pairs: Pair[] = []
+  while (pairs.length < HTTPS_PAIRS) pairs.push(await pair())
   await probe.close()
-  return {
-    name: `${HTTPS_TARGETS.toLocaleString('en')} fresh HTTPS probes (peer: bare tls.connect, request, answer)`,
-    ours: ours.own,
-    peer: peer.own,
-    ratio: ours.own / peer.own,
-    limit: `${MAX_HTTPS_SECONDS} CPU s`,
-    unit: 'CPU s',
-    ok: ours.own <= MAX_HTTPS_SECONDS,
-  }
+  const name = 'a fresh HTTPS probe (peer: bare tls.connect, request, answer)'
+  return atMost(MAX_HTTPS_RATIO, { name, ...medianPair(pairs), unit: 'CPU ms' })
 }
 
 async function bareConnects(port: number, count: number): Promise<void> {
@@ -129,15 +114,8 @@ function memory(port: number): BenchRow {
     run('0')
     const peer = run('0')
     const ours = run(`${HTTPS_TARGETS}`, `${port}`)
-    return {
-      name: 'most memory, 1,000 targets on ICMP and HTTPS, probes only (peer: the same program, idle)',
-      ours,
-      peer,
-      ratio: ours / peer,
-      limit: `${MAX_MEMORY_MB} MB`,
-      unit: 'MB',
-      ok: ours <= MAX_MEMORY_MB,
-    }
+    const name = 'most memory, 1,000 targets on ICMP and HTTPS, probes only (peer: the same program, idle)'
+    return within(MAX_MEMORY_MB, { name, ours, peer, unit: 'MB' })
   } finally {
     rmSync(cache, { recursive: true, force: true })
   }

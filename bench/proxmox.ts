@@ -6,23 +6,25 @@ import { Disclosed } from '../src/config/secret.ts'
 import { elapsedMs } from '../src/core/time.ts'
 import type { ClusterWatch } from '../src/ports/cluster.ts'
 import { watchCluster } from '../src/proxmox/watch.ts'
+import { calibrated } from './calibration.ts'
 import { collectGarbage } from './collect.ts'
 import { cpuSeconds } from './cpu.ts'
-import type { BenchRow } from './row.ts'
+import { type BenchRow, within } from './row.ts'
 
 const POLL_MS = 15_000
 /** A poll in a quarter of a second: all rhythms keep their proportions. */
 const PACE = 60
 const WARM_UP_POLLS = 40
-const POLLS = 100
+const POLLS = 40
 /** Ages are measured more slowly: at the other pace a machine that is busy for a moment would count as a poll. */
 const AGE_PACE = 10
-const DEAD_POLLS = 8
+const DEAD_POLLS = 4
 const MAX_CALLS = 45
 const MAX_KILOBYTES = 250
-const MAX_CPU_PERCENT = 2
+/** 2 % of a core. */
+const MAX_CPU_MS = 0.02 * POLL_MS
 const MAX_AGE_POLLS = 2
-/** Of heap, so many polls later: what a leak of a few hundred bytes a poll would be. */
+/** The limit for the growth of the heap. Only `proxmox-memory` polls often enough to find a small leak. */
 const MAX_GROWTH_MB = 1
 /** For the long look at memory: as fast as two cores answer. */
 const LONG_PACE = 150
@@ -111,12 +113,11 @@ async function steadyState(watch: ClusterWatch, clock: PacedClock): Promise<read
   const views = Object.values(watch.views().views)
   const known = Object.keys(views[0]?.guests?.value ?? {}).length
   if (views.length !== 5 || known !== 100) throw new Error(`${views.length} views, ${known} guests of the first node`)
-  const percent = (spent / polls / (POLL_MS / 1000)) * 100
   const name = '5 Proxmox nodes and 500 guests'
   return [
     row(`${name}: calls a poll`, (after.calls - before.calls) / polls, MAX_CALLS, 'calls'),
     row(`${name}: a poll over the wire`, (after.bytes - before.bytes) / polls / 1000, MAX_KILOBYTES, 'kB'),
-    row(`${name}: CPU of a core at a poll of 15 s`, percent, MAX_CPU_PERCENT, '%'),
+    calibrated(`${name}: a poll`, (spent * 1000) / polls, MAX_CPU_MS, 'CPU ms'),
     row(`${name}: heap grown after ${POLLS} polls`, Math.max(0, heapMb() - heapBefore), MAX_GROWTH_MB, 'MB'),
   ]
 }
@@ -156,7 +157,7 @@ function heapMb(): number {
 }
 
 function row(name: string, ours: number, limit: number, unit: string): BenchRow {
-  return { name, ours, peer: limit, ratio: ours / limit, limit: `${limit} ${unit}`, unit, ok: ours <= limit }
+  return within(limit, { name, ours, unit })
 }
 
 async function startServer(): Promise<Server> {

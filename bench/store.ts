@@ -5,18 +5,9 @@ import { DatabaseSync } from 'node:sqlite'
 import type { PowerOperation } from '../src/core/power/types.ts'
 import { openStore } from '../src/store/open.ts'
 import { operation, sampleEvent } from '../src/store/samples.ts'
-
-/** One line of the table: ours beside a peer measured in the same run. */
-export type BenchRow = {
-  readonly name: string
-  readonly ours: number
-  readonly peer: number
-  /** ours / peer. */
-  readonly ratio: number
-  readonly limit: string
-  readonly unit: string
-  readonly ok: boolean
-}
+import { calibrated } from './calibration.ts'
+import { medianPair } from './median.ts'
+import { atLeast, type BenchRow } from './row.ts'
 
 const COMMITS = 500
 const ROUNDS = 5
@@ -79,20 +70,11 @@ export function benchStore(): BenchRow[] {
     const bare = bareRows(directory)
     const engine = engineCommits(join(directory, 'state'))
     const rounds = Array.from({ length: ROUNDS }, () => ({ ours: rateOf(engine.commit), peer: rateOf(bare) }))
-    const median = rounds.toSorted((a, b) => a.ours / a.peer - b.ours / b.peer)[Math.floor(ROUNDS / 2)]
-    const { ours, peer } = median ?? { ours: 0, peer: 1 }
+    const { ours, peer } = medianPair(rounds)
     engine.fill()
     engine.close()
     return [
-      {
-        name: 'engine commits, on disk (peer: one bare SQLite row)',
-        ours,
-        peer,
-        ratio: ours / peer,
-        limit: `ratio >= ${MIN_RATE_RATIO}`,
-        unit: 'commits/s',
-        ok: ours / peer >= MIN_RATE_RATIO,
-      },
+      atLeast(MIN_RATE_RATIO, { name: 'engine commits, on disk (peer: one bare SQLite row)', ours, peer, unit: 'commits/s' }),
       openingRow(join(directory, 'state')),
     ]
   } finally {
@@ -107,15 +89,5 @@ function openingRow(directory: string): BenchRow {
   const ours = performance.now() - started
   if (!opening.ok) throw new Error(opening.sentence)
   opening.store.close()
-  return {
-    name: `opening and checking a state with ${EVENTS.toLocaleString('en')} events`,
-    ours,
-    peer: MAX_OPEN_MS,
-    ratio: ours / MAX_OPEN_MS,
-    limit: `${MAX_OPEN_MS} ms`,
-    unit: 'ms',
-    ok: ours <= MAX_OPEN_MS,
-  }
+  return calibrated(`opening and checking a state with ${EVENTS.toLocaleString('en')} events`, ours, MAX_OPEN_MS)
 }
-
-if (import.meta.main) console.table(benchStore())

@@ -1,21 +1,23 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { SystemClock } from '../src/app/system-clock.ts'
 import { LAB_UPSD_USER } from '../src/lab/servers/index.ts'
 import { InProcess } from '../test/e2e/site/in-process.ts'
 import { LabSite, smallLab } from '../test/e2e/site/lab-site.ts'
+import { calibrated } from './calibration.ts'
 import { cpuSeconds } from './cpu.ts'
 import { median } from './median.ts'
-import type { BenchRow } from './row.ts'
+import { atMost, type BenchRow } from './row.ts'
 
-const RUNS = 15
-const LIMIT_MS = 2_000
+const RUNS = 5
+const POLL_MS = 1_000
+const MAX_POLLS = 2
 const UNITS = 50
-const MEASURED_MS = 20_000
-const MAX_CPU_PERCENT = 5
+const MEASURED_MS = 5_000
+/** Per second: 5 % of a core. */
+const MAX_CPU_MS = 50
 
 /** The UPS part of the table: how fast a power failure is seen, and what many UPSes cost. */
 export async function ups(): Promise<readonly BenchRow[]> {
@@ -51,7 +53,7 @@ async function failures(site: LabSite, running: InProcess, notify: () => void): 
   const took: number[] = []
   for (let run = 0; run < RUNS; run += 1) {
     // At any moment between two polls.
-    await sleep((run * 1_000) / RUNS)
+    await sleep((run * POLL_MS) / RUNS)
     running.reported.length = 0
     const beganMs = performance.now()
     await site.lab.act({ kind: 'mains-off' })
@@ -65,19 +67,10 @@ async function failures(site: LabSite, running: InProcess, notify: () => void): 
 }
 
 function row(name: string, ours: number): BenchRow {
-  const limit = `${LIMIT_MS} ms`
-  return {
-    name: `${name} of ${RUNS}`,
-    ours,
-    peer: LIMIT_MS,
-    ratio: ours / LIMIT_MS,
-    limit,
-    unit: 'ms',
-    ok: ours <= LIMIT_MS,
-  }
+  return atMost(MAX_POLLS, { name: `${name} of ${RUNS} (peer: the poll interval)`, ours, peer: POLL_MS, unit: 'ms' })
 }
 
-/** The whole daemon with 50 UPSes at a second each, less the same daemon without any; beside a bare socket that asks the same. */
+/** The whole daemon with 50 UPSes at a second each, less the same daemon without any. */
 async function cpu(): Promise<BenchRow> {
   const child = spawn(process.execPath, [fileURLToPath(new URL('upsd-server.ts', import.meta.url)), String(UNITS)], {
     stdio: ['pipe', 'pipe', 'inherit'],
@@ -85,19 +78,9 @@ async function cpu(): Promise<BenchRow> {
   try {
     const [printed] = (await once(child.stdout as NonNullable<ChildProcess['stdout']>, 'data')) as [Buffer]
     const port = Number(printed.toString())
-    const bare = await bareClient(port)
     const without = await daemonCpu(undefined)
     const ours = (await daemonCpu(port)) - without
-    const percent = (seconds: number) => (seconds / MEASURED_MS) * 100_000
-    return {
-      name: `CPU of ${UNITS} UPSes, each looked at every second (peer: a bare socket)`,
-      ours: percent(ours),
-      peer: percent(bare),
-      ratio: ours / bare,
-      limit: `${MAX_CPU_PERCENT} % of a core`,
-      unit: '%',
-      ok: percent(ours) <= MAX_CPU_PERCENT,
-    }
+    return calibrated(`one second of polling ${UNITS} UPSes`, (ours * 1e6) / MEASURED_MS, MAX_CPU_MS, 'CPU ms')
   } finally {
     child.stdin?.end()
     await once(child, 'exit')
@@ -127,21 +110,4 @@ async function daemonCpu(port: number | undefined): Promise<number> {
     await running.stop()
     await site.close()
   }
-}
-
-/** The least that it can cost: the same questions, nobody who reads the answers. */
-async function bareClient(port: number): Promise<number> {
-  const socket = connect({ host: '127.0.0.1', port })
-  await once(socket, 'connect')
-  const before = cpuSeconds().own
-  const untilMs = performance.now() + MEASURED_MS
-  while (performance.now() < untilMs) {
-    for (let index = 0; index < UNITS; index += 1) {
-      socket.write(`GET VAR ups${index} ups.status\n`)
-      await once(socket, 'data')
-    }
-    await sleep(1_000)
-  }
-  socket.destroy()
-  return cpuSeconds().own - before
 }

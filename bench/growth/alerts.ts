@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -22,14 +22,14 @@ export const growingAlerts: BenchModule = async () => {
   const sink = await ChannelServer.open(new WebhookManners())
   sink.mode = 'reset'
   const directory = mkdtempSync(join(tmpdir(), 'bench-growing-alerts-'))
-  const states = new Map<string, string>()
+  const states = new Map<number, string>()
   try {
     const takenIn = await grown({
       ...ALERTS,
       name: 'taking alerts in, until each is queued',
       prepare: async (count, index) => {
         const state = mkdtempSync(join(directory, 'state-'))
-        states.set(`${count}/${index}`, state)
+        states.set(count, state)
         const started = await start(state, sink.url, index)
         return { run: () => takeIn(started, count), close: () => stop(started) }
       },
@@ -38,10 +38,12 @@ export const growingAlerts: BenchModule = async () => {
       ...ALERTS,
       name: 'start with alerts queued',
       prepare: (count, index) => {
+        const state = mkdtempSync(join(directory, 'state-'))
+        cpSync(states.get(count) as string, state, { recursive: true })
         let started: Started | undefined
         return {
           run: async () => {
-            started = await start(states.get(`${count}/${index}`) as string, sink.url, index)
+            started = await start(state, sink.url, index)
             await settled(started)
           },
           close: () => (started === undefined ? undefined : stop(started)),

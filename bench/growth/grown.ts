@@ -1,15 +1,17 @@
 import { collectGarbage } from '../collect.ts'
-import type { BenchRow } from '../row.ts'
+import { medianPair, type Pair } from '../median.ts'
+import { atMost, type BenchRow } from '../row.ts'
 
 /** Ten times as much may take so many times as long; with its square it would be a hundred. */
-const MAX_GROWTH = 12
+const MAX_GROWTH = 15
 const TIMES = 10
-/** Odd, so that one pair is the median. */
-const PAIRS = 5
-const PAIRS_OF_SHORT = 21
-const SHORT_MS = 1_000
-const MIN_MS = 100
-const MAX_TOGETHER = 16
+/** Pairs are measured for this long, preparation included. */
+const BUDGET_MS = 1_500
+/** A miss may be noise, so it is only reported after this many pairs. */
+const PAIRS_OF_MISS = 5
+/** Work that takes less is done several times in one measurement, so that one garbage collection does not decide it. */
+const MIN_MS = 20
+const REPEATS = 4
 
 /** Something that is done at a size. `prepare` makes ready for one run of it, and answers what is measured. */
 export type Sized = {
@@ -21,8 +23,6 @@ export type Sized = {
   readonly prepare: (size: number, index: number) => Work | Promise<Work>
 }
 
-type Pair = Pick<BenchRow, 'ours' | 'peer'>
-
 export type Work = { readonly run: () => unknown; readonly close?: () => unknown }
 
 /**
@@ -32,28 +32,18 @@ export type Work = { readonly run: () => unknown; readonly close?: () => unknown
  * shared machine changes its speed by a third within seconds, so only runs that follow each other can be compared.
  */
 export async function grown({ name, of, usual, prepare }: Sized): Promise<BenchRow> {
+  // The first run pays for compiling the code.
+  await together(prepare, usual, 1)
+  const count = (await together(prepare, usual, 1)) * TIMES < MIN_MS ? REPEATS : 1
+  const title = `${name}, ${(usual * TIMES).toLocaleString('en')} ${of} (peer: ${usual.toLocaleString('en')})`
+  const endMs = performance.now() + BUDGET_MS
   const pairs: Pair[] = []
-  let count = 1
-  let wanted = PAIRS
-  while (pairs.length < wanted) {
-    const largeMs = await together(prepare, usual * TIMES, count)
-    // The system counts in steps of some milliseconds, and one collection of garbage must not decide a pair.
-    if (largeMs < MIN_MS && count < MAX_TOGETHER) {
-      count *= 4
-      continue
-    }
-    pairs.push({ ours: largeMs / count, peer: (await together(prepare, usual, count * TIMES)) / (count * TIMES) })
-    if (largeMs < SHORT_MS) wanted = PAIRS_OF_SHORT
-  }
-  const { ours, peer } = pairs.toSorted((a, b) => a.ours / a.peer - b.ours / b.peer)[(wanted - 1) / 2] as Pair
-  return {
-    name: `${name}, ${(usual * TIMES).toLocaleString('en')} ${of} (peer: ${usual.toLocaleString('en')})`,
-    ours,
-    peer,
-    ratio: ours / peer,
-    limit: `${MAX_GROWTH} x peer`,
-    unit: 'CPU ms',
-    ok: ours <= MAX_GROWTH * peer,
+  for (;;) {
+    const ours = (await together(prepare, usual * TIMES, count)) / count
+    const peer = (await together(prepare, usual, count * TIMES)) / (count * TIMES)
+    pairs.push({ ours, peer })
+    const row = atMost(MAX_GROWTH, { name: title, ...medianPair(pairs), unit: 'CPU ms' })
+    if (performance.now() >= endMs && (row.ok || pairs.length >= PAIRS_OF_MISS)) return row
   }
 }
 

@@ -10,6 +10,7 @@ import { situationOf } from '../../src/core/plan/situation.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'
 import { statusOf } from '../../src/http/views/status.ts'
 import { openStore } from '../../src/store/open.ts'
+import { calibrated } from '../calibration.ts'
 import type { BenchModule, BenchRow } from '../row.ts'
 import { grown, once, type Sized } from './grown.ts'
 import { configurationOf, LargeSite, LargeSiteDaemon, textOf } from './site.ts'
@@ -35,7 +36,7 @@ const deadAt = once(async (size, index) => {
 })
 
 /** What many hosts cost. */
-const PARTS: readonly Omit<Sized, 'of' | 'usual'>[] = [
+const PARTS: readonly (Omit<Sized, 'of' | 'usual'> & { readonly limitMs?: number })[] = [
   { name: 'reading the configuration', prepare: (size) => ({ run: () => configurationOf(textFor(size)) }) },
   {
     name: 'start',
@@ -56,6 +57,7 @@ const PARTS: readonly Omit<Sized, 'of' | 'usual'>[] = [
   },
   {
     name: 'a round, all alive',
+    limitMs: 100,
     prepare: (size, index) =>
       stored(async () => {
         const site = (await aliveAt(size, index)).copy()
@@ -77,6 +79,7 @@ const PARTS: readonly Omit<Sized, 'of' | 'usual'>[] = [
   },
   {
     name: 'a round, all dead',
+    limitMs: 500,
     prepare: (size, index) =>
       stored(async () => {
         const site = (await deadAt(size, index)).copy()
@@ -133,6 +136,10 @@ async function stored(make: () => Prepared | Promise<Prepared>) {
 
 export const growingHosts: BenchModule = async () => {
   const rows: BenchRow[] = []
-  for (const part of PARTS) rows.push(await grown({ ...HOSTS, ...part }))
+  for (const { limitMs, ...part } of PARTS) {
+    const row = await grown({ ...HOSTS, ...part })
+    rows.push(row)
+    if (limitMs !== undefined) rows.push(calibrated(`${part.name}, 5,000 hosts`, row.ours, limitMs, row.unit))
+  }
   return rows
 }
