@@ -3,8 +3,8 @@ import { atMost, type BenchRow } from './row.ts'
 
 /** The CPU time of the workload on the machine for which the limits were set. */
 const REFERENCE_MS = 10
-const ROWS = 5_000
-const RUNS = 9
+const ROWS = 10_000
+const RUNS = 7
 
 /**
  * Returns the row of a time that has no peer. `referenceLimitMs` is its limit on the reference machine, and grows in
