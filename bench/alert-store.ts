@@ -17,7 +17,14 @@ const MAX_TURN_RATIO = 3
 const CHANNELS = ['discord', 'ntfy', 'email'] as const
 
 const now = () => ({ wallMs: Date.now(), bootId: 'bench', monoMs: performance.now() })
-const LABELS = { alertname: 'HostDown', host: 'pve1', cluster: 'home', severity: 'critical', job: 'node', instance: 'a:9100' }
+const LABELS = {
+  alertname: 'HostDown',
+  host: 'pve1',
+  cluster: 'home',
+  severity: 'critical',
+  job: 'node',
+  instance: 'a:9100',
+}
 
 function open(directory: string): Store {
   const opening = openStore({ directory, now })

@@ -74,7 +74,12 @@ export function benchStore(): BenchRow[] {
     engine.fill()
     engine.close()
     return [
-      atLeast(MIN_RATE_RATIO, { name: 'engine commits, on disk (peer: one bare SQLite row)', ours, peer, unit: 'commits/s' }),
+      atLeast(MIN_RATE_RATIO, {
+        name: 'engine commits, on disk (peer: one bare SQLite row)',
+        ours,
+        peer,
+        unit: 'commits/s',
+      }),
       openingRow(join(directory, 'state')),
     ]
   } finally {
