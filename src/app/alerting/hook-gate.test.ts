@@ -31,6 +31,7 @@ describe('the gate of the hooks', () => {
     expect(check?.('Bearer open-sesame!', undefined)).toBe(true)
     expect(check?.('bearer  open-sesame!', undefined)).toBe(true)
     expect(check?.(undefined, 'open-sesame!')).toBe(true)
+    expect(check?.(undefined, 'open-sesame?')).toBe(false)
     for (const header of [undefined, '', 'Bearer', 'Bearer open', 'open-sesame!', basic('x:open-sesame!')]) {
       expect(check?.(header, undefined), header).toBe(false)
     }
