@@ -10,7 +10,7 @@ const BUDGET_MS = 1_500
 /** A miss may be noise, so it is only reported after this many pairs. */
 const PAIRS_OF_MISS = 5
 /** Work that takes less is done several times in one measurement, so that one garbage collection does not decide it. */
-const MIN_MS = 20
+const MIN_MS = 40
 const REPEATS = 4
 
 /** Something that is done at a size. `prepare` makes ready for one run of it, and answers what is measured. */
