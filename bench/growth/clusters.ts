@@ -1,5 +1,5 @@
+import { ForecastRun } from '../../src/core/plan/ups/forecast-run.ts'
 import { NO_FEEDS } from '../../src/core/state/initial.ts'
-import { ForecastRun } from '../../src/core/ups/forecast/forecast-run.ts'
 import { WatchedCluster } from '../../src/engine/cluster/watched-cluster.ts'
 import { runnerOn } from '../../src/engine/testing/runner.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'

@@ -1,4 +1,4 @@
-import type { Verdict } from '../../src/core/evidence/types.ts'
+import type { Verdict } from '../../src/core/state/features/evidence.ts'
 import { choice, dashboard } from './dashboard.ts'
 import { bars, lines, type Size, stat, timeline } from './panels.ts'
 import { count, orNone, stateOf, timesInRange } from './promql.ts'

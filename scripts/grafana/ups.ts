@@ -1,4 +1,4 @@
-import type { HostStep } from '../../src/core/ups/types.ts'
+import type { HostStep } from '../../src/core/state/features/ups.ts'
 import { choice, dashboard } from './dashboard.ts'
 import { lines, type Size, stat, timeline } from './panels.ts'
 import { stateOf } from './promql.ts'

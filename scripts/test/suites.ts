@@ -27,7 +27,7 @@ const SLOW = [
   'src/cli/*',
   'src/app/configuration/read-apart.test.ts',
   'src/config/{load,yaml/document}.test.ts',
-  'src/core/ups/forecast/forecast.test.ts',
+  'src/core/plan/ups/forecast.test.ts',
   'src/engine/reboots/reading-journals.test.ts',
   'src/http/{access/access,hooks/hooks-fuzz}.test.ts',
   'src/notify/{text-parts,ntfy/notifier,webhook/notifier}.test.ts',

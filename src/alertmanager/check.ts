@@ -6,7 +6,7 @@ import { repeatEqualsGroup, rootRoute, timeIntervals, unreachedRoutes } from './
 import { addresses, redirectsFollowed, sendResolved, truncation } from './checks/webhooks.ts'
 import type { Source } from './entry.ts'
 import type { Finding } from './finding.ts'
-import type { Labels } from './matcher.ts'
+import type { Labels } from './matcher-types.ts'
 import { type Check, type CheckOptions, CRITICAL, deadManLabels, type Model, modelOf, waysOf } from './model.ts'
 import { periodMs } from './routes.ts'
 

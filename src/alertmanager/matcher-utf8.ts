@@ -1,4 +1,4 @@
-import type { Operator, RawMatcher } from './matcher.ts'
+import type { Operator, RawMatcher } from './matcher-types.ts'
 
 const TOKEN = /\s*(?:([{},])|(=~|!=|!~|=)|("(?:[^"\\\n]|\\.)*")|([^\s{}!=~,\\"'`]+))/y
 /** Of a text in Go: `strconv.Unquote`. */

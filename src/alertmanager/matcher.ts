@@ -1,23 +1,11 @@
 import type { Result } from '../core/result.ts'
 import { goRegExp } from './go/regexp.ts'
+import type { Labels, Matcher, Operator, RawMatcher } from './matcher-types.ts'
 import { readUtf8Matchers } from './matcher-utf8.ts'
-
-export type Labels = Readonly<Record<string, string>>
-export type Operator = '=' | '!=' | '=~' | '!~'
-
-export type Matcher = {
-  readonly name: string
-  readonly operator: Operator
-  readonly value: string
-  /** Missing where the regular expression cannot be read here: such a matcher counts as one that does not match. */
-  readonly test?: (value: string) => boolean
-}
 
 /** `since`: the Alertmanager that first took what is written there, where 0.25 does not. */
 export type ParsedMatcher = Result<{ matcher: Matcher; since?: string }>
 export type ParsedMatchers = Result<{ matchers: readonly Matcher[]; since?: string }>
-
-export type RawMatcher = Pick<Matcher, 'name' | 'operator' | 'value'>
 
 /** Go's `\s` knows these blanks only. */
 const MATCHER = /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*([\s\S]*?)[\t\n\f\r ]*$/

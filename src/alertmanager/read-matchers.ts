@@ -1,7 +1,8 @@
 import type { Entry } from './entry.ts'
 import { finding } from './finding.ts'
 import type { Notes } from './grammar/notes.ts'
-import { type Matcher, matcher, type Operator, parseMatchers } from './matcher.ts'
+import { matcher, parseMatchers } from './matcher.ts'
+import type { Matcher, Operator } from './matcher-types.ts'
 
 /** Stands for one that cannot be read: it never matches, so that its route does not seem to take everything. */
 const NEVER: Matcher = { name: '', operator: '=', value: '' }

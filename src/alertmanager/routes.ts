@@ -1,7 +1,8 @@
 import { parseDuration } from './duration.ts'
 import type { Entry } from './entry.ts'
 import type { Notes } from './grammar/notes.ts'
-import { allMatch, type Labels, type Matcher } from './matcher.ts'
+import { allMatch } from './matcher.ts'
+import type { Labels, Matcher } from './matcher-types.ts'
 import { matchersOf, pairs } from './read-matchers.ts'
 
 export type Route = {

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { ALERT_SEVERITIES, ALERT_SOURCES, DELIVERY_STATES, type TimelineKind } from '../core/alerts/types.ts'
+import { ALERT_SEVERITIES, ALERT_SOURCES, DELIVERY_STATES, type TimelineKind } from '../core/alert-catalog/types.ts'
 import { problem } from './power.ts'
 import type { Route } from './route.ts'
 import { by, comment, forMs, future, instant, line, past } from './values.ts'

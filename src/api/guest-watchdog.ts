@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { GUEST_SYSTEMS, WATCHDOG_ACTIONS, WATCHDOG_VERDICTS } from '../core/guests/types.ts'
+import { GUEST_SYSTEMS, WATCHDOG_ACTIONS, WATCHDOG_VERDICTS } from '../core/state/features/guests.ts'
 import type { Route } from './route.ts'
 
 const word = z.string().min(1).max(200)

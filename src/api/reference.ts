@@ -1,5 +1,5 @@
-import { OWN_ALERTS } from '../core/alerts/own/table.ts'
-import type { OwnAlert } from '../core/alerts/own/types.ts'
+import type { OwnAlert } from '../core/alert-catalog/own-types.ts'
+import { OWN_ALERTS } from '../core/alert-catalog/table.ts'
 import { EVENT_CODES, GUARDS } from '../core/codes.ts'
 import { spell } from '../core/phrase.ts'
 
@@ -16,7 +16,7 @@ export function renderCodesReference(): string {
   })
   return `# Codes
 
-Generated from \`src/core/codes.ts\` and \`src/core/alerts/own/table.ts\` by \`npm run generate\`; do not edit. Codes are stable: they are metric labels and
+Generated from \`src/core/codes.ts\` and \`src/core/alert-catalog/table.ts\` by \`npm run generate\`; do not edit. Codes are stable: they are metric labels and
 what programs may test for.
 
 ## Guards

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { SITUATION_FORMAT, SITUATION_VERSION, type Situation } from '../core/plan/situation.ts'
 import { mapDurable } from '../core/state/types.ts'
-import type { UpsPolicy } from '../core/ups/policy.ts'
+import type { UpsPolicy } from '../core/state/ups-policy.ts'
 
 const moment = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
 const rows = z.record(z.string(), z.looseObject({})).default({})

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { HOST_STEPS } from '../core/updates/types.ts'
+import { HOST_STEPS } from '../core/state/features/updates.ts'
 import type { Route } from './route.ts'
 import { by, future, line, past } from './values.ts'
 

@@ -24,7 +24,6 @@ import type {
   DaemonHealth,
   EventQuery,
   Explanation,
-  OrderAnswer,
   ProbeStat,
   ReloadAnswer,
   StoredEvent,
@@ -35,7 +34,7 @@ import type { PairFace } from '../ports/pair.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
 import type { PowerDevice } from '../ports/power-device.ts'
 import type { RebootsAnswer } from '../ports/reboots.ts'
-import type { UpdatesControl } from '../ports/updates.ts'
+import type { OrderAnswer, UpdatesControl } from '../ports/updates.ts'
 import type { UpsControl } from '../ports/ups.ts'
 import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
 import { JournalWithReserve } from '../store/order-reserve.ts'

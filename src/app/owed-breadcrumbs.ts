@@ -1,5 +1,5 @@
 import type { EventCode } from '../core/codes.ts'
-import { outletKey } from '../core/power/types.ts'
+import { outletKey } from '../core/state/features/power.ts'
 import type { FoundBreadcrumb, Input, State } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Breadcrumb } from '../ports/journal.ts'

@@ -3,8 +3,16 @@ import { REGISTRIES } from '../app/registry.ts'
 import { SecretMissing, secretsOf } from '../config/secret.ts'
 import { isRecord } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
-import type { DeviceSetup, Inspected, SectionKey, SetupTarget } from '../ports/device-setup.ts'
-import type { DeviceError, DeviceIdentity, Outcome, PowerDriver } from '../ports/power-device.ts'
+import type {
+  DeviceError,
+  DeviceIdentity,
+  DeviceSetup,
+  Inspected,
+  Outcome,
+  PowerDriver,
+  SectionKey,
+  SetupTarget,
+} from '../ports/power-device.ts'
 import type { Cli } from './cli.ts'
 import type { CliFailure } from './client.ts'
 

@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os'
 import { REGISTRIES } from '../app/registry.ts'
 import type { Result } from '../core/result.ts'
-import type { FoundDevice, SearchedNetwork } from '../ports/device-setup.ts'
+import type { FoundDevice, SearchedNetwork } from '../ports/power-device.ts'
 import type { CliFailure } from './client.ts'
 import { kindOf } from './discover-device.ts'
 

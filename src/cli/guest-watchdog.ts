@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises'
 import type { GuestWatchdogAnswer } from '../api/guest-watchdog.ts'
-import type { GuestSystem, WatchdogAction } from '../core/guests/types.ts'
+import type { GuestSystem, WatchdogAction } from '../core/state/features/guests.ts'
 import { askLine } from './ask.ts'
 import { type Cli, fail } from './cli.ts'
 import { type Client, clientOf } from './client.ts'

@@ -1,12 +1,208 @@
-import type { Proof } from '../core/evidence/types.ts'
-import type { configurationOf } from './resolve.ts'
+import { dirname, resolve as resolvePath } from 'node:path'
+import { isRecord } from '../core/json.ts'
+import type { Proof } from '../core/state/features/evidence.ts'
+import type { DeviceRef } from '../core/state/features/power.ts'
+import { resolveAlerting } from './alerting.ts'
+import type { Finding } from './checks/finding.ts'
+import { upsFindings } from './checks/ups.ts'
+import { nodesFindings, resolveNodes } from './nodes.ts'
+import { type Path, valueAt } from './path.ts'
+import { resolveCluster } from './proxmox.ts'
+import type { Registries } from './registry.ts'
+import type { ParsedFile } from './schema/configuration.ts'
+import { host as hostSchema, sharedNodeFindings } from './schema/hosts.ts'
+import type { ParsedDevice } from './schema/power-devices.ts'
+import type { ProbeEntry } from './schema/probes.ts'
+import { resolveUpdates, updatesFindings } from './updates.ts'
+import { resolveUps } from './ups.ts'
+import { formatDuration } from './values.ts'
+
+/** The cluster of addresses that the dead man’s switch watches. */
+const OUTSIDE = 'outside'
+
+export type Resolved = { readonly configuration: Configuration; readonly findings: readonly Finding[] }
+
+/**
+ * From the validated file to the configuration: defaults that depend on other values, probe names, levels. The
+ * findings are what only shows once the values are known: two probes of one name, a round shorter than its probes.
+ */
+export function resolveConfiguration(
+  parsed: ParsedFile,
+  data: unknown,
+  registries: Registries,
+  file?: string,
+): Resolved {
+  const watched: Watched[] = []
+  // A probe that is only named is the same for every host.
+  const known = new Map<ProbeEntry, ProbeConfiguration>()
+  const probesOf: ProbesOf = (entries, path) => {
+    const probes = entries.map((entry) => {
+      const probe = known.get(entry) ?? probeOf(entry, registries)
+      if (typeof entry === 'string') known.set(entry, probe)
+      return probe
+    })
+    watched.push({ probes, path: [...path, 'probes'] })
+    return probes
+  }
+  const configuration = configurationOf(parsed, registries, probesOf, file)
+  const intervalGiven = valueAt(data, ['rounds', 'interval']) !== undefined
+  const findings = [
+    ...watched.flatMap(repeatedProbes),
+    ...nodesFindings(parsed),
+    ...sharedNodeFindings(parsed.hosts),
+    ...upsFindings(parsed),
+    ...updatesFindings(parsed),
+    ...shortInterval(parsed.rounds.intervalMs, slowestProbe(watched, registries), intervalGiven),
+  ]
+  return { configuration, findings }
+}
+
+type ProbesOf = (entries: readonly ProbeEntry[], path: Path) => readonly ProbeConfiguration[]
+
+/** Whatever is not named here passes through as the schema gives it. */
+export function configurationOf(parsed: ParsedFile, registries: Registries, probesOf: ProbesOf, file?: string) {
+  const { channels, alerts, hooks, relay, heartbeats, deadman, guests, ...sections } = parsed
+  const { rounds, recovery, http } = sections
+  const absolute = (path: string) => resolvePath(file === undefined ? '.' : dirname(file), path)
+  const tls = http.tls && { certificateFile: absolute(http.tls.certificateFile), keyFile: absolute(http.tls.keyFile) }
+  return {
+    ...sections,
+    /** Undefined where the environment alone gave the configuration. */
+    file,
+    /** Absolute. */
+    stateDirectory: absolute(parsed.stateDirectory),
+    http: tls === undefined ? http : { ...http, tls },
+    images: parsed.images && { ...parsed.images, paths: parsed.images.paths.map(absolute) as readonly string[] },
+    pair: parsed.pair && withAbsoluteFiles(parsed.pair, absolute),
+    recovery: {
+      ...recovery,
+      bootGraceMs: recovery.bootGraceMs ?? recovery.offHoldMs,
+      startupGraceMs: recovery.startupGraceMs ?? rounds.intervalMs * rounds.failureThreshold,
+    },
+    references: parsed.references.map(({ probes, ...reference }, index) => {
+      return { ...reference, channels: probesOf(probes, ['references', index]) } as const
+    }),
+    powerDevices: parsed.powerDevices.map((device) => deviceOf(device, registries)),
+    alerting: resolveAlerting(parsed),
+    proxmox: parsed.proxmox.map((cluster) => resolveCluster(cluster, guests)),
+    ups: resolveUps(parsed),
+    updates: resolveUpdates(parsed),
+    ...resolveNodes(parsed),
+    hosts: [
+      ...parsed.hosts.map((host, index) => hostOf(host, recovery, probesOf(host.probes, ['hosts', index]))),
+      ...outsideHosts(deadman, registries).map((host, index) => {
+        return hostOf(host, recovery, probesOf(host.probes, ['deadman', 'probe', index]))
+      }),
+    ],
+  } as const
+}
+
+function withAbsoluteFiles(pair: NonNullable<ParsedFile['pair']>, absolute: (path: string) => string): typeof pair {
+  if (pair.tls === undefined) return pair
+  return { ...pair, tls: Object.fromEntries(Object.entries(pair.tls).map(([key, path]) => [key, absolute(path)])) }
+}
+
+function hostOf(
+  host: ParsedFile['hosts'][number],
+  recovery: ParsedFile['recovery'],
+  resolved: readonly ProbeConfiguration[],
+) {
+  const { probes, power, fallback, offHoldMs = recovery.offHoldMs, bootGraceMs, onWedged, ...rest } = host
+  const levels = [power, fallback].filter((level) => level.length > 0).map((level) => level.map(refOf))
+  return {
+    /** Its probes, under the name that they have in the policy. */
+    channels: resolved,
+    /** First choice, then fallback; empty where the host is only watched. */
+    levels: levels as readonly (readonly DeviceRef[])[],
+    offHoldMs,
+    bootGraceMs: bootGraceMs ?? recovery.bootGraceMs ?? offHoldMs,
+    onWedged: onWedged ?? recovery.onWedged,
+    ...rest,
+  } as const
+}
+
+/** Addresses that are watched from outside are hosts with every default, in a cluster of their own. */
+function outsideHosts({ probe }: ParsedFile['deadman'], { probes }: Registries) {
+  if (probe.length === 0) return []
+  const schema = hostSchema(probes)
+  return probe.map((entry) => ({
+    ...schema.parse({ name: entry.name, address: entry.address, cluster: OUTSIDE }),
+    ...entry,
+  }))
+}
+
+type Watched = { readonly probes: readonly ProbeConfiguration[]; readonly path: Path }
+
+const refOf = (ref: { device: string; outlet?: string | undefined }): DeviceRef => {
+  return { device: ref.device, outlet: ref.outlet ?? '' }
+}
+
+function probeOf(entry: ProbeEntry, { probes }: Registries): ProbeConfiguration {
+  const kind = typeof entry === 'string' ? entry : (Object.keys(entry)[0] as string)
+  const declaration = probes[kind] as Registries['probes'][string]
+  const settings = typeof entry === 'string' ? declaration.schema.parse({}) : entry[kind]
+  const port = isRecord(settings) && typeof settings.port === 'number' ? `:${settings.port}` : ''
+  return { name: `${kind}${port}`, kind, settings, proves: declaration.provesWith(settings) }
+}
+
+function repeatedProbes({ probes, path }: Watched): Finding[] {
+  return probes.flatMap((probe, index) => {
+    const first = probes.findIndex(({ name }) => name === probe.name)
+    if (first === index) return []
+    return [{ path: [...path, index], first: [...path, first], message: `the probe ${probe.name} is given twice` }]
+  })
+}
+
+type Slowest = { readonly ms: number; readonly name: string; readonly path: Path }
+
+/** All probes of a round run together, so the slowest alone says how long it takes. */
+function slowestProbe(watched: readonly Watched[], { probes }: Registries): Slowest | undefined {
+  let slowest: Slowest | undefined
+  for (const { probes: own, path } of watched) {
+    for (const [index, { kind, settings, name }] of own.entries()) {
+      const ms = (probes[kind] as Registries['probes'][string]).maxMs(settings)
+      if (slowest === undefined || ms > slowest.ms) slowest = { ms, name, path: [...path, index] }
+    }
+  }
+  return slowest
+}
+
+function shortInterval(intervalMs: number, slowest: Slowest | undefined, intervalGiven: boolean): Finding[] {
+  if (slowest === undefined || slowest.ms < intervalMs) return []
+  const took = formatDuration(slowest.ms)
+  if (!intervalGiven) {
+    const message = `the probe ${slowest.name} may take ${took}, but a round must end within \`rounds.interval\`, which is ${formatDuration(intervalMs)} by default`
+    return [{ path: slowest.path, message }]
+  }
+  const message = `a round must be longer than its slowest probe, but ${slowest.name} may take ${took}`
+  return [{ path: ['rounds', 'interval'], first: slowest.path, message, value: formatDuration(intervalMs) }]
+}
+
+function deviceOf(parsed: unknown, { drivers }: Registries) {
+  const { name, driver, outlets, ...settings } = parsed as ParsedDevice
+  const declaration = drivers[driver] as Registries['drivers'][string]
+  return {
+    name,
+    driver,
+    /** What is spoken to, such as its address; empty where the driver has nothing of the kind. */
+    endpoint: declaration.endpoint(settings),
+    /** The output of the driver's own schema: only its driver knows what is in it. */
+    settings: settings as unknown,
+    slowestCommandMs: declaration.slowestCommandMs(settings),
+    secretInClear: declaration.secretInClear?.(settings),
+    /** Those that were listed; `toPolicy` adds those that hosts use. */
+    outlets,
+  } as const
+}
 
 /**
  * A configuration that was accepted, in the program's units. Its fields are declared in `schema/`; `resolve.ts` adds those
  * that follow from others. Secrets are references (`Secret`), never values.
  */
 export type Configuration = ReturnType<typeof configurationOf>
+
 export type HostConfiguration = Configuration['hosts'][number]
+
 export type PowerDeviceConfiguration = Configuration['powerDevices'][number]
 
 /** One probe of one host. `settings` is the output of the kind's own schema: only its kind knows what is in it. */

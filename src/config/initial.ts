@@ -1,6 +1,6 @@
 import { isRecord } from '../core/json.ts'
 import { visible } from '../core/visible.ts'
-import type { SectionKey } from '../ports/device-setup.ts'
+import type { SectionKey } from '../ports/power-device.ts'
 import { entryName, isNetworkAddress } from './values.ts'
 
 export type InitialOutlet = {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import type { HostPolicy, OutletPolicy, Policy } from '../core/policy.ts'
-import type { DeviceRef } from '../core/power/types.ts'
+import type { DeviceRef } from '../core/state/features/power.ts'
+import type { HostPolicy, OutletPolicy, Policy } from '../core/state/policy.ts'
 import { isOwnAddress } from './addresses.ts'
 import type { Configuration, PowerDeviceConfiguration, ProbeConfiguration } from './configuration.ts'
 import { exactly } from './exactly.ts'

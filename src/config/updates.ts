@@ -1,4 +1,4 @@
-import type { UpdatesPolicy } from '../core/updates/types.ts'
+import type { UpdatesPolicy } from '../core/state/features/updates.ts'
 import { type Finding, unknownName } from './checks/finding.ts'
 import { exactly } from './exactly.ts'
 import type { ParsedFile } from './schema/configuration.ts'

@@ -1,4 +1,4 @@
-import type { UpsPolicy } from '../core/ups/policy.ts'
+import type { UpsPolicy } from '../core/state/ups-policy.ts'
 import { exactly } from './exactly.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 import { stage } from './schema/ups.ts'

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { POLICY } from '../../test/faces/situation.ts'
 import { DEFAULT_HOST } from '../config/testing/defaults.ts'
-import type { Evidence } from './evidence/types.ts'
+import { decide } from './decide.ts'
 import { planSituation } from './plan/plan.ts'
 import { SITUATION_FORMAT, SITUATION_VERSION } from './plan/situation.ts'
-import type { DevicePolicy, HostPolicy, Policy } from './policy.ts'
 import { apply } from './state/apply.ts'
-import { decide } from './state/decide.ts'
+import type { Evidence } from './state/features/evidence.ts'
 import { EMPTY_SNAPSHOT, initialState } from './state/initial.ts'
+import type { DevicePolicy, HostPolicy, Policy } from './state/policy.ts'
 import type { Input, State } from './state/types.ts'
 
 const INTERVAL_MS = 30_000

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Command, CommandOp } from '../core/power/types.ts'
+import type { Command, CommandOp } from '../core/state/features/power.ts'
 import { later } from '../core/time.ts'
 import { CALL_LIMIT_MS, DeviceQueues } from './device-queues.ts'
 import { type Diary, FakeDevice, untilAborted } from './testing/fakes.ts'

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
-import type { Command, CommandResult, Reading } from '../core/power/types.ts'
 import { type CodedFailure, failure, type Result } from '../core/result.ts'
+import type { Command, CommandResult, Reading } from '../core/state/features/power.ts'
 import type { At } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Permit } from '../ports/pair.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { FakeDaemon } from '../../test/faces/fake-daemon.ts'
 import { calm, cycling, POLICY, stripNow } from '../../test/faces/situation.ts'
-import type { HostPolicy } from '../core/policy.ts'
+import type { HostPolicy } from '../core/state/policy.ts'
 import type { State } from '../core/state/types.ts'
 import { HostHistories, MAX_HISTORY_ROUNDS, MAX_HISTORY_SAMPLES } from './host-histories.ts'
 

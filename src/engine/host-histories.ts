@@ -1,5 +1,5 @@
-import { hostWatts } from '../core/host-watts.ts'
-import type { HostPolicy } from '../core/policy.ts'
+import { hostWatts } from '../core/queries/host-watts.ts'
+import type { HostPolicy } from '../core/state/policy.ts'
 import type { State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { Histories, HostSample, ProbeStat, Replies } from '../ports/daemon.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { AlertNote, AlertUpdate } from '../core/alerts/types.ts'
+import type { AlertNote, AlertUpdate } from '../core/alert-catalog/types.ts'
 import { apply } from '../core/state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
 import type { Change, Decision, Event } from '../core/state/types.ts'

@@ -1,4 +1,4 @@
-import type { Incoming } from '../core/alerts/types.ts'
+import type { Incoming } from '../core/alert-catalog/types.ts'
 import { isDurable } from '../core/state/apply.ts'
 import type { Change, Decision, Event, State } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'

@@ -1,5 +1,5 @@
 import { REFERENCE } from '../core/evidence/observe.ts'
-import type { Evidence, Proof } from '../core/evidence/types.ts'
+import type { Evidence, Proof } from '../core/state/features/evidence.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { ProbeStat } from '../ports/daemon.ts'
 import type { Probe, ProbeAnswer, ProbeTarget, Probing } from '../ports/probe.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Evidence } from '../core/evidence/types.ts'
+import type { Evidence } from '../core/state/features/evidence.ts'
 import type { Input } from '../core/state/types.ts'
 import type { Probing } from '../ports/probe.ts'
 import type { Engine } from './engine.ts'

@@ -1,5 +1,5 @@
-import type { Policy } from '../core/policy.ts'
-import { allOutlets, policyIndex } from '../core/policy-index.ts'
+import type { Policy } from '../core/state/policy.ts'
+import { allOutlets, policyIndex } from '../core/state/policy-index.ts'
 import type { OutletReading, PowerDevice } from '../ports/power-device.ts'
 
 /** Returns the outlets of a device that feed hosts. */

@@ -1,4 +1,4 @@
-import type { AlertSeverity } from '../core/alerts/types.ts'
+import type { AlertSeverity } from '../core/alert-catalog/types.ts'
 import { spell } from '../core/phrase.ts'
 import type { Message, MessageAlert } from '../ports/notifier.ts'
 

@@ -1,4 +1,4 @@
-import type { UpsHearing, UpsReading } from '../core/ups/battery/reading.ts'
+import type { UpsHearing, UpsReading } from '../core/state/features/ups-site.ts'
 import type { NutFailure } from './protocol.ts'
 
 /** The variables of one UPS by their names, such as `ups.status`. */

@@ -1,5 +1,5 @@
 import { failure } from '../core/result.ts'
-import type { UpsReading } from '../core/ups/battery/reading.ts'
+import type { UpsReading } from '../core/state/features/ups-site.ts'
 import type { Clock } from '../ports/clock.ts'
 import { NutConnection } from './connection.ts'
 import type { NutOutcome } from './protocol.ts'

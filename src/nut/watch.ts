@@ -1,4 +1,4 @@
-import type { UpsReading } from '../core/ups/battery/reading.ts'
+import type { UpsReading } from '../core/state/features/ups-site.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { UpsAnswer, UpsWatch } from '../ports/ups.ts'
 import { forceShutdown, listCommands, runCommand, setVariable } from './commanding.ts'

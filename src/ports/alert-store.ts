@@ -7,7 +7,7 @@ import type {
   Notification,
   Silence,
   TimelineEntry,
-} from '../core/alerts/types.ts'
+} from '../core/alert-catalog/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { CommitOutcome } from './journal.ts'
 

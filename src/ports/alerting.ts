@@ -1,4 +1,4 @@
-import type { AlertUpdate, Delivery, Incident, Incoming, Silence, TimelineEntry } from '../core/alerts/types.ts'
+import type { AlertUpdate, Delivery, Incident, Incoming, Silence, TimelineEntry } from '../core/alert-catalog/types.ts'
 import type { ChannelQueue, DeliveryQuery, IncidentQuery } from './alert-store.ts'
 import type { CommitOutcome } from './journal.ts'
 import type { KeyState } from './relay-peer.ts'

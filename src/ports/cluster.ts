@@ -2,7 +2,7 @@ import type { GuestLook } from '../core/cluster/missed-starts.ts'
 import type { ApiFailure, ClusterViews, Section, StorageStatus } from '../core/cluster/types.ts'
 import type { GuestSnapshot, StoredBackup } from '../core/patching/restore-point.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
-import type { Mobility } from '../core/updates/sight.ts'
+import type { Mobility } from '../core/state/features/update-observation.ts'
 import type { VmApi } from './vms.ts'
 
 /** What came of a call. The sentence is for people and holds no secret. */

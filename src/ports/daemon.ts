@@ -1,7 +1,7 @@
 import type { Finding } from '../core/audit/types.ts'
-import type { Says, Verdict } from '../core/evidence/types.ts'
 import type { ImageCheck } from '../core/images/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
+import type { Says, Verdict } from '../core/state/features/evidence.ts'
 import type { Event, Order, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { Alerting, Proof } from './alerting.ts'
@@ -11,7 +11,7 @@ import type { NodeWatchdogs } from './node-watchdog.ts'
 import type { PairFace } from './pair.ts'
 import type { Patching, PatchRuns } from './patching.ts'
 import type { RebootsAnswer } from './reboots.ts'
-import type { UpdatesControl } from './updates.ts'
+import type { OrderAnswer, UpdatesControl } from './updates.ts'
 import type { UpsControl } from './ups.ts'
 
 /** Everything that a face (HTTP, the command line, the web page) may ask of the running watchdog. */
@@ -99,14 +99,6 @@ export type EventQuery = {
   readonly sinceWallMs?: number
   readonly afterId?: number
   readonly limit: number
-}
-
-/** `code` is stable; `intent` is the power operation that carries the order out, where it is already made. */
-export type OrderAnswer = {
-  readonly ok: boolean
-  readonly code: string
-  readonly sentence: string
-  readonly intent?: string
 }
 
 /** `live`: the loop is running and the store can be written. `ready`: the first round has also finished. */

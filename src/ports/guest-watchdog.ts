@@ -1,6 +1,12 @@
 import type { Diagnosis } from '../core/guests/diagnosis.ts'
-import type { GuestInspection, GuestRecord, GuestSystem, WatchdogAction, WatchdogDevice } from '../core/guests/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
+import type {
+  GuestInspection,
+  GuestRecord,
+  GuestSystem,
+  WatchdogAction,
+  WatchdogDevice,
+} from '../core/state/features/guests.ts'
 
 /** `guest` is a name, a number or an ID such as `qemu/100`. `cluster` is needed only if that is ambiguous. */
 export type GuestName = { readonly guest: string; readonly cluster?: string }

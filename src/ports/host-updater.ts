@@ -1,5 +1,5 @@
 import type { Result } from '../core/result.ts'
-import type { HostFacts, PendingUpgrade } from '../core/updates/host.ts'
+import type { HostFacts, PendingUpgrade } from '../core/state/features/update-host.ts'
 import type { ShellFailure } from './node-shell.ts'
 
 /** Inspects the nodes of one cluster for updates. Nothing here throws; every call has a deadline of its own. */

@@ -1,4 +1,4 @@
-import type { Incoming } from '../core/alerts/types.ts'
+import type { Incoming } from '../core/alert-catalog/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { Change, Event, ServiceChange, Snapshot } from '../core/state/types.ts'
 

@@ -1,5 +1,5 @@
 import type { Finding, NodeFacts } from '../core/audit/types.ts'
-import type { DisarmRow } from '../core/node-watchdog/types.ts'
+import type { DisarmRow } from '../core/state/features/disarm.ts'
 import type { At } from '../core/time.ts'
 
 export type NodeWatchdogAnswer = { readonly ok: boolean; readonly code: string; readonly sentence: string }

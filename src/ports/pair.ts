@@ -1,8 +1,8 @@
+import type { Slice } from '../core/decide.ts'
 import type { Entries } from '../core/pair/records.ts'
-import type { Role, Sightings } from '../core/pair/types.ts'
-import type { Command } from '../core/power/types.ts'
 import { type CodedFailure, type Failure, failure, type Result } from '../core/result.ts'
-import type { Slice } from '../core/state/decide.ts'
+import type { Role, Sightings } from '../core/state/features/pair.ts'
+import type { Command } from '../core/state/features/power.ts'
 import type { Decision, Input, State } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 

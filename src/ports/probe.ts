@@ -1,4 +1,4 @@
-import type { Evidence, Proof, Says } from '../core/evidence/types.ts'
+import type { Evidence, Proof, Says } from '../core/state/features/evidence.ts'
 import type { SettingsSchema } from './settings.ts'
 
 /** One thing to ask in a round: an address with the settings of its probe (already validated by its schema). */

@@ -1,8 +1,7 @@
+import type { Slice } from '../core/decide.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
-import type { Slice } from '../core/state/decide.ts'
+import type { RunOptions, UpdateOrder } from '../core/state/features/updates.ts'
 import type { UpdateForecast } from '../core/updates/forecast/types.ts'
-import type { RunOptions, UpdateOrder } from '../core/updates/types.ts'
-import type { OrderAnswer } from './daemon.ts'
 
 export type PlanAnswer = Result<{ forecast: UpdateForecast }, CodedFailure>
 
@@ -19,4 +18,12 @@ export interface UpdatesControl {
 /** What the engine needs for updates, once that code is loaded. */
 export interface UpdatesPart {
   readonly step: Slice
+}
+
+/** `code` is stable; `intent` is the power operation that carries the order out, where it is already made. */
+export type OrderAnswer = {
+  readonly ok: boolean
+  readonly code: string
+  readonly sentence: string
+  readonly intent?: string
 }

@@ -1,4 +1,4 @@
-import type { UpsReading } from '../core/ups/battery/reading.ts'
+import type { UpsReading } from '../core/state/features/ups-site.ts'
 
 export type UpsAnswer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 

@@ -1,6 +1,6 @@
 import type { ApiFailure } from '../core/cluster/types.ts'
-import type { GuestBoot, GuestInspection, VmSample, WatchdogSettings } from '../core/guests/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
+import type { GuestBoot, GuestInspection, VmSample, WatchdogSettings } from '../core/state/features/guests.ts'
 
 export type Vm = { readonly node: string; readonly vmid: number }
 

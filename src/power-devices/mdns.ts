@@ -1,5 +1,4 @@
-import type { FoundDevice, SearchedNetwork } from '../ports/device-setup.ts'
-import type { Outcome } from '../ports/power-device.ts'
+import type { FoundDevice, Outcome, SearchedNetwork } from '../ports/power-device.ts'
 import { searchByUdp } from './udp-search.ts'
 import { deviceText } from './verified-device.ts'
 

@@ -1,6 +1,6 @@
-import type { ClusterAction } from '../core/cluster/actions.ts'
 import type { ClusterViews, Section } from '../core/cluster/types.ts'
 import { failure } from '../core/result.ts'
+import type { ClusterAction } from '../core/state/features/cluster-actions.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { ApiOutcome, CallStat, EndpointState, GuestPlace, HistoryQuery, JournalQuery } from '../ports/cluster.ts'
 import type { WritableCluster } from '../ports/write-access.ts'

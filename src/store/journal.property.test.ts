@@ -2,7 +2,7 @@ import { copyFileSync, existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { PURPOSES } from '../core/power/types.ts'
+import { PURPOSES } from '../core/state/features/power.ts'
 import type { Change, Event, Snapshot } from '../core/state/types.ts'
 import { openOrFail, removeDirectory, sampleEvent, temporaryDirectory } from './samples.ts'
 

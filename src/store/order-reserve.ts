@@ -2,7 +2,7 @@ import { closeSync, constants, fdatasyncSync, fstatSync, openSync, readFileSync,
 import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { z } from 'zod'
-import type { Incoming } from '../core/alerts/types.ts'
+import type { Incoming } from '../core/alert-catalog/types.ts'
 import { failure } from '../core/result.ts'
 import { type Change, DURABLE, type Event, type Snapshot } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'

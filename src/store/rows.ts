@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { PURPOSES } from '../core/power/types.ts'
+import { PURPOSES } from '../core/state/features/power.ts'
+import { HOST_STEPS } from '../core/state/features/updates.ts'
 import type { Durable, DurableName } from '../core/state/types.ts'
-import { HOST_STEPS } from '../core/updates/types.ts'
 
 /**
  * The shape that a durable row must have to be of use: what the core reads without asking. Loose on purpose: fields

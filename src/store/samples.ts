@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { PowerOperation, PowerRequest } from '../core/power/types.ts'
+import type { PowerOperation, PowerRequest } from '../core/state/features/power.ts'
 import type { Change, Event, HostRecord } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'
 import type { Breadcrumb } from '../ports/journal.ts'

@@ -1,5 +1,5 @@
 import type { DatabaseSync } from 'node:sqlite'
-import type { Incoming } from '../core/alerts/types.ts'
+import type { Incoming } from '../core/alert-catalog/types.ts'
 import { failure } from '../core/result.ts'
 import type { Change, Event, Snapshot } from '../core/state/types.ts'
 import type { At } from '../core/time.ts'

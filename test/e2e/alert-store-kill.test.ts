@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { AlertUpdate } from '../../src/core/alerts/types.ts'
+import type { AlertUpdate } from '../../src/core/alert-catalog/types.ts'
 import { openOrFail } from '../../src/store/samples.ts'
 import { seededRandom } from './site/seeded-random.ts'
 

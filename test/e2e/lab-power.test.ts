@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from 'vitest'
 import { SystemClock } from '../../src/app/system-clock.ts'
-import type { AddressedAction } from '../../src/core/cluster/actions.ts'
+import type { AddressedAction } from '../../src/core/state/features/cluster-actions.ts'
 import { OLD_CEPH_FLAGS } from '../../src/core/ups/ha/ceph-flags.ts'
 import { DisarmService, journalDisarms } from '../../src/engine/node-watchdog/disarm-service.ts'
 import { runnerOn } from '../../src/engine/testing/runner.ts'

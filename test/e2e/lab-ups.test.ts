@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { PacedClock } from '../../src/app/system-clock.ts'
 import { Disclosed } from '../../src/config/secret.ts'
-import type { UpsReading } from '../../src/core/ups/battery/reading.ts'
+import type { UpsReading } from '../../src/core/state/features/ups-site.ts'
 import { LAB_UPSD_USER, startLab } from '../../src/lab/servers/index.ts'
 import { claimNetwork, FREE_PORTS } from '../../src/lab/testing/network.ts'
 import { homeLabWithUps } from '../../src/lab/world/index.ts'

@@ -1,4 +1,4 @@
-import type { Delivery, Incident } from '../../src/core/alerts/types.ts'
+import type { Delivery, Incident } from '../../src/core/alert-catalog/types.ts'
 import type { AlertingStatus, ChannelStatus, LegResult } from '../../src/ports/alerting.ts'
 import { HOUR, MINUTE, NOON, SECOND } from './clock.ts'
 import { FakeAlerting } from './fake-alerting.ts'

@@ -1,4 +1,4 @@
-import type { AlertUpdate, Delivery, Incident, Incoming, Silence } from '../../src/core/alerts/types.ts'
+import type { AlertUpdate, Delivery, Incident, Incoming, Silence } from '../../src/core/alert-catalog/types.ts'
 import type { DeliveryQuery, IncidentQuery } from '../../src/ports/alert-store.ts'
 import type {
   AlertAnswer,

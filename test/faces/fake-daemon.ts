@@ -4,16 +4,9 @@ import type { Event, Order, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import type { Proof } from '../../src/ports/alerting.ts'
 import type { ClusterWatch } from '../../src/ports/cluster.ts'
-import type {
-  Daemon,
-  DaemonHealth,
-  EventQuery,
-  Explanation,
-  OrderAnswer,
-  ProbeStat,
-  StoredEvent,
-} from '../../src/ports/daemon.ts'
+import type { Daemon, DaemonHealth, EventQuery, Explanation, ProbeStat, StoredEvent } from '../../src/ports/daemon.ts'
 import type { NodeWatchdogs } from '../../src/ports/node-watchdog.ts'
+import type { OrderAnswer } from '../../src/ports/updates.ts'
 import { ago, HOUR, NOON, SECOND } from './clock.ts'
 import { FakeAlerting } from './fake-alerting.ts'
 import { calm } from './situation.ts'

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { CLUSTER_ALERTS } from '../../src/core/alerts/own/cluster-table.ts'
+import { CLUSTER_ALERTS } from '../../src/core/alert-catalog/cluster-table.ts'
 import { SILENCED } from '../../src/core/cluster/guest-duty.ts'
 import { METRICS } from '../../src/http/metrics/table.ts'
 import { judgedByPromtool } from './promtool-rules.ts'

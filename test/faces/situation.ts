@@ -1,7 +1,7 @@
 import { DEFAULT_HOST, DEFAULT_POLICY } from '../../src/config/testing/defaults.ts'
-import type { Verdict } from '../../src/core/evidence/types.ts'
-import type { HostPolicy, OutletPolicy, Policy } from '../../src/core/policy.ts'
+import type { Verdict } from '../../src/core/state/features/evidence.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
+import type { HostPolicy, OutletPolicy, Policy } from '../../src/core/state/policy.ts'
 import type { DeviceNow, HostNow, State } from '../../src/core/state/types.ts'
 import { ago, BOOT, HOUR, MINUTE, NOON, SECOND } from './clock.ts'
 

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest'
 import { needsOf } from '../../src/core/audit/access/features.ts'
 import { failure } from '../../src/core/result.ts'
-import type { GuestSoftware } from '../../src/lab/world/cluster/guest-system.ts'
 import { addTask } from '../../src/lab/world/cluster/tasks.ts'
+import type { GuestSoftware } from '../../src/lab/world/cluster/types.ts'
 import { type GuestSite, openGuestSite, RECOVERY, type SiteSpec, WATCHDOG, WEB } from './site.ts'
 
 const ORDER = { guest: 'web', by: 'anna' }

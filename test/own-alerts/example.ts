@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { type ConditionName, OWN_ALERTS } from '../../src/core/alerts/own/table.ts'
+import { type ConditionName, OWN_ALERTS } from '../../src/core/alert-catalog/table.ts'
 import { MINUTE } from '../faces/clock.ts'
 import { type Announced, Rig } from './rig.ts'
 

@@ -30,7 +30,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   {
     name: 'cycles are damped like any alert',
     edits: edit(
-      `${OWN}table.ts`,
+      'alert-catalog/table.ts',
       '    everyTime: true,\n  },\n  ProxmoxPowerCycleFailed',
       '  },\n  ProxmoxPowerCycleFailed',
     ),

@@ -19,7 +19,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
         'return read !== undefined && elapsedMs',
         'return read !== undefined || elapsedMs',
       ),
-      ...edit('recovery/guards/cluster.ts', 'VIEW_FRESH_MS = 60_000', 'VIEW_FRESH_MS = 60_000_000'),
+      ...edit('guards/cluster.ts', 'VIEW_FRESH_MS = 60_000', 'VIEW_FRESH_MS = 60_000_000'),
     ],
     first: 'cluster: all endpoints unresponsive',
   },

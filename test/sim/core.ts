@@ -1,10 +1,10 @@
 import { goneCleanly, watchStops } from '../../src/core/cluster/clean-stops.ts'
 import { peersOf } from '../../src/core/cluster/feeds.ts'
 import { judgeCluster } from '../../src/core/cluster/model.ts'
+import { decide } from '../../src/core/decide.ts'
+import { owesPower } from '../../src/core/restart.ts'
 import { apply, snapshotOf } from '../../src/core/state/apply.ts'
-import { decide } from '../../src/core/state/decide.ts'
 import { initialState } from '../../src/core/state/initial.ts'
-import { owesPower } from '../../src/core/state/restart.ts'
 import { stepUpdates } from '../../src/core/updates/step.ts'
 
 /** What the simulation drives. Passed in, so that a mutant can stand in for the real one. */

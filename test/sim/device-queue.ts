@@ -1,4 +1,4 @@
-import type { Command, CommandResult, PowerOperation, Reading } from '../../src/core/power/types.ts'
+import type { Command, CommandResult, PowerOperation, Reading } from '../../src/core/state/features/power.ts'
 import type { Input } from '../../src/core/state/types.ts'
 import { type At, reached } from '../../src/core/time.ts'
 import type { Backend } from './backends.ts'

@@ -1,4 +1,4 @@
-import type { AlertUpdate, Incoming } from '../../src/core/alerts/types.ts'
+import type { AlertUpdate, Incoming } from '../../src/core/alert-catalog/types.ts'
 
 export type Arrived = { readonly trueMs: number; readonly incoming: Incoming }
 

@@ -1,6 +1,6 @@
 import { REFERENCE } from '../../src/core/evidence/observe.ts'
-import type { Evidence } from '../../src/core/evidence/types.ts'
-import type { HostPolicy, Policy } from '../../src/core/policy.ts'
+import type { Evidence } from '../../src/core/state/features/evidence.ts'
+import type { HostPolicy, Policy } from '../../src/core/state/policy.ts'
 import type { Input } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 

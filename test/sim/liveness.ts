@@ -1,4 +1,4 @@
-import type { AlertUpdate } from '../../src/core/alerts/types.ts'
+import type { AlertUpdate } from '../../src/core/alert-catalog/types.ts'
 import { act, findStrip } from '../../src/lab/world/index.ts'
 import { healClusters, keptDown } from './cluster/heal-clusters.ts'
 import type { Safety } from './safety.ts'

@@ -1,4 +1,4 @@
-import type { CommandOp } from '../../src/core/power/types.ts'
+import type { CommandOp } from '../../src/core/state/features/power.ts'
 
 /**
  * What may go wrong with one message to a device.

@@ -1,11 +1,11 @@
 import type { GuardCode } from '../../src/core/codes.ts'
-import { CODES } from '../../src/core/recovery/guards/evaluate.ts'
+import { CODES } from '../../src/core/guards/evaluate.ts'
 import { ALERT_MUTANTS } from './alert-mutants.ts'
 import { CLUSTER_MUTANTS } from './cluster-mutants.ts'
 import { edit, type Mutant } from './mutant.ts'
 
-const ON = 'power/steps/turning-on.ts'
-const OFF = 'power/steps/turning-off.ts'
+const ON = 'operations/turning-on.ts'
+const OFF = 'operations/turning-off.ts'
 
 /** Kept: each must be killed by a story or a random night. One that no longer applies fails as well. */
 const KEPT: readonly Mutant[] = [
@@ -14,7 +14,7 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'timeout taken as failed',
     edits: edit(
-      'power/results.ts',
+      'operations/results.ts',
       "const sent = result.outcome !== 'not-sent' && result.outcome !== 'failed'",
       "const sent = result.outcome === 'ok'",
     ),
@@ -32,7 +32,7 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'no reading at restart',
     edits: edit(
-      'state/restart.ts',
+      'restart.ts',
       'const mayLand = out && leg.offCommittedAt !== undefined',
       'const mayLand = out && false',
     ),
@@ -45,7 +45,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'mustBeOnBy in memory',
-    edits: edit('power/steps/checking.ts', '? { mustBeOnBy', '&& false ? { mustBeOnBy'),
+    edits: edit('operations/checking.ts', '? { mustBeOnBy', '&& false ? { mustBeOnBy'),
     first: 'a hung host',
   },
   {
@@ -92,7 +92,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'an OFF on an old look',
-    edits: edit('power/steps/turning-off.ts', ' || !lookIsFresh(draft, operation)) return', ') return'),
+    edits: edit('operations/turning-off.ts', ' || !lookIsFresh(draft, operation)) return', ') return'),
     first: 'an OFF that the device refuses',
   },
   {
@@ -107,13 +107,13 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'non-quorate peers believed',
-    edits: edit('recovery/guards/cluster.ts', 'return votes < neededVotes ? undefined', 'return votes < 9 ? undefined'),
+    edits: edit('guards/cluster.ts', 'return votes < neededVotes ? undefined', 'return votes < 9 ? undefined'),
     first: 'cluster: one of two nodes has the QDevice',
   },
   {
     name: 'unknown left out of storm',
     edits: edit(
-      'recovery/guards/storm.ts',
+      'guards/storm.ts',
       "=> now?.verdict === 'up' && now.failures === 0",
       "=> now?.verdict === 'unknown' || (now?.verdict === 'up' && now.failures === 0)",
     ),
@@ -133,11 +133,11 @@ const KEPT: readonly Mutant[] = [
     name: 'superseded result advances a step',
     edits: [
       {
-        file: 'power/results.ts',
+        file: 'operations/results.ts',
         from: ' || leg?.command !== id || command.epoch !== metaOf(draft.state).epoch',
         to: ' || leg === undefined',
       },
-      { file: 'state/restart.ts', from: "draft.put('commands', id, undefined)", to: 'void id' },
+      { file: 'restart.ts', from: "draft.put('commands', id, undefined)", to: 'void id' },
     ],
     first: 'the result of a command from before',
   },
@@ -159,12 +159,12 @@ const KEPT: readonly Mutant[] = [
     name: 'timer armed under a lasting OFF',
     edits: [
       {
-        file: 'power/steps/holding.ts',
+        file: 'operations/holding.ts',
         from: "if (leg.timerArmed !== 'yes') continue",
         to: 'if (index >= 0) continue',
       },
       {
-        file: 'power/steps/holding.ts',
+        file: 'operations/holding.ts',
         from: "timerArmed === 'yes' || command",
         to: 'timerArmed === undefined && command',
       },
@@ -174,7 +174,7 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'hold on the wall clock',
     edits: edit(
-      'power/steps/holding.ts',
+      'operations/holding.ts',
       'if (allOffAt.bootId === draft.now.bootId) return full',
       "if (allOffAt.bootId === draft.now.bootId) return { ...full, bootId: 'wall' }",
     ),
@@ -184,12 +184,12 @@ const KEPT: readonly Mutant[] = [
     name: 'acknowledgement taken as success',
     edits: [
       {
-        file: 'power/results.ts',
+        file: 'operations/results.ts',
         from: "result.outcome === 'ok' && result.reading?.state === 'off'",
         to: "result.outcome === 'ok'",
       },
       {
-        file: 'power/results.ts',
+        file: 'operations/results.ts',
         from: "result.outcome === 'ok' && result.reading?.state === 'on'",
         to: "result.outcome === 'ok'",
       },
@@ -198,7 +198,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'one at a time per strip only',
-    edits: edit('recovery/guards/power.ts', 'if (isSettled(operation) && !sharesDevice', 'if (!sharesDevice'),
+    edits: edit('guards/power.ts', 'if (isSettled(operation) && !sharesDevice', 'if (!sharesDevice'),
     first: 'two hosts on two strips',
   },
   {
@@ -209,7 +209,7 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'reload retargets a leg',
     edits: edit(
-      'state/decide.ts',
+      'decide.ts',
       '  const names = new Set(',
       `  for (const operation of Object.values(draft.state.intents)) {
     const levels = draft.state.policy.hosts.find(({ name }) => name === operation.target)?.levels ?? []
@@ -229,7 +229,7 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'the last cycle of the budget is refused half way',
     edits: edit(
-      'recovery/guards/power.ts',
+      'guards/power.ts',
       "  if (self !== undefined && self.barrier !== 'checking') return undefined\n  if (record.lockout",
       '  if (record.lockout',
     ),
@@ -237,7 +237,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'one cycle too many',
-    edits: edit('recovery/guards/power.ts', 'cycles >= maxCyclesPerOutage', 'cycles > maxCyclesPerOutage'),
+    edits: edit('guards/power.ts', 'cycles >= maxCyclesPerOutage', 'cycles > maxCyclesPerOutage'),
     first: 'five cycles',
   },
   {
@@ -252,7 +252,7 @@ const KEPT: readonly Mutant[] = [
   {
     name: 'an OFF in flight is forgotten when the operation has turned back before a restart',
     edits: edit(
-      'state/restart.ts',
+      'restart.ts',
       "const out = leg.step === 'turning-off' || leg.command !== undefined",
       "const out = leg.step === 'turning-off'",
     ),
@@ -260,13 +260,13 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'breadcrumbs are ignored',
-    edits: edit('state/restart.ts', '    else honour(draft, crumb)\n', ''),
+    edits: edit('restart.ts', '    else honour(draft, crumb)\n', ''),
     first: 'with the database lost',
   },
   {
     name: 'a breadcrumb is honoured against a person',
     edits: edit(
-      'state/restart.ts',
+      'restart.ts',
       'if (record?.offOnPurpose !== undefined || record?.personOffSince !== undefined) return true',
       '',
     ),
@@ -303,11 +303,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a hold in 1970 lasts for ever',
-    edits: edit(
-      'power/steps/holding.ts',
-      'return byWall.monoMs < fromStart.monoMs ? byWall : fromStart',
-      'return full',
-    ),
+    edits: edit('operations/holding.ts', 'return byWall.monoMs < fromStart.monoMs ? byWall : fromStart', 'return full'),
     first: 'a reboot into 1970',
   },
   {
@@ -317,7 +313,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a hold is reported only once in a life',
-    edits: edit('power/steps/checking.ts', '      heldTold: undefined,\n', ''),
+    edits: edit('operations/checking.ts', '      heldTold: undefined,\n', ''),
     first: 'paused: a second hold',
   },
   {
@@ -336,7 +332,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'an untouched outlet whose device is another one is turned on',
-    edits: edit('power/results.ts', " && leg.step !== 'on') {", ') {'),
+    edits: edit('operations/results.ts', " && leg.step !== 'on') {", ') {'),
     first: 'half of two supplies: another device',
   },
   {
@@ -358,7 +354,7 @@ const STORY_OF: Partial<Record<GuardCode, string>> = {
 const GUARDLESS: readonly Mutant[] = CODES.map((code) => ({
   name: `no guard ${code}`,
   edits: edit(
-    'recovery/guards/evaluate.ts',
+    'guards/evaluate.ts',
     'return found.filter((hold, index) => ',
     `return found.filter((hold, index) => hold.code !== '${code}' && `,
   ),

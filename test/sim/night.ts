@@ -1,4 +1,4 @@
-import type { HostPolicy, Policy } from '../../src/core/policy.ts'
+import type { HostPolicy, Policy } from '../../src/core/state/policy.ts'
 import { withCluster } from './cluster/cluster-site.ts'
 import { type Core, type EngineFlaws, realCore } from './core.ts'
 import type { Fault, Night, Reload } from './faults.ts'

@@ -1,7 +1,7 @@
 import { REFERENCE } from '../../src/core/evidence/observe.ts'
-import type { Evidence, Says } from '../../src/core/evidence/types.ts'
-import type { Policy } from '../../src/core/policy.ts'
 import { memoized } from '../../src/core/state/derived.ts'
+import type { Evidence, Says } from '../../src/core/state/features/evidence.ts'
+import type { Policy } from '../../src/core/state/policy.ts'
 import type { At } from '../../src/core/time.ts'
 import { findHost, type Look, look, lookAtGateway, type World } from '../../src/lab/world/index.ts'
 

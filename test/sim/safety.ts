@@ -1,11 +1,11 @@
-import type { HostPolicy } from '../../src/core/policy.ts'
 import {
   type Command,
   type DeviceRef,
   outletKey,
   type PowerOperation,
   type Reading,
-} from '../../src/core/power/types.ts'
+} from '../../src/core/state/features/power.ts'
+import type { HostPolicy } from '../../src/core/state/policy.ts'
 import type { Decision, Input, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { findOutlet } from '../../src/lab/world/index.ts'

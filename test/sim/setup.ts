@@ -1,6 +1,6 @@
 import { DEFAULT_HOST, DEFAULT_POLICY } from '../../src/config/testing/defaults.ts'
-import type { DevicePolicy, HostPolicy, OutletPolicy, Policy } from '../../src/core/policy.ts'
-import type { DeviceRef } from '../../src/core/power/types.ts'
+import type { DeviceRef } from '../../src/core/state/features/power.ts'
+import type { DevicePolicy, HostPolicy, OutletPolicy, Policy } from '../../src/core/state/policy.ts'
 import type { HostSpec, StripSpec, WorldSpec } from '../../src/lab/world/index.ts'
 
 export const SECOND = 1_000

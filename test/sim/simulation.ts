@@ -1,6 +1,6 @@
-import type { Policy } from '../../src/core/policy.ts'
-import type { Command } from '../../src/core/power/types.ts'
+import type { Command } from '../../src/core/state/features/power.ts'
 import { EMPTY_SNAPSHOT } from '../../src/core/state/initial.ts'
+import type { Policy } from '../../src/core/state/policy.ts'
 import type { Change, Effect, FoundBreadcrumb, Input, Order, Snapshot, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 import { type Action, act, advanceTo, createWorld } from '../../src/lab/world/index.ts'

@@ -1,4 +1,4 @@
-import type { Command } from '../../src/core/power/types.ts'
+import type { Command } from '../../src/core/state/features/power.ts'
 import type { Decision, Effect, Event, Input, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 

@@ -1,6 +1,6 @@
 import { list, spell } from '../../core/phrase.ts'
-import type { Forecast, ForecastCluster, ForecastMoment } from '../../core/ups/forecast/types.ts'
-import type { StagePolicy } from '../../core/ups/policy.ts'
+import type { Forecast, ForecastCluster, ForecastMoment } from '../../core/plan/ups/types.ts'
+import type { StagePolicy } from '../../core/state/ups-policy.ts'
 import { tame } from '../../core/visible.ts'
 
 export const NOT_OVER = 'Still not over after a day.'

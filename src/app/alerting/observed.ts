@@ -1,4 +1,4 @@
-import type { ObservedName } from '../../core/alerts/own/table.ts'
+import type { ObservedName } from '../../core/alert-catalog/table.ts'
 import type { Input } from '../../core/state/types.ts'
 import type { AlertObservation } from '../../engine/alerting/parts.ts'
 

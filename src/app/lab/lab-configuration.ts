@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { stringify } from 'yaml'
-import type { DeviceRef } from '../../core/power/types.ts'
+import type { DeviceRef } from '../../core/state/features/power.ts'
 import { LAB_API_TOKEN, LAB_CERTIFICATE, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab } from '../../lab/servers/index.ts'
 import type { LabPaths } from './lab-directory.ts'
 import { timeoutAt } from './pace.ts'

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { Silence } from '../../core/alerts/types.ts'
+import type { Silence } from '../../core/alert-catalog/types.ts'
 import { isRecord } from '../../core/json.ts'
 import { isInstant } from '../../core/pair/pair-time.ts'
 import { type Rows, rowKey } from '../../core/pair/rows.ts'

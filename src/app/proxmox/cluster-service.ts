@@ -6,25 +6,19 @@ import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { Clues } from '../../core/cluster/conditions/rule.ts'
 import { nodeReports } from '../../core/cluster/node-reports.ts'
 import { isInHands } from '../../core/power/in-hands.ts'
+import { powerPlanAtWork } from '../../core/queries/plan-progress.ts'
 import type { RebootWindow } from '../../core/reboots/corroborate.ts'
 import type { RebootVerdict } from '../../core/reboots/types.ts'
 import { feedsOf } from '../../core/state/initial.ts'
-import type { Event, Input, State } from '../../core/state/types.ts'
+import type { Event, State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
-import { powerPlanAtWork } from '../../core/ups/hosts/progress.ts'
 import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
 import type { RebootReporting } from '../../engine/reboots/parts.ts'
 import { RebootWatch } from '../../engine/reboots/reboot-watch.ts'
-import type { AlertStore } from '../../ports/alert-store.ts'
-import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { StoredEvent } from '../../ports/daemon.ts'
 import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
-import type { ServiceJournal } from '../../ports/journal.ts'
-import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
+import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { NodeWatchdogs } from '../../ports/node-watchdog.ts'
-import type { Gate } from '../../ports/pair.ts'
-import type { PatchRuns } from '../../ports/patching.ts'
 import type { RebootsAnswer } from '../../ports/reboots.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import type { Clients } from './clients.ts'
@@ -34,25 +28,7 @@ import { GuestService } from './guest-service.ts'
 import { HostMatching } from './host-matching.ts'
 import { NetconsoleService } from './netconsole-service.ts'
 import { NodeWatchdogService } from './node-watchdog-service.ts'
-
-export type ClusterServiceParts = {
-  readonly clock: Clock
-  readonly configuration: Configuration
-  readonly tails: JournalTails
-  readonly clients: Clients
-  /** Missing on an instance that runs alone. */
-  readonly gate?: Gate
-  /** Where the small durable records are. */
-  readonly store: Pick<AlertStore, 'transact'>
-  readonly alerting: () => AlertingStatus
-  readonly feed: (input: Input) => void
-  readonly write: ServiceJournal['write']
-  readonly state: () => State
-  readonly patchRuns: () => PatchRuns
-  /** Events from then on, oldest first. */
-  readonly eventsSince: (wallMs: number) => readonly StoredEvent[]
-  readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
-}
+import type { ClusterServiceParts } from './parts.ts'
 
 /** The Proxmox clusters of the configuration: asked, judged, their reboots explained; rebuilt where it changes. */
 export class ClusterService {

@@ -11,7 +11,7 @@ import { GuestProbes, hostOfGuest } from '../../engine/guests/probes.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import { icmp } from '../../probes/icmp.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
-import type { ClusterServiceParts } from './cluster-service.ts'
+import type { ClusterServiceParts } from './parts.ts'
 
 type Parts = Pick<
   ClusterServiceParts,

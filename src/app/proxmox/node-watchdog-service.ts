@@ -1,5 +1,6 @@
 import type { EventCode } from '../../core/codes.ts'
-import { type DisarmRow, keyOf } from '../../core/node-watchdog/types.ts'
+import type { DisarmRow } from '../../core/state/features/disarm.ts'
+import { keyOf } from '../../core/state/features/disarm.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { DisarmService, journalDisarms } from '../../engine/node-watchdog/disarm-service.ts'
 import type { Actions } from '../../ports/actions.ts'

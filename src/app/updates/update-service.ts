@@ -1,6 +1,6 @@
 import type { Configuration } from '../../config/configuration.ts'
+import type { Incident } from '../../core/alert-catalog/types.ts'
 import { matchedLabels, matches, parseMatcher } from '../../core/alerts/routing/matchers.ts'
-import type { Incident } from '../../core/alerts/types.ts'
 import { UpdateLoop, type UpdateLoopParts } from '../../engine/updates/update-loop.ts'
 import { minuteOfWeek, ownTimeZone } from '../alerting/local-time.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'

@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander'
-import { GUEST_SYSTEMS, WATCHDOG_ACTIONS } from '../../core/guests/types.ts'
+import { GUEST_SYSTEMS, WATCHDOG_ACTIONS } from '../../core/state/features/guests.ts'
 import type { Cli } from '../cli.ts'
 import type { Verb } from '../guest-watchdog.ts'
 

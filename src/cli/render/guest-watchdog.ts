@@ -1,8 +1,8 @@
 import type { GuestWatchdogAnswer } from '../../api/guest-watchdog.ts'
 import { setupLines } from '../../core/guests/setup.ts'
-import type { GuestSystem } from '../../core/guests/types.ts'
 import { wrap } from '../../core/layout.ts'
 import { list } from '../../core/phrase.ts'
+import type { GuestSystem } from '../../core/state/features/guests.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { tame } from '../text/paint.ts'
 

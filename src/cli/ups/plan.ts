@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
 import { NO_UPS } from '../../api/words/ups.ts'
 import type { Situation } from '../../core/plan/situation.ts'
+import type { Forecast, Suppositions } from '../../core/plan/ups/types.ts'
 import type { Result } from '../../core/result.ts'
-import type { PlanRisk } from '../../core/ups/forecast/risks.ts'
-import type { Forecast, Suppositions } from '../../core/ups/forecast/types.ts'
+import type { PlanRisk } from '../../core/ups/risks.ts'
 import { durationOf } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure } from '../client.ts'
@@ -86,8 +86,8 @@ async function forecastOf({ state, at }: Situation, options: SupposeOptions): Pr
     ups.units.map(({ name }) => name),
   )
   if (!given.ok) return given
-  const { forecastOutage } = await import('../../core/ups/forecast/forecast.ts')
-  const { planRisks } = await import('../../core/ups/forecast/risks.ts')
+  const { forecastOutage } = await import('../../core/plan/ups/forecast.ts')
+  const { planRisks } = await import('../../core/ups/risks.ts')
   const forecast = forecastOutage(state, at, given.supposed)
   if (forecast === undefined) return { ok: false, exit: 'no', sentence: NO_UPS }
   const risks = planRisks(state, ups)

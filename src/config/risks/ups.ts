@@ -1,4 +1,4 @@
-import { comebacksOf } from '../../core/ups/forecast/risks.ts'
+import { comebacksOf } from '../../core/ups/risks.ts'
 import { toPolicy } from '../policy.ts'
 import { enumerate, type RiskRule } from './risk.ts'
 

@@ -1,6 +1,6 @@
 import { z } from 'zod'
+import { ALERT_SEVERITIES } from '../../core/alert-catalog/types.ts'
 import { parseMatcher } from '../../core/alerts/routing/matchers.ts'
-import { ALERT_SEVERITIES } from '../../core/alerts/types.ts'
 import { duration, entryName, timeOfDay, timeZone } from '../values.ts'
 import { section } from './section.ts'
 

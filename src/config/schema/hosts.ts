@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { NO_NODE } from '../../core/policy.ts'
+import { NO_NODE } from '../../core/state/policy.ts'
 import type { Finding } from '../checks/finding.ts'
 import type { Registries } from '../registry.ts'
 import { entryName, macAddress, networkAddress, port } from '../values.ts'

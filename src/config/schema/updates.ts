@@ -1,5 +1,6 @@
 import { z } from 'zod'
-import { parseWindow, type Window } from '../../core/updates/windows.ts'
+import type { Window } from '../../core/state/features/updates.ts'
+import { parseWindow } from '../../core/updates/windows.ts'
 import { duration, timeZone } from '../values.ts'
 import { matcher } from './alerts.ts'
 import { section } from './section.ts'

@@ -1,9 +1,9 @@
 import type { AlertPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
-import type { HostPolicy, Policy } from '../../core/policy.ts'
-import type { UpsPolicy } from '../../core/ups/policy.ts'
+import type { HostPolicy, Policy } from '../../core/state/policy.ts'
+import type { UpsPolicy } from '../../core/state/ups-policy.ts'
 import { toAlertPolicy } from '../alerting.ts'
+import { resolveConfiguration } from '../configuration.ts'
 import { toPolicy } from '../policy.ts'
-import { resolveConfiguration } from '../resolve.ts'
 import { configurationSchema } from '../schema/configuration.ts'
 import { TEST_REGISTRIES } from './registries.ts'
 

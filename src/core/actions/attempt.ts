@@ -1,25 +1,7 @@
-import type { ActionResult, AddressedAction } from '../cluster/actions.ts'
 import type { Draft } from '../state/draft.ts'
+import type { ActionResult, AddressedAction, Attempt } from '../state/features/cluster-actions.ts'
 import type { Effect } from '../state/types.ts'
-import { type At, later } from '../time.ts'
-
-/**
- * The stored record of an action and its retries. Its owner keeps it in its own row, so it is committed before the action
- * is sent. The names of the fields were released.
- */
-export type Attempt = {
-  readonly attempts: number
-  /** The ID of the action that is in flight, if any. Results of other actions are ignored. */
-  readonly errand?: string
-  readonly askedAt?: At
-  /** An action that has no result by this time counts as lost. */
-  readonly lostAt?: At
-  /** The last action was accepted. It is repeated only if it has no effect. */
-  readonly taken?: boolean
-  /** The earliest time of the next retry. */
-  readonly nextAt?: At
-  readonly lastError?: string
-}
+import { later } from '../time.ts'
 
 /** Returns how long to wait after a result before the action may be repeated. */
 export type Backoff = (outcome: ActionResult['outcome'], attempts: number) => number

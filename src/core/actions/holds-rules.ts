@@ -1,12 +1,12 @@
 import { list, spell } from '../phrase.ts'
 import { describeRequest, endOf, requestsOn } from '../power/requests.ts'
-import type { PowerRequest, Purpose } from '../power/types.ts'
+import { installingOn } from '../queries/live-update.ts'
+import { isIdle, planNeedsHaDisarmed } from '../queries/plan-progress.ts'
+import { anyOnBattery, fedHost, liveOutage, onBattery, unknownUnits } from '../queries/supply.ts'
+import type { PowerRequest, Purpose } from '../state/features/power.ts'
 import { feedsOf, metaOf, modeOf, roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { installingOn } from '../updates/live.ts'
-import { anyOnBattery, fedHost, liveOutage, onBattery, unknownUnits } from '../ups/battery/supply.ts'
-import { isIdle, planNeedsHaDisarmed } from '../ups/hosts/progress.ts'
 
 /** What an action would change, and the facts about it that are not in the state. */
 export type Target = {

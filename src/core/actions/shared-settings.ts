@@ -1,8 +1,8 @@
 import { list } from '../phrase.ts'
+import { currentHost, liveRun } from '../queries/live-update.ts'
+import { planNeedsHaDisarmed } from '../queries/plan-progress.ts'
+import { liveOutage } from '../queries/supply.ts'
 import type { State } from '../state/types.ts'
-import { currentHost, liveRun } from '../updates/live.ts'
-import { liveOutage } from '../ups/battery/supply.ts'
-import { planNeedsHaDisarmed } from '../ups/hosts/progress.ts'
 
 /** A setting of a whole cluster that several features, and people, may rely on at the same time. */
 export type SharedSetting = 'ha-disarmed' | 'ha-maintenance' | 'noout'

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import type { Labels } from '../alert-catalog/types.ts'
 import { fingerprintOf } from './fingerprint.ts'
-import type { Labels } from './types.ts'
 
 /** The definition, word for word: FNV-1a over UTF-8, names in the order of their bytes. */
 function defined(labels: Labels): string {

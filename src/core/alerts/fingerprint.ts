@@ -1,4 +1,4 @@
-import type { Labels } from './types.ts'
+import type { Labels } from '../alert-catalog/types.ts'
 
 /** The two halves of FNV's first hash, and the low word of its prime, which is 2^40 + 0x1b3. */
 const OFFSET_HIGH = 0xcbf2_9ce4

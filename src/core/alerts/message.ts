@@ -1,4 +1,4 @@
-import type { AlertEventKind, AlertSeverity, Labels } from './types.ts'
+import type { AlertEventKind, AlertSeverity, Labels } from '../alert-catalog/types.ts'
 
 /** One alert within a message. Text is plain: an integration escapes it for its channel, so that markup shows as text. */
 export type MessageAlert = {

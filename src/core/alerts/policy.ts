@@ -1,4 +1,4 @@
-import type { AlertSeverity } from './types.ts'
+import type { AlertSeverity } from '../alert-catalog/types.ts'
 
 /** What deciding about alerts needs to know of the configuration. Holds no secret. */
 export type AlertPolicy = {

@@ -1,11 +1,12 @@
 import { accessFindings } from './access-findings.ts'
+import type { FindingSeverity } from './codes.ts'
 import { disarmFindings } from './disarm-findings.ts'
 import { guestFindings } from './guest-findings.ts'
 import { nodeFindings, softdogFindings } from './node-findings.ts'
 import { notificationFindings } from './notification-findings.ts'
 import { pathFindings } from './path-findings.ts'
 import { quorumFindings } from './quorum-findings.ts'
-import type { AuditInput, Finding, FindingSeverity } from './types.ts'
+import type { AuditInput, Finding } from './types.ts'
 
 const ORDER = ['critical', 'warning', 'info'] as const
 

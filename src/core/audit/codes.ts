@@ -1,5 +1,3 @@
-import type { FindingSeverity } from './types.ts'
-
 type Row = { readonly severity: FindingSeverity; readonly why: string }
 
 /** Every finding of the audit, as literal data: docs/audit.md is held to it by a test. */
@@ -133,3 +131,5 @@ export const AUDIT_CODES = {
   },
 } as const satisfies Record<string, Row>
 export type AuditCode = keyof typeof AUDIT_CODES
+
+export type FindingSeverity = 'info' | 'warning' | 'critical'

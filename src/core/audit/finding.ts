@@ -1,5 +1,6 @@
+import type { FindingSeverity } from './codes.ts'
 import { AUDIT_CODES, type AuditCode } from './codes.ts'
-import type { Finding, FindingSeverity } from './types.ts'
+import type { Finding } from './types.ts'
 
 type More = { readonly cluster?: string; readonly node?: string; readonly severity?: FindingSeverity }
 

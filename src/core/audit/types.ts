@@ -2,13 +2,11 @@ import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import type { Lrm } from '../cluster/types.ts'
 import type { Diagnosis } from '../guests/diagnosis.ts'
 import type { InsideFacts } from '../node-watchdog/inside.ts'
-import type { DisarmRow } from '../node-watchdog/types.ts'
+import type { DisarmRow } from '../state/features/disarm.ts'
 import type { ProxmoxFeature } from './access/features.ts'
 import type { Permissions } from './access/missing.ts'
-import type { AuditCode } from './codes.ts'
+import type { AuditCode, FindingSeverity } from './codes.ts'
 import type { MuxJournal } from './mux-journal.ts'
-
-export type FindingSeverity = 'info' | 'warning' | 'critical'
 
 export type Finding = {
   readonly code: AuditCode

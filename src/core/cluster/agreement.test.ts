@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { VIEW_FRESH_MS } from '../recovery/guards/cluster.ts'
+import { VIEW_FRESH_MS } from '../guards/cluster.ts'
 import { agree } from './agreement.ts'
 import { VIEW_LIMIT_MS } from './freshness.ts'
 import { ago, lab, NOW, type NodeSpec } from './testing/lab.ts'

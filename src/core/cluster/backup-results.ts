@@ -1,17 +1,6 @@
-import type { GuestModel } from './model-types.ts'
+import type { BrokenBackup, GuestBackup, GuestModel } from './model-types.ts'
 import { endedOk } from './tasks.ts'
 import type { Backups, GuestRow, Task, TaskLog } from './types.ts'
-
-/** The last backup of a guest: `status` says why it failed. */
-export type GuestBackup = {
-  readonly endS: number
-  readonly node: string
-  readonly ok: boolean
-  readonly status: string
-}
-
-/** A backup job that ended before it came to all its guests, and nobody has made up for it since. */
-export type BrokenBackup = { readonly node: string; readonly endS: number; readonly status: string }
 
 /** Of each guest, by number, the last backup and the end of the last good one. */
 export type BackupsByGuest = ReadonlyMap<number, { readonly last: GuestBackup; readonly goodS?: number }>

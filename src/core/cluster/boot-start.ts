@@ -1,4 +1,4 @@
-import type { NodeBoot } from './boots.ts'
+import type { At } from '../time.ts'
 import type { GuestModel } from './model-types.ts'
 import { endedOk, isAbout, isRunning } from './tasks.ts'
 import type { Task } from './types.ts'
@@ -119,3 +119,25 @@ function isByRoot({ upid }: Task): boolean {
 
 const unwanted = (why: string): BootVerdict => ({ is: 'unwanted', why })
 const unsure = (why: string): BootVerdict => ({ is: 'unsure', why })
+
+/** One boot of a node, as it was watched. */
+export type NodeBoot = {
+  /** Counts the boots that were seen of this node. */
+  readonly number: number
+  readonly bootId?: string
+  /** What it last said, and when that was read. */
+  readonly uptimeS: number
+  readonly at: At
+  /** It was watched from early on: what has not run since has not been started. */
+  readonly caught: boolean
+  /** Its start of all guests is over. */
+  readonly settled: boolean
+  /** Guests that have run on it since, or that somebody has stopped or moved since: they are no matter of this boot. */
+  readonly done: readonly string[]
+  /** When it booted, in seconds of its own clock. */
+  readonly bootedS: number
+  /** Guests that have been on it since it was first seen, never known not to start with it. */
+  readonly steady: readonly string[]
+  /** Guests that have run on it since, that somebody has started or stopped, or that came from where they were to run. */
+  readonly inUse: readonly string[]
+}

@@ -1,7 +1,7 @@
+import type { QuorumMargin } from '../state/features/update-observation.ts'
 import { elapsedMs } from '../time.ts'
 import type { Standing } from './agreement.ts'
 import { type Asked, type Believed, believeOf, type Field } from './believed.ts'
-import type { QuorumMargin } from './margin.ts'
 import type { NodeModel } from './model-types.ts'
 import { maintenancePoint } from './since.ts'
 import {

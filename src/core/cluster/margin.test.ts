@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import type { QDevice } from '../state/features/update-observation.ts'
 import { quorumMargin } from './margin.ts'
-import type { ClusterStatus, QDevice } from './types.ts'
+import type { ClusterStatus } from './types.ts'
 
 function cluster(online: readonly boolean[], quorate = true): ClusterStatus {
   const members = online.map((is, index) => ({

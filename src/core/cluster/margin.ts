@@ -1,26 +1,5 @@
-import type { ClusterStatus, NodeVotes, QDevice } from './types.ts'
-
-/** How far a cluster is from losing quorum. Votes as corosync counts them (votequorum(5)). */
-export type QuorumMargin = {
-  readonly quorate: boolean
-  readonly expectedVotes: number
-  readonly neededVotes: number
-  readonly presentVotes: number
-  /** So many more nodes may fail, whichever they are, before quorum is lost. 0: the next one takes it. */
-  readonly survivesFailures: number
-  readonly qdevice: QDevice['state']
-  /** Votes of the QDevice, present or not. Derived from its algorithm: the API does not report them. */
-  readonly qdeviceVotes: number
-  /** Votes that are configured and missing: of nodes that are away, and of a QDevice that does not answer. */
-  readonly missingVotes: number
-  /** For each node that is there: whether its loss costs quorum. */
-  readonly losingCosts: Readonly<Record<string, boolean>>
-  /**
-   * Set if only some nodes lack the QDevice: the margin of the others, which still count its votes. The fields above
-   * are then the margin of the nodes that lack it. Decisions go by those, since such a node loses quorum first.
-   */
-  readonly withQdevice?: QuorumMargin
-}
+import type { QDevice, QuorumMargin } from '../state/features/update-observation.ts'
+import type { ClusterStatus, NodeVotes } from './types.ts'
 
 /** Returns the margin of the cluster as a whole, which is what alerts, metrics and screens report. */
 export function reportedMargin({ margin }: { readonly margin?: QuorumMargin }): QuorumMargin | undefined {

@@ -1,7 +1,7 @@
 import { list } from '../phrase.ts'
-import { NO_NODE } from '../policy.ts'
-import { policyIndex } from '../policy-index.ts'
 import { feedsOf } from '../state/initial.ts'
+import { NO_NODE } from '../state/policy.ts'
+import { policyIndex } from '../state/policy-index.ts'
 import type { State } from '../state/types.ts'
 
 /** The fields of a host by which its Proxmox node is found. */

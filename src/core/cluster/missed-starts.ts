@@ -1,6 +1,7 @@
 import { type At, elapsedMs, later } from '../time.ts'
+import type { NodeBoot } from './boot-start.ts'
 import { type BootVerdict, judgeBootStart, whyNotWhole } from './boot-start.ts'
-import type { BootMemory, NodeBoot } from './boots.ts'
+import type { BootMemory } from './boots.ts'
 import { guestName, isManagedByHa, isSilenced } from './guest-duty.ts'
 import type { ClusterModel, GuestModel, StorageModel } from './model-types.ts'
 import { isRunning, OF_MANY_GUESTS } from './tasks.ts'

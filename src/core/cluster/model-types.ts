@@ -1,8 +1,7 @@
+import type { QDevice, QuorumMargin } from '../state/features/update-observation.ts'
 import type { At } from '../time.ts'
 import type { Agreement, Standing } from './agreement.ts'
-import type { BrokenBackup, GuestBackup } from './backup-results.ts'
 import type { Believed } from './believed.ts'
-import type { QuorumMargin } from './margin.ts'
 import type {
   Backups,
   Ceph,
@@ -13,7 +12,6 @@ import type {
   NodeRow,
   NodeStatus,
   NodeVotes,
-  QDevice,
   ReadError,
   Replication,
   Section,
@@ -152,3 +150,14 @@ export type StorageModel = {
 }
 
 export type ReplicationModel = Replication & { readonly ageMs: number; readonly fresh: boolean }
+
+/** The last backup of a guest: `status` says why it failed. */
+export type GuestBackup = {
+  readonly endS: number
+  readonly node: string
+  readonly ok: boolean
+  readonly status: string
+}
+
+/** A backup job that ended before it came to all its guests, and nobody has made up for it since. */
+export type BrokenBackup = { readonly node: string; readonly endS: number; readonly status: string }

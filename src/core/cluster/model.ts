@@ -1,3 +1,4 @@
+import type { QDevice } from '../state/features/update-observation.ts'
 import type { At } from '../time.ts'
 import { agree, type Standing } from './agreement.ts'
 import { backupsByGuest, brokenBackups } from './backup-results.ts'
@@ -10,7 +11,8 @@ import { marginOf } from './margin.ts'
 import type { ClusterModel, ReplicationModel, SectionState } from './model-types.ts'
 import { combinedQdevice } from './qdevice.ts'
 import { tasksOf } from './tasks.ts'
-import { type ClusterViews, type HaStatus, type QDevice, SECTIONS, type Section } from './types.ts'
+import type { ClusterViews, HaStatus, Section } from './types.ts'
+import { SECTIONS } from './types.ts'
 
 /** The views of one cluster, compared and merged: what faces, metrics, alerts and guards go by. */
 export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_MS): ClusterModel {

@@ -1,6 +1,7 @@
+import type { QDevice } from '../state/features/update-observation.ts'
 import { elapsedMs } from '../time.ts'
 import { saidAtOnce } from './since.ts'
-import type { QDevice, Read } from './types.ts'
+import type { Read } from './types.ts'
 
 export const DAEMON_STOPPED = 'corosync-qdevice is not running there'
 

@@ -1,5 +1,6 @@
+import type { QDevice } from '../state/features/update-observation.ts'
 import { type At, elapsedMs } from '../time.ts'
-import type { ClusterStatus, HaStatus, QDevice, Read, Section } from './types.ts'
+import type { ClusterStatus, HaStatus, Read, Section } from './types.ts'
 
 /** What a section says that other nodes may contradict, by what it is about. */
 const POINTS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record<string, unknown>>>>> = {

@@ -1,3 +1,4 @@
+import type { QDevice } from '../state/features/update-observation.ts'
 import type { At } from '../time.ts'
 
 /** Something that was read, and when. `At` is ours: the time of the answer. */
@@ -108,16 +109,6 @@ export type Member = {
 }
 
 export type NodeVotes = { readonly node: string; readonly nodeId: number; readonly votes: number }
-
-/** `none`: there is none configured. */
-export type QDevice = {
-  readonly state: 'none' | 'connected' | 'failed' | 'unknown'
-  readonly algorithm?: string
-  readonly model?: string
-  readonly host?: string
-  readonly tieBreaker?: string
-  readonly words: string
-}
 
 export type HaStatus = {
   readonly quorate: boolean

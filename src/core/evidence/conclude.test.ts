@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { DEFAULT_HOST } from '../../config/testing/defaults.ts'
-import type { HostPolicy } from '../policy.ts'
+import type { Evidence, Proof, Says } from '../state/features/evidence.ts'
+import type { HostPolicy } from '../state/policy.ts'
 import { conclude } from './conclude.ts'
-import type { Evidence, Proof, Says } from './types.ts'
 
 const at = { wallMs: 0, bootId: 'boot', monoMs: 0 }
 

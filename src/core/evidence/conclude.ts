@@ -1,5 +1,5 @@
-import type { HostPolicy } from '../policy.ts'
-import type { Evidence } from './types.ts'
+import type { Evidence } from '../state/features/evidence.ts'
+import type { HostPolicy } from '../state/policy.ts'
 
 /** What one round says of one host, before it is counted over rounds. */
 export type Conclusion = 'up' | 'kernel-only' | 'silent' | 'unknown'

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { ago, NOON } from '../../../test/faces/clock.ts'
 import { calm, hostNow, POLICY } from '../../../test/faces/situation.ts'
+import { decide } from '../decide.ts'
 import { apply } from '../state/apply.ts'
-import { decide } from '../state/decide.ts'
 import { movedHosts } from './moved.ts'
 
 const moved = {

@@ -1,4 +1,4 @@
-import type { HostPolicy, Policy } from '../policy.ts'
+import type { HostPolicy, Policy } from '../state/policy.ts'
 
 /** Hosts that another configuration asks elsewhere or otherwise: what was seen of them says nothing about them now. */
 export function movedHosts(before: Policy, after: Policy): string[] {

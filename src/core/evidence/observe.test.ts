@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { POLICY } from '../../../test/faces/situation.ts'
+import { decide } from '../decide.ts'
 import { apply } from '../state/apply.ts'
-import { decide } from '../state/decide.ts'
+import type { Evidence } from '../state/features/evidence.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../state/initial.ts'
-import type { Evidence } from './types.ts'
 
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
 const policy = { ...POLICY, references: [{ name: 'gateway', address: '192.0.2.254', channels: ['icmp'] }] }

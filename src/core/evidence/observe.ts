@@ -1,15 +1,15 @@
 import { count, list, spell } from '../phrase.ts'
-import type { HostPolicy } from '../policy.ts'
-import { policyIndex } from '../policy-index.ts'
 import { operationOn } from '../power/arbiter.ts'
+import { knownOffIn } from '../power/known-off.ts'
 import { offOnPurpose } from '../power/outlets.ts'
-import { knownOffIn } from '../recovery/known-off.ts'
 import type { Draft } from '../state/draft.ts'
+import type { AnswersByHost, Evidence, Verdict } from '../state/features/evidence.ts'
 import { feedsOf, roundOf } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import { policyIndex } from '../state/policy-index.ts'
 import type { HostNow, State } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { type Conclusion, conclude } from './conclude.ts'
-import type { AnswersByHost, Evidence, Verdict } from './types.ts'
 
 /** Views of the cluster are some seconds behind. */
 const VIEW_LAG_MS = 30_000

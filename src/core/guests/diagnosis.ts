@@ -8,7 +8,7 @@ import type {
   WatchdogDevice,
   WatchdogSettings,
   WatchdogVerdict,
-} from './types.ts'
+} from '../state/features/guests.ts'
 
 /** Everything that could be read about one VM's watchdog. */
 export type WatchdogFacts = {

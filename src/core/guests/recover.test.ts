@@ -2,9 +2,9 @@ import { expect, test } from 'vitest'
 import { judgeCluster } from '../cluster/model.ts'
 import { ago, config, guest, type LabSpec, lab, NOW, read, storage } from '../cluster/testing/lab.ts'
 import { allAlone, allOld } from '../cluster/testing/situations.ts'
+import { type GuestTrack, NEW_TRACK } from '../state/features/guests.ts'
 import { decideRecovery, outsideHold } from './recover.ts'
 import { takePing, takeSample } from './signs.ts'
-import { type GuestTrack, NEW_TRACK } from './types.ts'
 
 const policy = {
   afterMs: 300_000,

@@ -5,11 +5,11 @@ import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import { cephTrouble, holdsGuests } from '../cluster/storage-trouble.ts'
 import type { Hold } from '../codes.ts'
 import { count, list, spell } from '../phrase.ts'
+import { type GuestRecoveryPolicy, type GuestTrack, NEW_TRACK } from '../state/features/guests.ts'
 import { roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
 import { isHung, isSuspect, stillMs } from './signs.ts'
-import { type GuestRecoveryPolicy, type GuestTrack, NEW_TRACK } from './types.ts'
 
 const DAY_MS = 86_400_000
 const OPT_OUT_TAGS = ['no-recover', 'maintenance']

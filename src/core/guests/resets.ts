@@ -2,8 +2,16 @@ import { isAbout } from '../cluster/tasks.ts'
 import type { Task } from '../cluster/types.ts'
 import { count } from '../phrase.ts'
 import { parseLine } from '../reboots/journal-line.ts'
+import type {
+  GuestBoot,
+  GuestEvent,
+  GuestTrack,
+  VmSample,
+  WatchdogAction,
+  WatchdogDevice,
+  Witness,
+} from '../state/features/guests.ts'
 import { type At, elapsedMs } from '../time.ts'
-import type { GuestBoot, GuestEvent, GuestTrack, VmSample, WatchdogAction, WatchdogDevice, Witness } from './types.ts'
 
 /** A track after new evidence. `witness` is set if that showed an expiry which had not been counted. */
 export type Noticed = GuestTrack & { readonly witness?: Witness }

@@ -1,4 +1,4 @@
-import { GUEST_SYSTEMS, type GuestSystem } from './types.ts'
+import { GUEST_SYSTEMS, type GuestSystem } from '../state/features/guests.ts'
 
 /** From the `id` that the agent reports, which on Linux is `ID` of os-release(5). */
 export function systemOf(id: string): GuestSystem | undefined {

@@ -1,6 +1,6 @@
+import type { GuestRecoveryPolicy, GuestTrack, VmSample } from '../state/features/guests.ts'
 import { type At, elapsedMs } from '../time.ts'
 import { followProcess, type Noticed, takeFaults, takeRunState } from './resets.ts'
-import type { GuestRecoveryPolicy, GuestTrack, VmSample } from './types.ts'
 
 const MINUTE_MS = 60_000
 /** The agent logs every call in the guest, so a VM that shows life is left alone for this long. */

@@ -1,7 +1,8 @@
+import type { DisarmRow } from '../state/features/disarm.ts'
 import { elapsedMs } from '../time.ts'
 import type { InsideFacts } from './inside.ts'
 import { insideRefusal, isDisarmedByPerson, needsHa, refusal } from './refuse.ts'
-import type { DisarmRow, MuxAct, Sight, Step } from './types.ts'
+import type { MuxAct, Sight, Step } from './types.ts'
 
 /** Nothing is done on a node by an older look. */
 export const LOOK_LIMIT_MS = 15_000

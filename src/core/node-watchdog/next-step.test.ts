@@ -1,11 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import type { DisarmRow } from '../state/features/disarm.ts'
 import { later } from '../time.ts'
 import { nextStep, turned } from './next-step.ts'
 import { refusal } from './refuse.ts'
 import { adopted } from './restart.ts'
 import { inside, masked, NOW, row, sight } from './testing/sights.ts'
-import type { DisarmRow, Sight, Step } from './types.ts'
+import type { Sight, Step } from './types.ts'
 
 const looked = (facts = inside(), agoMs = 1_000) => ({
   inside: { ok: true as const, at: later(NOW, -agoMs), facts },

@@ -1,9 +1,10 @@
 import { letGo } from '../actions/shared-settings.ts'
 import { list } from '../phrase.ts'
+import type { DisarmRow } from '../state/features/disarm.ts'
 import { elapsedMs, reached } from '../time.ts'
 import { act, isMasked, LOOK_LIMIT_MS, muxRuns, stepForGood } from './for-good.ts'
 import { isDisarmedByPerson, needsHa, refusal } from './refuse.ts'
-import type { DisarmRow, Sight, Step } from './types.ts'
+import type { Sight, Step } from './types.ts'
 
 /** For HA to let go; then everything is armed again. */
 export const RELEASE_LIMIT_MS = 900_000

@@ -1,9 +1,10 @@
 import type { Hold } from '../codes.ts'
 import { list, spell } from '../phrase.ts'
+import type { DisarmRow } from '../state/features/disarm.ts'
 import { LRM_IDLE_MS } from './holding.ts'
 import type { InsideFacts } from './inside.ts'
 import { isMux } from './inside.ts'
-import type { DisarmRefusal, DisarmRow, Sight } from './types.ts'
+import type { DisarmRefusal, Sight } from './types.ts'
 
 type Request = Pick<DisarmRow, 'cluster' | 'node' | 'forGood' | 'acceptsQuorumLoss'>
 

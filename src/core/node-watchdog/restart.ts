@@ -1,6 +1,6 @@
+import type { DisarmRow } from '../state/features/disarm.ts'
 import type { At } from '../time.ts'
 import { later } from '../time.ts'
-import type { DisarmRow } from './types.ts'
 
 /**
  * A row that another boot left. Its deadline is what the wall clock says of it, and never further ahead than it was when

@@ -1,6 +1,6 @@
+import { anyOnBattery, liveOutage } from '../queries/supply.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Order, State } from '../state/types.ts'
-import { anyOnBattery, liveOutage } from '../ups/battery/supply.ts'
 import { OutageEdit } from '../ups/outage-edit.ts'
 import { postponement, postponementSentence } from '../ups/timing/postpone.ts'
 import { answer, refuse } from './answer.ts'

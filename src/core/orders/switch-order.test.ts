@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { NOON } from '../../../test/faces/clock.ts'
 import { calm } from '../../../test/faces/situation.ts'
-import { decide } from '../state/decide.ts'
+import { decide } from '../decide.ts'
 
 test.each([
   ['cycle', 'web:admin asked for a power cycle of pve2: new fan.'],

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { ago, MINUTE, NOON } from '../../../test/faces/clock.ts'
 import { calm, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
 import { DEFAULT_UPS } from '../../config/testing/defaults.ts'
-import type { HostPolicy } from '../policy.ts'
-import { decide } from '../state/decide.ts'
+import { decide } from '../decide.ts'
+import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 
 function turnOn(host: Partial<HostPolicy> = {}, over: Partial<State> = {}) {

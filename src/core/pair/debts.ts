@@ -1,4 +1,4 @@
-import { outletKey } from '../power/types.ts'
+import { outletKey } from '../state/features/power.ts'
 import { metaOf } from '../state/initial.ts'
 import { sinceMs } from '../state/since.ts'
 import type { FoundBreadcrumb, State } from '../state/types.ts'

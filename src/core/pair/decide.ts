@@ -1,14 +1,13 @@
 import { Sight } from '../alerts/own/condition.ts'
 import { open } from '../alerts/own/lifecycle.ts'
+import { decide, type Slice } from '../decide.ts'
 import { voidAfterGap } from '../evidence/observe.ts'
-import { witnessesOf } from '../recovery/guards/instances.ts'
-import { decide, type Slice } from '../state/decide.ts'
+import { witnessesOf } from '../guards/instances.ts'
 import { Draft } from '../state/draft.ts'
 import { roundOf } from '../state/initial.ts'
-import type { Decision, Input, State } from '../state/types.ts'
+import type { Decision, Input, PairInput, State } from '../state/types.ts'
 import type { At } from '../time.ts'
 import { extendLanding, inherit } from './takeover.ts'
-import type { PairInput } from './types.ts'
 import { watchOnly } from './watch-only.ts'
 
 /** `decide` for one of several instances: the leader decides as a single one does, the others only watch. */

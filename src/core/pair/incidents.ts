@@ -1,6 +1,6 @@
+import type { AlertUpdate, Incident } from '../alert-catalog/types.ts'
 import { conditionOf } from '../alerts/own/conditions.ts'
 import { firing, resolved } from '../alerts/own/update.ts'
-import type { AlertUpdate, Incident } from '../alerts/types.ts'
 import type { State } from '../state/types.ts'
 import { LOCAL_ALERTS } from './rows.ts'
 

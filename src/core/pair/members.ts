@@ -1,9 +1,9 @@
 import { count, list } from '../phrase.ts'
+import type { Sighting, Sightings } from '../state/features/pair.ts'
 import { roundOf } from '../state/initial.ts'
 import type { HostNow, State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
 import type { Member } from './records.ts'
-import type { Sighting, Sightings } from './types.ts'
 
 const MAX_NAMED = 8
 const MAX_UNREACHABLE = 100

@@ -1,5 +1,5 @@
 import { isRecord, parseJsonObject } from '../json.ts'
-import type { Sighting, Sightings } from './types.ts'
+import type { Sighting, Sightings } from '../state/features/pair.ts'
 
 // What the instances keep in etcd, below the configured prefix. Readers ignore fields that they do not know.
 

@@ -1,12 +1,17 @@
+import { putLeg, slowestMs } from '../operations/command.ts'
 import { list } from '../phrase.ts'
-import { putLeg, slowestMs } from '../power/steps/command.ts'
-import { type Leg, OFF_LEAVES_WITHIN_MS, OPERATION_NAMES, outletKey, type PowerOperation } from '../power/types.ts'
 import type { Draft } from '../state/draft.ts'
+import {
+  type Leg,
+  OFF_LEAVES_WITHIN_MS,
+  OPERATION_NAMES,
+  outletKey,
+  type PowerOperation,
+} from '../state/features/power.ts'
 import { metaOf } from '../state/initial.ts'
 import { sinceMs } from '../state/since.ts'
-import type { State } from '../state/types.ts'
+import type { State, Takeover } from '../state/types.ts'
 import { type At, later, reached } from '../time.ts'
-import type { Takeover } from './types.ts'
 
 /** One more than a rolling restart of three instances can cause. */
 export const FLAPS = 4

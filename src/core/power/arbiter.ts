@@ -1,15 +1,22 @@
 import { list } from '../phrase.ts'
-import type { HostPolicy } from '../policy.ts'
-import { firsts, policyIndex } from '../policy-index.ts'
-import { levelFor } from '../recovery/level.ts'
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
+import {
+  type DeviceRef,
+  type Leg,
+  outletKey,
+  outletList,
+  type PowerOperation,
+  type PowerRequest,
+} from '../state/features/power.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import { firsts, policyIndex } from '../state/policy-index.ts'
 import { operationsIn, requestsIn } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
+import { levelFor } from './level.ts'
 import { deviceOf, offByUs } from './outlets.ts'
 import { describeRequest, endRequest, winnerOf } from './requests.ts'
-import { type DeviceRef, type Leg, outletKey, outletList, type PowerOperation, type PowerRequest } from './types.ts'
 
 /** Targets that are bare outlets carry this before `DEVICE/OUTLET`. */
 export const OUTLET = 'outlet:'

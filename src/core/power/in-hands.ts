@@ -1,10 +1,10 @@
-import type { HostPolicy } from '../policy.ts'
 import { derived } from '../state/derived.ts'
+import { outletKey } from '../state/features/power.ts'
+import type { HostPolicy } from '../state/policy.ts'
 import { requestsIn } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { OUTLET } from './arbiter.ts'
 import { offOnPurposeIn } from './outlets.ts'
-import { outletKey } from './types.ts'
 
 /**
  * Somebody has taken the host into their hands: maintenance, an update, an OFF on request, or the plan for power failures.

@@ -1,7 +1,7 @@
 import type { Draft } from '../state/draft.ts'
+import type { PowerRequest } from '../state/features/power.ts'
 import { elapsedMs } from '../time.ts'
 import { makeRequest } from './requests.ts'
-import type { PowerRequest } from './types.ts'
 
 /** Without a plan that renews it, the lease ends by itself: a plan that was lost does not mute recovery for ever. */
 const TTL_MS = 15 * 60_000

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { calm, POLICY } from '../../../test/faces/situation.ts'
-import type { HostPolicy, Policy } from '../policy.ts'
+import { decide } from '../decide.ts'
 import { apply } from '../state/apply.ts'
-import { decide } from '../state/decide.ts'
 import { initialState } from '../state/initial.ts'
+import type { HostPolicy, Policy } from '../state/policy.ts'
 import type { HostRecord, Input, Pin, State } from '../state/types.ts'
 import { hostsCalled, type OutletFacts, outletDoubts } from './outlet-doubts.ts'
 

@@ -1,9 +1,9 @@
-import type { HostPolicy, Policy } from '../policy.ts'
-import { allOutlets, policyIndex } from '../policy-index.ts'
 import { memoized } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
+import { type DeviceRef, outletKey } from '../state/features/power.ts'
+import type { HostPolicy, Policy } from '../state/policy.ts'
+import { allOutlets, policyIndex } from '../state/policy-index.ts'
 import type { Pin, State } from '../state/types.ts'
-import { type DeviceRef, outletKey } from './types.ts'
 
 /** What the device itself says against the configured outlet of a host. */
 export type OutletDoubt = {

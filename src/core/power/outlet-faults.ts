@@ -1,14 +1,10 @@
-import { policyIndex } from '../policy-index.ts'
 import type { Draft } from '../state/draft.ts'
+import type { DeviceRef, OutletFault, OutletFaultKind, Reading } from '../state/features/power.ts'
+import { outletKey } from '../state/features/power.ts'
+import { policyIndex } from '../state/policy-index.ts'
 import type { DeviceNow, OutletRecord } from '../state/types.ts'
-import { type DeviceRef, outletKey, type Reading, type ReportedFault } from './types.ts'
 
-type Kind = ReportedFault['kind'] | 'unreadable'
-
-/** A reason why an outlet cannot be relied on, although its device responds. */
-export type OutletFault = { readonly code: `outlet-${Kind}`; readonly sentence: string; readonly remedy: string }
-
-const WORDS: Readonly<Record<Kind, readonly [effect: string, remedy: string]>> = {
+const WORDS: Readonly<Record<OutletFaultKind, readonly [effect: string, remedy: string]>> = {
   unreadable: ['is never power-cycled', 'Use a device or a driver that reports the state of its outlets.'],
   locked: ['cannot be switched', 'Unlock it in the settings of the device.'],
   tripped: ['has tripped the protection of its device', 'Check the device and its load before you turn it on.'],

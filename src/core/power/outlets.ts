@@ -1,18 +1,18 @@
 import { spell } from '../phrase.ts'
-import type { DevicePolicy, HostPolicy, OutletPolicy } from '../policy.ts'
-import { policyIndex } from '../policy-index.ts'
+import { downByPlan } from '../queries/plan-progress.ts'
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
+import { type DeviceRef, outletKey, type Reading } from '../state/features/power.ts'
 import { recordOf, roundOf } from '../state/initial.ts'
+import type { DevicePolicy, HostPolicy, OutletPolicy } from '../state/policy.ts'
+import { policyIndex } from '../state/policy-index.ts'
 import { operationsIn } from '../state/rows.ts'
 import { sinceMs } from '../state/since.ts'
 import type { DeviceNow, Input, OutletRecord, Pin, State } from '../state/types.ts'
 import { elapsedMs, later } from '../time.ts'
-import { downByPlan } from '../ups/hosts/progress.ts'
 import { hostsCalled, reportOutletDoubts } from './outlet-doubts.ts'
 import { observeFaults, tripOf, turnedOffBy } from './outlet-faults.ts'
 import { endRequest } from './requests.ts'
-import { type DeviceRef, outletKey, type Reading } from './types.ts'
 
 /** How long an outlet must draw too much before it is reported. */
 const HIGH_POWER_AFTER_MS = 300_000

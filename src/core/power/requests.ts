@@ -1,10 +1,10 @@
 import { derived } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
+import { OPERATION_NAMES, type PowerRequest, PURPOSES, type Purpose, type Until } from '../state/features/power.ts'
 import { operationsIn, requestsIn } from '../state/rows.ts'
 import { sinceStartMs } from '../state/since.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
-import { OPERATION_NAMES, type PowerRequest, PURPOSES, type Purpose, type Until } from './types.ts'
 
 /** When a request ends by itself; undefined where only its owner ends it. */
 export function endOf(until: Until): At | undefined {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { ago, MINUTE, NOON, SECOND } from '../../../test/faces/clock.ts'
 import { calm, hostNow, stripNow } from '../../../test/faces/situation.ts'
-import { decide } from '../state/decide.ts'
+import { decide } from '../decide.ts'
 import type { HostNow, HostRecord } from '../state/types.ts'
 
 /** pve2 answers between two readings of 0 W. */

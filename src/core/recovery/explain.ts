@@ -1,14 +1,15 @@
 import type { GuardCode } from '../codes.ts'
-import type { Evidence, Verdict } from '../evidence/types.ts'
+import { refusalsFor, wordOfEveryGuard } from '../guards/evaluate.ts'
+import type { UnresponsiveHosts } from '../guards/guard.ts'
+import { unresponsiveHosts } from '../guards/storm.ts'
 import { count, spell } from '../phrase.ts'
-import type { HostPolicy } from '../policy.ts'
 import { hostOf, operationOn } from '../power/arbiter.ts'
-import { outletList, type PowerOperation } from '../power/types.ts'
+import type { Evidence, Verdict } from '../state/features/evidence.ts'
+import { outletList, type PowerOperation } from '../state/features/power.ts'
 import { recordOf, roundOf } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs, later } from '../time.ts'
-import { refusalsFor, wordOfEveryGuard } from './guards/evaluate.ts'
-import { type UnresponsiveHosts, unresponsiveHosts } from './guards/storm.ts'
 
 /** Why a host stands where it stands, what holds, and what happens next. */
 export type Explanation = {

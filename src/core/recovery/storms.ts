@@ -1,9 +1,9 @@
+import { describeStorm, stormLimit, unresponsiveHosts } from '../guards/storm.ts'
 import { spell } from '../phrase.ts'
-import { policyIndex } from '../policy-index.ts'
 import type { Draft } from '../state/draft.ts'
 import { roundOf } from '../state/initial.ts'
+import { policyIndex } from '../state/policy-index.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { describeStorm, stormLimit, unresponsiveHosts } from './guards/storm.ts'
 
 /**
  * Remembers since when each cluster has had too many unresponsive hosts, and reports when that begins and ends. All but

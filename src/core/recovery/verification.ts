@@ -1,8 +1,8 @@
-import type { HostPolicy } from '../policy.ts'
 import { suspectMapping } from '../power/outlets.ts'
-import { outletKey } from '../power/types.ts'
 import type { Draft } from '../state/draft.ts'
+import { outletKey } from '../state/features/power.ts'
 import { feedsOf, metaOf, recordOf } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
 import type { HostNow, HostRecord } from '../state/types.ts'
 import { elapsedMs, later, reached } from '../time.ts'
 

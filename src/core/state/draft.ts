@@ -1,4 +1,4 @@
-import type { Incoming } from '../alerts/types.ts'
+import type { Incoming } from '../alert-catalog/types.ts'
 import { EVENT_CODES, type EventCode, type Severity } from '../codes.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { Folder } from './apply.ts'

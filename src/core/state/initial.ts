@@ -1,5 +1,5 @@
-import type { Policy } from '../policy.ts'
 import type { At } from '../time.ts'
+import type { Policy } from './policy.ts'
 import {
   type Feeds,
   type HostRecord,

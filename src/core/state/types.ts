@@ -1,21 +1,19 @@
-import type { ObservedName } from '../alerts/own/table.ts'
-import type { AlertRecord } from '../alerts/own/types.ts'
-import type { Incoming } from '../alerts/types.ts'
-import type { ActionResult, PlanAction } from '../cluster/actions.ts'
+import type { AlertRecord } from '../alert-catalog/own-types.ts'
+import type { ObservedName } from '../alert-catalog/table.ts'
+import type { Incoming } from '../alert-catalog/types.ts'
 import type { EventCode, GuardCode, Hold, Severity } from '../codes.ts'
-import type { Evidence, Verdict } from '../evidence/types.ts'
-import type { GuestRecord } from '../guests/types.ts'
-import type { DisarmRow } from '../node-watchdog/types.ts'
-import type { InheritedDebt, PairInput, PairNow } from '../pair/types.ts'
-import type { Policy, WakeOnLan } from '../policy.ts'
-import type { OutletFault } from '../power/outlet-faults.ts'
-import type { Command, CommandResult, PowerOperation, PowerRequest, Reading } from '../power/types.ts'
 import type { At } from '../time.ts'
-import type { UpdateSight } from '../updates/sight.ts'
-import type { UpdateAction, UpdateOrder, UpdateRun } from '../updates/types.ts'
-import type { UpsReading } from '../ups/battery/reading.ts'
-import type { PowerSite } from '../ups/site.ts'
-import type { LearnedTime, PowerOutage, UnitNow, UnitRow } from '../ups/types.ts'
+import type { ActionResult, PlanAction } from './features/cluster-actions.ts'
+import type { DisarmRow } from './features/disarm.ts'
+import type { Evidence, Verdict } from './features/evidence.ts'
+import type { GuestRecord } from './features/guests.ts'
+import type { InheritedDebt, PairNow } from './features/pair.ts'
+import type { Command, CommandResult, OutletFault, PowerOperation, PowerRequest, Reading } from './features/power.ts'
+import type { UpdateSight } from './features/update-observation.ts'
+import type { UpdateAction, UpdateOrder, UpdateRun } from './features/updates.ts'
+import type { LearnedTime, PowerOutage, UnitNow, UnitRow } from './features/ups.ts'
+import type { PowerSite, UpsReading } from './features/ups-site.ts'
+import type { Policy, WakeOnLan } from './policy.ts'
 
 /** A host's story that must survive a restart. */
 export type HostRecord = {
@@ -448,4 +446,24 @@ export type Decision = {
   readonly effects: readonly Effect[]
   /** When to wake the core if nothing else happens before. */
   readonly wakeAt?: At
+}
+
+export type Takeover = {
+  readonly name: string
+  /** Who led before; missing for the first leader. */
+  readonly from?: string
+  readonly leaseMs: number
+  readonly breadcrumbs: readonly FoundBreadcrumb[]
+}
+
+export type PairInput = {
+  readonly kind: 'pair'
+  readonly pair: Omit<PairNow, 'aloneSince'>
+  /** What makes the local rows equal to those in etcd. */
+  readonly rows?: readonly Change[]
+  readonly takeover?: Takeover
+  /** Why the rows may be incomplete: nothing is switched automatically until an operator has looked. */
+  readonly doubt?: string
+  /** etcd has seen a whole lease pass that this instance has not. */
+  readonly stoodStill?: boolean
 }

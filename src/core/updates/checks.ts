@@ -1,13 +1,14 @@
 import { holdsOn } from '../actions/holds.ts'
 import type { Hold } from '../codes.ts'
 import { list } from '../phrase.ts'
+import { liveRun } from '../queries/live-update.ts'
+import type { HostFacts, HostProblem } from '../state/features/update-host.ts'
+import type { UpdateSite } from '../state/features/update-observation.ts'
+import type { UpdatesPolicy } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import type { HostFacts, HostProblem } from './host.ts'
-import { liveRun } from './live.ts'
 import type { FullScene, Scene } from './scene.ts'
-import { runningOn, survivorOf, type UpdateSite } from './site.ts'
-import type { UpdatesPolicy } from './types.ts'
+import { runningOn, survivorOf } from './site.ts'
 
 function waitIf(holds: boolean, code: string, sentence: string): Hold[] {
   return holds ? [{ code, sentence }] : []

@@ -2,15 +2,15 @@ import { holdsOn } from '../actions/holds.ts'
 import { answer } from '../orders/answer.ts'
 import { list } from '../phrase.ts'
 import { hostOf } from '../power/arbiter.ts'
+import { currentHost, hasStopped, liveRun } from '../queries/live-update.ts'
 import { type CodedFailure, failure, type Result } from '../result.ts'
 import type { Draft } from '../state/draft.ts'
+import type { HostUpdate, RunOptions, UpdateOrder, UpdateRun, UpdatesPolicy } from '../state/features/updates.ts'
 import { roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import type { At } from '../time.ts'
-import { currentHost, hasStopped, liveRun } from './live.ts'
 import { runsWatchdog } from './scene.ts'
 import { endRun } from './steps/finish.ts'
-import type { HostUpdate, RunOptions, UpdateOrder, UpdateRun, UpdatesPolicy } from './types.ts'
 
 type Taken = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 

@@ -1,8 +1,7 @@
 import { list } from '../phrase.ts'
+import type { UpdateNode, UpdateSight, UpdateSite } from '../state/features/update-observation.ts'
+import { HOST_STEPS } from '../state/features/updates.ts'
 import type { RunEdit } from './run-edit.ts'
-import type { UpdateSight } from './sight.ts'
-import type { UpdateNode, UpdateSite } from './site.ts'
-import { HOST_STEPS } from './types.ts'
 
 /** Nodes report each other's uptime with different delays. */
 const UPTIME_SLACK_S = 30

@@ -1,10 +1,10 @@
 import type { Hold } from '../codes.ts'
 import { clause, list } from '../phrase.ts'
+import type { Mobility, UpdateGuest, UpdateNode, UpdateSite } from '../state/features/update-observation.ts'
+import type { GuestWay, Placement, UpdatesPolicy } from '../state/features/updates.ts'
 import { guestOrders } from '../ups/guests/progress.ts'
 import type { Scene } from './scene.ts'
-import type { Mobility } from './sight.ts'
-import { guestsOn, runningOn, type UpdateGuest, type UpdateNode, type UpdateSite } from './site.ts'
-import type { GuestWay, Placement, UpdatesPolicy } from './types.ts'
+import { guestsOn, runningOn } from './site.ts'
 import { volumeRefusal } from './volumes.ts'
 
 export type Placements = { readonly placements: readonly Placement[]; readonly objections: readonly Hold[] }

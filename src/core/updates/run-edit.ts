@@ -1,13 +1,21 @@
 import { endAttempt, mayRetry, NO_ATTEMPT, sendAttempt } from '../actions/attempt.ts'
-import { type ActionResult, describeAction } from '../cluster/actions.ts'
 import type { Hold } from '../codes.ts'
 import { clause, spell } from '../phrase.ts'
+import { currentHost, hasStopped } from '../queries/live-update.ts'
 import type { Draft } from '../state/draft.ts'
+import { type ActionResult, describeAction } from '../state/features/cluster-actions.ts'
+import type {
+  GuestMove,
+  HostStep,
+  HostUpdate,
+  SentAction,
+  UpdateRun,
+  UpdatesPolicy,
+  UpdateWork,
+} from '../state/features/updates.ts'
 import { metaOf } from '../state/initial.ts'
 import { sinceMs, sinceStartMs } from '../state/since.ts'
 import type { At } from '../time.ts'
-import { currentHost, hasStopped } from './live.ts'
-import type { GuestMove, HostStep, HostUpdate, SentAction, UpdateRun, UpdatesPolicy, UpdateWork } from './types.ts'
 
 export const MAX_ATTEMPTS = 3
 /** Proxmox lists a change, and HA takes up an order, within two rounds of ten seconds. */

@@ -1,11 +1,10 @@
 import type { Hold } from '../codes.ts'
 import type { Result } from '../result.ts'
+import type { HostFacts } from '../state/features/update-host.ts'
+import type { HostSight, UpdateNode, UpdateSight, UpdateSite } from '../state/features/update-observation.ts'
+import type { HostUpdate } from '../state/features/updates.ts'
 import { feedsOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
-import type { HostFacts } from './host.ts'
-import type { HostSight, UpdateSight } from './sight.ts'
-import type { UpdateNode, UpdateSite } from './site.ts'
-import type { HostUpdate } from './types.ts'
 
 /** A sight as it concerns one host. */
 export type Scene = HostSight & {

@@ -1,88 +1,14 @@
 import { majorOf } from '../audit/access/features.ts'
 import { missingFor, type Permissions } from '../audit/access/missing.ts'
-import type { HaRequestedState } from '../cluster/actions.ts'
 import { isUs } from '../cluster/feeds.ts'
-import type { QuorumMargin } from '../cluster/margin.ts'
 import type { ClusterModel, GuestModel, ReplicationModel } from '../cluster/model-types.ts'
 import { endedOk, isRunning } from '../cluster/tasks.ts'
 import type { Section, StorageStatus, Task } from '../cluster/types.ts'
 import { uncutTasks } from '../cluster/uncut-tasks.ts'
 import { memoized } from '../state/derived.ts'
+import type { UpdateGuest, UpdateNode, UpdateSite } from '../state/features/update-observation.ts'
 import { type At, elapsedMs } from '../time.ts'
-import { type SiteGuest, siteOf } from '../ups/site.ts'
-
-/** What an update needs to know of a cluster with quorum. */
-export type UpdateSite = {
-  readonly margin: QuorumMargin
-  /** How the views of the nodes differ, if they do. */
-  readonly doubt?: string
-  readonly nodes: readonly UpdateNode[]
-  readonly guests: readonly UpdateGuest[]
-  readonly ha: {
-    readonly inUse: boolean
-    readonly disarmed: boolean
-    readonly busy?: string
-    /** The resources that HA manages, with their requested states. */
-    readonly services: readonly HaRequestedState[]
-    /** The nodes whose LRM holds the watchdog, or may. */
-    readonly holding: readonly string[]
-    /** HA can be disarmed as a whole, which needs pve-ha-manager 5.1.3. */
-    readonly canDisarm: boolean
-    /** Why the watchdog cannot make HA release the watchdogs at all, such as a missing privilege. */
-    readonly cannotRelease?: string
-  }
-  /** A sentence for each node that runs a backup, a migration or the like. */
-  readonly tasks: readonly string[]
-  readonly replication: readonly { readonly job: string; readonly isStale: boolean }[]
-  /** Missing without Ceph. `troubles`: its health checks, except for muted ones and that about `noout`. */
-  readonly ceph?: { readonly noout: boolean; readonly troubles: readonly string[] }
-  /** Such as `VM.Migrate on /vms`. */
-  readonly missingPrivileges: readonly string[]
-}
-
-export type UpdateNode = {
-  readonly node: string
-  /** Missing where no configured host is this node. */
-  readonly host?: string
-  readonly online: boolean
-  /** 0 where it is not known. */
-  readonly uptimeS: number
-  /** The watchdog has an API endpoint there that answers. */
-  readonly answers: boolean
-  readonly inMaintenance: boolean
-  readonly stopping: boolean
-  /** Proxmox is still starting the guests that start at boot. */
-  readonly startsGuests: boolean
-  readonly memoryBytes: number
-  /** What it uses beyond its guests: its services, Ceph, the ZFS cache. */
-  readonly ownMemoryBytes: number
-  /** Those that are active. */
-  readonly storages: readonly UpdateStorage[]
-}
-
-export type UpdateStorage = {
-  readonly storage: string
-  readonly shared: boolean
-  readonly type?: string
-  /** The content types that it allows, separated by commas. */
-  readonly content?: string
-  /**
-   * The node itself has just reported it as active. `/cluster/resources` is no proof: it repeats the last good reading
-   * for five minutes, even across a reboot.
-   */
-  readonly confirmed?: boolean
-}
-
-export type UpdateGuest = SiteGuest & {
-  /** As configured, however little of it is in use. */
-  readonly memoryBytes: number
-  readonly replicatedTo: readonly string[]
-  /** All its replication jobs, including those that do not run. */
-  readonly replicationJobs?: readonly { readonly target: string; readonly isRemoved: boolean }[]
-  /** How its last start or migration failed. Set only for a guest of HA, whose tasks the watchdog does not start itself. */
-  readonly lastFailure?: string
-  readonly runsWatchdog: boolean
-}
+import { siteOf } from '../ups/site.ts'
 
 export type SiteSources = {
   readonly hostOf: (node: string) => string | undefined

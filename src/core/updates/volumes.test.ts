@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Volume } from './sight.ts'
-import type { UpdateGuest, UpdateNode, UpdateStorage } from './site.ts'
+import type { UpdateGuest, UpdateNode, UpdateStorage, Volume } from '../state/features/update-observation.ts'
 import { volumeRefusal } from './volumes.ts'
 
 type Case = Partial<Volume> & { readonly on?: Partial<UpdateStorage>; readonly guest?: Partial<UpdateGuest> }

@@ -1,5 +1,4 @@
-import type { Volume } from './sight.ts'
-import type { UpdateGuest, UpdateNode } from './site.ts'
+import type { UpdateGuest, UpdateNode, Volume } from '../state/features/update-observation.ts'
 
 const COPYABLE = ['dir', 'btrfs', 'zfspool', 'lvmthin', 'lvm']
 /** These storage types can send a volume with its snapshots. They are also the only ones that replicate. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { dayOf, isRunDue, opensInMs, parseWindow, type Window } from './windows.ts'
+import type { Window } from '../state/features/updates.ts'
+import { dayOf, isRunDue, opensInMs, parseWindow } from './windows.ts'
 
 const at = (day: string, hour: number, minute = 0) => (dayOf(day) * 24 + hour) * 60 + minute
 const windows = (text: string) => [parseWindow(text) as Window]

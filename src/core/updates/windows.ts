@@ -1,10 +1,9 @@
+import type { Window } from '../state/features/updates.ts'
+
 const DAYS = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday', 'sunday']
 const DAY_MINUTES = 24 * 60
 const WEEK_MINUTES = 7 * DAY_MINUTES
 const FORM = /^([a-z, -]+) ([01]?\d|2[0-3]):([0-5]\d) ?- ?([01]?\d|2[0-3]|24(?=:00)):([0-5]\d)$/
-
-/** A weekly window in local time. `opens`: minutes since Monday 00:00. */
-export type Window = { readonly text: string; readonly opens: readonly number[]; readonly minutes: number }
 
 /** `saturday 02:00-05:00`, `mon-fri 22:00-01:00`, `sat,sun 1:00-6:00`, `daily 03:00-04:00`; else undefined. */
 export function parseWindow(text: string): Window | undefined {

@@ -1,12 +1,12 @@
 import { type Backoff, endAttempt } from '../actions/attempt.ts'
-import type { ActionResult } from '../cluster/actions.ts'
+import type { ActionResult } from '../state/features/cluster-actions.ts'
+import type { ClusterProgress, GuestProgress, HostProgress } from '../state/features/ups.ts'
 import { guestKey, noteHeldUp } from './guests/progress.ts'
 import { noteStopped } from './guests/stop.ts'
 import { noteCephFlags } from './ha/ceph-flags.ts'
 import { noteArmed, noteFollowed, noteQuiet } from './ha/quieting.ts'
 import { wokenAt } from './hosts/switching-on.ts'
 import type { OutageEdit } from './outage-edit.ts'
-import type { ClusterProgress, GuestProgress, HostProgress } from './types.ts'
 
 const FIRST_AGAIN_MS = 5_000
 const LAST_AGAIN_MS = 60_000

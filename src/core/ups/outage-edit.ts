@@ -2,11 +2,11 @@ import { NO_ATTEMPT } from '../actions/attempt.ts'
 import type { EventCode } from '../codes.ts'
 import { memoized } from '../state/derived.ts'
 import type { Draft } from '../state/draft.ts'
+import type { ClusterProgress, GuestProgress, HostProgress, PowerOutage, StageProgress } from '../state/features/ups.ts'
+import type { PowerSite } from '../state/features/ups-site.ts'
 import type { Event, State } from '../state/types.ts'
+import type { UpsPolicy } from '../state/ups-policy.ts'
 import type { At } from '../time.ts'
-import type { UpsPolicy } from './policy.ts'
-import type { PowerSite } from './site.ts'
-import type { ClusterProgress, GuestProgress, HostProgress, PowerOutage, StageProgress } from './types.ts'
 
 const MAX_STORY = 200
 

@@ -1,11 +1,11 @@
 import { list, spell } from '../phrase.ts'
+import type { PowerOutage } from '../state/features/ups.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { flagsOf } from './ha/ceph-flags.ts'
 import { isOursToArm } from './ha/quieting.ts'
 import { endLeases } from './hosts/leases.ts'
 import type { OutageEdit } from './outage-edit.ts'
-import type { PowerOutage } from './types.ts'
 
 const KEPT = 50
 const WATT_MS_PER_WH = 3_600_000

@@ -1,7 +1,7 @@
-import type { Attempt } from '../actions/attempt.ts'
+import type { Attempt } from '../state/features/cluster-actions.ts'
+import type { HostProgress, OutageUnit } from '../state/features/ups.ts'
 import type { At } from '../time.ts'
 import type { OutageEdit } from './outage-edit.ts'
-import type { HostProgress, OutageUnit } from './types.ts'
 
 /**
  * A new process goes on where an earlier one was: what was out is asked again, since its answer went elsewhere. After a

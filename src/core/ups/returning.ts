@@ -1,16 +1,16 @@
 import { isInFlight, NO_ATTEMPT, sendPlanAction } from '../actions/attempt.ts'
 import { clause, list, spell } from '../phrase.ts'
+import { isSettled } from '../queries/plan-progress.ts'
+import { onBattery, wordOfMains } from '../queries/supply.ts'
+import type { HostProgress, OutageUnit } from '../state/features/ups.ts'
 import { elapsedMs } from '../time.ts'
 import { drainingUnits, isOrderedDown } from './battery/runtime.ts'
-import { onBattery, wordOfMains } from './battery/supply.ts'
 import { startGuests } from './guests/start.ts'
 import { clearCephFlags } from './ha/ceph-flags.ts'
 import { armHa } from './ha/quieting.ts'
 import { bringBack, endOwnRequests, isOutOfPatience, mayStart } from './hosts/bring-back.ts'
-import { isSettled } from './hosts/progress.ts'
 import type { OutageEdit } from './outage-edit.ts'
 import { endOutage } from './report.ts'
-import type { HostProgress, OutageUnit } from './types.ts'
 
 /** After this what is not back is left to recovery and to people, who have been notified long before. */
 const MAX_RETURN_MS = 24 * 3_600_000

@@ -1,4 +1,6 @@
 import { list, spell } from '../phrase.ts'
+import { isIdle, isSettled, runsWatchdog } from '../queries/plan-progress.ts'
+import type { HostProgress } from '../state/features/ups.ts'
 import { elapsedMs } from '../time.ts'
 import { batteryOf, hurryOf, isOrderedDown } from './battery/runtime.ts'
 import { guestKey } from './guests/progress.ts'
@@ -6,12 +8,10 @@ import { shedGuests, stopGroups } from './guests/stop.ts'
 import { releaseOldFlags } from './ha/ceph-flags.ts'
 import { quietHa } from './ha/quieting.ts'
 import { isBatteryInDoubt, staleBatteryAt, standingOf } from './hosts/after-blackout.ts'
-import { isIdle, isSettled, runsWatchdog } from './hosts/progress.ts'
 import { shutHostDown } from './hosts/shut-down.ts'
 import type { OutageEdit } from './outage-edit.ts'
 import { type Due, dueFor } from './timing/due.ts'
 import { reviewPostponement } from './timing/postpone.ts'
-import type { HostProgress } from './types.ts'
 
 /** One step of the plan while the battery carries the site, or while a stage that was committed is finished. */
 export function runStages(edit: OutageEdit): void {

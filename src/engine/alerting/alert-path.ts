@@ -1,4 +1,4 @@
-import type { AlertUpdate, Delivery, Incident, Incoming, Silence } from '../../core/alerts/types.ts'
+import type { AlertUpdate, Delivery, Incident, Incoming, Silence } from '../../core/alert-catalog/types.ts'
 import type { AlertStore, ChannelQueue, DeliveryQuery, IncidentQuery, MaxAhead } from '../../ports/alert-store.ts'
 import {
   type AlertAnswer,

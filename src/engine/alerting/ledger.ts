@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers'
+import type { AlertUpdate, Delivery } from '../../core/alert-catalog/types.ts'
 import type { Line } from '../../core/alerts/incidents/incident.ts'
-import type { AlertUpdate, Delivery } from '../../core/alerts/types.ts'
 import type { At } from '../../core/time.ts'
 import type { AlertRows, AlertStore, DeliveryQuery, Transacted } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'

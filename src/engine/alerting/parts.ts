@@ -1,7 +1,7 @@
+import type { Incident } from '../../core/alert-catalog/types.ts'
 import type { Speaker } from '../../core/alerts/delivery/compose.ts'
 import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
 import { type Routing, routingOf } from '../../core/alerts/routing/routing.ts'
-import type { Incident } from '../../core/alerts/types.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { HeartbeatOutStatus, HeartbeatsIn } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'

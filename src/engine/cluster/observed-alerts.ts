@@ -1,4 +1,4 @@
-import { CLUSTER_ALERTS } from '../../core/alerts/own/cluster-table.ts'
+import { CLUSTER_ALERTS } from '../../core/alert-catalog/cluster-table.ts'
 import type { Finding, OpenAlert } from '../../core/cluster/conditions/judge.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 

@@ -1,4 +1,4 @@
-import type { AlertRecord } from '../../core/alerts/own/types.ts'
+import type { AlertRecord } from '../../core/alert-catalog/own-types.ts'
 import type { CleanStop } from '../../core/cluster/clean-stops.ts'
 import type { Clues } from '../../core/cluster/conditions/rule.ts'
 import type { ClusterHost } from '../../core/cluster/matching.ts'

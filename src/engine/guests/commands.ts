@@ -2,9 +2,9 @@ import { guestName } from '../../core/cluster/guest-duty.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { diagnose, isSameDevice, restartAdvice } from '../../core/guests/diagnosis.ts'
 import { systemOf } from '../../core/guests/setup.ts'
-import type { WatchdogAction, WatchdogDevice } from '../../core/guests/types.ts'
 import { list } from '../../core/phrase.ts'
 import { type CodedFailure, failure } from '../../core/result.ts'
+import type { WatchdogAction, WatchdogDevice } from '../../core/state/features/guests.ts'
 import type {
   GuestAnswer,
   GuestName,

@@ -1,7 +1,7 @@
 import type { AuditedGuest } from '../../core/audit/types.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { diagnose, type WatchdogFacts } from '../../core/guests/diagnosis.ts'
-import type { GuestTrack } from '../../core/guests/types.ts'
+import type { GuestTrack } from '../../core/state/features/guests.ts'
 import type { Vm, VmApi, VmOutcome } from '../../ports/vms.ts'
 
 /** Looks at one VM's watchdog, as far as privileges allow. Only `inspect` runs a command in the guest. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Says } from '../../core/evidence/types.ts'
+import type { Says } from '../../core/state/features/evidence.ts'
 import type { State } from '../../core/state/types.ts'
 import type { ProbeDriver, ProbeTarget } from '../../ports/probe.ts'
 import { GuestProbes } from './probes.ts'

@@ -2,7 +2,13 @@ import { guestName } from '../../core/cluster/guest-duty.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { expiryEvent, type Noticed } from '../../core/guests/resets.ts'
 import { takeSample } from '../../core/guests/signs.ts'
-import { deviceOf, type GuestEvent, type GuestTrack, NEW_TRACK, type VmSample } from '../../core/guests/types.ts'
+import {
+  deviceOf,
+  type GuestEvent,
+  type GuestTrack,
+  NEW_TRACK,
+  type VmSample,
+} from '../../core/state/features/guests.ts'
 import type { ServiceChange } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { GuestParts } from './parts.ts'

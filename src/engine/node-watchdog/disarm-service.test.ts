@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { DisarmRow } from '../../core/node-watchdog/types.ts'
+import type { DisarmRow } from '../../core/state/features/disarm.ts'
 import type { DisarmRequest } from '../../ports/node-watchdog.ts'
 import { ManualClock } from '../testing/manual-clock.ts'
 import { runnerOn } from '../testing/runner.ts'

@@ -12,10 +12,11 @@ import {
   whyUnusable,
 } from '../../core/pair/records.ts'
 import { isSharedKey, sharedRows } from '../../core/pair/rows.ts'
-import type { PairInput, PairNow, Role } from '../../core/pair/types.ts'
 import { spell } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
+import type { PairNow, Role } from '../../core/state/features/pair.ts'
 import { metaOf, roundOf } from '../../core/state/initial.ts'
+import type { PairInput } from '../../core/state/types.ts'
 import type { SharedResult } from '../../ports/pair.ts'
 import { Debts } from './debts.ts'
 import type { PairParts } from './parts.ts'

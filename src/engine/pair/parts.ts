@@ -1,6 +1,6 @@
 import type { Anchor } from '../../core/pair/pair-time.ts'
 import type { RowCheck, Rows } from '../../core/pair/rows.ts'
-import type { Sighting, VantagePolicy } from '../../core/pair/types.ts'
+import type { Sighting, VantagePolicy } from '../../core/state/features/pair.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Breadcrumbs } from '../../ports/journal.ts'

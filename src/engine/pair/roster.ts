@@ -8,7 +8,7 @@ import {
   REPORTS,
   type Report,
 } from '../../core/pair/records.ts'
-import type { PairNow, Role, Sightings } from '../../core/pair/types.ts'
+import type { PairNow, Role, Sightings } from '../../core/state/features/pair.ts'
 import { roundOf } from '../../core/state/initial.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { InstanceStatus, SharedResult } from '../../ports/pair.ts'

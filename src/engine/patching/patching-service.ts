@@ -1,5 +1,4 @@
 import { holdsOn } from '../../core/actions/holds.ts'
-import type { ActionResult } from '../../core/cluster/actions.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { hasTag, inventoryOf, runsWatchdog } from '../../core/patching/inventory.ts'
@@ -14,6 +13,7 @@ import {
 import type { PatchReport } from '../../core/patching/run.ts'
 import { count } from '../../core/phrase.ts'
 import type { Failure, Result } from '../../core/result.ts'
+import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
 import type { State } from '../../core/state/types.ts'
 import type { Actions, SnapshotWork } from '../../ports/actions.ts'
 import type { ClusterWatch, RestorePoints } from '../../ports/cluster.ts'

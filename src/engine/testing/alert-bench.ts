@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
+import type { Incident, Incoming } from '../../core/alert-catalog/types.ts'
 import type { AlertPolicy } from '../../core/alerts/policy.ts'
-import type { Incident, Incoming } from '../../core/alerts/types.ts'
 import { AlertPath } from '../alerting/alert-path.ts'
 import type { AlertObservation, AlertPathParts } from '../alerting/parts.ts'
 import { FakeChannel } from './alert-channel.ts'

@@ -6,8 +6,8 @@ import type {
   Notification,
   Silence,
   TimelineEntry,
-} from '../../core/alerts/types.ts'
-import { ALERT_SEVERITIES } from '../../core/alerts/types.ts'
+} from '../../core/alert-catalog/types.ts'
+import { ALERT_SEVERITIES } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, InboxRow, KeptKind, MaxAhead, ShownMessage } from '../../ports/alert-store.ts'
 import { find, first, least, MemoryTable, UndoLog, where } from './alert-tables.ts'
 import { shifted } from './alert-times.ts'

@@ -1,7 +1,7 @@
 import { DEFAULT_ALERT_POLICY, DEFAULT_RECEIVER } from '../../config/testing/defaults.ts'
+import type { AlertUpdate, Incident, Labels } from '../../core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
 import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/alerts/policy.ts'
-import type { AlertUpdate, Incident, Labels } from '../../core/alerts/types.ts'
 
 export const MINUTE = 60_000
 export const HOUR = 60 * MINUTE

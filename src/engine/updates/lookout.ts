@@ -1,15 +1,10 @@
 import { judgeCluster } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { failure } from '../../core/result.ts'
+import type { HostSight, UpdateSight, UpdateSite, WantedSight } from '../../core/state/features/update-observation.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
-import type { HostSight, UpdateSight, WantedSight } from '../../core/updates/sight.ts'
-import {
-  failedHaTasks,
-  SITE_SECTIONS,
-  type SiteSources,
-  type UpdateSite,
-  updateSiteOf,
-} from '../../core/updates/site.ts'
+import type { SiteSources } from '../../core/updates/site.ts'
+import { failedHaTasks, SITE_SECTIONS, updateSiteOf } from '../../core/updates/site.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { HostUpdater } from '../../ports/host-updater.ts'

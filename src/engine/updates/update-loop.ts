@@ -1,15 +1,14 @@
+import { liveRun } from '../../core/queries/live-update.ts'
 import { failure } from '../../core/result.ts'
+import type { RunOptions, UpdateOrder } from '../../core/state/features/updates.ts'
 import { sinceStartMs } from '../../core/state/since.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { forecastUpdate, type Question } from '../../core/updates/forecast/forecast.ts'
-import { liveRun } from '../../core/updates/live.ts'
 import { newRun } from '../../core/updates/orders.ts'
 import { stepUpdates, wantedSight } from '../../core/updates/step.ts'
-import type { RunOptions, UpdateOrder } from '../../core/updates/types.ts'
 import { isRunDue, opensInMs } from '../../core/updates/windows.ts'
-import type { OrderAnswer } from '../../ports/daemon.ts'
 import type { Gate } from '../../ports/pair.ts'
-import type { PlanAnswer, UpdatesControl, UpdatesPart } from '../../ports/updates.ts'
+import type { OrderAnswer, PlanAnswer, UpdatesControl, UpdatesPart } from '../../ports/updates.ts'
 import { Lookout, type LookoutParts } from './lookout.ts'
 
 export type UpdateLoopParts = LookoutParts & {

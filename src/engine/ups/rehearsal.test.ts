@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import type { PowerNight } from '../../../test/sim/power/power-night.ts'
 import { night } from '../../../test/sim/power/story.ts'
-import type { FedHost } from '../../core/ups/policy.ts'
-import type { PowerSite } from '../../core/ups/site.ts'
+import type { PowerSite } from '../../core/state/features/ups-site.ts'
+import type { FedHost } from '../../core/state/ups-policy.ts'
 import type { RehearsedPart } from '../../ports/ups.ts'
 import { rehearse } from './rehearsal.ts'
 

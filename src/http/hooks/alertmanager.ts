@@ -1,5 +1,5 @@
+import type { AlertUpdate, Labels } from '../../core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
-import type { AlertUpdate, Labels } from '../../core/alerts/types.ts'
 import { isRecord } from '../../core/json.ts'
 import type { Result } from '../../core/result.ts'
 import {

@@ -1,4 +1,4 @@
-import type { AlertSeverity, Incoming, Labels } from '../../core/alerts/types.ts'
+import type { AlertSeverity, Incoming, Labels } from '../../core/alert-catalog/types.ts'
 import { isRecord } from '../../core/json.ts'
 import { grouped } from '../answers.ts'
 

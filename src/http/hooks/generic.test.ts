@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import type { AlertUpdate } from '../../core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
-import type { AlertUpdate } from '../../core/alerts/types.ts'
 import { fromGeneric } from './generic.ts'
 
 const NOW = Date.UTC(2025, 2, 1, 12)

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import type { AlertUpdate } from '../../core/alerts/types.ts'
+import type { AlertUpdate } from '../../core/alert-catalog/types.ts'
 import { fromProxmox } from './proxmox.ts'
 
 const NOW = Date.UTC(2025, 2, 1, 12)

@@ -1,5 +1,5 @@
+import type { AlertUpdate } from '../../core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
-import type { AlertUpdate } from '../../core/alerts/types.ts'
 import { isRecord } from '../../core/json.ts'
 import {
   bounded,

@@ -1,5 +1,5 @@
+import type { AlertSeverity, AlertUpdate } from '../../core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
-import type { AlertSeverity, AlertUpdate } from '../../core/alerts/types.ts'
 import { withoutSecrets } from '../../process/last-words.ts'
 import { bodyTooLarge } from '../answers.ts'
 import { severityOf, shortened } from './converted.ts'

@@ -1,4 +1,4 @@
-import { ALERT_SEVERITIES } from '../../core/alerts/types.ts'
+import { ALERT_SEVERITIES } from '../../core/alert-catalog/types.ts'
 import type { At } from '../../core/time.ts'
 import type { AlertingStatus, ChannelStatus, HeartbeatInStatus, HeartbeatOutStatus } from '../../ports/alerting.ts'
 import { NOTIFY_FAILURES } from '../../ports/notifier.ts'

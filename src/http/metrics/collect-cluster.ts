@@ -1,4 +1,4 @@
-import { CLUSTER_ALERTS, clusterLabels } from '../../core/alerts/own/cluster-table.ts'
+import { CLUSTER_ALERTS, clusterLabels } from '../../core/alert-catalog/cluster-table.ts'
 import { whyNotReplicated } from '../../core/cluster/guest-duty.ts'
 import { reportedMargin } from '../../core/cluster/margin.ts'
 import { matchedHosts, nodesOf } from '../../core/cluster/matching.ts'

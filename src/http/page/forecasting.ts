@@ -1,7 +1,7 @@
 import type { PowerPlan } from '../../api/page.ts'
 import { clusterSentences, NOT_OVER, planTitle, ROUTINE } from '../../api/words/ups-plan.ts'
-import { forecastOutage } from '../../core/ups/forecast/forecast.ts'
-import { planRisks } from '../../core/ups/forecast/risks.ts'
+import { forecastOutage } from '../../core/plan/ups/forecast.ts'
+import { planRisks } from '../../core/ups/risks.ts'
 import { answerApart } from '../../process/ask-apart.ts'
 import type { PlanQuestion } from './plan.ts'
 

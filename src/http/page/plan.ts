@@ -1,8 +1,8 @@
 import type { PowerPlan } from '../../api/page.ts'
+import { liveOutage } from '../../core/queries/supply.ts'
 import type { Result } from '../../core/result.ts'
 import type { State } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
-import { liveOutage } from '../../core/ups/battery/supply.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { askApart } from '../../process/ask-apart.ts'
 

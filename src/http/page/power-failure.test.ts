@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { MINUTE, night, three } from '../../../test/sim/power/story.ts'
-import type { StagePolicy } from '../../core/ups/policy.ts'
+import type { StagePolicy } from '../../core/state/ups-policy.ts'
 import { powerFailureOf, upsSection } from './power-failure.ts'
 
 test.each<[Partial<StagePolicy>, string]>([

@@ -1,14 +1,14 @@
-import {
-  type Backups,
-  type ClusterStatus,
-  type NodeView,
-  type QDevice,
-  type Read,
-  type ReadError,
-  type Replication,
-  SECTIONS,
-  type Section,
+import type {
+  Backups,
+  ClusterStatus,
+  NodeView,
+  Read,
+  ReadError,
+  Replication,
+  Section,
 } from '../../core/cluster/types.ts'
+import { SECTIONS } from '../../core/cluster/types.ts'
+import type { QDevice } from '../../core/state/features/update-observation.ts'
 import { elapsedMs } from '../../core/time.ts'
 import { labelText, MetricText } from '../metric-text.ts'
 import { type Rows, rowsOf, writeResources } from './resources.ts'

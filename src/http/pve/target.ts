@@ -8,11 +8,11 @@ import type {
   ClusterViews,
   GuestConfig,
   NodeView,
-  QDevice,
   Replication,
   Resources,
 } from '../../core/cluster/types.ts'
 import type { Failure, Result } from '../../core/result.ts'
+import type { QDevice } from '../../core/state/features/update-observation.ts'
 import type { At } from '../../core/time.ts'
 import type { SeenCluster } from '../views/cluster-models.ts'
 

@@ -9,7 +9,7 @@ import type {
   NotificationChannel,
   Silence as SilenceView,
 } from '../../api/alerts.ts'
-import type { Delivery, Incident, Silence } from '../../core/alerts/types.ts'
+import type { Delivery, Incident, Silence } from '../../core/alert-catalog/types.ts'
 import type { At } from '../../core/time.ts'
 import {
   type AlertingStatus,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { FakeDaemon } from '../../../test/faces/fake-daemon.ts'
 import { calm, hostNow, POLICY, stripNow } from '../../../test/faces/situation.ts'
-import type { DevicePolicy, HostPolicy } from '../../core/policy.ts'
+import type { DevicePolicy, HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
 import { createMetrics } from '../metrics/metrics.ts'
 import { hostReportOf } from './hosts.ts'

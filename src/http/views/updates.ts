@@ -1,8 +1,8 @@
 import type { HostUpdateAnswer, UpdateRunAnswer, Updates } from '../../api/updates.ts'
+import { currentHost, hasStopped, leftovers } from '../../core/queries/live-update.ts'
+import type { HostUpdate, UpdateRun } from '../../core/state/features/updates.ts'
 import type { State } from '../../core/state/types.ts'
 import { type At, elapsedMs, later } from '../../core/time.ts'
-import { currentHost, hasStopped, leftovers } from '../../core/updates/live.ts'
-import type { HostUpdate, UpdateRun } from '../../core/updates/types.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { futureOf, maybe, pastOf } from './moments.ts'
 

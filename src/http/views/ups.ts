@@ -1,11 +1,11 @@
 import type { UpsAnswer, UpsOutage, UpsUnit } from '../../api/ups.ts'
+import { isHeard, liveOutage, saysOff, supplyOf, wordsOf } from '../../core/queries/supply.ts'
+import type { PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
+import type { UnitPolicy } from '../../core/state/ups-policy.ts'
 import { type At, later } from '../../core/time.ts'
-import { isHeard, liveOutage, saysOff, supplyOf, wordsOf } from '../../core/ups/battery/supply.ts'
-import type { UnitPolicy } from '../../core/ups/policy.ts'
 import { reportOf } from '../../core/ups/report.ts'
 import { type StageAhead, stagesAhead } from '../../core/ups/timing/due.ts'
-import type { PowerOutage } from '../../core/ups/types.ts'
 import { futureOf, isoOf, maybe, pastOf } from './moments.ts'
 
 export function upsOf(state: State, now: At): UpsAnswer {

@@ -1,10 +1,11 @@
 import { type ActResult, done, type HostAction, refused } from './actions.ts'
 import { findOutlet } from './find.ts'
 import { become, beginShutdown, boot, followPower } from './hosts.ts'
+import type { Host, Outlet } from './machines.ts'
 import { meterHost, meterOutlet } from './meter.ts'
 import { enqueue } from './queue.ts'
 import type { SupplyRef } from './spec.ts'
-import type { Host, Outlet, World } from './types.ts'
+import type { World } from './types.ts'
 
 export function actOnHost(world: World, host: Host, action: HostAction): ActResult {
   switch (action.kind) {

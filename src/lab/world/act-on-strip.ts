@@ -1,6 +1,7 @@
 import { type ActResult, done, refused, type StripAction } from './actions.ts'
+import type { Strip } from './machines.ts'
 import { clearTimers, resetRelays, restartStrip, setRelay } from './strips.ts'
-import type { Strip, World } from './types.ts'
+import type { World } from './types.ts'
 
 export function actOnStrip(world: World, strip: Strip, action: StripAction): ActResult {
   switch (action.kind) {

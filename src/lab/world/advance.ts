@@ -1,7 +1,8 @@
 import { stepCluster } from './cluster/step.ts'
 import { boot, finishBoot, finishShutdown } from './hosts.ts'
+import type { Host } from './machines.ts'
 import { fireTimer, setRelay } from './strips.ts'
-import type { Due, Host, World } from './types.ts'
+import type { Due, World } from './types.ts'
 import { emptyBattery } from './ups/supply.ts'
 
 /**

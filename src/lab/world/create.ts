@@ -1,9 +1,10 @@
 import { createCluster } from './cluster/create.ts'
 import { touchClusters } from './cluster/touch.ts'
 import { feedsHost } from './hosts.ts'
+import type { Host, Outlet, Strip } from './machines.ts'
 import { meterHost, meterOutlet } from './meter.ts'
 import { type HostSpec, type StripSpec, USUAL_WATTS, type WorldSpec } from './spec.ts'
-import type { Host, Outlet, Strip, World } from './types.ts'
+import type { World } from './types.ts'
 import { createUps } from './ups/create.ts'
 
 /** Builds the world at `spec.startMs` (default 0). A spec that contradicts itself throws a `RangeError`. */

@@ -1,5 +1,6 @@
 import { feedsHost } from './hosts.ts'
-import type { Host, Outlet, Strip, World } from './types.ts'
+import type { Host, Outlet, Strip } from './machines.ts'
+import type { World } from './types.ts'
 
 export function findHost(world: World, name: string): Host | undefined {
   return world.hosts.find((host) => host.name === name)

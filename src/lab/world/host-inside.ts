@@ -1,5 +1,11 @@
 import { failure, type Result } from '../../core/result.ts'
-import type { HostAction, HostFacts, HostProblem, PendingUpgrade, UpgradeUnit } from '../../core/updates/host.ts'
+import type {
+  HostAction,
+  HostFacts,
+  HostProblem,
+  PendingUpgrade,
+  UpgradeUnit,
+} from '../../core/state/features/update-host.ts'
 import type { Action } from './actions.ts'
 import type { Node as ClusterNode } from './cluster/types.ts'
 

@@ -1,8 +1,9 @@
 import { touchClusters } from './cluster/touch.ts'
+import type { Cause, Host, HostState, Outlet } from './machines.ts'
 import { meterHost } from './meter.ts'
 import { enqueue } from './queue.ts'
 import { recordCut } from './record.ts'
-import type { Cause, Host, HostState, Outlet, World } from './types.ts'
+import type { World } from './types.ts'
 
 export function become(world: World, host: Host, state: HostState): void {
   host.state = state

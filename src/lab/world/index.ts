@@ -11,6 +11,7 @@ export { findHost, findOutlet, findStrip, hasPower } from './find.ts'
 export { homeLab } from './home-lab.ts'
 export { feedsHost } from './hosts.ts'
 export { type Look, type LookChannel, look, lookAtGateway } from './look.ts'
+export type { Cause, Host, HostState, Outlet, Strip, Ups, UpsFault } from './machines.ts'
 export { hostWatts } from './meter.ts'
 export { nextDueMs } from './queue.ts'
 export {
@@ -33,6 +34,6 @@ export {
   stripReachable,
   type TimerRefusal,
 } from './strips.ts'
-export type { Cause, Host, HostState, Outlet, PowerCut, Strip, Switching, Ups, UpsFault, World } from './types.ts'
+export type { PowerCut, Switching, World } from './types.ts'
 export { LOW_PERCENT } from './ups/create.ts'
 export { LOW_RUNTIME_MS, readUps, type UpsView } from './ups/read.ts'

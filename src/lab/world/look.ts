@@ -1,4 +1,5 @@
-import type { Host, HostState, World } from './types.ts'
+import type { Host, HostState } from './machines.ts'
+import type { World } from './types.ts'
 
 export type LookChannel = 'icmp' | 'tcp' | 'banner' | 'http'
 export type Look = { readonly says: 'life' | 'silence'; readonly proves: 'kernel' | 'userland' | 'none' }

@@ -1,4 +1,5 @@
-import type { Host, Outlet, World } from './types.ts'
+import type { Host, Outlet } from './machines.ts'
+import type { World } from './types.ts'
 import { loadUps, upsOfHost, upsOfStrip } from './ups/battery.ts'
 
 /** Brings the watts and energy of every outlet of this host up to date; call it after any change of the host. */

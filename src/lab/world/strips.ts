@@ -1,8 +1,9 @@
 import { followPower } from './hosts.ts'
+import type { Cause, Outlet, Strip } from './machines.ts'
 import { meterOutlet } from './meter.ts'
 import { enqueue } from './queue.ts'
 import { recordSwitching } from './record.ts'
-import type { Cause, Outlet, Strip, World } from './types.ts'
+import type { World } from './types.ts'
 
 /**
  * How one command reaches the relay, as data, so that a simulation can generate and shrink it. Nothing given: it

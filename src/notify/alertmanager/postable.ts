@@ -1,6 +1,6 @@
+import type { Labels } from '../../core/alert-catalog/types.ts'
 import { withOccurrence } from '../../core/alerts/delivery/states.ts'
 import { fingerprintOf } from '../../core/alerts/fingerprint.ts'
-import type { Labels } from '../../core/alerts/types.ts'
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
 import { webAddress } from '../links.ts'
 import { cut, isMoment, oneLine, times } from '../wording.ts'

@@ -1,6 +1,6 @@
 import { basename } from 'node:path'
 import { isRecord } from '../../core/json.ts'
-import type { DeviceSetup } from '../../ports/device-setup.ts'
+import type { DeviceSetup } from '../../ports/power-device.ts'
 import { failed } from '../verified-device.ts'
 import { FenceDevice } from './device.ts'
 import type { FenceSettings } from './driver.ts'

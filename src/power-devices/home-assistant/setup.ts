@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { DeviceSetup, HubSwitch } from '../../ports/device-setup.ts'
+import type { DeviceSetup, HubSwitch } from '../../ports/power-device.ts'
 import { jsonOf, originOf } from '../http-request.ts'
 import { searchMdns } from '../mdns.ts'
 import { deviceText } from '../verified-device.ts'

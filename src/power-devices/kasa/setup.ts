@@ -1,4 +1,4 @@
-import type { DeviceSetup } from '../../ports/device-setup.ts'
+import type { DeviceSetup } from '../../ports/power-device.ts'
 import { broadcastDiscover } from './broadcast.ts'
 import { discoverKasa } from './discover.ts'
 import type { KasaSettings } from './driver.ts'

@@ -1,6 +1,5 @@
 import { NutConnection } from '../../nut/connection.ts'
-import type { DeviceSetup } from '../../ports/device-setup.ts'
-import type { Outcome } from '../../ports/power-device.ts'
+import type { DeviceSetup, Outcome } from '../../ports/power-device.ts'
 import { deviceText, failed } from '../verified-device.ts'
 
 const USUAL_PORT = 3493

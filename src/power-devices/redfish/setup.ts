@@ -1,6 +1,5 @@
 import { isNetworkAddress } from '../../config/values.ts'
-import type { DeviceSetup, FoundDevice, SearchedNetwork } from '../../ports/device-setup.ts'
-import type { Outcome } from '../../ports/power-device.ts'
+import type { DeviceSetup, FoundDevice, Outcome, SearchedNetwork } from '../../ports/power-device.ts'
 import { learnPin } from '../learn-pin.ts'
 import { searchByUdp } from '../udp-search.ts'
 import { failed } from '../verified-device.ts'

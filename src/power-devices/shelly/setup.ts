@@ -1,7 +1,7 @@
 import { isNetworkAddress } from '../../config/values.ts'
 import { parseJsonObject } from '../../core/json.ts'
 import { httpCall } from '../../http-client/call.ts'
-import type { DeviceSetup, SetupTarget } from '../../ports/device-setup.ts'
+import type { DeviceSetup, SetupTarget } from '../../ports/power-device.ts'
 import { httpsPortOf, originOf } from '../http-request.ts'
 import { learnPin } from '../learn-pin.ts'
 import { searchMdns } from '../mdns.ts'

@@ -1,4 +1,4 @@
-import type { DeviceSetup } from '../../ports/device-setup.ts'
+import type { DeviceSetup } from '../../ports/power-device.ts'
 import { searchMdns } from '../mdns.ts'
 
 export const setup: DeviceSetup = {

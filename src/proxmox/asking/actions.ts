@@ -1,6 +1,6 @@
-import type { ActionOf, ClusterAction } from '../../core/cluster/actions.ts'
 import { spell } from '../../core/phrase.ts'
 import { failure } from '../../core/result.ts'
+import type { ActionOf, ClusterAction } from '../../core/state/features/cluster-actions.ts'
 import { elapsedMs } from '../../core/time.ts'
 import type { ApiOutcome, TaskEnd } from '../../ports/cluster.ts'
 import type { ActOutcome } from '../../ports/write-access.ts'

@@ -1,5 +1,5 @@
 import { failure } from '../../core/result.ts'
-import type { Mobility } from '../../core/updates/sight.ts'
+import type { Mobility } from '../../core/state/features/update-observation.ts'
 import type { ApiOutcome } from '../../ports/cluster.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { row, rows, text } from '../reading/loose.ts'

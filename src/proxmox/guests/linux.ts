@@ -1,5 +1,5 @@
-import type { GuestBoot, GuestInspection } from '../../core/guests/types.ts'
 import { failure } from '../../core/result.ts'
+import type { GuestBoot, GuestInspection } from '../../core/state/features/guests.ts'
 import type { VmOutcome } from '../../ports/vms.ts'
 import { tidy } from '../api/refusals.ts'
 import type { GuestAgent } from './agent.ts'

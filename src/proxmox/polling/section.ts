@@ -8,7 +8,6 @@ import type {
   HaStatus,
   NodeStatus,
   NodeVotes,
-  QDevice,
   Replication,
   Resources,
   Section,
@@ -17,6 +16,7 @@ import type {
   Task,
   Updates,
 } from '../../core/cluster/types.ts'
+import type { QDevice } from '../../core/state/features/update-observation.ts'
 import type { At } from '../../core/time.ts'
 import type { ApiAnswer, CallFailure, CallOutcome } from '../api/endpoint.ts'
 import type { ApiRequest } from '../api/request.ts'

@@ -1,4 +1,4 @@
-import type { Mobility, Volume } from '../../core/updates/sight.ts'
+import type { Mobility, Volume } from '../../core/state/features/update-observation.ts'
 import { readGuestConfig } from './guest-config.ts'
 import { flag, type Row, row, rows, settings, text } from './loose.ts'
 

@@ -1,4 +1,4 @@
-import type { QDevice } from '../../core/cluster/types.ts'
+import type { QDevice } from '../../core/state/features/update-observation.ts'
 import { maybeText, optional, row } from './loose.ts'
 
 /** `GET /cluster/config/qdevice`: what `corosync-qdevice-tool -s` prints, by its headings. `{}` where there is none. */

@@ -1,4 +1,4 @@
-import { deviceOf, type VmSample, type WatchdogSettings } from '../../core/guests/types.ts'
+import { deviceOf, type VmSample, type WatchdogSettings } from '../../core/state/features/guests.ts'
 import { maybeNumber, maybeText, number, row, rows, text } from './loose.ts'
 
 /** `GET .../status/current`, or a row of `GET /nodes/{node}/qemu?full=1` (`vmstatus` in PVE/QemuServer.pm). */

@@ -1,4 +1,4 @@
-import type { HostFacts, UpgradeUnit } from '../../core/updates/host.ts'
+import type { HostFacts, UpgradeUnit } from '../../core/state/features/update-host.ts'
 import { explainApt, explainHazard } from './apt-failures.ts'
 import { hostProblems, unitOf } from './problems.ts'
 import { firstFew, type Report } from './report.ts'

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Result } from '../../core/result.ts'
-import type { HostAction } from '../../core/updates/host.ts'
+import type { HostAction } from '../../core/state/features/update-host.ts'
 import { shellWord } from '../../core/visible.ts'
 import type { ShellFailure } from '../../ports/node-shell.ts'
 import type { WritableUpdater } from '../../ports/write-access.ts'

@@ -1,4 +1,4 @@
-import type { HostProblem, PendingUpgrade } from '../../core/updates/host.ts'
+import type { HostProblem, PendingUpgrade } from '../../core/state/features/update-host.ts'
 import { explainHazard } from './apt-failures.ts'
 import { spaceProblems } from './problems.ts'
 import { firstFew, type Report } from './report.ts'

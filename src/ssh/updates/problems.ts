@@ -1,4 +1,4 @@
-import type { HostProblem } from '../../core/updates/host.ts'
+import type { HostProblem } from '../../core/state/features/update-host.ts'
 import { firstFew, type Report } from './report.ts'
 
 /** Left free on each file system, for dpkg's database and for logs. */

@@ -1,4 +1,4 @@
-import type { Delivery, Incident, Incoming } from '../../core/alerts/types.ts'
+import type { Delivery, Incident, Incoming } from '../../core/alert-catalog/types.ts'
 import { failure } from '../../core/result.ts'
 import type {
   AlertRows,

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { Delivery } from '../../core/alerts/types.ts'
+import type { Delivery } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, Fresh } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
 import { alertsInMemory, delivery, eventOn, heldEvent, note, notification, within } from './samples.ts'

@@ -5,7 +5,7 @@ import {
   DELIVERY_STATES,
   type Delivery,
   type DeliveryState,
-} from '../../core/alerts/types.ts'
+} from '../../core/alert-catalog/types.ts'
 import type { AlertRows, ChannelQueue, DeliveryQuery, Fresh } from '../../ports/alert-store.ts'
 import {
   type AlertSql,

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type AlertEvent, DELIVERY_STATES, type Delivery } from '../../core/alerts/types.ts'
+import { type AlertEvent, DELIVERY_STATES, type Delivery } from '../../core/alert-catalog/types.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import { alertsInMemory, alertsOn, delivery, within } from './samples.ts'
 

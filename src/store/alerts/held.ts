@@ -1,4 +1,4 @@
-import { ALERT_SEVERITIES, type AlertSeverity, type HeldEvent } from '../../core/alerts/types.ts'
+import { ALERT_SEVERITIES, type AlertSeverity, type HeldEvent } from '../../core/alert-catalog/types.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 import { eventOf, idList, insertInto, page, type Row, wordOf } from './sql.ts'

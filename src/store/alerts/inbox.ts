@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { ALERT_SEVERITIES, ALERT_SOURCES, type Incoming, type Labels } from '../../core/alerts/types.ts'
+import { ALERT_SEVERITIES, ALERT_SOURCES, type Incoming, type Labels } from '../../core/alert-catalog/types.ts'
 import { isRecord } from '../../core/json.ts'
 import { failure } from '../../core/result.ts'
 import type { AlertRows, InboxRow } from '../../ports/alert-store.ts'

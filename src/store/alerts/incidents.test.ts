@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { Incident } from '../../core/alerts/types.ts'
+import type { Incident } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, Fresh } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
 import { alertsInMemory, incident, within } from './samples.ts'

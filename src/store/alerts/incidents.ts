@@ -5,7 +5,7 @@ import {
   type Incident,
   type TimelineEntry,
   type TimelineKind,
-} from '../../core/alerts/types.ts'
+} from '../../core/alert-catalog/types.ts'
 import { isRecord } from '../../core/json.ts'
 import type { AlertRows, Fresh, IncidentQuery } from '../../ports/alert-store.ts'
 import {

@@ -1,5 +1,5 @@
 import type { SQLInputValue } from 'node:sqlite'
-import { ALERT_SEVERITIES, type Notification } from '../../core/alerts/types.ts'
+import { ALERT_SEVERITIES, type Notification } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, Fresh } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 import { eventOf, flag, given, insertInto, orNull, page, type Row, update, wordOf } from './sql.ts'

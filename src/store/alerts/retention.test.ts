@@ -1,6 +1,6 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { Delivery, Incident } from '../../core/alerts/types.ts'
+import type { Delivery, Incident } from '../../core/alert-catalog/types.ts'
 import type { At } from '../../core/time.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import { atOf } from '../samples.ts'

@@ -7,7 +7,7 @@ import type {
   HeldEvent,
   Incident,
   Notification,
-} from '../../core/alerts/types.ts'
+} from '../../core/alert-catalog/types.ts'
 import type { AlertRows, AlertStore, Fresh } from '../../ports/alert-store.ts'
 import { migrate, shippedMigrations } from '../migrate.ts'
 import { Writer } from '../writer.ts'

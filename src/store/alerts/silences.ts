@@ -1,5 +1,5 @@
 import type { SQLInputValue } from 'node:sqlite'
-import type { Silence } from '../../core/alerts/types.ts'
+import type { Silence } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, Fresh } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 import { insertInto, parsed, type Row, type Unreadable, update } from './sql.ts'

@@ -1,5 +1,5 @@
 import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 'node:sqlite'
-import { ALERT_EVENT_KINDS, type AlertEvent } from '../../core/alerts/types.ts'
+import { ALERT_EVENT_KINDS, type AlertEvent } from '../../core/alert-catalog/types.ts'
 import { isRecord } from '../../core/json.ts'
 import { append } from '../../core/long-lists.ts'
 

@@ -7,7 +7,7 @@ import {
   DELIVERY_STATES,
   type Incident,
   type Labels,
-} from '../../core/alerts/types.ts'
+} from '../../core/alert-catalog/types.ts'
 import { MemoryAlertStore } from '../../engine/testing/alert-store.ts'
 import type { AlertRows, AlertStore, Fresh } from '../../ports/alert-store.ts'
 import { alertsInMemory, delivery, heldEvent, notification, within } from './samples.ts'

@@ -1,5 +1,5 @@
 -- The alert path: what came in, what became of it, and what is still to be delivered. The records are those of
--- src/core/alerts/types.ts; what is JSON here is said so. Times are wall clock milliseconds; reals, because they also
+-- src/core/alert-catalog/types.ts; what is JSON here is said so. Times are wall clock milliseconds; reals, because they also
 -- come from elsewhere. Flags are 0 or 1.
 
 -- What came in and is not dispatched yet, oldest first by id. `incoming` is JSON: what came together.

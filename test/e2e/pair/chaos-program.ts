@@ -4,7 +4,7 @@
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { OFF_LEAVES_WITHIN_MS } from '../../../src/core/power/types.ts'
+import { OFF_LEAVES_WITHIN_MS } from '../../../src/core/state/features/power.ts'
 import { PROGRAM_FROM_SOURCE } from '../../faces/program.ts'
 import { Etcd } from '../../peers/etcd.ts'
 import type { DaemonProcess } from '../site/daemon-process.ts'

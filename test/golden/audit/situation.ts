@@ -5,7 +5,7 @@ import { config, guest, type LabSpec, lab, lrm, NOW } from '../../../src/core/cl
 import type { HaStatus } from '../../../src/core/cluster/types.ts'
 import type { InsideFacts } from '../../../src/core/node-watchdog/inside.ts'
 import { inside } from '../../../src/core/node-watchdog/testing/sights.ts'
-import type { DisarmRow } from '../../../src/core/node-watchdog/types.ts'
+import type { DisarmRow } from '../../../src/core/state/features/disarm.ts'
 
 /** One file of this folder: what differs from a home lab that was installed yesterday and in which HA is not used. */
 export type Situation = {

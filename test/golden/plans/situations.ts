@@ -1,4 +1,4 @@
-import type { Evidence } from '../../../src/core/evidence/types.ts'
+import type { Evidence } from '../../../src/core/state/features/evidence.ts'
 import type { HostNow, State } from '../../../src/core/state/types.ts'
 import { ago, HOUR, MINUTE, NOON, SECOND } from '../../faces/clock.ts'
 import { calm, cycling, hostNow, POLICY, stripNow } from '../../faces/situation.ts'

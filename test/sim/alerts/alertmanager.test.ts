@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Incoming } from '../../../src/core/alerts/types.ts'
+import type { Incoming } from '../../../src/core/alert-catalog/types.ts'
 import { AlertBench, BenchClock, type BenchOptions } from '../../../src/engine/testing/alert-bench.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../../src/engine/testing/alert-samples.ts'
 import { MemoryAlertStore } from '../../../src/engine/testing/alert-store.ts'

@@ -1,4 +1,4 @@
-import type { Incident } from '../../../src/core/alerts/types.ts'
+import type { Incident } from '../../../src/core/alert-catalog/types.ts'
 import type { Arrival } from './moody-channel.ts'
 import type { Site } from './site.ts'
 import type { Sources } from './sources.ts'

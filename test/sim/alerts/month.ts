@@ -1,4 +1,4 @@
-import type { AlertSeverity } from '../../../src/core/alerts/types.ts'
+import type { AlertSeverity } from '../../../src/core/alert-catalog/types.ts'
 
 /** How a channel fares for a while. `part`: it takes one alert of a message and then fails. `lost`: it takes it and says nothing. */
 export const MOODS = [

@@ -1,4 +1,4 @@
-import type { Incoming } from '../../../src/core/alerts/types.ts'
+import type { Incoming } from '../../../src/core/alert-catalog/types.ts'
 import type { AlertRows, AlertStore, DeliveryQuery, IncidentQuery, Transacted } from '../../../src/ports/alert-store.ts'
 import type { CommitOutcome } from '../../../src/ports/journal.ts'
 import type { Life } from './life.ts'

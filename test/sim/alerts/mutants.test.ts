@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Incoming } from '../../../src/core/alerts/types.ts'
+import type { Incoming } from '../../../src/core/alert-catalog/types.ts'
 import { MemoryAlertStore } from '../../../src/engine/testing/alert-store.ts'
 import type { AlertRows, AlertStore } from '../../../src/ports/alert-store.ts'
 import { arbitraryMonth } from './arbitrary-month.ts'

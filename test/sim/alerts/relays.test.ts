@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { AlertUpdate } from '../../../src/core/alerts/types.ts'
+import type { AlertUpdate } from '../../../src/core/alert-catalog/types.ts'
 import { AlertPath } from '../../../src/engine/alerting/alert-path.ts'
 import { alertPolicy, alertUpdate, channelPolicy } from '../../../src/engine/testing/alert-samples.ts'
 import { MemoryAlertStore } from '../../../src/engine/testing/alert-store.ts'

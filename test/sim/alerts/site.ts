@@ -1,5 +1,5 @@
+import type { Incoming } from '../../../src/core/alert-catalog/types.ts'
 import type { AlertPolicy } from '../../../src/core/alerts/policy.ts'
-import type { Incoming } from '../../../src/core/alerts/types.ts'
 import { AlertPath } from '../../../src/engine/alerting/alert-path.ts'
 import { alertPolicy, channelPolicy, receiverPolicy } from '../../../src/engine/testing/alert-samples.ts'
 import type { AlertStore } from '../../../src/ports/alert-store.ts'

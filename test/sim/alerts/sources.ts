@@ -1,10 +1,10 @@
-import { fingerprintOf } from '../../../src/core/alerts/fingerprint.ts'
 import {
   ALERT_SEVERITIES,
   type AlertSeverity,
   type AlertUpdate,
   type Incoming,
-} from '../../../src/core/alerts/types.ts'
+} from '../../../src/core/alert-catalog/types.ts'
+import { fingerprintOf } from '../../../src/core/alerts/fingerprint.ts'
 import type { Happening } from './month.ts'
 import { MINUTE, type Site } from './site.ts'
 

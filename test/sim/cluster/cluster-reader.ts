@@ -1,7 +1,7 @@
 import type { StopSigns } from '../../../src/core/cluster/clean-stops.ts'
 import { readAgain } from '../../../src/core/cluster/since.ts'
 import type { NodeView } from '../../../src/core/cluster/types.ts'
-import type { Policy } from '../../../src/core/policy.ts'
+import type { Policy } from '../../../src/core/state/policy.ts'
 import type { Feeds, PeersView } from '../../../src/core/state/types.ts'
 import type { At } from '../../../src/core/time.ts'
 import { findCluster, findHost, look, type World } from '../../../src/lab/world/index.ts'

@@ -1,5 +1,5 @@
-import type { HostPolicy } from '../../../src/core/policy.ts'
-import { VIEW_FRESH_MS } from '../../../src/core/recovery/guards/cluster.ts'
+import { VIEW_FRESH_MS } from '../../../src/core/guards/cluster.ts'
+import type { HostPolicy } from '../../../src/core/state/policy.ts'
 import type { At } from '../../../src/core/time.ts'
 import { neededVotes, presentVotes } from '../../../src/lab/world/cluster/quorum.ts'
 import { findNode } from '../../../src/lab/world/index.ts'

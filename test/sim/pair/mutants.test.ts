@@ -11,7 +11,7 @@ const STORIES = Object.entries<Story>({ ...POWER_STORIES, ...STATE_STORIES }).ma
 const engine = (file: string, from: string, to: string) => edit(`../engine/${file}`, from, to)
 const without = (guard: string) =>
   edit(
-    'recovery/guards/evaluate.ts',
+    'guards/evaluate.ts',
     'return found.filter((hold, index) => ',
     `return found.filter((hold, index) => hold.code !== '${guard}' && `,
   )

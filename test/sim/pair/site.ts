@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import type { HostPolicy, Policy } from '../../../src/core/policy.ts'
-import { OFF_LEAVES_WITHIN_MS } from '../../../src/core/power/types.ts'
+import { OFF_LEAVES_WITHIN_MS } from '../../../src/core/state/features/power.ts'
+import type { HostPolicy, Policy } from '../../../src/core/state/policy.ts'
 import { POLICY } from '../../../src/engine/testing/fakes.ts'
 import { act, advanceTo, createWorld, type Outlet, relay } from '../../../src/lab/world/index.ts'
 import { EtcdModel, LEASE_MS } from './etcd-model.ts'

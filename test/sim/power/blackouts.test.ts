@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { planNeedsHaDisarmed } from '../../../src/core/ups/hosts/progress.ts'
+import { planNeedsHaDisarmed } from '../../../src/core/queries/plan-progress.ts'
 import { arbitrarySite, begin } from './arbitrary-site.ts'
 import { trouble } from './morning.ts'
 import type { PowerNight } from './power-night.ts'

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
+import type { ClusterProgress, HostProgress, PowerOutage } from '../../../src/core/state/features/ups.ts'
 import { OLD_CEPH_FLAGS } from '../../../src/core/ups/ha/ceph-flags.ts'
-import type { ClusterProgress, HostProgress, PowerOutage } from '../../../src/core/ups/types.ts'
 import { about, comesBack, HOUR, haTwo, MINUTE, night, story, three } from './story.ts'
 
 /** As an earlier version would have left its clusters. */

@@ -1,7 +1,6 @@
-import type { Attempt } from '../../../src/core/actions/attempt.ts'
-import type { PlanAction } from '../../../src/core/cluster/actions.ts'
+import type { Attempt, PlanAction } from '../../../src/core/state/features/cluster-actions.ts'
+import type { PowerOutage } from '../../../src/core/state/features/ups.ts'
 import type { Snapshot, State } from '../../../src/core/state/types.ts'
-import type { PowerOutage } from '../../../src/core/ups/types.ts'
 import type { PowerWorld } from './power-world.ts'
 
 /** What is wrong with an action at the moment it leaves; `durable` is what a restart would find. */

@@ -27,17 +27,13 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a UPS that is not responding counts as mains',
-    edits: edit(
-      'ups/battery/supply.ts',
-      "return noReplyMs <= emptyAfterMs(row) ? 'battery' : 'unknown'",
-      "return 'mains'",
-    ),
+    edits: edit('queries/supply.ts', "return noReplyMs <= emptyAfterMs(row) ? 'battery' : 'unknown'", "return 'mains'"),
     first: 'a UPS that stops responding on battery',
   },
   {
     name: 'the battery of a UPS that is not responding lasts for ever',
     edits: edit(
-      'ups/battery/supply.ts',
+      'queries/supply.ts',
       "return noReplyMs <= emptyAfterMs(row) ? 'battery' : 'unknown'",
       "return 'battery'",
     ),
@@ -190,7 +186,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'our own host goes with its stage',
-    edits: edit('ups/hosts/progress.ts', '?.runsHere === true', '?.runsHere === undefined'),
+    edits: edit('queries/plan-progress.ts', '?.runsHere === true', '?.runsHere === undefined'),
     first: 'what goes wrong our own host',
   },
   {
@@ -244,7 +240,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'in dry-run the plan acts',
-    edits: edit('ups/step.ts', "dryRun: modeOf(state) === 'dry-run'", "dryRun: modeOf(state) === 'never' as string"),
+    edits: edit('ups/step.ts', "['dry-run']).length > 0", "['dry-run']).length < 0"),
     first: 'what goes wrong dry-run',
   },
   {
@@ -257,8 +253,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
       ),
       // A host that seemed dead when the cycle was planned is looked at, whoever asked for it.
       ...edit('power/arbiter.ts', ' || seemsDead(draft, request.target))', ')'),
-      ...edit('recovery/guards/life.ts', "purposes: ['recovery', 'ups']", "purposes: ['recovery']"),
-      ...edit('recovery/guards/power.ts', "purposes: ['ups'], check: mayBoot", 'purposes: [], check: mayBoot'),
+      ...edit('guards/life.ts', "purposes: ['recovery', 'ups']", "purposes: ['recovery']"),
+      ...edit('guards/power.ts', "purposes: ['ups'], check: mayBoot", 'purposes: [], check: mayBoot'),
     ],
     first: 'what goes wrong a host that wakes',
   },
@@ -299,7 +295,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'to start what is off waits as long as another cut',
     edits: [
-      ...edit('recovery/guards/power.ts', "if (isStart || purpose === 'operator'", "if (purpose === 'operator'"),
+      ...edit('guards/power.ts', "if (isStart || purpose === 'operator'", "if (purpose === 'operator'"),
       ...edit('ups/hosts/switching-on.ts', 'isOff || ended === undefined ? 0', 'ended === undefined ? 0'),
     ],
     first: 'the way back by outlets',

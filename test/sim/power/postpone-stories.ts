@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 import { decodeRow, encodeRow } from '../../../src/core/pair/pair-time.ts'
-import type { StagePolicy } from '../../../src/core/ups/policy.ts'
-import type { PowerOutage } from '../../../src/core/ups/types.ts'
+import type { PowerOutage } from '../../../src/core/state/features/ups.ts'
+import type { StagePolicy } from '../../../src/core/state/ups-policy.ts'
 import type { NightOptions, PowerNight } from './power-night.ts'
 import { about, comesBack, HOUR, MINUTE, night, story, three } from './story.ts'
 

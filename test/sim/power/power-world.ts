@@ -1,4 +1,4 @@
-import type { ActionResult, PlanAction } from '../../../src/core/cluster/actions.ts'
+import type { ActionResult, PlanAction } from '../../../src/core/state/features/cluster-actions.ts'
 import type { GuestSpec, HostSpec, WorldSpec } from './world-spec.ts'
 
 type Host = HostSpec & {

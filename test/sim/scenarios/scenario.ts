@@ -1,5 +1,5 @@
-import type { HostPolicy, Policy } from '../../../src/core/policy.ts'
-import type { PowerOperation } from '../../../src/core/power/types.ts'
+import type { PowerOperation } from '../../../src/core/state/features/power.ts'
+import type { HostPolicy, Policy } from '../../../src/core/state/policy.ts'
 import type { Order } from '../../../src/core/state/types.ts'
 import type { Core, EngineFlaws } from '../core.ts'
 import { Safety, Violation } from '../safety.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { hasStopped } from '../../../src/core/updates/live.ts'
+import { hasStopped } from '../../../src/core/queries/live-update.ts'
 import { NEW_KERNEL } from '../../../src/lab/world/host-inside.ts'
 import type { Action } from '../../../src/lab/world/index.ts'
 import { realCore } from '../core.ts'

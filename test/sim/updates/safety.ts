@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { UpdateAction } from '../../../src/core/updates/types.ts'
+import type { UpdateAction } from '../../../src/core/state/features/updates.ts'
 import { readUps } from '../../../src/lab/world/ups/read.ts'
 import { SECOND } from '../setup.ts'
 import { OWN_ADDRESS } from './site.ts'

@@ -1,14 +1,20 @@
 import assert from 'node:assert/strict'
 import { minuteOfWeek } from '../../../src/app/alerting/local-time.ts'
-import type { ActionResult } from '../../../src/core/cluster/actions.ts'
+import { currentHost, hasStopped, liveRun } from '../../../src/core/queries/live-update.ts'
+import type { ActionResult } from '../../../src/core/state/features/cluster-actions.ts'
+import type { UpdateSight, WantedSight } from '../../../src/core/state/features/update-observation.ts'
+import type {
+  HostStep,
+  RunOptions,
+  UpdateAction,
+  UpdateOrder,
+  UpdateRun,
+} from '../../../src/core/state/features/updates.ts'
 import type { Effect } from '../../../src/core/state/types.ts'
 import { forecastUpdate } from '../../../src/core/updates/forecast/forecast.ts'
-import { currentHost, hasStopped, liveRun } from '../../../src/core/updates/live.ts'
 import { newRun } from '../../../src/core/updates/orders.ts'
-import type { UpdateSight, WantedSight } from '../../../src/core/updates/sight.ts'
 import { updateSiteOf } from '../../../src/core/updates/site.ts'
 import { wantedSight } from '../../../src/core/updates/step.ts'
-import type { HostStep, RunOptions, UpdateAction, UpdateOrder, UpdateRun } from '../../../src/core/updates/types.ts'
 import { siteOf } from '../../../src/core/ups/site.ts'
 import { HostInside } from '../../../src/lab/world/host-inside.ts'
 import type { Guest } from '../../../src/lab/world/index.ts'

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { DEFAULT_RECEIVER } from '../../../config/testing/defaults.ts'
+import type { Delivery, DeliveryState, Notification } from '../../alert-catalog/types.ts'
 import type { ReceiverPolicy } from '../policy.ts'
-import type { Delivery, DeliveryState, Notification } from '../types.ts'
 import { type ChainView, firstLast, moveOf, postsOf, stepAfter } from './chain.ts'
 
 const receiver = (more: Partial<ReceiverPolicy> = {}): ReceiverPolicy => ({

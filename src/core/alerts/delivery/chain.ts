@@ -1,5 +1,5 @@
+import type { AlertSeverity, Delivery, Notification } from '../../alert-catalog/types.ts'
 import type { ReceiverPolicy } from '../policy.ts'
-import type { AlertSeverity, Delivery, Notification } from '../types.ts'
 
 /** A channel that is to be given a message, and the step of the chain that it stands in. */
 export type Post = { readonly channel: string; readonly step: number }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { AlertEventKind, Incident, TimelineKind } from '../types.ts'
+import type { AlertEventKind, Incident, TimelineKind } from '../../alert-catalog/types.ts'
 import { compose, type NotifiedIncident, threadOf } from './compose.ts'
 
 const incident = (id: number, more: Partial<Incident> = {}): Incident => ({

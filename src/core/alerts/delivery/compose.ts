@@ -1,7 +1,7 @@
+import type { AlertEventKind, Delivery, Incident, TimelineEntry, TimelineKind } from '../../alert-catalog/types.ts'
 import { spell } from '../../phrase.ts'
 import { descriptionOf, loudest, summaryOf } from '../incidents/incident.ts'
 import type { Message, MessageAlert } from '../message.ts'
-import type { AlertEventKind, Delivery, Incident, TimelineEntry, TimelineKind } from '../types.ts'
 
 /** One incident in a message, and what happened to it. */
 export type NotifiedIncident = {

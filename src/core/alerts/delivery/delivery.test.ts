@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { AlertEvent, AlertEventKind, Incident } from '../types.ts'
+import type { AlertEvent, AlertEventKind, Incident } from '../../alert-catalog/types.ts'
 import { lateSentence } from './compose.ts'
 import {
   chunksOf,

@@ -1,4 +1,4 @@
-import type { AlertEvent, AlertEventKind, AlertSeverity, Incident } from '../types.ts'
+import type { AlertEvent, AlertEventKind, AlertSeverity, Incident } from '../../alert-catalog/types.ts'
 
 /** What is said of an incident where one message has several events of it: the one that says the most. */
 const WEIGHT: readonly AlertEventKind[] = ['update', 'reminder', 'notice', 'firing', 'escalated', 'resolved']

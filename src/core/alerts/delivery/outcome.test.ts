@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { Delivery } from '../types.ts'
+import type { Delivery } from '../../alert-catalog/types.ts'
 import { afterTry, MAX_WAIT_MS, type Tried, waitMs } from './outcome.ts'
 
 const NOW = 1_000_000

@@ -1,5 +1,5 @@
+import type { Delivery } from '../../alert-catalog/types.ts'
 import type { Failure, Result } from '../../result.ts'
-import type { Delivery } from '../types.ts'
 
 /** What came of a try. A `SendOutcome` of a notifier is one. */
 export type Tried = Result<

@@ -1,7 +1,7 @@
+import type { AlertEvent, AlertUpdate, Incident, Labels } from '../../alert-catalog/types.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import type { MessageAlert } from '../message.ts'
 import { matchedLabels } from '../routing/matchers.ts'
-import type { AlertEvent, AlertUpdate, Incident, Labels } from '../types.ts'
 
 /**
  * Alertmanager keeps alerts as states: it forgets what is not pushed again, knows no moments, and notifies nobody of the end of

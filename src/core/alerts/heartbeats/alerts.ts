@@ -1,7 +1,7 @@
+import type { AlertUpdate } from '../../alert-catalog/types.ts'
 import { spell } from '../../phrase.ts'
 import { fingerprintOf } from '../fingerprint.ts'
-import type { AlertUpdate } from '../types.ts'
-import type { Expectation, Watched } from './expect.ts'
+import type { Expectation, Watched } from './types.ts'
 
 export const HEARTBEAT_MISSING = 'HeartbeatMissing'
 export const HEARTBEAT_ILL = 'HeartbeatIll'

@@ -4,8 +4,6 @@ import { type At, later } from '../../time.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import {
   allowedMs,
-  type Beat,
-  type Expectation,
   expected,
   expectedNoMore,
   handedOver,
@@ -15,9 +13,9 @@ import {
   resumed,
   takeBeat,
   UNKNOWN_PERIOD_MS,
-  type Watched,
 } from './expect.ts'
 import { statusOf } from './status.ts'
+import type { Beat, Expectation, Watched } from './types.ts'
 
 const START: At = { wallMs: 1.7e12, bootId: 'boot', monoMs: 5_000_000 }
 const HEALTHY: Beat = { well: true, reasons: [] }

@@ -1,6 +1,7 @@
 import { spell } from '../../phrase.ts'
 import type { At } from '../../time.ts'
-import { type Expectation, leftMs, periodMs, type Watched } from './expect.ts'
+import { leftMs, periodMs } from './expect.ts'
+import type { Expectation, Watched } from './types.ts'
 
 /** How one sender stands, for people. Times are wall clock milliseconds. */
 export type WatchedStatus = {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import type { AlertEventKind, Incident } from '../../alert-catalog/types.ts'
 import { muted, notifiable, reviewed, whyMuted } from '../routing/muting.ts'
-import type { AlertEventKind, Incident } from '../types.ts'
 import {
   acknowledged,
   descriptionOf,

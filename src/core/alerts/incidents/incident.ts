@@ -1,4 +1,3 @@
-import { spell } from '../../phrase.ts'
 import {
   ALERT_SEVERITIES,
   type AlertEvent,
@@ -9,7 +8,8 @@ import {
   type Incident,
   type Labels,
   type TimelineKind,
-} from '../types.ts'
+} from '../../alert-catalog/types.ts'
+import { spell } from '../../phrase.ts'
 
 /** An incident that has no row yet. */
 export type NewIncident = Omit<Incident, 'id'>

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import type { AlertUpdate, Incident, TimelineEntry } from '../../alert-catalog/types.ts'
 import { fingerprintOf } from '../fingerprint.ts'
-import type { AlertUpdate, Incident, TimelineEntry } from '../types.ts'
 import { hasRow, newIncident } from './incident.ts'
 import { takeUpdate } from './take-update.ts'
 

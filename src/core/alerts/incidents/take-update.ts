@@ -1,4 +1,4 @@
-import type { AlertNote, AlertSource, AlertUpdate, Incident, TimelineEntry } from '../types.ts'
+import type { AlertNote, AlertSource, AlertUpdate, Incident, TimelineEntry } from '../../alert-catalog/types.ts'
 import { type IncidentStep, type Line, loudness, newIncident, overAfter, summaryOf } from './incident.ts'
 
 /** What is known of a fingerprint: the incident that fires, and the newest, whatever became of it. */

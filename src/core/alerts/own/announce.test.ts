@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { HOUR, MINUTE, SECOND } from '../../../../test/faces/clock.ts'
 import { calm, hostNow, POLICY } from '../../../../test/faces/situation.ts'
 import { Rig } from '../../../../test/own-alerts/rig.ts'
-import type { HostPolicy } from '../../policy.ts'
+import type { HostPolicy } from '../../state/policy.ts'
 
 const observed = (holds: boolean, sentence: string, subject = 'discord') =>
   ({ kind: 'observed', name: 'WatchdogDeadLetters', subject, holds, sentence }) as const

@@ -1,17 +1,17 @@
+import type { AlertRecord, Judgement } from '../../alert-catalog/own-types.ts'
 import { SHUT_DOWN_MS } from '../../cluster/clean-stops.ts'
-import type { Verdict } from '../../evidence/types.ts'
-import type { DevicePolicy, HostPolicy } from '../../policy.ts'
-import { policyIndex } from '../../policy-index.ts'
 import { OUTLET, operationOn } from '../../power/arbiter.ts'
 import { isInHands } from '../../power/in-hands.ts'
-import type { PowerOperation } from '../../power/types.ts'
 import type { Draft } from '../../state/draft.ts'
+import type { Verdict } from '../../state/features/evidence.ts'
+import type { PowerOperation } from '../../state/features/power.ts'
 import { feedsOf } from '../../state/initial.ts'
+import type { DevicePolicy, HostPolicy } from '../../state/policy.ts'
+import { policyIndex } from '../../state/policy-index.ts'
 import { operationsIn } from '../../state/rows.ts'
 import { sinceMs, sinceStartMs } from '../../state/since.ts'
 import type { State } from '../../state/types.ts'
 import { type At, reached } from '../../time.ts'
-import type { AlertRecord, Judgement } from './types.ts'
 
 /** One alert with a begin and an end: when it holds, and its words. Words are made only when something is reported. */
 export type Condition = {

@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest'
 import { ago, MINUTE } from '../../../../test/faces/clock.ts'
 import { type Example, playExample } from '../../../../test/own-alerts/example.ts'
 import type { Rig } from '../../../../test/own-alerts/rig.ts'
+import { type ConditionName, OWN_ALERTS } from '../../alert-catalog/table.ts'
 import { peersView } from '../../cluster/feeds.ts'
 import { lab, NOW } from '../../cluster/testing/lab.ts'
 import type { PeersView, Pin, RoundNow } from '../../state/types.ts'
 import { conditionOf } from './conditions.ts'
-import { type ConditionName, OWN_ALERTS } from './table.ts'
 import { upsConditions } from './ups-conditions.ts'
 
 const host = { host: 'pve2', cluster: 'home' }

@@ -1,11 +1,11 @@
+import type { OwnAlert } from '../../alert-catalog/own-types.ts'
+import { type ConditionName, OWN_ALERTS } from '../../alert-catalog/table.ts'
 import type { Condition } from './condition.ts'
 import { deviceConditions } from './device-conditions.ts'
 import { hostConditions } from './host-conditions.ts'
 import { hostUnmatched } from './host-unmatched.ts'
 import { operationConditions } from './operation-conditions.ts'
 import { observedConditions, siteConditions } from './site-conditions.ts'
-import { type ConditionName, OWN_ALERTS } from './table.ts'
-import type { OwnAlert } from './types.ts'
 import { updateConditions } from './update-conditions.ts'
 import { upsConditions } from './ups-conditions.ts'
 

@@ -1,9 +1,10 @@
-import { type OutletFault, turnedOffBy } from '../../power/outlet-faults.ts'
+import type { Judgement } from '../../alert-catalog/own-types.ts'
+import type { ConditionName } from '../../alert-catalog/table.ts'
+import { turnedOffBy } from '../../power/outlet-faults.ts'
 import { hostsOn, outletOf } from '../../power/outlets.ts'
+import type { OutletFault } from '../../state/features/power.ts'
 import type { DeviceNow } from '../../state/types.ts'
 import type { Condition, Sight } from './condition.ts'
-import type { ConditionName } from './table.ts'
-import type { Judgement } from './types.ts'
 
 type OfDevices = Extract<
   ConditionName,

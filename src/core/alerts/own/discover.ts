@@ -1,14 +1,14 @@
-import { policyIndex } from '../../policy-index.ts'
+import type { ConditionName } from '../../alert-catalog/table.ts'
 import { outletDoubts } from '../../power/outlet-doubts.ts'
+import { liveOutage } from '../../queries/supply.ts'
 import { feedsOf } from '../../state/initial.ts'
+import { policyIndex } from '../../state/policy-index.ts'
 import { operationsIn } from '../../state/rows.ts'
 import type { HostNow } from '../../state/types.ts'
-import { liveOutage } from '../../ups/battery/supply.ts'
 import type { Sight } from './condition.ts'
 import { conditionOf, type Known } from './conditions.ts'
 import { open } from './lifecycle.ts'
 import { hasCut, isCycle, isNotOn } from './operation-conditions.ts'
-import type { ConditionName } from './table.ts'
 
 const known = (names: readonly ConditionName[]) => names.map((name) => conditionOf(name) as Known)
 

@@ -1,15 +1,15 @@
+import type { AlertRecord, Judgement } from '../../alert-catalog/own-types.ts'
+import type { ConditionName } from '../../alert-catalog/table.ts'
 import { describe } from '../../evidence/observe.ts'
 import { count, spell } from '../../phrase.ts'
-import type { HostPolicy } from '../../policy.ts'
 import { type OutletDoubt, outletDoubts, remedyFor } from '../../power/outlet-doubts.ts'
 import { cyclesNote, whyNotCycled } from '../../recovery/recover.ts'
 import { modeOf } from '../../state/initial.ts'
+import type { HostPolicy } from '../../state/policy.ts'
 import type { HostNow } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
 import type { Sight } from './condition.ts'
 import { type Condition, isRaised, wordOf } from './condition.ts'
-import type { ConditionName } from './table.ts'
-import type { AlertRecord, Judgement } from './types.ts'
 
 type OfHosts = Extract<
   ConditionName,

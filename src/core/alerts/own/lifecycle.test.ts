@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest'
 import { ahead, HOUR, MINUTE, SECOND } from '../../../../test/faces/clock.ts'
 import { hostNow } from '../../../../test/faces/situation.ts'
 import { type Announced, Rig } from '../../../../test/own-alerts/rig.ts'
+import { OWN_ALERTS } from '../../alert-catalog/table.ts'
 import { fingerprintOf } from '../fingerprint.ts'
-import { OWN_ALERTS } from './table.ts'
 
 const isolated = (rig: Rig) => rig.round({ round: 200, isolatedSince: rig.now, referencesAnswer: false })
 const sees = (rig: Rig) => rig.round({ round: 201, isolatedSince: undefined, referencesAnswer: true })

@@ -1,12 +1,12 @@
+import type { AlertRecord } from '../../alert-catalog/own-types.ts'
+import type { ConditionName } from '../../alert-catalog/table.ts'
+import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import { spell } from '../../phrase.ts'
 import { type At, later } from '../../time.ts'
 import { fingerprintOf } from '../fingerprint.ts'
-import type { AlertUpdate, Labels } from '../types.ts'
 import type { Sight } from './condition.ts'
 import { nameOf } from './condition.ts'
 import { conditionOf, type Known } from './conditions.ts'
-import type { ConditionName } from './table.ts'
-import type { AlertRecord } from './types.ts'
 import { firing, isDisabled, labelsOf, resolved } from './update.ts'
 
 /** An alert that came and went so often within an hour keeps firing until it has been quiet for long. */

@@ -1,15 +1,15 @@
+import { type NoticeName, OWN_ALERTS } from '../../alert-catalog/table.ts'
+import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import type { EventCode } from '../../codes.ts'
 import { outletsAre } from '../../power/arbiter.ts'
 import { hostsOn, outletOf } from '../../power/outlets.ts'
-import type { PowerOperation } from '../../power/types.ts'
+import type { PowerOperation } from '../../state/features/power.ts'
 import { operationsIn } from '../../state/rows.ts'
 import type { Event } from '../../state/types.ts'
-import type { AlertUpdate, Labels } from '../types.ts'
 import type { Sight } from './condition.ts'
 import { nameOf } from './condition.ts'
 import { partsOf } from './device-conditions.ts'
 import { hasCut } from './operation-conditions.ts'
-import { type NoticeName, OWN_ALERTS } from './table.ts'
 import { isDisabled, labelsOf, notice } from './update.ts'
 
 /** Events that are notices of their own. */

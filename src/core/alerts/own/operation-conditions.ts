@@ -1,11 +1,11 @@
+import type { ConditionName } from '../../alert-catalog/table.ts'
 import type { EventCode } from '../../codes.ts'
 import { spell } from '../../phrase.ts'
 import { outletsAre } from '../../power/arbiter.ts'
-import { outletList, type PowerOperation } from '../../power/types.ts'
+import { outletList, type PowerOperation } from '../../state/features/power.ts'
 import { reached } from '../../time.ts'
 import type { Sight } from './condition.ts'
 import { type Condition, isRaised, nameOf, wordOf } from './condition.ts'
-import type { ConditionName } from './table.ts'
 
 /** Before the subject of an outlet that is owed an ON but has no operation: its device is not configured any more. */
 export const ORPHAN = 'orphan:'

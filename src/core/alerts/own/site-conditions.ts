@@ -1,12 +1,12 @@
+import { CLUSTER_ALERTS, type ClusterAlert, clusterSummary } from '../../alert-catalog/cluster-table.ts'
+import type { AlertRecord } from '../../alert-catalog/own-types.ts'
+import type { ConditionName, ObservedName } from '../../alert-catalog/table.ts'
+import { notAlive, stormLimit } from '../../guards/storm.ts'
 import { list, spell } from '../../phrase.ts'
-import { policyIndex } from '../../policy-index.ts'
-import { notAlive, stormLimit } from '../../recovery/guards/storm.ts'
 import { metaOf, roundOf } from '../../state/initial.ts'
+import { policyIndex } from '../../state/policy-index.ts'
 import { elapsedMs } from '../../time.ts'
-import { CLUSTER_ALERTS, type ClusterAlert, clusterSummary } from './cluster-table.ts'
 import { byWord, type Condition, isRaised, wordOf } from './condition.ts'
-import type { ConditionName, ObservedName } from './table.ts'
-import type { AlertRecord } from './types.ts'
 
 type OfSite = Extract<
   ConditionName,

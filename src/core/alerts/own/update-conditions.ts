@@ -1,6 +1,6 @@
 import { list } from '../../phrase.ts'
-import { hasStopped, leftovers, liveRun } from '../../updates/live.ts'
-import type { UpdateRun } from '../../updates/types.ts'
+import { hasStopped, leftovers, liveRun } from '../../queries/live-update.ts'
+import type { UpdateRun } from '../../state/features/updates.ts'
 import type { Condition } from './condition.ts'
 
 export const updateConditions = {

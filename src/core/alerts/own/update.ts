@@ -1,12 +1,12 @@
+import { clusterLabels } from '../../alert-catalog/cluster-table.ts'
+import type { AlertRecord } from '../../alert-catalog/own-types.ts'
+import { type NoticeName, OWN_ALERTS, type OwnAlertName, runbookOf } from '../../alert-catalog/table.ts'
+import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import { OUTLET } from '../../power/arbiter.ts'
 import { fingerprintOf } from '../fingerprint.ts'
-import type { AlertUpdate, Labels } from '../types.ts'
-import { clusterLabels } from './cluster-table.ts'
 import type { Sight } from './condition.ts'
 import { partsOf } from './device-conditions.ts'
 import { ORPHAN } from './operation-conditions.ts'
-import { type NoticeName, OWN_ALERTS, type OwnAlertName, runbookOf } from './table.ts'
-import type { AlertRecord } from './types.ts'
 
 /** The label by which an alert of the watchdog is known as such, wherever it comes back from. */
 export const OWN_SOURCE = 'proxmox-watchdog'

@@ -3,11 +3,10 @@ import { HOUR, MINUTE, SECOND } from '../../../../test/faces/clock.ts'
 import { outageOf, UPS } from '../../../../test/faces/ups-situation.ts'
 import { type Example, playExample } from '../../../../test/own-alerts/example.ts'
 import { type Announced, Rig } from '../../../../test/own-alerts/rig.ts'
-import type { UpsReading } from '../../ups/battery/reading.ts'
+import type { HostProgress } from '../../state/features/ups.ts'
+import type { PowerSite, UpsReading } from '../../state/features/ups-site.ts'
 import { takeReadings } from '../../ups/battery/units.ts'
-import type { PowerSite } from '../../ups/site.ts'
 import { stepPower } from '../../ups/step.ts'
-import type { HostProgress } from '../../ups/types.ts'
 import { upsConditions } from './ups-conditions.ts'
 
 /** Unresponsive for longer than any of these waits. */

@@ -1,14 +1,14 @@
+import type { Judgement } from '../../alert-catalog/own-types.ts'
+import type { ConditionName } from '../../alert-catalog/table.ts'
 import type { EventCode } from '../../codes.ts'
 import { list, spell } from '../../phrase.ts'
+import { isHeard, liveOutage, restsAfterSilence, saysOff, supplyOf, unitOf, wordsOf } from '../../queries/supply.ts'
+import type { HostProgress, UnitNow } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
-import { isHeard, liveOutage, restsAfterSilence, saysOff, supplyOf, unitOf, wordsOf } from '../../ups/battery/supply.ts'
+import type { UnitPolicy } from '../../state/ups-policy.ts'
 import { UNIT_TROUBLES, type UnitTrouble } from '../../ups/battery/units.ts'
-import { budgetRisk, planRisks } from '../../ups/forecast/risks.ts'
-import type { UnitPolicy } from '../../ups/policy.ts'
-import type { HostProgress, UnitNow } from '../../ups/types.ts'
+import { budgetRisk, planRisks } from '../../ups/risks.ts'
 import type { Condition, Sight } from './condition.ts'
-import type { ConditionName } from './table.ts'
-import type { Judgement } from './types.ts'
 
 type OfPower = Extract<
   ConditionName,

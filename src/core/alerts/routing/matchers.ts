@@ -1,5 +1,5 @@
+import type { AlertSeverity, Labels } from '../../alert-catalog/types.ts'
 import type { Result } from '../../result.ts'
-import type { AlertSeverity, Labels } from '../types.ts'
 
 /** One condition on a label. A label that is missing counts as empty, as Alertmanager has it. */
 export type Matcher = {

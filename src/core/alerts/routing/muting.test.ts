@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { DEFAULT_ALERT_POLICY } from '../../../config/testing/defaults.ts'
+import type { AlertSeverity, Labels, Silence } from '../../alert-catalog/types.ts'
 import type { InhibitionPolicy } from '../policy.ts'
-import type { AlertSeverity, Labels, Silence } from '../types.ts'
 import { isInForce, readSilence, silenceOf, sourceKeys, targetKeys } from './muting.ts'
 import { routingOf } from './routing.ts'
 

@@ -1,5 +1,5 @@
+import type { AlertEventKind, AlertSeverity, Incident, Labels, Silence } from '../../alert-catalog/types.ts'
 import { type IncidentStep, type NewIncident, summaryOf } from '../incidents/incident.ts'
-import type { AlertEventKind, AlertSeverity, Incident, Labels, Silence } from '../types.ts'
 import { type Matcher, matchedLabels, matchesAll } from './matchers.ts'
 import { type Inhibition, type Routing, readAll } from './routing.ts'
 

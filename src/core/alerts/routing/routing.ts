@@ -1,5 +1,5 @@
+import type { AlertSeverity, HeldEvent, Labels } from '../../alert-catalog/types.ts'
 import type { AlertPolicy, InhibitionPolicy, QuietHours, RoutePolicy } from '../policy.ts'
-import type { AlertSeverity, HeldEvent, Labels } from '../types.ts'
 import { type Matcher, matchedLabels, matchesAll, parseMatcher } from './matchers.ts'
 
 /** The routes and inhibitions of a policy with their matchers read, so that no alert pays for that again. */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import type { QDevice } from '../../state/features/update-observation.ts'
 import { ago, config, guest, job, type LabSpec, NOW, NOW_S, nodeStatus, read, storage, task } from '../testing/lab.ts'
 import { findingsIn, held } from '../testing/scene.ts'
 import {
@@ -13,7 +14,7 @@ import {
   stopped,
   verdict,
 } from '../testing/situations.ts'
-import type { ApiFailure, Backups, Certificate, QDevice, Updates } from '../types.ts'
+import type { ApiFailure, Backups, Certificate, Updates } from '../types.ts'
 import type { Clues } from './rule.ts'
 
 const backups = (...ids: number[]): Backups => ({

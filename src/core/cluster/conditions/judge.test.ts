@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { CLUSTER_ALERTS } from '../../alerts/own/cluster-table.ts'
+import { CLUSTER_ALERTS } from '../../alert-catalog/cluster-table.ts'
 import {
   ago,
   config,

@@ -1,4 +1,4 @@
-import type { ClusterAlert } from '../../alerts/own/cluster-table.ts'
+import type { ClusterAlert } from '../../alert-catalog/cluster-table.ts'
 import { backupRules } from './backup-rules.ts'
 import { guestRules } from './guest-rules.ts'
 import { nodeRules } from './node-rules.ts'

@@ -1,5 +1,6 @@
 import { list } from '../../phrase.ts'
-import { type QuorumMargin, reportedMargin } from '../margin.ts'
+import type { QuorumMargin } from '../../state/features/update-observation.ts'
+import { reportedMargin } from '../margin.ts'
 import type { ClusterModel, NodeModel } from '../model-types.ts'
 import { DAEMON_STOPPED } from '../qdevice.ts'
 import { awayOnPurpose } from './node-rules.ts'

@@ -1,5 +1,5 @@
-import type { ClusterAlert } from '../../alerts/own/cluster-table.ts'
-import type { Labels } from '../../alerts/types.ts'
+import type { ClusterAlert } from '../../alert-catalog/cluster-table.ts'
+import type { Labels } from '../../alert-catalog/types.ts'
 import type { RebootVerdict } from '../../reboots/types.ts'
 import type { At } from '../../time.ts'
 import type { BootMemory } from '../boots.ts'

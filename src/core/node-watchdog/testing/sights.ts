@@ -1,6 +1,7 @@
+import type { DisarmRow } from '../../state/features/disarm.ts'
 import { type At, later } from '../../time.ts'
 import type { InsideFacts } from '../inside.ts'
-import type { DisarmRow, Sight } from '../types.ts'
+import type { Sight } from '../types.ts'
 
 export const NOW: At = { wallMs: 1_800_000_000_000, bootId: 'ours', monoMs: 10_000_000 }
 

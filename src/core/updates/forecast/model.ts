@@ -1,10 +1,11 @@
-import type { ActionOf } from '../../cluster/actions.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
-import type { HostFacts, PendingUpgrade } from '../host.ts'
+import type { ActionOf } from '../../state/features/cluster-actions.ts'
+import type { HostFacts, PendingUpgrade } from '../../state/features/update-host.ts'
+import type { UpdateGuest, UpdateSite } from '../../state/features/update-observation.ts'
+import type { GuestMove, HostUpdate, UpdateWork } from '../../state/features/updates.ts'
 import type { FullScene } from '../scene.ts'
-import { guestsOn, runningOn, type UpdateGuest, type UpdateSite } from '../site.ts'
+import { guestsOn, runningOn } from '../site.ts'
 import { GUEST_DOWN_MS } from '../steps/drain.ts'
-import type { GuestMove, HostUpdate, UpdateWork } from '../types.ts'
 
 const ORDER_MS = 15_000
 const GUEST_MS = 30_000

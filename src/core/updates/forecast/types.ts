@@ -1,6 +1,6 @@
 import type { Hold } from '../../codes.ts'
-import type { PendingUpgrade } from '../host.ts'
-import type { HostStep, Placement } from '../types.ts'
+import type { PendingUpgrade } from '../../state/features/update-host.ts'
+import type { HostStep, Placement } from '../../state/features/updates.ts'
 
 /** What a run would do if it began now and nothing objected. Times are rough estimates. */
 export type UpdateForecast = {

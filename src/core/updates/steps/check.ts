@@ -1,5 +1,7 @@
 import type { Hold } from '../../codes.ts'
 import { list } from '../../phrase.ts'
+import type { UpdateSight } from '../../state/features/update-observation.ts'
+import type { HostUpdate, UpdatesPolicy } from '../../state/features/updates.ts'
 import {
   busyObjections,
   clusterObjections,
@@ -11,8 +13,6 @@ import {
 import { placeGuests } from '../placement.ts'
 import type { RunEdit } from '../run-edit.ts'
 import { type FullScene, fullSceneOf } from '../scene.ts'
-import type { UpdateSight } from '../sight.ts'
-import type { HostUpdate, UpdatesPolicy } from '../types.ts'
 import { opensInMs } from '../windows.ts'
 import { finishHost } from './finish.ts'
 

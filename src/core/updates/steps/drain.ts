@@ -1,9 +1,10 @@
 import { list } from '../../phrase.ts'
+import type { UpdateGuest } from '../../state/features/update-observation.ts'
+import type { GuestMove, Placement } from '../../state/features/updates.ts'
 import { placeGuests } from '../placement.ts'
 import { MAX_ATTEMPTS, type RunEdit } from '../run-edit.ts'
 import type { Scene } from '../scene.ts'
-import { guestIn, runningOn, type UpdateGuest } from '../site.ts'
-import type { GuestMove, Placement } from '../types.ts'
+import { guestIn, runningOn } from '../site.ts'
 
 /** Proxmox's own default for a guest without `down=`. */
 export const GUEST_DOWN_MS = 180_000

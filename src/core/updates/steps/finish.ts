@@ -1,11 +1,11 @@
 import { list, spell } from '../../phrase.ts'
+import { currentHost, leftovers } from '../../queries/live-update.ts'
 import type { Draft } from '../../state/draft.ts'
+import type { HostUpdate, UpdateRun } from '../../state/features/updates.ts'
 import { elapsedMs } from '../../time.ts'
 import { serviceObjections } from '../checks.ts'
-import { currentHost, leftovers } from '../live.ts'
 import type { RunEdit } from '../run-edit.ts'
 import type { FullScene } from '../scene.ts'
-import type { HostUpdate, UpdateRun } from '../types.ts'
 
 const MAX_KEPT_RUNS = 20
 

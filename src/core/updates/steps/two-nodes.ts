@@ -1,10 +1,10 @@
 import { letGo, ownersOf } from '../../actions/shared-settings.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { list } from '../../phrase.ts'
+import type { HostUpdate } from '../../state/features/updates.ts'
 import type { RunEdit } from '../run-edit.ts'
 import type { Scene } from '../scene.ts'
 import { survivorOf } from '../site.ts'
-import type { HostUpdate } from '../types.ts'
 
 type HaRelease = NonNullable<HostUpdate['haRelease']>
 

@@ -1,9 +1,9 @@
 import { spell } from '../../phrase.ts'
+import type { HostSight } from '../../state/features/update-observation.ts'
+import type { HostUpdate, UpdateRun } from '../../state/features/updates.ts'
 import { busyObjections, problemObjections, rebootReasonsOf, serviceObjections } from '../checks.ts'
 import type { RunEdit } from '../run-edit.ts'
 import type { FullScene } from '../scene.ts'
-import type { HostSight } from '../sight.ts'
-import type { HostUpdate, UpdateRun } from '../types.ts'
 import { releaseWatchdogs } from './two-nodes.ts'
 
 /** An upgrade may restart the network and sshd, but not for this long. */

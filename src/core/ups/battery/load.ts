@@ -1,9 +1,9 @@
+import { isHeard, supplyOf, unitOf, wordsOf } from '../../queries/supply.ts'
+import type { OutageUnit } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
+import type { FedHost, UpsPolicy } from '../../state/ups-policy.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import type { OutageEdit } from '../outage-edit.ts'
-import type { FedHost, UpsPolicy } from '../policy.ts'
-import type { OutageUnit } from '../types.ts'
-import { isHeard, supplyOf, unitOf, wordsOf } from './supply.ts'
 
 /** What a UPS carries beside the hosts, such as switches and its own losses, where nobody measures it. */
 const SUPPOSED_REST_RATIO = 0.2

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import { POLICY } from '../../../../test/faces/situation.ts'
 import { UPS } from '../../../../test/faces/ups-situation.ts'
+import { decide } from '../../decide.ts'
+import { supplyOf, unknownUnits } from '../../queries/supply.ts'
 import { apply } from '../../state/apply.ts'
-import { decide } from '../../state/decide.ts'
+import type { UpsReading } from '../../state/features/ups-site.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../state/initial.ts'
 import type { Event, State } from '../../state/types.ts'
+import type { FedHost } from '../../state/ups-policy.ts'
 import type { At } from '../../time.ts'
-import type { FedHost } from '../policy.ts'
-import type { UpsReading } from './reading.ts'
-import { supplyOf, unknownUnits } from './supply.ts'
 
 /** What a UPS says from now on; `undefined`: nothing. */
 type Words = (Partial<UpsReading> & { readonly is: string }) | undefined

@@ -1,6 +1,6 @@
+import type { Supply, UnitNow, UnitRow } from '../../state/features/ups.ts'
+import type { UpsReading } from '../../state/features/ups-site.ts'
 import { type At, elapsedMs } from '../../time.ts'
-import type { Supply, UnitNow, UnitRow } from '../types.ts'
-import type { UpsReading } from './reading.ts'
 
 /** Below this a UPS that reports its input voltage has no mains. */
 const NO_INPUT_VOLTS = 50

@@ -1,10 +1,10 @@
 import { list } from '../../phrase.ts'
+import { batteriesOf, isHeard, saysOff, unitOf, wordsOf } from '../../queries/supply.ts'
+import type { PowerOutage, UnitRow } from '../../state/features/ups.ts'
 import { roundOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
+import type { FedHost, UnitPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { type At, elapsedMs } from '../../time.ts'
-import type { FedHost, UnitPolicy, UpsPolicy } from '../policy.ts'
-import type { PowerOutage, UnitRow } from '../types.ts'
-import { batteriesOf, isHeard, saysOff, unitOf, wordsOf } from './supply.ts'
 
 /** How long a fresh process waits to hear a UPS itself before it acts on what an earlier one heard. */
 const FIRST_WORD_MS = 30_000

@@ -1,12 +1,12 @@
 import type { EventCode } from '../../codes.ts'
 import { spell } from '../../phrase.ts'
+import { restsAfterSilence, saysOff, unitOf, wordsOf } from '../../queries/supply.ts'
 import type { Draft } from '../../state/draft.ts'
+import type { Supply, UnitNow, UnitRow } from '../../state/features/ups.ts'
+import type { UpsReading } from '../../state/features/ups-site.ts'
+import type { UnitPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs } from '../../time.ts'
-import type { UnitPolicy, UpsPolicy } from '../policy.ts'
-import type { Supply, UnitNow, UnitRow } from '../types.ts'
 import { type Meaning, meaningOf } from './meaning.ts'
-import type { UpsReading } from './reading.ts'
-import { restsAfterSilence, saysOff, unitOf, wordsOf } from './supply.ts'
 
 /** How old what is on disk of a UPS may be: on battery it is what a restart goes on from. */
 const KEPT_ON_BATTERY_MS = 15_000

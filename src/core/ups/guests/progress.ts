@@ -1,9 +1,9 @@
 import { clause } from '../../phrase.ts'
 import { derived } from '../../state/derived.ts'
+import type { GuestProgress } from '../../state/features/ups.ts'
+import type { SiteGuest } from '../../state/features/ups-site.ts'
 import type { State } from '../../state/types.ts'
 import type { OutageEdit } from '../outage-edit.ts'
-import type { SiteGuest } from '../site.ts'
-import type { GuestProgress } from '../types.ts'
 
 /** Its key in the guests of a power failure, such as `main/qemu/100`. */
 export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'guest'>): string {

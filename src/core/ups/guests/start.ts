@@ -1,10 +1,10 @@
 import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { clause, spell } from '../../phrase.ts'
 import { memoized } from '../../state/derived.ts'
+import type { GuestProgress } from '../../state/features/ups.ts'
+import type { SiteGuest } from '../../state/features/ups-site.ts'
 import { elapsedMs, later } from '../../time.ts'
 import type { OutageEdit } from '../outage-edit.ts'
-import type { SiteGuest } from '../site.ts'
-import type { GuestProgress } from '../types.ts'
 import { guestKey, guestOrders, lockSentence, noteHeldUp } from './progress.ts'
 
 const START_LIMIT_MS = 2 * 60_000

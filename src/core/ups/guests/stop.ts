@@ -1,11 +1,11 @@
 import { mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { clause, spell } from '../../phrase.ts'
+import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
+import type { SiteGuest } from '../../state/features/ups-site.ts'
 import { elapsedMs, later } from '../../time.ts'
 import { batteryOf, hurryOf } from '../battery/runtime.ts'
 import type { OutageEdit } from '../outage-edit.ts'
-import type { SiteGuest } from '../site.ts'
 import { learn, learnedGuest, learnedMs, learnedNode } from '../timing/learned.ts'
-import type { GuestProgress, HostProgress } from '../types.ts'
 import { guestKey, guestOrders, lockSentence, noteHeldUp, runningOn } from './progress.ts'
 
 /** After its own time to go down a guest is stopped hard; so long it is waited for that. */

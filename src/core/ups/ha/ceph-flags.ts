@@ -1,8 +1,8 @@
 import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { letGo, ownersOf } from '../../actions/shared-settings.ts'
-import type { CephFlag } from '../../cluster/actions.ts'
+import type { CephFlag } from '../../state/features/cluster-actions.ts'
+import type { ClusterProgress } from '../../state/features/ups.ts'
 import type { OutageEdit } from '../outage-edit.ts'
-import type { ClusterProgress } from '../types.ts'
 
 const LIMIT_MS = 30_000
 const TRIES = 3

@@ -1,14 +1,15 @@
-import { type Attempt, isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
+import { isInFlight, mayRetry, NO_ATTEMPT, sendPlanAction } from '../../actions/attempt.ts'
 import { letGo, ownersOf } from '../../actions/shared-settings.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { clause, list, spell } from '../../phrase.ts'
+import type { Attempt } from '../../state/features/cluster-actions.ts'
+import type { ClusterProgress } from '../../state/features/ups.ts'
+import type { PowerSite } from '../../state/features/ups-site.ts'
 import { feedsOf } from '../../state/initial.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import { hurryOf } from '../battery/runtime.ts'
 import type { OutageEdit } from '../outage-edit.ts'
-import type { PowerSite } from '../site.ts'
 import { HA_NEED_MS } from '../timing/budget.ts'
-import type { ClusterProgress } from '../types.ts'
 
 const HA_LIMIT_MS = 60_000
 

@@ -1,6 +1,6 @@
+import type { HostProgress } from '../../state/features/ups.ts'
+import type { PowerSite } from '../../state/features/ups-site.ts'
 import type { OutageEdit } from '../outage-edit.ts'
-import type { PowerSite } from '../site.ts'
-import type { HostProgress } from '../types.ts'
 
 /** Whether the rest of a cluster has no quorum without these hosts. Unknown numbers count as a cost. */
 export function costsQuorum(edit: OutageEdit, cluster: string, going: readonly HostProgress[]): boolean {

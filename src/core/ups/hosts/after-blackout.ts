@@ -1,9 +1,9 @@
+import { isHeard, unitOf } from '../../queries/supply.ts'
+import type { HostProgress, UnitRow } from '../../state/features/ups.ts'
 import { roundOf } from '../../state/initial.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
 import { isToGo } from '../battery/runtime.ts'
-import { isHeard, unitOf } from '../battery/supply.ts'
 import type { OutageEdit } from '../outage-edit.ts'
-import type { HostProgress, UnitRow } from '../types.ts'
 import { bootOf } from './signs-of-life.ts'
 
 /** Machines that get their power back together begin to count their uptime within this time of each other. */

@@ -1,9 +1,9 @@
 import { holdLease } from '../../power/lease.ts'
-import type { PowerRequest, Purpose } from '../../power/types.ts'
+import { isIdle } from '../../queries/plan-progress.ts'
 import type { Draft } from '../../state/draft.ts'
+import type { PowerRequest, Purpose } from '../../state/features/power.ts'
 import type { State } from '../../state/types.ts'
 import type { OutageEdit } from '../outage-edit.ts'
-import { isIdle } from './progress.ts'
 
 const BLOCKS: readonly Purpose[] = ['recovery', 'update', 'maintenance']
 

@@ -1,9 +1,9 @@
-import type { HostPolicy } from '../../policy.ts'
-import { type DeviceRef, outletKey, type Reading } from '../../power/types.ts'
+import { liveOutage } from '../../queries/supply.ts'
+import { type DeviceRef, outletKey, type Reading } from '../../state/features/power.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
+import type { HostPolicy } from '../../state/policy.ts'
 import type { PeersView, State } from '../../state/types.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
-import { liveOutage } from '../battery/supply.ts'
 import type { OutageEdit } from '../outage-edit.ts'
 
 /** Silence shorter than this after the last life proves nothing: a stack that goes down drops packets. */

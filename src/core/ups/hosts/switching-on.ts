@@ -1,14 +1,14 @@
-import type { HostPolicy } from '../../policy.ts'
-import type { PowerOperation } from '../../power/types.ts'
-import { letsOthersStart } from '../../recovery/guards/power.ts'
+import { letsOthersStart } from '../../guards/power.ts'
+import { isIdle } from '../../queries/plan-progress.ts'
 import { derived, memoized } from '../../state/derived.ts'
+import type { PowerOperation } from '../../state/features/power.ts'
+import type { HostProgress, PowerOutage } from '../../state/features/ups.ts'
 import { metaOf } from '../../state/initial.ts'
+import type { HostPolicy } from '../../state/policy.ts'
 import type { State } from '../../state/types.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import { loadPercentOf } from '../battery/load.ts'
 import type { OutageEdit } from '../outage-edit.ts'
-import type { HostProgress, PowerOutage } from '../types.ts'
-import { isIdle } from './progress.ts'
 
 /**
  * Between two machines that are switched on by the same UPS: supplies draw a multiple of their power for a moment, and

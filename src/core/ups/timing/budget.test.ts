@@ -4,7 +4,7 @@ import type { NightOptions } from '../../../../test/sim/power/power-night.ts'
 import { haTwo, MINUTE, night } from '../../../../test/sim/power/story.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { Draft } from '../../state/draft.ts'
-import type { UpsPolicy } from '../policy.ts'
+import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { budgetOf, needOf } from './budget.ts'
 import { learn, learnedNode } from './learned.ts'
 

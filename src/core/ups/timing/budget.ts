@@ -1,10 +1,10 @@
 import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
 import { derived, memoized } from '../../state/derived.ts'
+import type { PowerSite, SiteNode } from '../../state/features/ups-site.ts'
 import type { State } from '../../state/types.ts'
+import type { FedHost, StagePolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { guestOrders, runningOn } from '../guests/progress.ts'
 import { votesWithout } from '../ha/quorum.ts'
-import type { FedHost, StagePolicy, UpsPolicy } from '../policy.ts'
-import type { PowerSite, SiteNode } from '../site.ts'
 import { learnedGuest, learnedMs, learnedNode } from './learned.ts'
 
 /** What HA takes to let go, and Ceph to take its flag. */

@@ -1,9 +1,9 @@
 import { spell } from '../../phrase.ts'
+import type { HostProgress, PowerOutage, StageProgress } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
+import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import { type Battery, batteryOf, hurryOf } from '../battery/runtime.ts'
-import type { UpsPolicy } from '../policy.ts'
-import type { HostProgress, PowerOutage, StageProgress } from '../types.ts'
 import { HA_NEED_MS, lrmWaitMs, needOf, stageNeedMs } from './budget.ts'
 
 /** The runtime that a UPS reckons with jumps: so wide is the mark that it has to meet, at least. */

@@ -1,12 +1,12 @@
 import { spell } from '../../phrase.ts'
+import { isHeard, unitOf } from '../../queries/supply.ts'
 import { type CodedFailure, failure, type Result } from '../../result.ts'
+import type { PowerOutage, StageProgress } from '../../state/features/ups.ts'
 import { feedsOf, roundOf } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import { batteryOf, drainingUnits, hurryOf } from '../battery/runtime.ts'
-import { isHeard, unitOf } from '../battery/supply.ts'
 import type { OutageEdit } from '../outage-edit.ts'
-import type { PowerOutage, StageProgress } from '../types.ts'
 import { clockOf, type DueQuestion, type StageAhead, spareMs, stagesAhead } from './due.ts'
 
 /** A new process or leader has this long to read the guests of a cluster. */

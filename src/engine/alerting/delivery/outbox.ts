@@ -1,6 +1,6 @@
+import type { Delivery } from '../../../core/alert-catalog/types.ts'
 import { afterTry, keptParts, waitMs, withoutParts } from '../../../core/alerts/delivery/outcome.ts'
 import { eventOf } from '../../../core/alerts/incidents/incident.ts'
-import type { Delivery } from '../../../core/alerts/types.ts'
 import type { Notifier, SendOutcome } from '../../../ports/notifier.ts'
 import { announceUpdate, bury, reviewNotification } from '../grouping/notifications.ts'
 import { addLines, type Ledger, type Work } from '../ledger.ts'

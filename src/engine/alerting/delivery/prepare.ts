@@ -1,3 +1,4 @@
+import type { AlertEvent, Delivery, Incident } from '../../../core/alert-catalog/types.ts'
 import { compose, lateSentence, type NotifiedIncident, threadOf } from '../../../core/alerts/delivery/compose.ts'
 import {
   editOf,
@@ -10,7 +11,6 @@ import {
 import { isRest, withoutParts } from '../../../core/alerts/delivery/outcome.ts'
 import { asState, stateOf } from '../../../core/alerts/delivery/states.ts'
 import { eventOf, isFromHook } from '../../../core/alerts/incidents/incident.ts'
-import type { AlertEvent, Delivery, Incident } from '../../../core/alerts/types.ts'
 import { parseJson } from '../../../core/json.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { reviewNotification } from '../grouping/notifications.ts'

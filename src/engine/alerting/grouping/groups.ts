@@ -1,15 +1,15 @@
-import { isWorthNotifying } from '../../../core/alerts/delivery/events.ts'
-import { eventKey, eventOf, isFromHook, notifiedNow } from '../../../core/alerts/incidents/incident.ts'
-import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
-import { muted, whyMuted } from '../../../core/alerts/routing/muting.ts'
-import { groupOf, isQuiet, nextMinuteMs, receiversFor } from '../../../core/alerts/routing/routing.ts'
 import {
   ALERT_SEVERITIES,
   type AlertEvent,
   type AlertEventKind,
   type HeldEvent,
   type Incident,
-} from '../../../core/alerts/types.ts'
+} from '../../../core/alert-catalog/types.ts'
+import { isWorthNotifying } from '../../../core/alerts/delivery/events.ts'
+import { eventKey, eventOf, isFromHook, notifiedNow } from '../../../core/alerts/incidents/incident.ts'
+import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
+import { muted, whyMuted } from '../../../core/alerts/routing/muting.ts'
+import { groupOf, isQuiet, nextMinuteMs, receiversFor } from '../../../core/alerts/routing/routing.ts'
 import type { Relay } from '../delivery/relay.ts'
 import { addLines, type Work } from '../ledger.ts'
 import { announceUpdate, openNotifications } from './notifications.ts'

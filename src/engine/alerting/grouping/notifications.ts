@@ -1,9 +1,4 @@
-import { firstLast, moveOf, type Post, postsOf, stepAfter } from '../../../core/alerts/delivery/chain.ts'
-import { chunksOf, incidentsOf, isWorthNotifying, priorityOf, URGENT } from '../../../core/alerts/delivery/events.ts'
-import { dead } from '../../../core/alerts/delivery/outcome.ts'
-import { eventKey, eventOf, loudest, notifiedNow } from '../../../core/alerts/incidents/incident.ts'
-import type { OwnAlertName } from '../../../core/alerts/own/table.ts'
-import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
+import type { OwnAlertName } from '../../../core/alert-catalog/table.ts'
 import type {
   AlertEvent,
   AlertEventKind,
@@ -11,7 +6,12 @@ import type {
   DeliveryState,
   Incident,
   Notification,
-} from '../../../core/alerts/types.ts'
+} from '../../../core/alert-catalog/types.ts'
+import { firstLast, moveOf, type Post, postsOf, stepAfter } from '../../../core/alerts/delivery/chain.ts'
+import { chunksOf, incidentsOf, isWorthNotifying, priorityOf, URGENT } from '../../../core/alerts/delivery/events.ts'
+import { dead } from '../../../core/alerts/delivery/outcome.ts'
+import { eventKey, eventOf, loudest, notifiedNow } from '../../../core/alerts/incidents/incident.ts'
+import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { list, spell } from '../../../core/phrase.ts'
 import { addLines, type Work } from '../ledger.ts'
 

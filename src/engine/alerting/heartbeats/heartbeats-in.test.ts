@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
+import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
 import { fingerprintOf } from '../../../core/alerts/fingerprint.ts'
-import { type Expectation, NEVER_SEEN_MS } from '../../../core/alerts/heartbeats/expect.ts'
-import type { AlertUpdate } from '../../../core/alerts/types.ts'
+import { NEVER_SEEN_MS } from '../../../core/alerts/heartbeats/expect.ts'
+import type { Expectation } from '../../../core/alerts/heartbeats/types.ts'
 import { Watch } from './testing/watch.ts'
 
 const MINUTE = 60_000

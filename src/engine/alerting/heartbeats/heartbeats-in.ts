@@ -1,5 +1,5 @@
+import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
 import {
-  type Expectation,
   expected,
   expectedNoMore,
   handedOver,
@@ -7,11 +7,10 @@ import {
   look,
   resumed,
   takeBeat,
-  type Watched,
 } from '../../../core/alerts/heartbeats/expect.ts'
 import { stateOf, statusOf } from '../../../core/alerts/heartbeats/status.ts'
+import type { Expectation, Watched } from '../../../core/alerts/heartbeats/types.ts'
 import { type Matcher, matchedLabels, matchesAll, parseMatcher } from '../../../core/alerts/routing/matchers.ts'
-import type { AlertUpdate } from '../../../core/alerts/types.ts'
 import { type At, elapsedMs } from '../../../core/time.ts'
 import type { AlertStore } from '../../../ports/alert-store.ts'
 import type { AlertAnswer, HeartbeatIn, HeartbeatInStatus, HeartbeatsIn as Port } from '../../../ports/alerting.ts'

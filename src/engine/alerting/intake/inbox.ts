@@ -1,7 +1,7 @@
+import type { AlertUpdate, Incoming } from '../../../core/alert-catalog/types.ts'
 import { isRepeated, withoutOccurrence, withoutSeverity } from '../../../core/alerts/delivery/states.ts'
 import { eventKey } from '../../../core/alerts/incidents/incident.ts'
 import { takeNote, takeReturn, takeUpdate } from '../../../core/alerts/incidents/take-update.ts'
-import type { AlertUpdate, Incoming } from '../../../core/alerts/types.ts'
 import type { InboxRow } from '../../../ports/alert-store.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Work } from '../ledger.ts'

@@ -1,3 +1,4 @@
+import type { AlertSeverity, Incident } from '../../../core/alert-catalog/types.ts'
 import type { NewIncident } from '../../../core/alerts/incidents/incident.ts'
 import type { MuteCause } from '../../../core/alerts/routing/muting.ts'
 import {
@@ -8,7 +9,6 @@ import {
   targetKeys,
 } from '../../../core/alerts/routing/muting.ts'
 import type { Routing } from '../../../core/alerts/routing/routing.ts'
-import type { AlertSeverity, Incident } from '../../../core/alerts/types.ts'
 import type { AlertRows } from '../../../ports/alert-store.ts'
 
 const PAGE = 500

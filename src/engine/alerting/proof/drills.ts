@@ -1,7 +1,7 @@
+import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
 import { canaryMessage } from '../../../core/alerts/delivery/compose.ts'
 import { waitMs } from '../../../core/alerts/delivery/outcome.ts'
 import { nextMinuteMs } from '../../../core/alerts/routing/routing.ts'
-import type { AlertUpdate } from '../../../core/alerts/types.ts'
 import { list } from '../../../core/phrase.ts'
 import type { DrillReport, LegResult } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'

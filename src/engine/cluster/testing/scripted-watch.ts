@@ -1,6 +1,6 @@
-import type { ClusterAction } from '../../../core/cluster/actions.ts'
 import type { GuestLook } from '../../../core/cluster/missed-starts.ts'
 import type { ClusterViews, Section } from '../../../core/cluster/types.ts'
+import type { ClusterAction } from '../../../core/state/features/cluster-actions.ts'
 import type { ApiOutcome, ClusterWatch, TaskEnd } from '../../../ports/cluster.ts'
 
 const REFUSED = { ok: false, code: 'not-supported', sentence: 'The fake does not do that.' } as const

@@ -1,6 +1,6 @@
-import type { ClusterAction } from '../../../core/cluster/actions.ts'
 import { type LabSpec, lab, lrm } from '../../../core/cluster/testing/lab.ts'
 import type { ClusterViews } from '../../../core/cluster/types.ts'
+import type { ClusterAction } from '../../../core/state/features/cluster-actions.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { ApiOutcome, JournalPart } from '../../../ports/cluster.ts'
 import type { WritableCluster } from '../../../ports/write-access.ts'

@@ -1,4 +1,5 @@
-import type { HostState, World } from '../types.ts'
+import type { HostState } from '../machines.ts'
+import type { World } from '../types.ts'
 import { logBoot, logEnd, logStop } from './boot-words.ts'
 import { beginBoot, endBoot, presentBoot, say, sync } from './journal.ts'
 import { closeWatchdog } from './lrm.ts'

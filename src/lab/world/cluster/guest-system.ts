@@ -2,39 +2,10 @@ import { type ActResult, done, refused } from '../actions.ts'
 import type { World } from '../types.ts'
 import { say } from './journal.ts'
 import { stepAt } from './touch.ts'
-import type { Cluster, Guest } from './types.ts'
+import type { Cluster, Guest, GuestSystem } from './types.ts'
 
 const BOOT_MS = 20_000
 export const WATCHDOG_TIMEOUT_S = 30
-
-/** What is installed in a VM. */
-export type GuestSoftware = {
-  /** As the agent reports it: `debian`, `ubuntu`, `almalinux`, `mswindows`. */
-  os: string
-  module: 'loads' | 'blacklisted' | 'missing'
-  feeder: 'systemd' | 'watchdog' | undefined
-  /** `restricted`: it refuses to read files and to run commands. */
-  agent: 'running' | 'restricted' | 'stopped'
-}
-
-/** A VM's QEMU process and the kernel in it. */
-export type GuestSystem = GuestSoftware & {
-  /** The start and the node that the process belongs to. */
-  startedMs: number
-  node: string
-  processes: number
-  boots: number
-  bootedMs: number
-  bootedByWatchdog: boolean
-  /** From a hang until the next boot has finished, nothing in it moves. */
-  frozen?: { readonly sinceMs: number; expiresMs?: number; rebootsMs?: number; upMs?: number }
-  /** QEMU's run state, where it is not `running`. `blocked`: its monitor does not answer. */
-  halted?: 'watchdog' | 'paused' | 'io-error' | 'blocked'
-  /** The `watchdog` setting from the next start on. */
-  pending?: { readonly watchdog: string | undefined }
-  /** Output of the commands that the agent has started, by pid, until it is fetched. */
-  readonly commands: Record<string, { readonly exitcode: number; readonly text: string }>
-}
 
 /** Made when it is first needed, and brought up to date with starts and migrations. */
 export function systemOf(guest: Guest): GuestSystem {

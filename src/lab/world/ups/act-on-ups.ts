@@ -1,5 +1,6 @@
 import { type ActResult, done, refused, type UpsAction, type UpsCommand } from '../actions.ts'
-import type { Ups, World } from '../types.ts'
+import type { Ups } from '../machines.ts'
+import type { World } from '../types.ts'
 import { hasMains, reckonEnd, settle } from './battery.ts'
 import { emptyBattery, followSupply } from './supply.ts'
 

@@ -1,5 +1,6 @@
+import type { Host, Strip, Ups } from '../machines.ts'
 import { enqueue } from '../queue.ts'
-import type { Host, Strip, Ups, World } from '../types.ts'
+import type { World } from '../types.ts'
 
 /** Whether it is fed from mains now. */
 export function hasMains(world: World, ups: Ups): boolean {

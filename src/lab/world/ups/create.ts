@@ -1,5 +1,6 @@
+import type { Ups } from '../machines.ts'
 import type { UpsSpec } from '../spec.ts'
-import type { Ups, World } from '../types.ts'
+import type { World } from '../types.ts'
 
 /** Where the spec of a UPS does not say when its battery is low. */
 export const LOW_PERCENT = 20

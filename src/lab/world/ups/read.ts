@@ -1,4 +1,5 @@
-import type { Ups, World } from '../types.ts'
+import type { Ups } from '../machines.ts'
+import type { World } from '../types.ts'
 import { chargeOf, hasMains } from './battery.ts'
 
 /** Below this a battery is low, whatever its charge. */

@@ -1,6 +1,7 @@
 import { followPower } from '../hosts.ts'
+import type { Cause, Strip, Ups } from '../machines.ts'
 import { resetRelays, restartStrip } from '../strips.ts'
-import type { Cause, Strip, Ups, World } from '../types.ts'
+import type { World } from '../types.ts'
 import { settle } from './battery.ts'
 
 /** Whether a strip has power: from its UPS, or from mains where it has none. */

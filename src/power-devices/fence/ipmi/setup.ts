@@ -1,5 +1,4 @@
-import type { DeviceSetup, FoundDevice, SearchedNetwork } from '../../../ports/device-setup.ts'
-import type { Outcome } from '../../../ports/power-device.ts'
+import type { DeviceSetup, FoundDevice, Outcome, SearchedNetwork } from '../../../ports/power-device.ts'
 import { searchByUdp } from '../../udp-search.ts'
 import { failed } from '../../verified-device.ts'
 

@@ -1,5 +1,5 @@
-import type { Expectation } from '../../../../core/alerts/heartbeats/expect.ts'
-import type { AlertUpdate } from '../../../../core/alerts/types.ts'
+import type { AlertUpdate } from '../../../../core/alert-catalog/types.ts'
+import type { Expectation } from '../../../../core/alerts/heartbeats/types.ts'
 import type { At } from '../../../../core/time.ts'
 import type { AlertRows, AlertStore, Transacted } from '../../../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../../../ports/journal.ts'

@@ -1,0 +1,30 @@
+import type { Configuration } from '../../config/configuration.ts'
+import type { Input, State } from '../../core/state/types.ts'
+import type { AlertStore } from '../../ports/alert-store.ts'
+import type { AlertingStatus } from '../../ports/alerting.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { StoredEvent } from '../../ports/daemon.ts'
+import type { ServiceJournal } from '../../ports/journal.ts'
+import type { JournalTails } from '../../ports/journal-tails.ts'
+import type { Gate } from '../../ports/pair.ts'
+import type { PatchRuns } from '../../ports/patching.ts'
+import type { Clients } from './clients.ts'
+
+export type ClusterServiceParts = {
+  readonly clock: Clock
+  readonly configuration: Configuration
+  readonly tails: JournalTails
+  readonly clients: Clients
+  /** Missing on an instance that runs alone. */
+  readonly gate?: Gate
+  /** Where the small durable records are. */
+  readonly store: Pick<AlertStore, 'transact'>
+  readonly alerting: () => AlertingStatus
+  readonly feed: (input: Input) => void
+  readonly write: ServiceJournal['write']
+  readonly state: () => State
+  readonly patchRuns: () => PatchRuns
+  /** Events from then on, oldest first. */
+  readonly eventsSince: (wallMs: number) => readonly StoredEvent[]
+  readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
+}

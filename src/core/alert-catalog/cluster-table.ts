@@ -1,0 +1,285 @@
+import type { About, OwnAlert } from './own-types.ts'
+import type { Labels } from './types.ts'
+
+const SECOND = 1_000
+const MINUTE = 60 * SECOND
+const HOUR = 60 * MINUTE
+
+/** Alerts about a Proxmox cluster, as its own nodes report it. src/core/cluster/conditions/ says when each holds. */
+export const CLUSTER_ALERTS = {
+  PveNodeOffline: {
+    severity: 'critical',
+    about: 'node',
+    kind: 'observed',
+    means:
+      'The quorate nodes report that a node is offline. One that is rebooted on purpose has ten minutes, one that was shut down an hour.',
+    forMs: MINUTE,
+    keepFiringMs: MINUTE,
+  },
+  PveQuorumLost: {
+    severity: 'critical',
+    about: 'node',
+    kind: 'observed',
+    means: 'A node, or the whole cluster, has lost quorum: with HA active it will be reset by its watchdog.',
+    forMs: 15 * SECOND,
+    keepFiringMs: MINUTE,
+  },
+  PveMarginZero: {
+    severity: 'warning',
+    about: 'cluster',
+    kind: 'observed',
+    means: 'The cluster has lost votes and will lose quorum if it loses one more.',
+    forMs: 2 * MINUTE,
+    keepFiringMs: MINUTE,
+  },
+  PveQDeviceDown: {
+    severity: 'warning',
+    about: 'cluster',
+    kind: 'observed',
+    means: 'The QDevice is not voting. The cluster still says that it is quorate, with a smaller margin.',
+    forMs: MINUTE,
+    keepFiringMs: MINUTE,
+  },
+  PveVotesMissing: {
+    severity: 'warning',
+    about: 'cluster',
+    kind: 'observed',
+    means: 'Votes have been missing for a quarter of an hour: of nodes that are away, or of the QDevice.',
+    forMs: 15 * MINUTE,
+    keepFiringMs: MINUTE,
+  },
+  PveViewsDisagree: {
+    severity: 'warning',
+    about: 'cluster',
+    kind: 'observed',
+    means: 'The nodes do not agree on who is a member, on quorum, or on the version of corosync.conf.',
+    forMs: MINUTE,
+    keepFiringMs: MINUTE,
+  },
+  PveViewStale: {
+    severity: 'warning',
+    about: 'node',
+    kind: 'observed',
+    means:
+      'An online node, or every node, is not reporting its view of the cluster: guards block whatever depends on that view.',
+    forMs: 3 * MINUTE,
+    keepFiringMs: MINUTE,
+  },
+  PveStorageFull: {
+    severity: 'warning',
+    about: 'storage',
+    kind: 'observed',
+    means: 'A storage is more than 90 % full.',
+    forMs: 5 * MINUTE,
+    keepFiringMs: 5 * MINUTE,
+  },
+  PveStorageInactive: {
+    severity: 'critical',
+    about: 'storage',
+    kind: 'observed',
+    means: 'A storage that is enabled is not active, and its node has been up for ten minutes.',
+    forMs: 2 * MINUTE,
+    keepFiringMs: MINUTE,
+  },
+  PveBackupFailed: {
+    severity: 'warning',
+    about: 'guest-or-node',
+    kind: 'observed',
+    means: 'The last backup of a guest, or of the guests of a node, failed.',
+    forMs: 0,
+    keepFiringMs: 0,
+  },
+  PveGuestNotBackedUp: {
+    severity: 'warning',
+    about: 'guest',
+    kind: 'observed',
+    means:
+      'A guest is in no backup job that is enabled, or there is no such job at all. Templates, guests that a job leaves out by name and those tagged `no-alert` are exempt.',
+    forMs: HOUR,
+    keepFiringMs: 0,
+  },
+  PveReplicationFailed: {
+    severity: 'warning',
+    about: 'job',
+    kind: 'observed',
+    means: 'A replication job failed when it last ran.',
+    forMs: 5 * MINUTE,
+    keepFiringMs: 0,
+  },
+  PveReplicationStale: {
+    severity: 'warning',
+    about: 'job',
+    kind: 'observed',
+    means: 'The last successful replication is older than three of its intervals.',
+    forMs: 5 * MINUTE,
+    keepFiringMs: 0,
+  },
+  PveGuestDown: {
+    severity: 'critical',
+    about: 'guest',
+    kind: 'observed',
+    means:
+      'A guest that is meant to run, by onboot or by HA, is stopped. Tags `no-alert` and `maintenance` silence it.',
+    forMs: 3 * MINUTE,
+    keepFiringMs: MINUTE,
+  },
+  PveGuestMaintenanceTagStale: {
+    severity: 'warning',
+    about: 'guest',
+    kind: 'observed',
+    means: 'A guest has carried the tag `maintenance` for a day: nobody is notified if it goes down.',
+    forMs: 24 * HOUR,
+    keepFiringMs: 0,
+  },
+  PveGuestNotStarted: {
+    severity: 'critical',
+    about: 'node',
+    kind: 'observed',
+    means: 'Guests that are set to start with their node have not run since it booted.',
+    forMs: MINUTE,
+    keepFiringMs: 0,
+  },
+  PveGuestLockStuck: {
+    severity: 'warning',
+    about: 'guest',
+    kind: 'observed',
+    means: 'A guest has been locked for half an hour and no task runs on it: it can be neither started nor backed up.',
+    forMs: 30 * MINUTE,
+    keepFiringMs: 0,
+  },
+  PveHaError: {
+    severity: 'critical',
+    about: 'guest',
+    kind: 'observed',
+    means: 'HA has given up on a service: it will not manage it until an operator intervenes.',
+    forMs: MINUTE,
+    keepFiringMs: 0,
+  },
+  PveHaFence: {
+    severity: 'critical',
+    about: 'node',
+    kind: 'observed',
+    means: 'HA is fencing a node: its services start elsewhere once it is known to be dead.',
+    forMs: 0,
+    keepFiringMs: 0,
+  },
+  PveFenceCountdown: {
+    severity: 'critical',
+    about: 'node',
+    kind: 'observed',
+    means: 'According to its journal, a node is about to be reset by its watchdog.',
+    forMs: 0,
+    keepFiringMs: 0,
+  },
+  PveNodeRebooted: {
+    severity: 'critical',
+    about: 'node',
+    kind: 'observed',
+    means: 'A node has rebooted unexpectedly. The alert says why, and ends by itself.',
+    forMs: 0,
+    keepFiringMs: 0,
+    everyTime: true,
+  },
+  PveRebootRequired: {
+    severity: 'info',
+    about: 'node',
+    kind: 'observed',
+    means: 'A newer kernel is installed than the running one.',
+    forMs: HOUR,
+    keepFiringMs: 0,
+  },
+  PveUpdatesPending: {
+    severity: 'info',
+    about: 'node',
+    kind: 'observed',
+    means: 'Packages of a node can be updated.',
+    forMs: HOUR,
+    keepFiringMs: 0,
+  },
+  PveTimeSkew: {
+    severity: 'warning',
+    about: 'node',
+    kind: 'observed',
+    means: 'The clock of a node differs from those of the others.',
+    forMs: 5 * MINUTE,
+    keepFiringMs: 5 * MINUTE,
+  },
+  PveCertificateExpiring: {
+    severity: 'warning',
+    about: 'node',
+    kind: 'observed',
+    means: 'A certificate of a node expires within 12 days, although Proxmox renews its own two weeks before.',
+    forMs: 0,
+    keepFiringMs: 0,
+  },
+  PveApiUnreadable: {
+    severity: 'warning',
+    about: 'node',
+    kind: 'observed',
+    means: 'A node rejects the API token or denies access to some data, or something else answers in its place.',
+    forMs: 2 * MINUTE,
+    keepFiringMs: MINUTE,
+  },
+} as const satisfies Record<string, OwnAlert>
+
+export type ClusterAlert = keyof typeof CLUSTER_ALERTS
+
+/** The one-line summary of each. `what` is `pve1 in cluster home`, or `cluster home` for the cluster as a whole. */
+const SUMMARIES: Record<ClusterAlert, (what: string, parts: { name: string; cluster: string }) => string> = {
+  PveNodeOffline: (_what, { name, cluster }) => `${name || 'A node'} is offline in cluster ${cluster}`,
+  PveQuorumLost: (what) => `${what} has lost quorum`,
+  PveMarginZero: (what) => `${what} cannot lose another vote`,
+  PveQDeviceDown: (what) => `The QDevice of ${what} is not voting`,
+  PveVotesMissing: (what) => `Votes are missing in ${what}`,
+  PveViewsDisagree: (what) => `The nodes of ${what} disagree about its state`,
+  PveViewStale: (what) => `${what} is not reporting its status`,
+  PveStorageFull: (what) => `Storage ${what} is nearly full`,
+  PveStorageInactive: (what) => `Storage ${what} is not active`,
+  PveBackupFailed: (what) => `The last backup of ${what} failed`,
+  PveGuestNotBackedUp: (what) => `${what} is not backed up`,
+  PveReplicationFailed: (what) => `Replication job ${what} is failing`,
+  PveReplicationStale: (what) => `Replication job ${what} is overdue`,
+  PveGuestDown: (what) => `${what} is down but should be running`,
+  PveGuestMaintenanceTagStale: (what) => `${what} has been tagged maintenance for a day`,
+  PveGuestNotStarted: (what) => `Guests did not start when ${what} booted`,
+  PveGuestLockStuck: (what) => `${what} is locked with no task running`,
+  PveHaError: (what) => `HA has given up on ${what}`,
+  PveHaFence: (what) => `HA is fencing ${what}`,
+  PveFenceCountdown: (what) => `${what} is about to be reset by its watchdog`,
+  PveNodeRebooted: (what) => `${what} has rebooted unexpectedly`,
+  PveRebootRequired: (what) => `${what} needs a reboot for its new kernel`,
+  PveUpdatesPending: (what) => `${what} has updates to install`,
+  PveTimeSkew: (what) => `The clock of ${what} is out of sync`,
+  PveCertificateExpiring: (what) => `A certificate of ${what} expires soon`,
+  PveApiUnreadable: (what) => `The API of ${what} cannot be read in full`,
+}
+
+/** `subject` is `CLUSTER`, or `CLUSTER/` and a name within it, such as `home/qemu/100`. */
+export function clusterSummary(alert: ClusterAlert, subject: string): string {
+  const [cluster = '', ...rest] = subject.split('/')
+  const name = rest.join('/')
+  const what = name === '' ? `cluster ${cluster}` : `${name} in cluster ${cluster}`
+  const summary = SUMMARIES[alert](what, { name, cluster })
+  return name === '' ? summary.replace(/^cluster /, 'Cluster ') : summary
+}
+
+/** Of `home/pve1`, `home/qemu/100`, `home/pve1/local`, of a shared storage `home/nfs`; of `home` the cluster alone. */
+export function clusterLabels(about: About, subject: string): Labels {
+  const [cluster = '', ...rest] = subject.split('/')
+  const within = rest.join('/')
+  if (within === '') return { cluster }
+  switch (about) {
+    case 'guest':
+      return { cluster, guest: within }
+    case 'guest-or-node':
+      return /^(?:qemu|lxc)\//.test(within) ? { cluster, guest: within } : { cluster, node: within }
+    case 'storage':
+      return rest.length > 1
+        ? { cluster, node: rest[0] ?? '', storage: rest.slice(1).join('/') }
+        : { cluster, storage: within }
+    case 'job':
+      return { cluster, job: within }
+    default:
+      return { cluster, node: within }
+  }
+}

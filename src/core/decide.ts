@@ -1,0 +1,139 @@
+import { announce } from './alerts/own/announce.ts'
+import { freshOf, observeProbed, observeRound, voidAfterGap } from './evidence/observe.ts'
+import { advanceOperations } from './operations/advance.ts'
+import { observeForOperations } from './operations/mapping.ts'
+import { takeResult } from './operations/results.ts'
+import { takeOrder } from './orders/take-order.ts'
+import { count } from './phrase.ts'
+import { arbitrate } from './power/arbiter.ts'
+import { reportOutletDoubts } from './power/outlet-doubts.ts'
+import { observeDevice, observeDeviceFailure } from './power/outlets.ts'
+import { expireRequests } from './power/requests.ts'
+import { recover } from './recovery/recover.ts'
+import { prepareToStop, takeBreadcrumbs, takeOver } from './restart.ts'
+import { Draft } from './state/draft.ts'
+import { feedsOf, metaOf, roundOf } from './state/initial.ts'
+import type { Decision, Feeds, Input, State } from './state/types.ts'
+import type { At } from './time.ts'
+import { takeReadings } from './ups/battery/units.ts'
+import { stepPower } from './ups/step.ts'
+
+/** A part of deciding that is handed in, so that its code is loaded only where it is configured. */
+export type Slice = (draft: Draft, input: Input) => void
+
+/**
+ * The whole of deciding: what changes, what is reported, and what to do after the commit. Synchronous and deterministic.
+ * The slices run in a fixed order, each seeing what those before it have changed.
+ */
+export function decide(state: State, input: Input, now: At, stepUpdates?: Slice): Decision {
+  const draft = new Draft(state, now)
+  if (input.kind !== 'started') voidAfterGap(draft)
+  observe(draft, input)
+  if (!roundOf(draft.state).stopping) stepPower(draft, input)
+  stepUpdates?.(draft, input)
+  expireRequests(draft)
+  if (!roundOf(draft.state).stopping) {
+    recover(draft)
+    arbitrate(draft)
+  }
+  advanceOperations(draft, state.intents)
+  announce(draft, state, input)
+  return draft.decision()
+}
+
+/** Takes an input in. An instance that does not lead goes no further than this. */
+export function observe(draft: Draft, input: Input): void {
+  switch (input.kind) {
+    case 'started':
+      return takeOver(draft, input)
+    case 'marks-found':
+      return takeBreadcrumbs(draft, input.breadcrumbs)
+    case 'configured':
+      return configured(draft, input.moved ?? [])
+    case 'round': {
+      const answers = Map.groupBy(freshOf(draft, input.evidence), ({ host }) => host)
+      observeRound(draft, input.round, answers)
+      return observeForOperations(draft, answers)
+    }
+    case 'probed': {
+      const byHost = Map.groupBy(freshOf(draft, input.evidence), ({ host }) => host)
+      observeProbed(draft, byHost)
+      return observeForOperations(draft, byHost)
+    }
+    case 'device-read':
+      return observeDevice(draft, input)
+    case 'device-failed':
+      return observeDeviceFailure(draft, input.device, input.code, input.sentence)
+    case 'devices-looked-at':
+      for (const look of input.looks) observe(draft, look)
+      return
+    case 'command-result':
+      return takeResult(draft, input.command, input.result)
+    case 'operator':
+      return takeOrder(draft, input.order)
+    case 'fed':
+      return takeFeeds(draft, input.feeds)
+    case 'ups-read':
+      return takeReadings(draft, input.readings)
+    case 'power-site':
+      return draft.put('powerSites', input.site.cluster, input.site)
+    case 'service-changes':
+      for (const { collection, key, value } of input.changes) draft.put(collection, key, value)
+      return
+    case 'store':
+      return observeStore(draft, input.ok, input.sentence)
+    case 'noted':
+      return draft.report(input.code, input.sentence, {
+        host: input.host,
+        guest: input.guest,
+        severity: input.severity,
+      })
+    case 'stopping':
+      return prepareToStop(draft)
+    // Only alerts are made of it.
+    case 'observed':
+    // Taken by the plans for updates and power failures.
+    case 'update-order':
+    case 'update-sight':
+    case 'action-result':
+    // Taken by `decidePaired`.
+    case 'pair':
+    case 'wake':
+      return
+  }
+}
+
+/** How large a cluster is outlasts a restart: while its only node is dead, nobody else could say that it has no other. */
+function takeFeeds(draft: Draft, feeds: Feeds): void {
+  const before = feedsOf(draft.state).peers
+  const dated = Object.entries(feeds.peers).map(([cluster, view]) => {
+    if (view.storageTrouble === undefined) return [cluster, view]
+    return [cluster, { ...view, storageTroubleSince: before[cluster]?.storageTroubleSince ?? draft.now }]
+  })
+  draft.put('feeds', 'feeds', { ...feeds, peers: Object.fromEntries(dated), key: 'feeds' })
+  const { clusterSizes = {} } = metaOf(draft.state)
+  const sizes = Object.entries(feeds.peers).flatMap(([cluster, { size }]) =>
+    size === undefined ? [] : [[cluster, size]],
+  )
+  if (sizes.some(([cluster = '', size]) => clusterSizes[cluster] !== size)) {
+    draft.putMeta({ clusterSizes: { ...clusterSizes, ...Object.fromEntries(sizes) } })
+  }
+}
+
+/** The engine has put the new policy into the state; what was seen of hosts that are gone or moved is forgotten. */
+function configured(draft: Draft, moved: readonly string[]): void {
+  const names = new Set(draft.state.policy.hosts.map(({ name }) => name))
+  for (const host of Object.keys(draft.state.hostsNow)) if (!names.has(host)) draft.put('hostsNow', host, undefined)
+  for (const host of moved) draft.put('hostsNow', host, undefined)
+  draft.report(
+    'configuration-loaded',
+    `The configuration is in force: ${count(names.size, 'host')}, mode ${draft.state.policy.mode}.`,
+  )
+  reportOutletDoubts(draft)
+}
+
+function observeStore(draft: Draft, ok: boolean, sentence: string): void {
+  if (roundOf(draft.state).storeOk === ok) return
+  draft.putRound({ storeOk: ok })
+  draft.report(ok ? 'store-recovered' : 'store-unavailable', sentence)
+}

@@ -1,0 +1,182 @@
+import { whyUnmatched } from '../cluster/matching.ts'
+import { list, spell } from '../phrase.ts'
+import { knownOffIn } from '../power/known-off.ts'
+import type { Purpose } from '../state/features/power.ts'
+import { feedsOf, metaOf } from '../state/initial.ts'
+import { NO_NODE } from '../state/policy.ts'
+import { policyIndex } from '../state/policy-index.ts'
+import type { Elsewhere, PeersView } from '../state/types.ts'
+import { elapsedMs } from '../time.ts'
+import { type Guard, RECOVERY, type Situation } from './guard.ts'
+
+/** A view of the cluster older than this says nothing about now. */
+export const VIEW_FRESH_MS = 60_000
+
+/**
+ * What a cut would disturb in a cluster. The power failure plan switches only what it has verified off, and its
+ * nodes come back to a cluster that is torn because they are away.
+ */
+const OF_LIVING: readonly Purpose[] = ['recovery', 'update']
+
+/** Guards about what the cluster's own members say. They rest where Proxmox is not configured. */
+export const clusterGuards: readonly Guard[] = [
+  { code: 'peers-unknown', purposes: ['recovery', 'update'], check: peersUnknown },
+  // The power failure plan needs no view of the cluster, but `peers-see-it` could never hold for an unmatched host.
+  { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => whyUnmatched(state, host.name) },
+  { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: whenHeard(peersSeeIt) },
+  { code: 'split-brain-risk', purposes: OF_LIVING, check: whenHeard((view) => view.viewsDisagree) },
+  {
+    code: 'ha-transition',
+    purposes: OF_LIVING,
+    check: whenQuorate((view, { host }) =>
+      view.haBusy !== undefined && !view.fencedNodes.includes(host.name) ? view.haBusy : undefined,
+    ),
+  },
+  {
+    code: 'quorum-cost',
+    purposes: OF_LIVING,
+    check: whenQuorate((view, { host }) =>
+      // A node that no other sees has no vote among them to lose.
+      view.costsQuorum.includes(host.name) && view.words?.[host.name]?.seenBy.length !== 0
+        ? `${host.name} may still vote, and without it the rest would lose quorum.`
+        : undefined,
+    ),
+  },
+  { code: 'storage-hold', purposes: RECOVERY, check: whenQuorate(storageHold) },
+  { code: 'task-running', purposes: OF_LIVING, check: whenKnown((view, { host }) => view.tasks[host.name]) },
+  {
+    code: 'rebooting',
+    purposes: RECOVERY,
+    check: whenKnown((view, { host, now }) => {
+      const stop = view.cleanStops[host.name]
+      if (stop?.kind !== 'rebooting') return undefined
+      const leftMs = host.bootGraceMs - elapsedMs(stop.at, now)
+      return leftMs > 0 ? `${host.name} is rebooting; ${spell(leftMs)} of its boot grace are left.` : undefined
+    }),
+  },
+  {
+    code: 'shut-down',
+    purposes: RECOVERY,
+    check: whenKnown((view, { host }) =>
+      view.cleanStops[host.name]?.kind === 'shut-down' ? `${host.name} was shut down cleanly.` : undefined,
+    ),
+  },
+  {
+    code: 'maintenance',
+    purposes: RECOVERY,
+    check: whenKnown((view, { host }) =>
+      view.inMaintenance.includes(host.name) ? `${host.name} is in maintenance mode in Proxmox.` : undefined,
+    ),
+  },
+]
+
+type Ask = (view: PeersView, situation: Situation) => string | undefined
+
+/**
+ * What can be said of a host by its cluster. `alone`: it has no other nodes, so that nobody could say more than it said
+ * itself. `unheard`: others may know better and cannot be heard, or cannot be believed.
+ */
+type Hearing =
+  | { readonly from: 'nobody' }
+  | { readonly from: 'alone'; readonly view: PeersView | undefined }
+  | { readonly from: 'unheard'; readonly sentence: string }
+  | { readonly from: 'peers'; readonly view: PeersView; readonly quorate: boolean }
+
+function hear(situation: Situation): Hearing {
+  const { state, host, now } = situation
+  if (host.node === NO_NODE) return { from: 'nobody' }
+  const unmatched = whyUnmatched(state, host.name)
+  if (unmatched !== undefined) return { from: 'unheard', sentence: unmatched }
+  const { peers, peersConfigured } = feedsOf(state)
+  const view = peers[host.cluster]
+  if (view === undefined) {
+    if (!peersConfigured.includes(host.cluster)) return { from: 'nobody' }
+    if (isAlone(situation)) return { from: 'alone', view }
+    return { from: 'unheard', sentence: 'Proxmox is configured, but no node has reported its view yet.' }
+  }
+  // A machine that is not a node of the cluster has no peers in it.
+  if (!view.nodes.includes(host.name)) return { from: 'nobody' }
+  if (view.size === 1) return { from: 'alone', view }
+  const word = view.words?.[host.name] ?? { at: view.at, quorate: view.quorate, seenBy: [] }
+  const ageMs = word.at === undefined ? undefined : elapsedMs(word.at, now)
+  if (ageMs === undefined) return { from: 'unheard', sentence: `No other node of ${host.name}’s cluster answers.` }
+  if (!word.quorate && word.elsewhere === undefined) {
+    return { from: 'unheard', sentence: 'No quorate node reports what the peers see.' }
+  }
+  if (ageMs > VIEW_FRESH_MS)
+    return { from: 'unheard', sentence: `The last view of the cluster is ${spell(ageMs)} old.` }
+  const rivals = word.elsewhere === undefined ? undefined : quorumElsewhere(situation, word.elsewhere)
+  if (rivals === undefined) return { from: 'peers', view, quorate: word.quorate }
+  const sentence = `No quorate node reports what the peers see: those that answer may be cut off from ${rivals}, which could have quorum without them.`
+  return { from: 'unheard', sentence }
+}
+
+/** Nobody has ever reported other nodes, neither now nor to an earlier process, and the configuration knows none. */
+function isAlone({ state, host: { cluster } }: Situation): boolean {
+  const size = metaOf(state).clusterSizes?.[cluster]
+  if (size !== undefined) return size === 1
+  return policyIndex(state.policy).clusters.get(cluster)?.length === 1 && feedsOf(state).peersAsked?.[cluster] === 1
+}
+
+/** Those that together could have quorum although nobody who answers sees them; undefined where they cannot. */
+function quorumElsewhere({ state, host }: Situation, elsewhere: Elsewhere): string | undefined {
+  const { neededVotes, hosts, awayBefore, others } = elsewhere
+  const isKnownOff = knownOffIn(state)
+  const isOff = (name: string) => {
+    const other = policyIndex(state.policy).host(name)
+    if (name === host.name || other === undefined || state.hostsNow[name]?.verdict === 'up') return false
+    return awayBefore.includes(name) || isKnownOff(other)
+  }
+  const voters = [...Object.entries(hosts).filter(([name]) => !isOff(name)), ...Object.entries(others)]
+  const votes = voters.reduce((sum, [, each]) => sum + each, 0)
+  return votes < neededVotes ? undefined : list(voters.map(([name]) => name))
+}
+
+function peersUnknown(situation: Situation): string | undefined {
+  const hearing = hear(situation)
+  return hearing.from === 'unheard' ? hearing.sentence : undefined
+}
+
+function peersSeeIt({ words, members }: PeersView, { host }: Situation): string | undefined {
+  const seen = words?.[host.name]?.seenBy.length ?? (members.includes(host.name) ? 1 : 0)
+  return seen > 0 ? `The other nodes still see ${host.name} as a member.` : undefined
+}
+
+/**
+ * A dead host may hang from a storage that is gone. One that was gone only after the host had stopped responding went
+ * with it: it is served by the host, or by disks in it, and nothing but its return brings that back.
+ */
+function storageHold({ storageTrouble, storageTroubleSince }: PeersView, { hostNow }: Situation): string | undefined {
+  const life = hostNow?.lastLifeAt
+  const wentWithIt =
+    hostNow?.verdict === 'down' &&
+    life !== undefined &&
+    storageTroubleSince !== undefined &&
+    elapsedMs(life, storageTroubleSince) > 0
+  return wentWithIt ? undefined : storageTrouble
+}
+
+/** Asks where other nodes are heard; whether they are is the matter of `peers-unknown`. */
+function whenHeard(ask: Ask): Guard['check'] {
+  return (situation) => {
+    const hearing = hear(situation)
+    return hearing.from === 'peers' ? ask(hearing.view, situation) : undefined
+  }
+}
+
+/** About what only nodes with quorum do: without it HA moves nothing, and nothing is lost by another node. */
+function whenQuorate(ask: Ask): Guard['check'] {
+  return (situation) => {
+    const hearing = hear(situation)
+    return hearing.from === 'peers' && hearing.quorate ? ask(hearing.view, situation) : undefined
+  }
+}
+
+/** About what the host said itself before it stopped responding: of one that is alone that counts, too. */
+function whenKnown(ask: Ask): Guard['check'] {
+  return (situation) => {
+    const hearing = hear(situation)
+    if (hearing.from !== 'peers' && hearing.from !== 'alone') return undefined
+    return hearing.view === undefined ? undefined : ask(hearing.view, situation)
+  }
+}

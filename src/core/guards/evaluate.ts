@@ -1,0 +1,109 @@
+import { holdsOn, type SwitchPurpose } from '../actions/holds.ts'
+import { GUARDS, type GuardCode, type Hold } from '../codes.ts'
+import type { PowerOperation, Purpose } from '../state/features/power.ts'
+import { recordOf } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import type { State } from '../state/types.ts'
+import type { At } from '../time.ts'
+import { clusterGuards } from './cluster.ts'
+import type { Guard, Situation, UnresponsiveHosts } from './guard.ts'
+import { instanceGuards } from './instances.ts'
+import { lifeGuards } from './life.ts'
+import { orderGuards } from './orders.ts'
+import { powerGuards } from './power.ts'
+import { stormGuards, unresponsiveHosts } from './storm.ts'
+
+/** All guards of a single instance, in the order in which they are reported. */
+export const ALL_GUARDS: readonly Guard[] = [
+  ...lifeGuards,
+  ...stormGuards,
+  ...clusterGuards,
+  ...powerGuards,
+  ...orderGuards,
+]
+
+const PAIR_GUARDS = [...instanceGuards, ...ALL_GUARDS]
+const PAIR_CODES = Object.keys(GUARDS) as GuardCode[]
+/** The codes that apply to a single instance. */
+export const CODES = PAIR_CODES.filter(
+  (code) => code !== 'not-leader' && !instanceGuards.some((guard) => guard.code === code),
+)
+
+/** The row of each purpose in the table of holds. */
+const ROWS: Readonly<Record<Purpose, SwitchPurpose>> = {
+  operator: 'switch-operator',
+  maintenance: 'switch-operator',
+  ups: 'switch-ups',
+  update: 'switch-update',
+  recovery: 'switch-recovery',
+}
+
+const isPaired = (state: State) => state.roundNow.now?.pair !== undefined
+const guardsIn = (state: State) => (isPaired(state) ? PAIR_GUARDS : ALL_GUARDS)
+
+/** The guards and holds that refuse to begin cutting the power of `host` for `purpose`; none where it may begin. */
+export function refusalsFor(
+  state: State,
+  host: HostPolicy,
+  purpose: Purpose,
+  now: At,
+  self?: PowerOperation,
+  unresponsive = unresponsiveHosts(state),
+): Hold<GuardCode>[] {
+  const found = holdsIn(situationOf(state, host, purpose, now, self, unresponsive))
+  return found.filter((hold, index) => found.findIndex(({ code }) => code === hold.code) === index)
+}
+
+function holdsIn(situation: Situation, skipped?: GuardCode): Hold<GuardCode>[] {
+  const { state, host, purpose, now } = situation
+  const holds: Hold<GuardCode>[] = []
+  for (const { code, purposes, check } of guardsIn(state)) {
+    const sentence = code !== skipped && purposes.includes(purpose) ? check(situation) : undefined
+    if (sentence !== undefined) holds.push({ code, sentence })
+  }
+  return holds.concat(holdsOn(state, ROWS[purpose], { host: host.name }, now))
+}
+
+/** Every guard's word, also of those that do not hold: for explaining. */
+export function wordOfEveryGuard(
+  state: State,
+  host: HostPolicy,
+  purpose: Purpose,
+  now: At,
+  self?: PowerOperation,
+  unresponsive = unresponsiveHosts(state),
+): { code: GuardCode; holds: boolean; sentence: string }[] {
+  const refused = new Map(
+    refusalsFor(state, host, purpose, now, self, unresponsive).map(({ code, sentence }) => [code, sentence]),
+  )
+  return (isPaired(state) ? PAIR_CODES : CODES).map((code) => ({
+    code,
+    holds: refused.has(code),
+    sentence: refused.get(code) ?? GUARDS[code],
+  }))
+}
+
+function situationOf(
+  state: State,
+  host: HostPolicy,
+  purpose: Purpose,
+  now: At,
+  self: PowerOperation | undefined,
+  unresponsive: UnresponsiveHosts,
+): Situation {
+  return {
+    state,
+    now,
+    host,
+    hostNow: state.hostsNow[host.name],
+    record: recordOf(state, host.name),
+    purpose,
+    unresponsive,
+    isHeldAnyway: (other) => isHeldAnyway(situationOf(state, other, purpose, now, undefined, unresponsive)),
+    self,
+  }
+}
+
+function isHeldAnyway(situation: Situation): boolean {
+  return holdsIn(situation, 'storm').some(({ code }) => code !== 'dry-run')
+}

@@ -1,0 +1,61 @@
+import { count, list, spell } from '../phrase.ts'
+import type { PairNow, Sighting } from '../state/features/pair.ts'
+import { AUTOMATIC, outletKey } from '../state/features/power.ts'
+import { metaOf, roundOf } from '../state/initial.ts'
+import { allOutlets } from '../state/policy-index.ts'
+import { elapsedMs, reached } from '../time.ts'
+import type { Guard, Situation } from './guard.ts'
+import { EVERYONE } from './guard.ts'
+
+/** Guards about the other instances. They are asked only where `pair` is configured. */
+export const instanceGuards: readonly Guard[] = [
+  { code: 'former-leader', purposes: EVERYONE, check: formerLeader },
+  { code: 'seen-elsewhere', purposes: AUTOMATIC, check: seenElsewhere },
+  { code: 'alone', purposes: ['recovery', 'update'], check: alone },
+]
+
+function formerLeader({ state, host, self, now }: Situation): string | undefined {
+  const { inheritedDebts = {} } = metaOf(state)
+  for (const key of allOutlets(host).map(outletKey)) {
+    const debt = inheritedDebts[key]
+    if (debt === undefined) continue
+    // An outlet that reads on may have been off and on again since.
+    if (self?.id === debt.operation && self.kind === 'cycle') {
+      return `The former leader may already have cycled outlet ${key}: its OFF is not repeated.`
+    }
+    if (reached(debt.until, now)) continue
+    return `The former leader may still turn outlet ${key} on; no OFF begins there for ${spell(elapsedMs(now, debt.until))}.`
+  }
+  return undefined
+}
+
+function seenElsewhere({ state, host, purpose }: Situation): string | undefined {
+  const lives = (seen: Sighting | undefined) => {
+    // The power failure plan has just shut the host down itself, and verdicts lag by some rounds.
+    if (purpose === 'ups') return seen?.answerMs !== undefined
+    // A reboot that hangs may leave the kernel answering.
+    if (purpose === 'update') return seen?.verdict === 'up'
+    return seen?.verdict === 'up' || (seen?.verdict === 'wedged' && host.onWedged !== 'cycle')
+  }
+  const names = Object.entries(roundOf(state).pair?.vantages ?? {}).flatMap(([name, hosts]) =>
+    lives(hosts[host.name]) ? [name] : [],
+  )
+  return names.length === 0 ? undefined : `${host.name} is still alive as seen from ${list(names)}.`
+}
+
+/** How many other instances have a fresh verdict on a host. */
+export function witnessesOf({ vantages }: PairNow, host: string): number {
+  return Object.values(vantages).filter((hosts) => hosts[host] !== undefined).length
+}
+
+function alone({ state, host, now }: Situation): string | undefined {
+  const { pair } = roundOf(state)
+  if (pair === undefined) return undefined
+  const { witnesses, aloneForMs, whenAlone } = pair.policy
+  const asked = witnessesOf(pair, host.name)
+  if (asked >= witnesses) return undefined
+  const lacking = `${count(witnesses, 'other instance')} must probe ${host.name}, and ${asked === 0 ? 'none' : `only ${asked}`} can`
+  if (whenAlone === 'hold') return `${lacking}.`
+  const leftMs = aloneForMs - elapsedMs(pair.aloneSince?.[host.name] ?? now, now)
+  return leftMs > 0 ? `${lacking}; the leader decides alone in ${spell(leftMs)}.` : undefined
+}

@@ -1,0 +1,104 @@
+import { list, spell } from '../phrase.ts'
+import { powerReturns } from '../queries/power-returns.ts'
+import { roundOf } from '../state/initial.ts'
+import { sinceMs, sinceStartMs } from '../state/since.ts'
+import { type At, elapsedMs, reached } from '../time.ts'
+import { type Guard, RECOVERY, type Situation } from './guard.ts'
+
+/** Guards about what was seen of the host itself, and whether the watchdog has a network at all. */
+export const lifeGuards: readonly Guard[] = [
+  { code: 'host-alive', purposes: ['recovery', 'ups'], check: hostAlive },
+  { code: 'evidence-missing', purposes: ['recovery', 'update'], check: evidenceMissing },
+  { code: 'wedged', purposes: RECOVERY, check: wedged },
+  { code: 'self-isolated', purposes: ['recovery', 'update'], check: selfIsolated },
+  { code: 'startup-grace', purposes: ['recovery', 'update'], check: startupGrace },
+  { code: 'boot-grace', purposes: RECOVERY, check: bootGrace },
+  { code: 'boot-grace', purposes: RECOVERY, check: bootsAfterBlackout },
+  { code: 'network-rescue', purposes: RECOVERY, check: networkRescue },
+]
+
+function hostAlive({ state, now, host, hostNow }: Situation): string | undefined {
+  const life = lastLifeOf(host, hostNow)
+  if (life === undefined) return undefined
+  const { intervalMs, failureThreshold } = state.policy
+  const ms = elapsedMs(life, now)
+  if (ms > (failureThreshold - 0.5) * intervalMs) return undefined
+  return `${host.name} answered ${spell(ms)} ago.`
+}
+
+function lastLifeOf(host: Situation['host'], hostNow: Situation['hostNow']): At | undefined {
+  const lastLife = host.onWedged === 'cycle' ? hostNow?.lastUserlandLifeAt : hostNow?.lastLifeAt
+  return hasUserland(host) ? lastLife : hostNow?.lastLifeAt
+}
+
+function hasUserland(host: Situation['host']): boolean {
+  return host.channels.some(({ proves }) => proves === 'userland')
+}
+
+/** Silence must be fresh, from every probe that could prove life, and counted up to the threshold. */
+function evidenceMissing({ state, now, host, hostNow }: Situation): string | undefined {
+  const { intervalMs, failureThreshold } = state.policy
+  for (const { name, proves } of host.channels) {
+    if (proves === 'none') continue
+    const latest = hostNow?.latest[name]
+    if (latest === undefined) return `There is no result from the probe ${name} yet.`
+    if (latest.says === 'probe-broken') return `The probe ${name} is not working: ${latest.detail}.`
+    if (elapsedMs(latest.sentAt, now) > 2 * intervalMs) return `The last result of the probe ${name} is too old.`
+  }
+  const rounds = Math.max(hostNow?.failures ?? 0, hostNow?.wedgedRounds ?? 0)
+  if (rounds >= failureThreshold) return undefined
+  return `Only ${rounds} of ${failureThreshold} rounds in a row had no reply.`
+}
+
+function wedged({ host, hostNow }: Situation): string | undefined {
+  if (hostNow?.verdict !== 'wedged' || host.onWedged === 'cycle') return undefined
+  return `${host.name} is wedged: its kernel still answers. Set onWedged: cycle to have such a host power-cycled.`
+}
+
+function selfIsolated({ state }: Situation): string | undefined {
+  const { referencesAnswer, isolatedSince, brokenChannels } = roundOf(state)
+  if (referencesAnswer === true) return undefined
+  if (referencesAnswer === false && isolatedSince === undefined && brokenChannels.length > 0) {
+    return `No reference target could be probed: the probe ${list(brokenChannels)} is not working.`
+  }
+  if (referencesAnswer === false)
+    return 'No reference target answered this round: the problem may be the watchdog’s own network.'
+  return 'There is no reference target to distinguish a dead host from a problem in the watchdog’s own network. Configure one.'
+}
+
+function startupGrace({ state, now }: Situation): string | undefined {
+  const { graceFrom, marksUnread } = roundOf(state)
+  if (marksUnread === true) return 'The watchdog is still reading which outlets it turned off before it restarted.'
+  const leftMs = state.policy.startupGraceMs - elapsedMs(graceFrom, now)
+  if (leftMs <= 0) return undefined
+  return `The watchdog has only just started or resumed; ${spell(leftMs)} of its start-up grace are left.`
+}
+
+function bootGrace({ state, now, host, record }: Situation): string | undefined {
+  const until = record.bootGraceUntil
+  if (until === undefined) return undefined
+  if (reached(until, now)) return undefined
+  // From another boot and a clock that was set back: the grace may not outlast the one counted from our own start.
+  const leftMs = until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - sinceStartMs(state, now)
+  if (leftMs <= 0) return undefined
+  return `${host.name} was switched on a short while ago; ${spell(leftMs)} of its boot grace are left.`
+}
+
+/** A host that has not responded since its power may have returned gets the same time to boot as after an ON. */
+function bootsAfterBlackout({ state, now, host, hostNow }: Situation): string | undefined {
+  const life = lastLifeOf(host, hostNow)
+  for (const { at, what } of powerReturns(state, host)) {
+    const agoMs = sinceMs(state, at, now)
+    if (agoMs >= host.bootGraceMs || (life !== undefined && elapsedMs(life, now) < agoMs)) continue
+    return `${host.name} may be booting after a blackout, because ${what} ${spell(agoMs)} ago; ${spell(host.bootGraceMs - agoMs)} of its boot grace are left.`
+  }
+  return undefined
+}
+
+/** A wedged host has its address. One that goes down during its own power cycle has not merely lost it. */
+function networkRescue({ now, host, hostNow, self }: Situation): string | undefined {
+  if (host.rescueWaitMs === undefined || hostNow?.verdict !== 'down' || self !== undefined) return undefined
+  const leftMs = host.rescueWaitMs - elapsedMs(hostNow.verdictSince, now)
+  if (leftMs <= 0) return undefined
+  return `${host.name} may only have lost its address; its own network rescue has ${spell(leftMs)} left to restore it.`
+}

@@ -1,0 +1,195 @@
+import { count, spell } from '../phrase.ts'
+import { answeringLevels, doubtOfLevel } from '../power/level.ts'
+import type { OutletDoubt } from '../power/outlet-doubts.ts'
+import { turnedOffBy } from '../power/outlet-faults.ts'
+import { outletOf } from '../power/outlets.ts'
+import { requestsOn } from '../power/requests.ts'
+import { liveOutage } from '../queries/supply.ts'
+import { AUTOMATIC, outletKey, type PowerOperation } from '../state/features/power.ts'
+import { feedsOf, metaOf } from '../state/initial.ts'
+import { allOutlets, policyIndex } from '../state/policy-index.ts'
+import { operationsIn } from '../state/rows.ts'
+import { sinceMs } from '../state/since.ts'
+import type { HostRecord, State } from '../state/types.ts'
+import type { At } from '../time.ts'
+import type { Guard, Situation } from './guard.ts'
+import { EVERYONE, RECOVERY } from './guard.ts'
+
+/** A power operation that cannot turn its outlets on for this long no longer keeps hosts on other devices waiting. */
+export const STUCK_AFTER_MS = 900_000
+const DAY_MS = 86_400_000
+
+/** Guards about outlets and devices, budgets, and what switches already. */
+export const powerGuards: readonly Guard[] = [
+  { code: 'unmapped', purposes: EVERYONE, check: unmapped },
+  { code: 'protected-outlet', purposes: EVERYONE, check: protectedOutlet },
+  { code: 'runs-here', purposes: EVERYONE, check: runsHere },
+  { code: 'outlet-missing', purposes: EVERYONE, check: (situation) => doubted(situation, 'outlet-missing') },
+  { code: 'identity-mismatch', purposes: EVERYONE, check: identityMismatch },
+  { code: 'power-device-unreachable', purposes: EVERYONE, check: unreachable },
+  { code: 'cycle-in-flight', purposes: EVERYONE, check: cycleInFlight },
+  { code: 'mapping-suspect', purposes: AUTOMATIC, check: mappingSuspect },
+  {
+    code: 'outlet-name-mismatch',
+    purposes: AUTOMATIC,
+    check: (situation) => doubted(situation, 'outlet-name-mismatch'),
+  },
+  { code: 'switched-off-by-operator', purposes: AUTOMATIC, check: switchedOff },
+  { code: 'shut-down', purposes: RECOVERY, check: drawsStandby },
+  { code: 'cycle-limit', purposes: RECOVERY, check: cycleLimit },
+  { code: 'boot-grace', purposes: ['ups'], check: mayBoot },
+]
+
+/** It was verified off and draws power again: something has started it. */
+function mayBoot({ state, host }: Situation): string | undefined {
+  if (liveOutage(state)?.hosts[host.name]?.offAt === undefined || state.policy.standbyWatts === 0) return undefined
+  const watts = (host.levels[0] ?? []).map(
+    ({ device, outlet }) => state.devicesNow[device]?.readings[outlet]?.watts ?? 0,
+  )
+  const sum = watts.reduce((all, one) => all + one, 0)
+  return sum > state.policy.standbyWatts ? `${host.name} draws ${sum.toFixed(0)} W: it is booting.` : undefined
+}
+
+function unmapped({ host }: Situation): string | undefined {
+  return host.levels.length > 0 ? undefined : `No power device is configured for ${host.name}: it is only watched.`
+}
+
+function protectedOutlet({ state, host, self }: Situation): string | undefined {
+  if (self?.overridesProtected === true) return undefined
+  const index = policyIndex(state.policy)
+  const ref = allOutlets(host).find(
+    (each) => index.hasProtectedOutlet(each.device) && outletOf(state, each)?.protected === true,
+  )
+  if (ref === undefined) return undefined
+  const label = outletOf(state, ref)?.label
+  return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected: it is switched only by hand with --protected.`
+}
+
+function runsHere({ state, host, purpose }: Situation): string | undefined {
+  // Automatic cycles of an unmatched host are held by `peers-unknown`, which does not apply to an operator.
+  for (const { unmatched, ownNodeWithoutHost: node } of purpose === 'operator'
+    ? Object.values(feedsOf(state).peers)
+    : []) {
+    if (node === undefined || unmatched === undefined || !Object.hasOwn(unmatched, host.name)) continue
+    return `The guest in which the watchdog runs is on node ${node}, which may be ${host.name}. ${unmatched[host.name]}`
+  }
+  if (feedsOf(state).peers[host.cluster]?.carriesUs.includes(host.name) === true) {
+    return `The guest in which the watchdog runs is on ${host.name}.`
+  }
+  if (!host.runsHere) return undefined
+  return `The watchdog runs on ${host.name}: with its power cut nobody would be left to turn it on.`
+}
+
+function identityMismatch({ state, host }: Situation): string | undefined {
+  const bad = allOutlets(host).find(({ device }) => state.devicesNow[device]?.identityOk === false)
+  if (bad === undefined) return undefined
+  return `${bad.device} is not the device that was pinned. If it was replaced: proxmox-watchdog devices accept ${bad.device}.`
+}
+
+function unreachable({ state, host, self }: Situation): string | undefined {
+  if (host.levels.length === 0 || answeringLevels(state, host, self?.level ?? 0).length > 0) return undefined
+  const devices = [...new Set(allOutlets(host).map(({ device }) => device))]
+  const reasons = devices.map((device) => {
+    const error = state.devicesNow[device]?.lastError
+    return `${device}: ${error?.sentence ?? 'not checked yet'}`
+  })
+  return `No power device of ${host.name} can be used (${reasons.join('; ')}).`
+}
+
+/** One host at a time, and a pause between two. To start what the power plan has shut down cuts nobody: it waits less. */
+function cycleInFlight({ state, now, host, self, purpose }: Situation): string | undefined {
+  const isStart = purpose === 'ups' && liveOutage(state)?.hosts[host.name]?.offAt !== undefined
+  for (const operation of operationsIn(state.intents)) {
+    if (operation.id === self?.id) continue
+    if (isStart && letsOthersStart(operation, allOutlets(host))) continue
+    if (isSettled(operation) && !sharesDevice(operation, allOutlets(host))) continue
+    return `${operation.target} is being switched (${operation.kind}): one host at a time.`
+  }
+  if (isStart || purpose === 'operator' || (self !== undefined && self.barrier !== 'checking')) return undefined
+  const ended = metaOf(state).lastCycleEndedAt
+  if (ended === undefined) return undefined
+  const leftMs = state.policy.cycleSpacingMs - sinceMs(state, ended, now)
+  if (leftMs <= 0) return undefined
+  return `A power cycle ended a moment ago; the next may begin in ${spell(leftMs)}.`
+}
+
+/**
+ * Whether a power operation that only has to see its outlets on keeps nobody waiting who is off and is to be started by
+ * another outlet: of another device, or of the same one once it has taken the ON.
+ */
+export function letsOthersStart(
+  { barrier, aborted, legs }: PowerOperation,
+  refs: readonly { device: string }[],
+): boolean {
+  if (barrier !== 'all-on' || aborted !== undefined) return false
+  const own = legs.filter(({ ref }) => refs.some(({ device }) => device === ref.device))
+  return own.every(({ step }) => step === 'settling' || step === 'on')
+}
+
+/** Cutting nothing more, and not soon done: an ON that fails, or a timer that cannot be disarmed under an OFF. */
+function isSettled({ barrier, kind }: PowerOperation): boolean {
+  return barrier === 'stuck' || (kind === 'off' && barrier === 'holding')
+}
+
+function sharesDevice(operation: PowerOperation, refs: readonly { readonly device: string }[]): boolean {
+  return operation.legs.some(({ ref }) => refs.some(({ device }) => device === ref.device))
+}
+
+function mappingSuspect({ record }: Situation): string | undefined {
+  return record.mappingSuspect?.sentence
+}
+
+/** Holds where no level is left that could take over; a power operation is asked about its own. */
+function doubted({ state, host, purpose, self }: Situation, code: OutletDoubt['code']): string | undefined {
+  const answering = answeringLevels(state, host, 0)
+  const levels = self !== undefined ? [self.level] : answering.length > 0 ? answering : [...host.levels.keys()]
+  const doubts = levels.map((level) => doubtOfLevel(state, host, level, purpose))
+  return doubts.includes(undefined) ? undefined : doubts.find((doubt) => doubt?.code === code)?.sentence
+}
+
+function switchedOff({ state, host }: Situation): string | undefined {
+  const order = requestsOn(state, host.name).find(({ goal, purpose }) => goal === 'off' && purpose !== 'recovery')
+  if (order !== undefined) return `${host.name} is to stay off at the request of ${order.by}: ${order.reason}.`
+  for (const ref of host.levels[0] ?? []) {
+    const outlet = state.outlets[outletKey(ref)]
+    if (outlet?.offOnPurpose !== undefined)
+      return `Outlet ${outletKey(ref)} is off at the request of ${outlet.offOnPurpose.by}.`
+    if (outlet?.personOffSince !== undefined) {
+      const advice = outlet.tripped === undefined ? 'Turn it on when you are done.' : 'Check the device and its load.'
+      return `Outlet ${outletKey(ref)} was turned off ${turnedOffBy(outlet)}. ${advice}`
+    }
+  }
+  return undefined
+}
+
+/** A machine that was shut down draws a little for its standby; one that hangs draws what it always does. */
+function drawsStandby({ state, host }: Situation): string | undefined {
+  const limit = state.policy.standbyWatts
+  const legs = host.levels[0] ?? []
+  if (limit <= 0 || legs.length === 0) return undefined
+  let total = 0
+  for (const { device, outlet } of legs) {
+    const reading = state.devicesNow[device]?.readings[outlet]
+    if (reading?.watts === undefined || reading.state !== 'on') return undefined
+    total += reading.watts
+  }
+  if (total > limit) return undefined
+  return `${host.name} draws only ${total.toFixed(1)} W: it was shut down, or lost its own supply. A cycle would not show why.`
+}
+
+export function cyclesInADay(state: State, record: HostRecord, now: At): number {
+  return record.cycleTimes.filter((at) => sinceMs(state, at, now) < DAY_MS).length
+}
+
+/** The budget of this outage, the rolling day, and the lockout that outlasts both. */
+function cycleLimit({ state, now, record, self }: Situation): string | undefined {
+  // Once it has begun, a cycle is counted already.
+  if (self !== undefined && self.barrier !== 'checking') return undefined
+  if (record.lockout !== undefined) return record.lockout.sentence
+  const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy
+  const cycles = record.outage?.cycles ?? 0
+  if (cycles >= maxCyclesPerOutage) return `${count(cycles, 'power cycle')} in this outage did not help; more will not.`
+  const recent = cyclesInADay(state, record, now)
+  if (recent >= maxCyclesPerDay) return `${count(recent, 'power cycle')} within a day: something else is wrong.`
+  return undefined
+}

@@ -1,0 +1,105 @@
+import { list, spell } from '../phrase.ts'
+import { isInHands } from '../power/in-hands.ts'
+import { knownOffIn } from '../power/known-off.ts'
+import { anyOnBattery, unknownUnits } from '../queries/supply.ts'
+import { memoized } from '../state/derived.ts'
+import { roundOf } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import { policyIndex } from '../state/policy-index.ts'
+import type { HostNow, State } from '../state/types.ts'
+import { elapsedMs } from '../time.ts'
+import type { Unresponsive, UnresponsiveHosts } from './guard.ts'
+import { type Guard, RECOVERY, type Situation } from './guard.ts'
+
+export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY, check: storm }]
+
+/**
+ * Hosts of a cluster that are not known to live: down, wedged, unknown, or without a reply in the last round. Those
+ * whose silence is explained do not count: off, shut down, in somebody's hands, or given up long ago. A host that has
+ * just stopped responding does: a storm rarely starts in one round.
+ */
+export function notAlive(state: State, cluster: string): string[] {
+  const names: string[] = []
+  const mistyped: string[] = []
+  const isKnownOff = knownOffIn(state)
+  for (const host of policyIndex(state.policy).clusters.get(cluster) ?? []) {
+    const now = state.hostsNow[host.name]
+    if (isAlive(now)) continue
+    const isGivenUp = state.hosts[host.name]?.lockout !== undefined
+    if (isGivenUp || isKnownOff(host) || isInHands(state, host)) continue
+    if (seemsMistyped(now)) mistyped.push(host.name)
+    names.push(host.name)
+  }
+  // One is a slip of the pen. With more of them the name service may have lost them, as in a storm.
+  return mistyped.length === 1 ? names.filter((name) => name !== mistyped[0]) : names
+}
+
+export const isAlive = (now: HostNow | undefined) => now?.verdict === 'up' && now.failures === 0
+
+/** Its address is a name that nobody knows, and it was never heard since we began to look. */
+function seemsMistyped(now: HostNow | undefined): boolean {
+  if (now === undefined || now.lastLifeAt !== undefined) return false
+  return Object.values(now.latest).some(({ noSuchName }) => noSuchName === true)
+}
+
+export function unresponsiveHosts(state: State): UnresponsiveHosts {
+  let counted: Map<string, Unresponsive> | undefined
+  return (cluster) => {
+    counted ??= new Map()
+    const known = counted.get(cluster) ?? { names: notAlive(state, cluster), limit: stormLimit(state, cluster) }
+    counted.set(cluster, known)
+    return known
+  }
+}
+
+/** How many hosts of a cluster may be down at once before it is a storm. */
+export function stormLimit(state: State, cluster: string): number {
+  const count = policyIndex(state.policy).clusters.get(cluster)?.length ?? 0
+  return Math.max(1, Math.floor((count - 1) / 2))
+}
+
+function storm(situation: Situation): string | undefined {
+  const counted = situation.unresponsive(situation.host.cluster)
+  return counted.names.length <= counted.limit || isCanary(situation) ? undefined : refusalOf(counted).sentence
+}
+
+/** One sentence for all dead hosts of a cluster. */
+const refusalOf = memoized((counted: Unresponsive) => ({
+  sentence: `${tooMany(counted)}: a shared cause, such as the network, is likely.`,
+}))
+
+function tooMany({ names, limit }: Unresponsive): string {
+  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), more than ${limit}`
+}
+
+/** After a long storm with good references and mains one dead host is tried, alone. */
+function isCanary(situation: Situation): boolean {
+  const round = roundOf(situation.state)
+  if (round.stormCanary !== undefined) return round.stormCanary.host === situation.host.name
+  return canaryDue(situation) === situation.host.name
+}
+
+/** By those who counted the unresponsive hosts for one decision: each of many dead hosts asks. */
+const found = new WeakMap<UnresponsiveHosts, Map<string, string | undefined>>()
+
+/** The host that a storm would let through now, if it is time: the first dead one that nothing else holds. */
+function canaryDue({ state, now, host: { cluster }, unresponsive, isHeldAnyway }: Situation): string | undefined {
+  const round = roundOf(state)
+  const since = round.storms[cluster]
+  if (since === undefined || round.referencesAnswer !== true) return undefined
+  if (elapsedMs(since, now) < state.policy.stormCanaryAfterMs) return undefined
+  if (anyOnBattery(state, now) || unknownUnits(state, now).length > 0) return undefined
+  const known = found.get(unresponsive) ?? new Map<string, string | undefined>()
+  found.set(unresponsive, known)
+  if (known.has(cluster)) return known.get(cluster)
+  const names = new Set(unresponsive(cluster).names)
+  const isDown = ({ name, levels }: HostPolicy) =>
+    names.has(name) && levels.length > 0 && state.hostsNow[name]?.verdict === 'down'
+  const host = state.policy.hosts.find((each) => isDown(each) && !isHeldAnyway(each))
+  known.set(cluster, host?.name)
+  return host?.name
+}
+
+export function describeStorm(names: readonly string[], limit: number, ms: number): string {
+  return `${tooMany({ names, limit })}. No host is power-cycled; if the reference targets stay healthy, one is tried in ${spell(ms)}.`
+}

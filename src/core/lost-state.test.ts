@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest'
+import { POLICY } from '../../test/faces/situation.ts'
+import { decide } from './decide.ts'
+import { apply } from './state/apply.ts'
+import { EMPTY_SNAPSHOT, initialState } from './state/initial.ts'
+import type { Policy } from './state/policy.ts'
+import type { FoundBreadcrumb, Input, State } from './state/types.ts'
+
+const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
+
+const HOSTLESS: Policy = {
+  ...POLICY,
+  cycleSpacingMs: 60_000,
+  standbyWatts: 5,
+  hosts: [],
+  references: [],
+  devices: [{ name: 'strip', driver: 'kasa', slowestCommandMs: 10_000, outlets: [{ outlet: '1', protected: false }] }],
+}
+
+const breadcrumb = (part: Partial<FoundBreadcrumb>): FoundBreadcrumb => ({
+  intent: 'plan-41',
+  target: 'pve1',
+  device: 'strip',
+  outlet: '1',
+  reason: 'pve1 is down',
+  offAt: at(-60_000),
+  holdMs: 600_000,
+  ...part,
+})
+
+const step = (state: State, input: Input, monoMs: number): State =>
+  apply(state, decide(state, input, at(monoMs)).changes)
+
+function started(...breadcrumbs: readonly FoundBreadcrumb[]): State {
+  const input: Input = { kind: 'started', breadcrumbs, storeLost: 'The state was lost.' }
+  return step(initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0)), input, 0)
+}
+
+test('a timer that may run inside the device is disarmed before the breadcrumb is forgotten', () => {
+  const state = started(breadcrumb({}))
+  const operation = state.intents['plan-41']
+  expect(operation?.legs[0]?.timerArmed).toBe('yes')
+})
+
+test('a number that a breadcrumb bears is given to no other operation', () => {
+  const breadcrumbs = [
+    breadcrumb({}),
+    breadcrumb({ intent: 'plan-1000', device: 'gone' }),
+    breadcrumb({ intent: 'odd', outlet: '2' }),
+  ]
+  const state = started(...breadcrumbs)
+  expect(Object.keys(state.intents).sort()).toEqual(['odd', 'plan-41'])
+  expect(state.meta.meta?.nextId).toBeGreaterThan(1000)
+})
+
+test('an outlet that was found off before its breadcrumb was read is ours, and turned on', () => {
+  const snapshot = initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0))
+  const begun = step(snapshot, { kind: 'started', breadcrumbs: [], unreadBreadcrumbs: { lastId: 41 } }, 0)
+  expect(begun.meta.meta?.nextId).toBe(42)
+  expect(begun.roundNow.now?.marksUnread).toBe(true)
+  const person = (monoMs: number): State => ({
+    ...begun,
+    outlets: { 'strip/1': { key: 'strip/1', lastState: 'off', personOffSince: at(monoMs) } },
+  })
+  const found: Input = { kind: 'marks-found', breadcrumbs: [breadcrumb({})] }
+  const paid = step(person(5_000), found, 10_000)
+  expect(paid.roundNow.now?.marksUnread).toBe(false)
+  expect(Object.keys(paid.intents)).toEqual(['plan-41'])
+  expect(paid.outlets['strip/1']?.personOffSince).toBeUndefined()
+  // What a person did before this process began was known to the one that left the breadcrumb.
+  expect(step(person(-5_000), found, 10_000).intents).toEqual({})
+})

@@ -1,0 +1,47 @@
+import type { Draft } from '../state/draft.ts'
+import type { PowerOperation } from '../state/features/power.ts'
+import { operationsIn } from '../state/rows.ts'
+import type { State } from '../state/types.ts'
+import { reached } from '../time.ts'
+import { stepChecking } from './checking.ts'
+import { stepHolding } from './holding.ts'
+import { stepAllOff, toAllOn } from './turning-off.ts'
+import { stepAllOn } from './turning-on.ts'
+
+/**
+ * Lets each live operation take its next step. A power operation written down in this very decision waits for the next
+ * one.
+ */
+export function advanceOperations(draft: Draft, before: State['intents']): void {
+  for (const { id } of operationsIn(draft.state.intents)) {
+    const operation = draft.state.intents[id]
+    if (operation === undefined || before[id] === undefined) continue
+    advance(draft, overdue(draft, operation) ?? operation)
+  }
+}
+
+function advance(draft: Draft, operation: PowerOperation): void {
+  switch (operation.barrier) {
+    case 'checking':
+      return stepChecking(draft, operation)
+    case 'all-off':
+      return stepAllOff(draft, operation)
+    case 'holding':
+      return stepHolding(draft, operation)
+    case 'all-on':
+    case 'stuck':
+      return stepAllOn(draft, operation)
+  }
+}
+
+/** Whatever else holds a power operation up: past `mustBeOnBy` it turns on. */
+function overdue(draft: Draft, operation: PowerOperation): PowerOperation | undefined {
+  if (operation.mustBeOnBy === undefined || (operation.barrier !== 'all-off' && operation.barrier !== 'holding'))
+    return undefined
+  if (!reached(operation.mustBeOnBy, draft.now)) {
+    draft.wakeBy(operation.mustBeOnBy)
+    return undefined
+  }
+  toAllOn(draft, operation)
+  return draft.state.intents[operation.id]
+}

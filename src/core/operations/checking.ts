@@ -1,0 +1,206 @@
+import type { GuardCode, Hold } from '../codes.ts'
+import { refusalsFor } from '../guards/evaluate.ts'
+import { list } from '../phrase.ts'
+import { createOperation, hostOf, subjectOf } from '../power/arbiter.ts'
+import { levelFor } from '../power/level.ts'
+import { tripOf, turnedOffBy } from '../power/outlet-faults.ts'
+import { endRequest } from '../power/requests.ts'
+import type { Draft } from '../state/draft.ts'
+import { OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../state/features/power.ts'
+import { recordOf } from '../state/initial.ts'
+import { later, reached } from '../time.ts'
+import { issue, putOperation, slowestMs } from './command.ts'
+import { lookIsFresh } from './last-look.ts'
+
+/** Tries to reach a device before its level is given up. */
+const IDENTIFY_TRIES = 3
+/** How many cycle times are kept: more than any sensible limit a day. */
+const KEPT_CYCLE_TIMES = 32
+/** What is allowed between the hold and the moment an outlet must be on. */
+const ON_SLACK_MS = 60_000
+const MAPPING_CHANGED = 'The configuration of its outlets has changed.'
+
+/** Before anything is cut: the devices say who they are, the host is asked once more, and so are the guards. */
+export function stepChecking(draft: Draft, operation: PowerOperation): void {
+  if (operation.aborted !== undefined)
+    return abandon(draft, operation, operation.aborted.code, operation.aborted.sentence)
+  if (subjectOf(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
+    return abandon(draft, operation, 'mapping-changed', MAPPING_CHANGED)
+  }
+  if (operation.finalProbe?.alive === true && !operation.verifiesMapping) {
+    return abandon(
+      draft,
+      operation,
+      'host-alive',
+      `${operation.target} answered the final probe (${operation.finalProbe.sentence}).`,
+    )
+  }
+  for (const [index, leg] of operation.legs.entries()) {
+    if (leg.identityOk === false) {
+      return abandon(draft, operation, 'identity-mismatch', `${leg.ref.device} is not the device that was pinned.`)
+    }
+    if (leg.identityOk === true || leg.command !== undefined) continue
+    if (leg.attempts >= IDENTIFY_TRIES) return giveUpLevel(draft, operation, leg.lastError?.sentence ?? 'no reply')
+    if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) draft.wakeBy(leg.nextAt)
+    else issue(draft, operation, index, 'identify')
+  }
+  const current = draft.state.intents[operation.id] as PowerOperation
+  if (current.legs.some(({ identityOk }) => identityOk !== true) || !lookIsFresh(draft, current)) return
+  decideToCut(draft, current)
+}
+
+function decideToCut(draft: Draft, operation: PowerOperation): void {
+  const personOff = operation.legs.find(({ before }) => before?.state === 'off')
+  if (personOff !== undefined && operation.kind === 'cycle') {
+    const key = outletKey(personOff.ref)
+    const tripped = tripOf(personOff.before)
+    draft.put('outlets', key, {
+      key,
+      lastState: 'off',
+      tripped,
+      ...draft.state.outlets[key],
+      personOffSince: draft.now,
+    })
+    return abandon(
+      draft,
+      operation,
+      'switched-off-by-operator',
+      `Outlet ${key} was already turned off ${turnedOffBy(draft.state.outlets[key])}.`,
+    )
+  }
+  const unread = operation.legs.find(({ before }) => before === undefined || before.state === 'unknown')
+  if (unread !== undefined) {
+    const key = outletKey(unread.ref)
+    return abandon(draft, operation, 'power-device-unreachable', `The state of outlet ${key} cannot be read.`)
+  }
+  const refusals = guardsFor(draft, operation)
+  if (refusals.length > 0) {
+    const guards = refusals.map(({ code }) => code)
+    return abandon(draft, operation, guards[0] as string, refusals.map(({ sentence }) => sentence).join(' '), guards)
+  }
+  beginCutting(draft, operation)
+}
+
+/** The guards' last word for a power operation; asked before each OFF. */
+export function guardsFor(draft: Draft, operation: PowerOperation): Hold<GuardCode>[] {
+  const host = subjectOf(draft.state, operation.target)
+  if (host?.mappingHash !== operation.mappingHash) return [{ code: 'mapping-suspect', sentence: MAPPING_CHANGED }]
+  return refusalsFor(draft.state, host, operation.purpose, draft.now, operation)
+}
+
+/** The budget is spent and the ON is owed in the same transaction that queues the first command towards OFF. */
+function beginCutting(draft: Draft, operation: PowerOperation): void {
+  const slowest = Math.max(...operation.legs.map((leg) => slowestMs(draft, leg)))
+  const cycles = countCycle(draft, operation)
+  const seen = draft.state.hostsNow[operation.target]
+  if (seen !== undefined) {
+    draft.put('hostsNow', operation.target, {
+      ...seen,
+      refusedSince: undefined,
+      heldTold: undefined,
+      abandoned: undefined,
+    })
+  }
+  putOperation(draft, operation.id, {
+    barrier: 'all-off',
+    othersAlive: othersAlive(draft, operation),
+    ...(operation.kind === 'cycle'
+      ? { mustBeOnBy: later(draft.now, 3 * slowest + operation.holdMs + ON_SLACK_MS) }
+      : {}),
+    legs: operation.legs.map((leg) => ({
+      ...leg,
+      attempts: 0,
+      nextAt: undefined,
+      step: operation.kind === 'cycle' ? 'arming' : 'turning-off',
+    })),
+  })
+  const code = operation.kind === 'cycle' ? 'cycle-begun' : 'switched-off'
+  const what = operation.kind === 'cycle' ? 'power-cycled' : 'switched off'
+  draft.report(
+    code,
+    `${operation.target} is being ${what} by ${outletList(operation.legs)}${cycles}: ${operation.reason}.`,
+    {
+      host: operation.target,
+      intent: operation.id,
+    },
+  )
+  draft.wakeIn(0)
+}
+
+function countCycle(draft: Draft, operation: PowerOperation): string {
+  if (operation.kind !== 'cycle' || operation.purpose !== 'recovery') return ''
+  const record = recordOf(draft.state, operation.target)
+  if (record.outage === undefined) return ''
+  const outage = { ...record.outage, cycles: record.outage.cycles + 1 }
+  draft.putRecord(operation.target, { outage, cycleTimes: [...record.cycleTimes, draft.now].slice(-KEPT_CYCLE_TIMES) })
+  return ` (cycle ${outage.cycles} of ${draft.state.policy.maxCyclesPerOutage})`
+}
+
+/** Hosts that answer now: those on the same devices and of the same cluster, as many as are worth asking again. */
+function othersAlive(draft: Draft, operation: PowerOperation): string[] {
+  const own = hostOf(draft.state, operation.target)
+  const devices = new Set(operation.legs.map(({ ref }) => ref.device))
+  const names: string[] = []
+  for (const host of draft.state.policy.hosts) {
+    if (host.name === operation.target || names.length >= 64) continue
+    const now = draft.state.hostsNow[host.name]
+    if (now?.verdict !== 'up' || now.failures > 0) continue
+    const near = host.cluster === own?.cluster || host.levels.flat().some(({ device }) => devices.has(device))
+    if (near) names.push(host.name)
+  }
+  return names
+}
+
+/** Ends a power operation that has cut nothing. Its request ends with it; recovery decides again from fresh evidence. */
+export function abandon(
+  draft: Draft,
+  operation: PowerOperation,
+  code: string,
+  sentence: string,
+  guards = [code],
+): void {
+  draft.put('intents', operation.id, undefined)
+  endRequest(draft, operation.claim.id)
+  const seen = draft.state.hostsNow[operation.target]
+  if (seen !== undefined && operation.purpose === 'recovery') {
+    const times = (seen.abandoned?.times ?? 0) + 1
+    draft.put('hostsNow', operation.target, { ...seen, abandoned: { at: draft.now, times, sentence } })
+  }
+  draft.report(
+    'cycle-abandoned',
+    `The planned ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled, nothing was switched: ${sentence}`,
+    {
+      host: operation.target,
+      intent: operation.id,
+      guards,
+    },
+  )
+}
+
+/** A level whose devices do not answer hands over to the next; without one the operation ends and the guard holds. */
+function giveUpLevel(draft: Draft, operation: PowerOperation, reason: string): void {
+  if (!fallBack(draft, operation, reason)) abandon(draft, operation, 'power-device-unreachable', reason)
+}
+
+/**
+ * Starts an operation for the same request on the next level. False where there is none. The old operation must have
+ * left nothing off.
+ */
+export function fallBack(draft: Draft, operation: PowerOperation, reason: string): boolean {
+  const host = hostOf(draft.state, operation.target)
+  const request = draft.state.claims[operation.claim.id]
+  const level = host === undefined ? undefined : levelFor(draft.state, host, operation.level + 1, operation.purpose)
+  const refs = level === undefined ? undefined : host?.levels[level]
+  if (request === undefined || level === undefined || refs === undefined) return false
+  draft.put('intents', operation.id, undefined)
+  draft.report(
+    'cycle-fallback',
+    `The next power device of ${operation.target} takes over (${list(refs.map(outletKey))}): ${reason}`,
+    {
+      host: operation.target,
+      intent: operation.id,
+    },
+  )
+  createOperation(draft, request, level, refs)
+  return true
+}

@@ -1,0 +1,81 @@
+import { spell } from '../phrase.ts'
+import { outletsAre } from '../power/arbiter.ts'
+import type { Draft } from '../state/draft.ts'
+import { outletKey, type PowerOperation } from '../state/features/power.ts'
+import { roundOf } from '../state/initial.ts'
+import { type At, later, reached } from '../time.ts'
+import { issue, putOperation } from './command.ts'
+import { onAgain, toAllOn, turnBack } from './turning-off.ts'
+
+/** When the mapping is looked at after the OFF: a host that still answers then is not on that outlet. */
+export const MAPPING_LOOKS_MS: readonly number[] = [10_000, 20_000]
+
+/** Off and verified. A cycle waits for its time; an OFF on request is done. */
+export function stepHolding(draft: Draft, operation: PowerOperation): void {
+  if (operation.aborted !== undefined) return turnBack(draft, operation)
+  if (operation.kind === 'off') return settleOff(draft, operation)
+  const aborted = onAgain(draft, operation)
+  if (aborted !== undefined) return turnBack(draft, { ...operation, aborted })
+  const end = holdEnd(draft, operation)
+  if (reached(end, draft.now)) return endHold(draft, operation)
+  askAboutMapping(draft, operation)
+  draft.wakeBy(end)
+}
+
+function endHold(draft: Draft, operation: PowerOperation): void {
+  draft.report('outlets-turning-on', `${outletsAre(operation)} being turned on after ${spell(operation.holdMs)}.`, {
+    host: operation.target,
+    intent: operation.id,
+  })
+  toAllOn(draft, operation)
+}
+
+/**
+ * When the hold ends. Within a boot it is measured on the monotonic clock. After a reboot the wall clock may be wrong,
+ * so it never lasts longer than `holdMs` from the start of this process.
+ */
+export function holdEnd(draft: Draft, operation: PowerOperation): At {
+  const allOffAt = operation.allOffAt ?? draft.now
+  const full = later(allOffAt, operation.holdMs)
+  if (allOffAt.bootId === draft.now.bootId) return full
+  const fromStart = later(roundOf(draft.state).startedAt, operation.holdMs)
+  const leftByWallMs = full.wallMs - draft.now.wallMs
+  const byWall = later(draft.now, Math.max(0, leftByWallMs))
+  return byWall.monoMs < fromStart.monoMs ? byWall : fromStart
+}
+
+function askAboutMapping(draft: Draft, operation: PowerOperation): void {
+  const asked = operation.mappingProbes ?? MAPPING_LOOKS_MS.length
+  const wait = MAPPING_LOOKS_MS[asked]
+  if (wait === undefined || operation.allOffAt === undefined) return
+  const at = later(operation.allOffAt, wait)
+  if (!reached(at, draft.now)) return draft.wakeBy(at)
+  putOperation(draft, operation.id, { mappingProbes: asked + 1 })
+  draft.effect({ kind: 'probe', hosts: [operation.target, ...(operation.othersAlive ?? [])] })
+  const next = MAPPING_LOOKS_MS[asked + 1]
+  if (next !== undefined) draft.wakeBy(later(operation.allOffAt, next))
+}
+
+/** An operator's OFF lasts as long as its request. A timer inside the device would undo it, so it is disarmed first. */
+function settleOff(draft: Draft, operation: PowerOperation): void {
+  for (const [index, leg] of operation.legs.entries()) {
+    if (leg.timerArmed !== 'yes') continue
+    if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) draft.wakeBy(leg.nextAt)
+    else issue(draft, operation, index, 'disarm')
+  }
+  const current = draft.state.intents[operation.id] as PowerOperation
+  if (current.legs.some(({ timerArmed, command }) => timerArmed === 'yes' || command !== undefined)) return
+  const request = draft.state.claims[operation.claim.id]
+  for (const { ref } of operation.legs) {
+    const key = outletKey(ref)
+    const by = request?.by ?? operation.reason
+    draft.put('outlets', key, {
+      key,
+      lastState: 'off',
+      offOnPurpose: { claim: operation.claim.id, target: operation.target, by, at: draft.now },
+    })
+  }
+  draft.put('intents', operation.id, undefined)
+  draft.effect({ kind: 'breadcrumb-remove', intent: operation.id })
+  draft.wakeIn(0)
+}

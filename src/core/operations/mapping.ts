@@ -1,0 +1,70 @@
+import { suspectMapping } from '../power/outlets.ts'
+import type { Draft } from '../state/draft.ts'
+import type { AnswersByHost, Evidence } from '../state/features/evidence.ts'
+import { outletKey, type PowerOperation } from '../state/features/power.ts'
+import { operationsIn } from '../state/rows.ts'
+import { later, reached } from '../time.ts'
+import { putOperation } from './command.ts'
+import { takeLook } from './last-look.ts'
+
+/** A host that answers a probe sent this long after its verified OFF has its power from elsewhere. */
+const STILL_ALIVE_AFTER_MS = 10_000
+/** Another host that stops responding within this after the OFF lost its power instead. */
+const OTHERS_WITHIN_MS = 60_000
+
+/** What fresh answers mean for the operations that are under way: the last look, and whether the right host went off. */
+export function observeForOperations(draft: Draft, byHost: AnswersByHost): void {
+  for (const { id } of operationsIn(draft.state.intents)) {
+    const operation = draft.state.intents[id] as PowerOperation
+    if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck')
+      takeLook(draft, operation, byHost.get(operation.target))
+    const seen = draft.state.intents[id] as PowerOperation
+    if (seen.barrier === 'holding' && seen.kind === 'cycle' && seen.aborted === undefined) {
+      checkMapping(draft, seen, byHost)
+    }
+  }
+}
+
+function checkMapping(draft: Draft, operation: PowerOperation, byHost: AnswersByHost): void {
+  const offAt = operation.allOffAt
+  if (offAt === undefined) return
+  const outlets = () => operation.legs.map(({ ref }) => outletKey(ref)).join(', ')
+  const drainedAt = later(offAt, STILL_ALIVE_AFTER_MS)
+  const own = (byHost.get(operation.target) ?? []).filter(({ sentAt }) => reached(drainedAt, sentAt))
+  if (own.some(({ says, proves }) => says === 'life' && proves !== 'none')) {
+    return wrongMapping(draft, operation, `${operation.target} still answers although its outlet ${outlets()} is off.`)
+  }
+  if (own.some(({ says }) => says === 'silence') && operation.sawSilence !== true) {
+    putOperation(draft, operation.id, { sawSilence: true })
+  }
+  const within = later(offAt, OTHERS_WITHIN_MS)
+  for (const name of operation.othersAlive ?? []) {
+    const answers = (byHost.get(name) ?? []).filter(({ sentAt }) => reached(offAt, sentAt) && !reached(within, sentAt))
+    if (answers.length === 0) continue
+    if (noteOther(draft, draft.state.intents[operation.id] as PowerOperation, name, answers)) {
+      return wrongMapping(
+        draft,
+        operation,
+        `${name} stopped responding when outlet ${outlets()} of ${operation.target} was turned off.`,
+      )
+    }
+  }
+}
+
+/** One missed reply may be chance: the host is asked again at once, and the second one counts. */
+function noteOther(draft: Draft, operation: PowerOperation, name: string, answers: readonly Evidence[]): boolean {
+  const once = operation.othersSilent ?? []
+  if (answers.some(({ says }) => says !== 'silence')) {
+    if (once.includes(name)) putOperation(draft, operation.id, { othersSilent: once.filter((each) => each !== name) })
+    return false
+  }
+  if (once.includes(name)) return true
+  putOperation(draft, operation.id, { othersSilent: [...once, name] })
+  draft.effect({ kind: 'probe', hosts: [name] })
+  return false
+}
+
+function wrongMapping(draft: Draft, operation: PowerOperation, sentence: string): void {
+  suspectMapping(draft, operation.target, sentence)
+  putOperation(draft, operation.id, { aborted: { code: 'mapping-suspect', sentence } })
+}

@@ -1,0 +1,176 @@
+import { spell } from '../phrase.ts'
+import { outletsAre } from '../power/arbiter.ts'
+import type { Draft } from '../state/draft.ts'
+import { type Leg, OPERATION_NAMES, outletKey, type PowerOperation } from '../state/features/power.ts'
+import { later, reached } from '../time.ts'
+import { guardsFor } from './checking.ts'
+import { issue, putLeg, putOperation, slowestMs, timerSeconds } from './command.ts'
+import { issueOff, lookIsFresh, watchForLife } from './last-look.ts'
+
+const OFF_TRIES = 3
+/** Between two looks at an outlet whose OFF may still land. */
+export const LOOK_AGAIN_MS = 2_000
+
+/** Every leg to a verified OFF; the guards are asked before each OFF that leaves. */
+export function stepAllOff(draft: Draft, operation: PowerOperation): void {
+  if (operation.aborted !== undefined) return turnBack(draft, operation)
+  for (const index of operation.legs.keys()) {
+    const current = draft.state.intents[operation.id]
+    if (current === undefined || current.aborted !== undefined) break
+    stepLeg(draft, current, index)
+  }
+  const current = draft.state.intents[operation.id]
+  if (current === undefined) return
+  const aborted = current.aborted ?? onAgain(draft, current)
+  if (aborted !== undefined) return turnBack(draft, { ...current, aborted })
+  if (current.legs.every(({ step, command }) => step === 'off' && command === undefined)) allOff(draft, current)
+  else watchForLife(draft, current)
+}
+
+/** Somebody, or the device itself, has undone an OFF that was verified: there is nothing left to hold. */
+export function onAgain(draft: Draft, { legs }: PowerOperation): PowerOperation['aborted'] {
+  for (const { ref, step, offConfirmedAt } of legs) {
+    const device = draft.state.devicesNow[ref.device]
+    const reading = device?.identityOk === false ? undefined : device?.readings[ref.outlet]
+    if (step !== 'off' || reading?.state !== 'on' || offConfirmedAt === undefined) continue
+    if (reading.at.bootId === offConfirmedAt.bootId && reading.at.monoMs <= offConfirmedAt.monoMs) continue
+    return { code: 'switched-on', sentence: `Outlet ${outletKey(ref)} was turned back on by someone else.` }
+  }
+  return undefined
+}
+
+function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
+  const leg = operation.legs[index] as Leg
+  if (leg.command !== undefined || leg.step === 'off') return
+  if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
+  if (leg.attempts >= OFF_TRIES || (leg.offTries ?? 0) >= OFF_TRIES) {
+    const sentence = `Outlet ${outletKey(leg.ref)} could not be turned off: ${leg.lastError?.sentence ?? 'it stays on.'}`
+    return putOperation(draft, operation.id, { aborted: { code: 'off-failed', sentence } })
+  }
+  // After a restart, or where another request took over, the device says again who it is.
+  if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')
+  if (leg.step === 'arming') {
+    return issue(draft, operation, index, 'arm', { armSeconds: timerSeconds(operation) })
+  }
+  // An OFF is out whose effect is not known: look before anything else is sent.
+  if (leg.offMayLandUntil !== undefined) return issue(draft, operation, index, 'read')
+  // One look serves all: only when every device is ready to take its OFF at once is the host asked.
+  if (operation.legs.some(isGettingReady) || !lookIsFresh(draft, operation)) return
+  const refusals = guardsFor(draft, operation)
+  if (refusals.length > 0) {
+    const sentence = refusals.map((each) => each.sentence).join(' ')
+    return putOperation(draft, operation.id, { aborted: { code: (refusals[0] as { code: string }).code, sentence } })
+  }
+  putLeg(draft, operation.id, index, {
+    offCommittedAt: leg.offCommittedAt ?? draft.now,
+    offTries: (leg.offTries ?? 0) + 1,
+  })
+  issueOff(draft, operation, index)
+}
+
+function isGettingReady({ step, identityOk }: Leg): boolean {
+  return step === 'arming' || (step === 'turning-off' && identityOk !== true)
+}
+
+/**
+ * Certain that an OFF did nothing, and will not: it is not simply sent again. The device is made ready again, and the host
+ * is asked again.
+ */
+export function offDidNotLand(
+  draft: Draft,
+  operation: PowerOperation,
+  index: number,
+  why: string,
+  waitMs: number,
+): void {
+  const leg = operation.legs[index] as Leg
+  putLeg(draft, operation.id, index, {
+    identityOk: undefined,
+    offMayLandUntil: undefined,
+    nextAt: later(draft.now, waitMs),
+  })
+  if (operation.finalProbe !== undefined)
+    putOperation(draft, operation.id, { finalProbe: { ...operation.finalProbe, spent: true } })
+  if ((leg.offTries ?? 0) < OFF_TRIES) {
+    const next =
+      operation.finalProbe === undefined ? '' : `, and ${operation.target} is probed again before the next try`
+    draft.report('off-not-landed', `Outlet ${outletKey(leg.ref)} is still on${next}: ${why}`, {
+      host: operation.target,
+      intent: operation.id,
+    })
+  }
+  draft.wakeIn(waitMs)
+}
+
+/** What a read during the OFF means: off is off; on counts only once the OFF can no longer land. */
+export function offWasRead(
+  draft: Draft,
+  operation: PowerOperation,
+  index: number,
+  state: 'on' | 'off' | 'unknown',
+): void {
+  const leg = operation.legs[index] as Leg
+  if (state === 'off') return offConfirmed(draft, operation, index)
+  const mayLand = leg.offMayLandUntil !== undefined && !reached(leg.offMayLandUntil, draft.now)
+  // Reads do not use up the tries of the OFF.
+  putLeg(draft, operation.id, index, {
+    attempts: Math.max(0, leg.attempts - 1),
+    nextAt: later(draft.now, LOOK_AGAIN_MS),
+  })
+  if (mayLand || state === 'unknown') return draft.wakeIn(LOOK_AGAIN_MS)
+  offDidNotLand(draft, operation, index, leg.lastError?.sentence ?? 'the OFF had no effect.', LOOK_AGAIN_MS)
+}
+
+export function offConfirmed(draft: Draft, operation: PowerOperation, index: number): void {
+  putLeg(draft, operation.id, index, {
+    step: 'off',
+    offConfirmedAt: draft.now,
+    // An earlier try of the same OFF may still land: no ON is believed before that.
+    offMayLandUntil: later(draft.now, slowestMs(draft, operation.legs[index] as Leg)),
+    nextAt: undefined,
+    attempts: 0,
+  })
+  draft.wakeIn(0)
+}
+
+function allOff(draft: Draft, operation: PowerOperation): void {
+  const stays = operation.kind === 'off' ? 'until the request ends' : `for ${spell(operation.holdMs)}`
+  putOperation(draft, operation.id, { barrier: 'holding', allOffAt: draft.now, mappingProbes: 0 })
+  draft.report('outlets-off', `${outletsAre(operation)} verified off, ${stays}.`, {
+    host: operation.target,
+    intent: operation.id,
+  })
+  draft.wakeIn(0)
+}
+
+/** Ended before every leg was off: whatever we may have turned off is turned on, and verified. */
+export function turnBack(draft: Draft, operation: PowerOperation): void {
+  const { code, sentence } = operation.aborted as { code: string; sentence: string }
+  draft.report(
+    'cycle-cut-short',
+    `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was ended early, and power is being restored: ${sentence}`,
+    {
+      host: operation.target,
+      intent: operation.id,
+      guards: [code],
+    },
+  )
+  toAllOn(draft, operation)
+}
+
+/** What no OFF was ever meant for is left as it is: a person may have switched it meanwhile. */
+export function toAllOn(draft: Draft, operation: PowerOperation): void {
+  putOperation(draft, operation.id, {
+    barrier: 'all-on',
+    aborted: operation.aborted,
+    turningOnSince: draft.now,
+    legs: operation.legs.map((leg) => ({
+      ...leg,
+      step: leg.offCommittedAt === undefined ? 'on' : 'turning-on',
+      identityOk: undefined,
+      attempts: 0,
+      nextAt: undefined,
+    })),
+  })
+  draft.wakeIn(0)
+}

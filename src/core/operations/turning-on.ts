@@ -1,0 +1,189 @@
+import { STUCK_AFTER_MS } from '../guards/power.ts'
+import { list, spell } from '../phrase.ts'
+import { hostOf, outletsAre } from '../power/arbiter.ts'
+import { hostsOn } from '../power/outlets.ts'
+import { endRequest } from '../power/requests.ts'
+import type { Draft } from '../state/draft.ts'
+import { type Leg, OPERATION_NAMES, outletKey, outletList, type PowerOperation } from '../state/features/power.ts'
+import { recordOf } from '../state/initial.ts'
+import type { HostRecord } from '../state/types.ts'
+import { type At, elapsedMs, later, reached } from '../time.ts'
+import { fallBack } from './checking.ts'
+import { backoffMs, issue, putLeg, putOperation, TIMER_SLACK_MS } from './command.ts'
+import { beginWaking } from './wake-on-lan.ts'
+
+/** After an ON the outlet is read again this much later, and not before an OFF could no longer land. */
+const SETTLE_MS = 2_000
+const ON_BACKOFF_MAX_MS = 60_000
+/** Failures of the ON before it is reported as the loudest alert there is. */
+const LOUD_AFTER_TRIES = 3
+const DISARM_TRIES = 2
+
+/** Every leg to a verified ON. No guard is asked but the identity of the device; it is retried for ever. */
+export function stepAllOn(draft: Draft, operation: PowerOperation): void {
+  const since = operation.turningOnSince ?? draft.now
+  if (operation.turningOnSince === undefined) putOperation(draft, operation.id, { turningOnSince: since })
+  for (const index of operation.legs.keys()) {
+    const current = draft.state.intents[operation.id]
+    if (current !== undefined) stepLeg(draft, current, index)
+  }
+  const current = draft.state.intents[operation.id]
+  if (current === undefined) return
+  if (current.legs.every(isDone)) return finish(draft, current)
+  reportTrouble(draft, current, since)
+}
+
+function isDone(leg: Leg): boolean {
+  return leg.step === 'on' && leg.command === undefined && !needsDisarm(leg)
+}
+
+function needsDisarm({ timerArmed, attempts }: Leg): boolean {
+  return timerArmed === 'yes' && attempts < DISARM_TRIES
+}
+
+function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
+  const leg = operation.legs[index] as Leg
+  if (leg.command !== undefined) return
+  if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
+  if (leg.step === 'on') {
+    // The timer inside the device has served. Where it cannot be disarmed it may fire: it can only turn on what is on.
+    if (needsDisarm(leg)) issue(draft, operation, index, 'disarm')
+    return
+  }
+  if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')
+  issue(draft, operation, index, leg.step === 'settling' ? 'read' : 'on')
+}
+
+/** The device says that it turned the outlet on: believed only after a second look. */
+export function onAcknowledged(draft: Draft, operation: PowerOperation, index: number): void {
+  const leg = operation.legs[index] as Leg
+  const soonest = later(draft.now, SETTLE_MS)
+  const mayLand = leg.offMayLandUntil
+  const at = mayLand === undefined || reached(mayLand, soonest) ? soonest : sameBoot(mayLand, soonest)
+  putLeg(draft, operation.id, index, { step: 'settling', nextAt: at, onSentAt: draft.now })
+  draft.wakeBy(at)
+}
+
+function sameBoot(mayLand: At, fallback: At): At {
+  return mayLand.bootId === fallback.bootId ? later(mayLand, SETTLE_MS) : fallback
+}
+
+export function onWasRead(
+  draft: Draft,
+  operation: PowerOperation,
+  index: number,
+  state: 'on' | 'off' | 'unknown',
+): void {
+  if (state !== 'on') return onFailed(draft, operation, index)
+  putLeg(draft, operation.id, index, { step: 'on', offMayLandUntil: undefined, attempts: 0, nextAt: undefined })
+  draft.wakeIn(0)
+}
+
+export function onFailed(draft: Draft, operation: PowerOperation, index: number): void {
+  const leg = operation.legs[index] as Leg
+  const waitMs = backoffMs(leg.attempts, ON_BACKOFF_MAX_MS)
+  putLeg(draft, operation.id, index, { step: 'turning-on', identityOk: undefined, nextAt: later(draft.now, waitMs) })
+  draft.wakeIn(waitMs)
+}
+
+function reportTrouble(draft: Draft, operation: PowerOperation, since: At): void {
+  const overdueMs = elapsedMs(since, draft.now)
+  const failing = operation.legs.filter(({ step, attempts }) => step !== 'on' && attempts > 2 * LOUD_AFTER_TRIES)
+  const about = { host: operation.target, intent: operation.id }
+  if (failing.length > 0 && operation.onFailedTold !== true) {
+    const outlets = list(failing.map(({ ref }) => outletKey(ref)))
+    const why = failing[0]?.lastError?.sentence ?? 'it stays off.'
+    draft.report(
+      'on-failed',
+      `${failing.length === 1 ? 'Outlet' : 'Outlets'} ${outlets} of ${operation.target} cannot be turned on: ${why} The watchdog keeps trying. Go there and turn it on by hand.`,
+      about,
+    )
+    putOperation(draft, operation.id, { onFailedTold: true })
+  }
+  if (operation.barrier === 'stuck') return
+  if (overdueMs < STUCK_AFTER_MS) return draft.wakeIn(STUCK_AFTER_MS - overdueMs)
+  putOperation(draft, operation.id, { barrier: 'stuck' })
+  draft.report(
+    'on-overdue',
+    `${operation.target} should have been turned on ${spell(overdueMs)} ago. The watchdog keeps trying. Go there and turn it on by hand.`,
+    about,
+  )
+}
+
+/** Everything is on and was seen on twice: the operation is done. */
+function finish(draft: Draft, operation: PowerOperation): void {
+  const cut = operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)
+  const about = { host: operation.target, intent: operation.id }
+  draft.put('intents', operation.id, undefined)
+  draft.effect({ kind: 'breadcrumb-remove', intent: operation.id })
+  for (const leg of operation.legs) {
+    if (leg.offCommittedAt === undefined && operation.kind !== 'on') continue
+    const key = outletKey(leg.ref)
+    const timerUntil = leg.timerArmed === 'yes' ? (leg.deviceTimerAt ?? latestTimer(draft, operation)) : undefined
+    draft.put('outlets', key, { key, lastState: 'on', timerUntil })
+  }
+  reportFinish(draft, operation, about)
+  draft.wakeIn(0)
+  // An outlet that never went off cost the host nothing: the next level may try at once.
+  if (operation.aborted?.code === 'off-failed' && fallBack(draft, operation, operation.aborted.sentence)) return
+  endRequest(draft, operation.claim.id)
+  // By outlet: what boots now may have been given another name meanwhile.
+  const fed = cut || operation.kind === 'on' ? operation.legs.flatMap(({ ref }) => hostsOn(draft.state, ref)) : []
+  for (const { name, bootGraceMs } of fed) draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
+  const host = hostOf(draft.state, operation.target)
+  if (host !== undefined && (cut || operation.kind === 'on')) {
+    draft.putRecord(host.name, {
+      bootGraceUntil: later(draft.now, host.bootGraceMs),
+      ...cycledBy(draft, operation),
+      ...(operation.verifiesMapping === true && operation.aborted === undefined
+        ? {
+            verifying: {
+              intent: operation.id,
+              outlets: operation.legs.map(({ ref }) => outletKey(ref)),
+              sawSilence: operation.sawSilence === true,
+              offAt: operation.allOffAt,
+              since: draft.now,
+              until: later(draft.now, host.bootGraceMs),
+            },
+          }
+        : {}),
+    })
+    beginWaking(draft, host, operation.purpose)
+  }
+  if (operation.kind === 'cycle' && cut) draft.putMeta({ lastCycleEndedAt: draft.now })
+}
+
+/** A recovery whose host comes back proves its outlets; after anything else that turned it on they prove nothing. */
+function cycledBy(draft: Draft, { target, purpose, kind, aborted, legs }: PowerOperation): Pick<HostRecord, 'outage'> {
+  const { outage } = recordOf(draft.state, target)
+  if (outage === undefined) return {}
+  const isRecovery = purpose === 'recovery' && kind === 'cycle' && aborted === undefined
+  return { outage: { ...outage, cycledBy: isRecovery ? legs.map(({ ref }) => outletKey(ref)) : undefined } }
+}
+
+/** A timer of which it is not known when it was armed has fired by then. */
+function latestTimer(draft: Draft, operation: PowerOperation): At {
+  return later(draft.now, operation.holdMs + 2 * TIMER_SLACK_MS)
+}
+
+function reportFinish(draft: Draft, operation: PowerOperation, about: { host: string; intent: string }): void {
+  if (operation.kind !== 'on' && operation.legs.every(({ offCommittedAt }) => offCommittedAt === undefined)) {
+    draft.report(
+      'cycle-abandoned',
+      `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled, nothing was switched.`,
+      about,
+    )
+  } else if (operation.kind === 'cycle' && operation.aborted === undefined) {
+    const host = hostOf(draft.state, operation.target)
+    const grace = host === undefined ? '' : ` It has ${spell(host.bootGraceMs)} to boot.`
+    draft.report('cycle-done', `${outletsAre(operation)} verified on.${grace}`, about)
+  } else if (operation.aborted?.code === 'off-failed' || operation.aborted?.code === 'off-unverified') {
+    draft.report(
+      'cycle-failed',
+      `${operation.target} could not be switched off; ${outletList(operation.legs)} ${operation.legs.length === 1 ? 'is' : 'are'} verified on. ${operation.aborted.sentence}`,
+      about,
+    )
+  } else {
+    draft.report('switched-on', `${outletsAre(operation)} verified on.`, about)
+  }
+}

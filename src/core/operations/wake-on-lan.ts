@@ -1,0 +1,60 @@
+import type { GuardCode } from '../codes.ts'
+import { refusalsFor } from '../guards/evaluate.ts'
+import { spell } from '../phrase.ts'
+import { operationOn } from '../power/arbiter.ts'
+import type { Draft } from '../state/draft.ts'
+import { outletKey, type Purpose } from '../state/features/power.ts'
+import type { HostPolicy, Policy, WakeOnLan } from '../state/policy.ts'
+import { sinceMs } from '../state/since.ts'
+import type { HostNow, State } from '../state/types.ts'
+import { reached } from '../time.ts'
+
+/** Nothing answers a magic packet, and a network card needs a while for its link after power returns. */
+const RESEND_MS = 30_000
+
+/** The guards that keep recovery from starting a host. The others are about cutting power. */
+const HOLDS: readonly GuardCode[] = ['dry-run', 'paused', 'maintenance', 'updating', 'ups-on-battery', 'ups-unknown']
+
+/** Returns where a host's magic packets go: its own setting, or else the address that the power failure plan wakes it by. */
+export function wakeOnLanOf({ ups }: Policy, { name, wakeOnLan }: HostPolicy): WakeOnLan | undefined {
+  if (wakeOnLan !== undefined) return wakeOnLan
+  const mac = ups?.hosts.find(({ host }) => host === name)?.mac
+  return mac === undefined ? undefined : { mac, broadcast: '255.255.255.255', port: 9 }
+}
+
+/**
+ * Wake-on-LAN completes an ON of recovery or of an operator, and never begins by itself: a host that is off for any other
+ * reason was turned off by a person. Plans start their hosts in their own order.
+ */
+export function beginWaking(draft: Draft, host: HostPolicy, purpose: Purpose): void {
+  if (purpose !== 'recovery' && purpose !== 'operator') return
+  if ((purpose === 'operator' ? wakeOnLanOf(draft.state.policy, host) : host.wakeOnLan) === undefined) return
+  draft.putRecord(host.name, { waking: { since: draft.now, purpose } })
+}
+
+/** Sends magic packets until the host replies, its boot grace is over, or its power is switched again. */
+export function keepWaking(draft: Draft, host: HostPolicy, { lastLifeAt }: HostNow): void {
+  const { state, now } = draft
+  const waking = state.hosts[host.name]?.waking
+  const to = waking && wakeOnLanOf(state.policy, host)
+  if (waking === undefined || to === undefined) return
+  const { since, sentAt, purpose } = waking
+  const hasReplied = lastLifeAt !== undefined && (lastLifeAt.bootId !== since.bootId || !reached(lastLifeAt, since))
+  if (hasReplied || sinceMs(state, since, now) > host.bootGraceMs || isTakenOver(state, host)) {
+    return draft.putRecord(host.name, { waking: undefined })
+  }
+  const leftMs = sentAt === undefined ? 0 : RESEND_MS - sinceMs(state, sentAt, now)
+  if (leftMs > 0) return draft.wakeIn(leftMs)
+  if (refusalsFor(state, host, purpose, now).some(({ code }) => HOLDS.includes(code))) return
+  draft.putRecord(host.name, { waking: { ...waking, sentAt: now } })
+  draft.effect({ kind: 'wake-on-lan', host: host.name, ...to })
+  draft.wakeIn(RESEND_MS)
+  if (sentAt !== undefined) return
+  const sentence = `Wake-on-LAN packets are sent to ${host.name} (${to.mac}) until it replies, for up to ${spell(host.bootGraceMs)}.`
+  draft.report('wake-on-lan-sent', sentence, { host: host.name })
+}
+
+function isTakenOver(state: State, { name, levels }: HostPolicy): boolean {
+  if (operationOn(state, name) !== undefined) return true
+  return (levels[0] ?? []).some((ref) => state.outlets[outletKey(ref)]?.lastState === 'off')
+}

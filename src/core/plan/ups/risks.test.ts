@@ -1,0 +1,87 @@
+import { describe, expect, it } from 'vitest'
+import type { NightOptions, PowerNight } from '../../../../test/sim/power/power-night.ts'
+import { haTwo, night, three } from '../../../../test/sim/power/story.ts'
+import type { PowerSite } from '../../state/features/ups-site.ts'
+import type { UpsPolicy } from '../../state/ups-policy.ts'
+import { planRisks } from '../../ups/risks.ts'
+
+const risksOf = (site: PowerNight) => planRisks(site.state, site.policy.ups as UpsPolicy)
+const of = (options: Partial<NightOptions>) => risksOf(night(options))
+const codes = (options: Partial<NightOptions>) => of(options).map(({ code, subject }) => `${code} ${subject}`)
+
+describe('what is in the way of the plan', () => {
+  it('is nothing where everything can be done', () => {
+    expect(codes({ world: three })).toEqual([])
+    expect(codes({ world: haTwo })).toEqual([])
+  })
+
+  it('is an HA that stays armed where a stage costs quorum, and only there', () => {
+    const [risk] = of({ world: { ...haTwo, haWay: 'none' } })
+    expect(risk).toMatchObject({ code: 'ha-stays-armed', subject: 'main', grave: true })
+    expect(risk?.sentence).toBe(
+      'Cluster main would lose quorum without pve2 in stage secondaries (1 of 2 required votes), and HA cannot be disarmed: Sys.Console is missing. That stage waits for the last one, and all nodes shut down together.',
+    )
+    expect(codes({ world: { ...haTwo, haWay: 'none', qdevice: true } })).toEqual([])
+    const all = [{ name: 'all', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]
+    expect(codes({ world: { ...haTwo, haWay: 'none' }, ups: { stages: all } })).toEqual([])
+  })
+
+  it('is access that is missing', () => {
+    const site = night()
+    const lacks = [{ for: 'nodes', sentence: 'the API token lacks Sys.PowerMgmt on /nodes' }] as const
+    site.deliver({ kind: 'power-site', site: { ...(site.state.powerSites.main as PowerSite), lacks } })
+    expect(risksOf(site)).toEqual([
+      {
+        code: 'no-access',
+        subject: 'main',
+        grave: true,
+        sentence:
+          'main: no node can be shut down through the API (the API token lacks Sys.PowerMgmt on /nodes). Run proxmox-watchdog proxmox role for the commands that grant access.',
+      },
+    ])
+  })
+
+  it('is a host that cannot be shut down, or not be started', () => {
+    expect(codes({ fed: { pve2: { shutdownBy: [] } } })).toEqual(['no-way-down pve2'])
+    expect(codes({ fed: { pve2: { startBy: ['firmware'] }, pve3: { startBy: [] } } })).toEqual([
+      'no-way-up pve2',
+      'no-way-up pve3',
+    ])
+    const hosts = ['pve1', 'pve3']
+    const stages = [{ name: 'some', afterMs: 60_000, shedTags: [], hosts }]
+    expect(codes({ ups: { stages }, fed: { pve2: { shutdownBy: [], startBy: [] } } })).toEqual([])
+  })
+
+  it('is a host that nobody would be there to wake, or that Proxmox has no address of', () => {
+    const wake = { startBy: ['firmware', 'wake'] } as const
+    const mac = 'bc:24:11:00:00:01'
+    const all = { pve1: wake, pve2: wake, pve3: wake }
+    // pve1 comes first: every other node is down then. It could wake the others.
+    expect(codes({ fed: all })).toEqual(['no-way-up pve1', 'no-way-up pve2', 'no-way-up pve3'])
+    expect(codes({ fed: { ...all, pve1: { ...wake, mac } } })).toEqual([])
+    expect(codes({ fed: { pve2: wake, pve3: wake } })).toEqual([])
+    const [first] = of({ fed: all })
+    expect(first?.sentence).toBe(
+      'pve1 would not be woken: no other node of its cluster would be running to do it. Give it `mac` in `ups.hosts`, or an outlet (`power`).',
+    )
+    // One that stays up wakes them all, and so does the one that carries the watchdog.
+    const stages = [{ name: 'some', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]
+    expect(codes({ fed: all, ups: { stages } })).toEqual([])
+    expect(codes({ fed: all, runsHere: 'pve1' })).toEqual(['carries-us pve1'])
+
+    const site = night({ fed: { pve2: wake } })
+    const main = site.state.powerSites.main as PowerSite
+    const nodes = main.nodes.map((node) => ({ ...node, wakeable: false }))
+    site.deliver({ kind: 'power-site', site: { ...main, nodes } })
+    expect(risksOf(site)).toMatchObject([{ code: 'no-way-up', subject: 'pve2', grave: true }])
+    expect(risksOf(site)[0]?.sentence).toContain('Proxmox does not know its MAC address')
+  })
+
+  it('is worth knowing where the watchdog goes down with it', () => {
+    expect(of({ runsHere: 'pve1' })).toMatchObject([{ code: 'carries-us', subject: 'pve1', grave: false }])
+  })
+
+  it('is a battery that lasts for less than everything takes', () => {
+    expect(codes({ world: { ...three, batteryS: 600 } })).toEqual(['too-short rack'])
+  })
+})

@@ -1,0 +1,291 @@
+import { LRM_IDLE_MS } from '../../node-watchdog/holding.ts'
+import type { ActionResult, PlanAction } from '../../state/features/cluster-actions.ts'
+import type { PowerSite, SiteGuest } from '../../state/features/ups-site.ts'
+import { feedsOf } from '../../state/initial.ts'
+import type { PeersView, State } from '../../state/types.ts'
+import type { UpsPolicy } from '../../state/ups-policy.ts'
+import type { At } from '../../time.ts'
+import { learnedBoot, learnedGuest, learnedMs, learnedNode } from '../../ups/timing/learned.ts'
+
+/** What a host takes from power to an answer, until that was measured. */
+export const SUPPOSED_BOOT_MS = 3 * 60_000
+const ORDER_MS = 1_000
+const HA_MS = 15_000
+const GUEST_START_MS = 10_000
+/** Guests with onboot run so long after their node answers. */
+const ONBOOT_MS = 30_000
+/** The first seconds of a shutdown, in which a host still answers. */
+const STILL_ANSWERS_MS = 5_000
+
+type Host = { state: 'up' | 'going-down' | 'off' | 'booting'; changesAtMs?: number; outlet: boolean }
+type Guest = SiteGuest & { running?: boolean; startsAtMs?: number }
+
+export type Answered = { readonly afterMs: number; readonly end: () => ActionResult }
+
+const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
+const LOCKED: ActionResult = { outcome: 'failed', code: 'not-stopped', sentence: 'It is locked.' }
+
+/** Hosts, guests and HA in a forecast: everything obeys, in the time that it took before. */
+export class SiteModel {
+  readonly #state: State
+  readonly #policy: UpsPolicy
+  readonly #hosts = new Map<string, Host>()
+  readonly #sites = new Map<string, PowerSite>()
+  readonly #guests = new Map<string, Guest[]>()
+  /** From when no LRM holds its watchdog; missing: HA manages its services. */
+  readonly #quietFromMs = new Map<string, number>()
+  /** Hosts that a battery left in the middle of their work. */
+  readonly lost: { readonly host: string; readonly atMs: number }[] = []
+
+  constructor(state: State, policy: UpsPolicy) {
+    this.#state = state
+    this.#policy = policy
+    for (const { name } of state.policy.hosts) {
+      const isDown = state.hostsNow[name]?.verdict === 'down'
+      this.#hosts.set(name, { state: isDown ? 'off' : 'up', outlet: true })
+    }
+    for (const site of Object.values(state.powerSites)) {
+      this.#sites.set(site.cluster, site)
+      this.#guests.set(
+        site.cluster,
+        site.guests.map((guest) => ({ ...guest })),
+      )
+      if (site.ha.quiet) this.#quietFromMs.set(site.cluster, 0)
+    }
+  }
+
+  runs(host: string): boolean {
+    const state = this.#hosts.get(host)?.state
+    return state !== undefined && state !== 'off'
+  }
+
+  answers(host: string, nowMs: number): boolean {
+    const known = this.#hosts.get(host)
+    if (known?.state !== 'going-down') return known?.state === 'up'
+    return nowMs < this.#wentAtMs(host, known) + STILL_ANSWERS_MS
+  }
+
+  isOutletOn(host: string): boolean {
+    return this.#hosts.get(host)?.outlet !== false
+  }
+
+  switchOutlet(host: string, on: boolean, nowMs: number): void {
+    const known = this.#hosts.get(host)
+    if (known === undefined || known.outlet === on) return
+    known.outlet = on
+    if (on) this.boot(host, nowMs)
+    else this.#off(host)
+  }
+
+  /** Its UPS is empty. */
+  cut(host: string, atMs: number): void {
+    if (!this.runs(host)) return
+    this.lost.push({ host, atMs })
+    this.#off(host)
+  }
+
+  lostAtMs(host: string): number | undefined {
+    return this.lost.find((each) => each.host === host)?.atMs
+  }
+
+  /** Mains is back: what had lost its power starts by its firmware, as is supposed. */
+  powered(host: string, nowMs: number): void {
+    if (this.lostAtMs(host) !== undefined && !this.runs(host)) this.boot(host, nowMs)
+  }
+
+  pass(nowMs: number): void {
+    for (const [name, host] of this.#hosts) {
+      if (host.changesAtMs === undefined || host.changesAtMs > nowMs) continue
+      host.changesAtMs = undefined
+      if (host.state === 'going-down') this.#off(name)
+      else if (host.state === 'booting') this.#up(name, host, nowMs)
+    }
+    for (const guests of this.#guests.values()) {
+      for (const guest of guests) {
+        if (guest.startsAtMs === undefined || guest.startsAtMs > nowMs) continue
+        guest.startsAtMs = undefined
+        guest.running = true
+      }
+    }
+  }
+
+  /** When something changes by itself. */
+  nextMs(): number {
+    const hosts = [...this.#hosts.values()].map(({ changesAtMs = Number.POSITIVE_INFINITY }) => changesAtMs)
+    const guests = [...this.#guests.values()].flat().map(({ startsAtMs = Number.POSITIVE_INFINITY }) => startsAtMs)
+    return Math.min(Number.POSITIVE_INFINITY, ...hosts, ...guests)
+  }
+
+  carryOut(action: PlanAction, nowMs: number): Answered {
+    switch (action.do) {
+      case 'quiet-ha':
+      case 'arm-ha':
+        return done(HA_MS, () => this.#setHa(action, nowMs + HA_MS))
+      case 'stop-guest': {
+        const locked = this.#guests.get(action.cluster)?.find(({ guest }) => guest === action.guest)?.locked
+        if (locked === true) return { afterMs: ORDER_MS, end: () => LOCKED }
+        const tookMs = learnedMs(this.#state, learnedGuest(action.cluster, action.guest)) ?? action.timeoutMs
+        return done(Math.min(tookMs, action.timeoutMs), () => this.#setGuest(action.cluster, action.guest, false))
+      }
+      case 'start-guest':
+        return done(GUEST_START_MS, () => this.#setGuest(action.cluster, action.guest, true))
+      case 'shutdown-node':
+        return done(ORDER_MS, () => this.#shutDown(action.host, nowMs))
+      case 'wake':
+        return done(ORDER_MS, () => {
+          const isHeard = action.mac !== undefined || this.#isWokenByNode(action.host)
+          if (isHeard && this.#hosts.get(action.host)?.state === 'off') this.boot(action.host, nowMs)
+        })
+      case 'replicate':
+        return done(ORDER_MS, () => this.#replicate(action))
+      case 'ceph-flags':
+        return done(ORDER_MS, () => {})
+    }
+  }
+
+  #replicate({ cluster, job }: Extract<PlanAction, { do: 'replicate' }>): void {
+    const site = this.#sites.get(cluster)
+    if (site === undefined) return
+    const replication = site.replication.map((one) =>
+      one.job === job ? { ...one, lastSyncMs: Number.POSITIVE_INFINITY } : one,
+    )
+    this.#sites.set(cluster, { ...site, replication })
+  }
+
+  /** Proxmox wakes a node from another one that lives, and by a hardware address that it was given. */
+  #isWokenByNode(host: string): boolean {
+    const site = [...this.#sites.values()].find(({ nodes }) => nodes.some((node) => node.host === host))
+    const own = site?.nodes.find((node) => node.host === host)
+    if (own === undefined || own.wakeable === false) return false
+    const lives = (node: PowerSite['nodes'][number]) =>
+      node.host === undefined ? node.online : this.#hosts.get(node.host)?.state === 'up'
+    return site?.nodes.some((node) => node !== own && lives(node)) === true
+  }
+
+  /** Each cluster as it would be seen now. */
+  sites(at: At, nowMs: number): readonly PowerSite[] {
+    return [...this.#sites.values()].map((site) => this.#site(site, at, nowMs))
+  }
+
+  /** What the members of each cluster would say. */
+  peers(at: At, nowMs: number): Readonly<Record<string, PeersView>> {
+    const views: Record<string, PeersView> = {}
+    for (const [cluster, view] of Object.entries(feedsOf(this.#state).peers)) {
+      const isUp = (host: string) => this.#hosts.get(host)?.state === 'up'
+      const site = this.#sites.get(cluster)
+      const quorate = site === undefined ? view.quorate : this.#site(site, at, nowMs).trusted
+      views[cluster] = { ...view, at, quorate, members: view.nodes.filter(isUp), cleanStops: {}, tasks: {} }
+    }
+    return views
+  }
+
+  #site(site: PowerSite, at: At, nowMs: number): PowerSite {
+    const isUp = (host: string | undefined, online: boolean) =>
+      host === undefined ? online : this.#hosts.get(host)?.state === 'up'
+    const nodes = site.nodes.map((node) => ({ ...node, online: isUp(node.host, node.online) }))
+    const change = site.nodes.reduce((all, node, index) => {
+      const isOnline = nodes[index]?.online === true
+      return all + (isOnline === node.online ? 0 : isOnline ? node.votes : -node.votes)
+    }, 0)
+    const quorum = site.quorum === undefined ? undefined : { ...site.quorum, present: site.quorum.present + change }
+    const quietFromMs = this.#quietFromMs.get(site.cluster)
+    const isQuiet = quietFromMs !== undefined && quietFromMs <= nowMs
+    const trusted = quorum === undefined ? site.trusted : quorum.present >= quorum.needed
+    return {
+      ...site,
+      at,
+      nodes,
+      trusted,
+      guests: (this.#guests.get(site.cluster) ?? []).map((guest) => guestOf(guest, trusted ? nodes : [])),
+      quorum,
+      ha: {
+        ...site.ha,
+        quiet: isQuiet,
+        holding: isQuiet ? [] : site.ha.holding,
+        disarmed: quietFromMs !== undefined && site.ha.way === 'disarm',
+        services: quietFromMs === undefined ? site.ha.services : [],
+      },
+    }
+  }
+
+  #wentAtMs(host: string, { changesAtMs = 0 }: Host): number {
+    return changesAtMs - this.#downMs(host)
+  }
+
+  #downMs(host: string): number {
+    return learnedMs(this.#state, learnedNode(host)) ?? this.#policy.nodeDownMs
+  }
+
+  #shutDown(host: string, nowMs: number): void {
+    const known = this.#hosts.get(host)
+    if (known?.state !== 'up') return
+    known.state = 'going-down'
+    known.changesAtMs = nowMs + ORDER_MS + this.#downMs(host)
+  }
+
+  /** Its power has come, or a packet: it answers after the time that it takes. */
+  boot(host: string, nowMs: number): void {
+    const known = this.#hosts.get(host)
+    if (known === undefined) return
+    known.state = 'booting'
+    known.changesAtMs = nowMs + (learnedMs(this.#state, learnedBoot(host)) ?? SUPPOSED_BOOT_MS)
+  }
+
+  #up(name: string, host: Host, nowMs: number): void {
+    host.state = 'up'
+    for (const guest of this.#guestsOn(name)) {
+      if (guest.onboot && !guest.ha) guest.startsAtMs = nowMs + ONBOOT_MS
+    }
+  }
+
+  #off(name: string): void {
+    const host = this.#hosts.get(name)
+    if (host === undefined) return
+    host.state = 'off'
+    host.changesAtMs = undefined
+    for (const guest of this.#guestsOn(name)) {
+      guest.running = false
+      guest.startsAtMs = undefined
+    }
+  }
+
+  /** HA that only ignores its services holds the watchdogs on for its ten minutes. */
+  #setHa({ do: what, cluster, way }: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
+    if (what === 'quiet-ha') {
+      this.#quietFromMs.set(cluster, nowMs + (way === 'ignore' ? LRM_IDLE_MS : 0))
+      return
+    }
+    this.#quietFromMs.delete(cluster)
+    for (const guest of this.#guests.get(cluster) ?? []) if (guest.ha) guest.startsAtMs = nowMs + ONBOOT_MS
+  }
+
+  #setGuest(cluster: string, id: string, running: boolean): void {
+    const guest = this.#guests.get(cluster)?.find((each) => each.guest === id)
+    if (guest !== undefined) Object.assign(guest, { running })
+  }
+
+  #guestsOn(host: string): readonly Guest[] {
+    const found: Guest[] = []
+    for (const site of this.#sites.values()) {
+      const node = site.nodes.find((each) => each.host === host)?.node
+      for (const guest of this.#guests.get(site.cluster) ?? []) if (guest.node === node) found.push(guest)
+    }
+    return found
+  }
+}
+
+function done(afterMs: number, act: () => void): Answered {
+  return {
+    afterMs,
+    end: () => {
+      act()
+      return DONE
+    },
+  }
+}
+
+/** Of a node that is away, or has no quorum, nobody reports what runs there. */
+function guestOf({ startsAtMs: _, running, ...guest }: Guest, nodes: PowerSite['nodes']): SiteGuest {
+  const isUp = nodes.find(({ node }) => node === guest.node)?.online === true
+  return isUp && running !== undefined ? { ...guest, running } : guest
+}

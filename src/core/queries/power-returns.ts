@@ -1,0 +1,35 @@
+import { feedsOf, metaOf } from '../state/initial.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import { allOutlets } from '../state/policy-index.ts'
+import type { State } from '../state/types.ts'
+import { type At, elapsedMs } from '../time.ts'
+import { fedHost } from './supply.ts'
+
+/** `what` is a clause for people, such as `UPS rack came back`. */
+export type PowerReturn = { readonly at: At; readonly what: string }
+
+/** The moments at which a host may have got its power back after a blackout that no plan has noticed. */
+export function powerReturns(state: State, host: HostPolicy): readonly PowerReturn[] {
+  const { rebootedAt } = metaOf(state)
+  const returns = rebootedAt === undefined ? [] : [{ at: rebootedAt, what: 'the machine of the watchdog booted' }]
+  for (const unit of fedHost(state.policy.ups, host.name)?.units ?? []) {
+    const restoredAt = state.upsUnits[unit]?.restoredAt
+    if (restoredAt !== undefined) returns.push({ at: restoredAt, what: `UPS ${unit} came back` })
+    // upsd may start long after mains is back. Until then only the host's surroundings show it.
+    const silentSince = state.upsNow[unit]?.silentSince
+    if (silentSince === undefined) continue
+    returns.push(...neighbours(state, host).filter(({ at }) => elapsedMs(silentSince, at) > 0))
+  }
+  return returns
+}
+
+function neighbours(state: State, host: HostPolicy): readonly PowerReturn[] {
+  const boots = Object.entries(feedsOf(state).peers[host.cluster]?.boots ?? {})
+  const devices = allOutlets(host).flatMap(({ device }) => state.devicesNow[device] ?? [])
+  return [
+    ...boots.filter(([name]) => name !== host.name).map(([name, { at }]) => ({ at, what: `${name} booted` })),
+    ...devices
+      .filter(({ reachable }) => reachable === true)
+      .map(({ device, since }) => ({ at: since, what: `${device} came back` })),
+  ]
+}

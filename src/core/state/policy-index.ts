@@ -1,0 +1,92 @@
+import { memoized } from './derived.ts'
+import { type DeviceRef, outletKey } from './features/power.ts'
+import type { DevicePolicy, HostPolicy, OutletPolicy, Policy } from './policy.ts'
+
+/** Who is who in a policy, found without going through all of it for each question. Each part is made when first asked. */
+class PolicyIndex {
+  readonly #policy: Policy
+  #hosts: ReadonlyMap<string, HostPolicy> | undefined
+  #protecting: ReadonlySet<string> | undefined
+  #devices: ReadonlyMap<string, DevicePolicy> | undefined
+  #byCluster: ReadonlyMap<string, readonly HostPolicy[]> | undefined
+  #byDevice: ReadonlyMap<string, readonly HostPolicy[]> | undefined
+  #byOutlet: ReadonlyMap<string, readonly HostPolicy[]> | undefined
+
+  constructor(policy: Policy) {
+    this.#policy = policy
+  }
+
+  host(name: string): HostPolicy | undefined {
+    this.#hosts ??= firsts(this.#policy.hosts, (host) => host.name)
+    return this.#hosts.get(name)
+  }
+
+  hasProtectedOutlet(device: string): boolean {
+    this.#protecting ??= new Set(
+      this.#policy.devices.filter(({ outlets }) => outlets.some((outlet) => outlet.protected)).map(({ name }) => name),
+    )
+    return this.#protecting.has(device)
+  }
+
+  device(name: string): DevicePolicy | undefined {
+    this.#devices ??= firsts(this.#policy.devices, (device) => device.name)
+    return this.#devices.get(name)
+  }
+
+  outlet({ device, outlet }: DeviceRef): OutletPolicy | undefined {
+    const found = this.device(device)
+    return found && outletsByName(found).get(outlet)
+  }
+
+  /** The hosts of each cluster, in their order. */
+  get clusters(): ReadonlyMap<string, readonly HostPolicy[]> {
+    this.#byCluster ??= grouped(this.#policy.hosts, ({ cluster }) => [cluster])
+    return this.#byCluster
+  }
+
+  /** Hosts with an outlet on the device, on any level. */
+  hostsOfDevice(device: string): readonly HostPolicy[] {
+    this.#byDevice ??= grouped(this.#policy.hosts, (host) => allOutlets(host).map((ref) => ref.device))
+    return this.#byDevice.get(device) ?? NONE
+  }
+
+  /** Hosts on an outlet, by `DEVICE/OUTLET`. */
+  hostsOfOutlet(key: string): readonly HostPolicy[] {
+    this.#byOutlet ??= grouped(this.#policy.hosts, (host) => allOutlets(host).map(outletKey))
+    return this.#byOutlet.get(key) ?? NONE
+  }
+}
+
+/** Returns the outlets of all levels of a host. */
+export function allOutlets({ levels }: Pick<HostPolicy, 'levels'>): readonly DeviceRef[] {
+  return levels.flat()
+}
+
+const outletsByName = memoized(({ outlets }: DevicePolicy) => firsts(outlets, ({ outlet }) => outlet))
+
+const NONE: readonly HostPolicy[] = []
+
+/** Of several with one name the first counts. */
+export function firsts<T>(all: readonly T[], nameOf: (one: T) => string): ReadonlyMap<string, T> {
+  const byName = new Map<string, T>()
+  for (const one of all) if (!byName.has(nameOf(one))) byName.set(nameOf(one), one)
+  return byName
+}
+
+function grouped(
+  hosts: readonly HostPolicy[],
+  keysOf: (host: HostPolicy) => readonly string[],
+): ReadonlyMap<string, readonly HostPolicy[]> {
+  const groups = new Map<string, HostPolicy[]>()
+  for (const host of hosts) {
+    for (const key of keysOf(host)) {
+      const group = groups.get(key)
+      if (group === undefined) groups.set(key, [host])
+      else if (group.at(-1) !== host) group.push(host)
+    }
+  }
+  return groups
+}
+
+/** A policy never changes: what is found in it is kept for as long as it is in force. */
+export const policyIndex = memoized((policy: Policy) => new PolicyIndex(policy))

@@ -1,0 +1,181 @@
+import { clause, list, spell } from '../phrase.ts'
+import { runsWatchdog } from '../queries/plan-progress.ts'
+import type { PowerSite } from '../state/features/ups-site.ts'
+import type { HostPolicy } from '../state/policy.ts'
+import type { State } from '../state/types.ts'
+import type { FedHost, UpsPolicy } from '../state/ups-policy.ts'
+import { votesWithout } from './ha/quorum.ts'
+import { budgetOf } from './timing/budget.ts'
+
+/** What of the plan could not be carried out as it is meant, known before mains ever fails. */
+export type PlanRisk = {
+  readonly code: PlanRiskCode
+  /** The cluster, host or UPS that it is about. */
+  readonly subject: string
+  readonly sentence: string
+  /** It keeps a node up, or down, or resets it; the others are only worth knowing. */
+  readonly grave: boolean
+}
+
+export type PlanRiskCode = 'ha-stays-armed' | 'no-access' | 'no-way-down' | 'no-way-up' | 'carries-us' | 'too-short'
+
+/** What a cluster has to do with waking: its nodes, as far as they are known. */
+export type WakingSite = {
+  readonly nodes: readonly {
+    readonly node: string
+    readonly host?: string
+    readonly online?: boolean
+    /** Whether Proxmox has its hardware address; undefined where that is not known. */
+    readonly wakeable?: boolean
+  }[]
+}
+
+/** How a host that the plan has shut down is started again, or why nothing can be counted on to do it. */
+export type Comeback =
+  | { readonly by: 'outlet' | 'packet' | 'node' | 'itself' }
+  | { readonly by: 'nothing'; readonly sentence: string; readonly remedy: string }
+
+/** Of all clusters, hosts and UPSes, as they are now. */
+export function planRisks(state: State, policy: UpsPolicy): readonly PlanRisk[] {
+  const sites = Object.values(state.powerSites)
+  const comebacks = comebacksOf(policy, state.policy.hosts, sites)
+  return [
+    ...sites.flatMap((site) => [...haRisks(site, policy), ...accessRisks(site)]),
+    ...policy.hosts.flatMap((fed) => hostRisks(state, policy, fed, comebacks.get(fed.host))),
+    ...policy.units.flatMap(({ name }) => budgetRisk(state, policy, name) ?? []),
+  ]
+}
+
+/** Without its quorum what is left of a cluster fences itself as long as HA is armed. */
+function haRisks(site: PowerSite, policy: UpsPolicy): readonly PlanRisk[] {
+  const { ha, cluster } = site
+  if (ha.quiet || ha.way !== 'none') return []
+  const gone: string[] = []
+  for (const { name, hosts } of policy.stages) {
+    const own = site.nodes.filter(({ host }) => host !== undefined && hosts.includes(host)).map(({ node }) => node)
+    gone.push(...own)
+    const left = site.nodes.filter(({ node }) => !gone.includes(node))
+    const votes = votesWithout(site, gone)
+    if (own.length === 0 || left.length === 0 || votes === undefined || votes.left >= votes.needed) continue
+    const sentence = `Cluster ${cluster} would lose quorum without ${list(own)} in stage ${name} (${votes.left} of ${votes.needed} required votes), and HA cannot be disarmed: ${clause(ha.why ?? 'there is no way to do it')}. That stage waits for the last one, and all nodes shut down together.`
+    return [{ code: 'ha-stays-armed', subject: cluster, sentence, grave: true }]
+  }
+  return []
+}
+
+const NEEDED_FOR = {
+  nodes: 'no node can be shut down through the API',
+  guests: 'guests cannot be shut down before their node',
+  ceph: 'the Ceph flag noout cannot be set',
+  ha: 'HA cannot be disarmed',
+} as const
+
+function accessRisks({ cluster, lacks = [] }: PowerSite): readonly PlanRisk[] {
+  if (lacks.length === 0) return []
+  const sentence = `${cluster}: ${list(lacks.map((each) => `${NEEDED_FOR[each.for]} (${each.sentence})`))}. Run proxmox-watchdog proxmox role for the commands that grant access.`
+  return [{ code: 'no-access', subject: cluster, sentence, grave: lacks.some((each) => each.for !== 'ceph') }]
+}
+
+function hostRisks(
+  state: State,
+  policy: UpsPolicy,
+  { host, shutdownBy }: FedHost,
+  comeback: Comeback | undefined,
+): readonly PlanRisk[] {
+  const isStaged = policy.stages.some(({ hosts }) => hosts.includes(host))
+  if (!isStaged) return []
+  const risks: PlanRisk[] = []
+  if (shutdownBy.length === 0) {
+    const sentence = `There is no way to shut ${host} down: it runs until its battery is empty.`
+    risks.push({ code: 'no-way-down', subject: host, sentence, grave: true })
+  }
+  if (runsWatchdog(state, { host })) {
+    const sentence = `${host} runs the watchdog, so it shuts down last. Only its firmware can start it again, and only after a power cut. Let upsmon on the primary cut the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
+    risks.push({ code: 'carries-us', subject: host, sentence, grave: false })
+  } else if (comeback?.by === 'nothing') {
+    risks.push({ code: 'no-way-up', subject: host, sentence: `${comeback.sentence} ${comeback.remedy}`, grave: true })
+  }
+  return risks
+}
+
+/** The battery, as its UPS reckons now, against all that has to be done on it. */
+export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanRisk | undefined {
+  const { needMs = 0, runtimeMs = 0, marginMs } = budgetOf(state, policy, unit) ?? {}
+  if (marginMs === undefined || marginMs >= 0) return undefined
+  const sentence = `UPS ${unit} has ${spell(runtimeMs)} of runtime, but shutting down its hosts takes ${spell(needMs)} plus a margin of ${spell(policy.marginMs)}. Shutdown starts as soon as mains fails, and may not finish.`
+  return { code: 'too-short', subject: unit, sentence, grave: true }
+}
+
+const REMEDY = 'Give it `mac` in `ups.hosts`, or an outlet (`power`).'
+
+/**
+ * How each host that goes down comes back, in the order in which they do: the last to go first. Proxmox wakes a node only
+ * from another one that lives, and only with its hardware address (`POST /nodes/{node}/wakeonlan`, PVE/API2/Nodes.pm of
+ * pve-manager 9.2): the first host back has nobody who could. A magic packet from the watchdog needs neither.
+ */
+export function comebacksOf(
+  policy: UpsPolicy,
+  hosts: readonly HostPolicy[],
+  sites: readonly WakingSite[],
+): ReadonlyMap<string, Comeback> {
+  const found = new Map<string, Comeback>()
+  const stageOf = (host: string) => policy.stages.findIndex((stage) => stage.hosts.includes(host))
+  const runsHere = (host: string) => hosts.find(({ name }) => name === host)?.runsHere === true
+  const living = new Set<string>()
+  for (const { nodes } of sites) {
+    for (const { node, host, online } of nodes) {
+      const stays = host === undefined || stageOf(host) < 0 || runsHere(host)
+      if (stays && online !== false) living.add(host ?? `node ${node}`)
+    }
+  }
+  for (let stage = policy.stages.length - 1; stage >= 0; stage -= 1) {
+    const own = policy.hosts.filter(({ host }) => stageOf(host) === stage)
+    const alone = own.map((fed) => ({ fed, by: startsAlone(fed, hosts, runsHere(fed.host)) }))
+    for (const { fed, by } of alone) {
+      if (by === undefined) continue
+      found.set(fed.host, { by })
+      living.add(fed.host)
+    }
+    const woken = alone
+      .filter(({ by }) => by === undefined)
+      .map(({ fed }) => [fed.host, wokenBy(fed, sites, living)] as const)
+    for (const [host, comeback] of woken) {
+      found.set(host, comeback)
+      if (comeback.by === 'node') living.add(host)
+    }
+  }
+  return found
+}
+
+function startsAlone(
+  { host, startBy, mac }: FedHost,
+  hosts: readonly HostPolicy[],
+  isOurs: boolean,
+): 'itself' | 'packet' | 'outlet' | undefined {
+  if (isOurs) return 'itself'
+  if (startBy.includes('wake') && mac !== undefined) return 'packet'
+  const hasOutlet = (hosts.find(({ name }) => name === host)?.levels.length ?? 0) > 0
+  return startBy.includes('outlet') && hasOutlet ? 'outlet' : undefined
+}
+
+function wokenBy({ host, startBy }: FedHost, sites: readonly WakingSite[], living: ReadonlySet<string>): Comeback {
+  const nothing = (sentence: string): Comeback => ({ by: 'nothing', sentence, remedy: REMEDY })
+  if (!startBy.includes('wake')) {
+    return nothing(
+      `${host} is started only by its firmware, which takes a power cut: it stays off if mains returns before the battery is empty.`,
+    )
+  }
+  const site = sites.find(({ nodes }) => nodes.some((node) => node.host === host))
+  const own = site?.nodes.find((node) => node.host === host)
+  if (site === undefined || own === undefined) {
+    return nothing(`${host} would not be woken: it is not a node of any known Proxmox cluster.`)
+  }
+  if (own.wakeable === false) {
+    return nothing(
+      `${host} would not be woken: Proxmox does not know its MAC address (\`pvenode config set --wakeonlan ADDRESS\` on ${own.node} sets it).`,
+    )
+  }
+  const isAnyLiving = site.nodes.some((node) => node !== own && living.has(node.host ?? `node ${node.node}`))
+  if (isAnyLiving) return { by: 'node' }
+  return nothing(`${host} would not be woken: no other node of its cluster would be running to do it.`)
+}
