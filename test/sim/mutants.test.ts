@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { arbitraryNight } from './arbitrary-night.ts'
-import type { Mutant } from './mutant.ts'
+import { type Mutant, NO_BUG } from './mutant.ts'
 import { MUTANTS } from './mutants.ts'
 import { failureOf, likelyFirst, mutate } from './mutate.ts'
 import { liveThrough } from './night.ts'
@@ -29,7 +29,7 @@ function killerOf(mutant: Mutant, under: Under): string | undefined {
 const A_FEW = SCENARIOS.filter((_scenario, index) => index % 8 === 0)
 
 test('a copy without a bug is noticed by nobody', async () => {
-  const core = await mutate({ name: 'none' })
+  const core = await mutate(NO_BUG)
   for (const { name, run } of A_FEW) expect([name, failureOf(() => run({ core }))]).toEqual([name, undefined])
 })
 

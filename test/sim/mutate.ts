@@ -2,18 +2,21 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { build } from 'rolldown'
+import { build, type Plugin } from 'rolldown'
 import type { Core } from './core.ts'
 import type { Mutant } from './mutant.ts'
 
 const SOURCE = join(import.meta.dirname, '../../src/core')
 
-/** The core with one bug in it. It is bundled, since one file loads many times faster than a copy of each. */
+/** Returns the core with one bug in it. */
 export async function mutate(mutant: Mutant): Promise<Core> {
   return (await mutateModule<{ realCore: Core }>(mutant, 'core.ts')).realCore
 }
 
-/** The same for any module, by its path from this folder. */
+/**
+ * The same for any module, by its path from this folder. Only the edited files and those that depend on them are copied,
+ * into one bundle. The others are shared with the real program, so V8 need not compile and optimise them again.
+ */
 export async function mutateModule<Module>({ name, edits = [] }: Mutant, entry: string): Promise<Module> {
   const edited = new Map<string, string>()
   for (const { file, from, to } of edits) {
@@ -24,12 +27,18 @@ export async function mutateModule<Module>({ name, edits = [] }: Mutant, entry: 
     }
     edited.set(path, parts.join(to))
   }
+  const input = join(import.meta.dirname, entry)
+  const importers = await importersBelow(input)
+  const copied = new Set([input, ...edited.keys()])
+  for (const path of copied) for (const importer of importers.get(path) ?? []) copied.add(importer)
   const folder = mkdtempSync(join(tmpdir(), 'mutant-'))
   try {
     const file = join(folder, 'core.mjs')
     await build({
-      input: join(import.meta.dirname, entry),
-      external: /^node:/,
+      input,
+      platform: 'node',
+      external: (path, _importer, isResolved) => isResolved && !copied.has(path),
+      makeAbsoluteExternalsRelative: false,
       plugins: [{ name: 'mutant', load: (path) => edited.get(path) }],
       output: { file },
     })
@@ -37,6 +46,26 @@ export async function mutateModule<Module>({ name, edits = [] }: Mutant, entry: 
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
+}
+
+const importersByInput = new Map<string, ReadonlyMap<string, readonly string[]>>()
+
+/** Returns, for each file that `input` reaches, the files that import it. */
+async function importersBelow(input: string): Promise<ReadonlyMap<string, readonly string[]>> {
+  const known = importersByInput.get(input)
+  if (known !== undefined) return known
+  const importers = new Map<string, string[]>()
+  const noting: Plugin = {
+    name: 'importers',
+    moduleParsed({ id, importedIds, dynamicallyImportedIds }) {
+      for (const path of [...importedIds, ...dynamicallyImportedIds]) {
+        importers.set(path, [...(importers.get(path) ?? []), id])
+      }
+    },
+  }
+  await build({ input, platform: 'node', plugins: [noting], write: false })
+  importersByInput.set(input, importers)
+  return importers
 }
 
 /** The stories in the order in which they are tried on a mutant. */

@@ -1,6 +1,6 @@
 import { AssertionError } from 'node:assert'
 import { expect, test } from 'vitest'
-import { edit, type Mutant } from '../mutant.ts'
+import { edit, type Mutant, NO_BUG } from '../mutant.ts'
 import { likelyFirst, mutateModule } from '../mutate.ts'
 import { POWER_STORIES } from './power-stories.ts'
 import { type Program, type Story, tell } from './site.ts'
@@ -112,6 +112,6 @@ async function run(mutant: Mutant): Promise<void> {
   for (const { story } of likelyFirst(STORIES, mutant).slice(0, 1)) await tell(story, program)
 }
 
-test('a copy without a bug passes', () => run({ name: 'none', first: 'a successor ends the hold' }))
+test('a copy without a bug passes', () => run({ ...NO_BUG, first: 'a successor ends the hold' }))
 
 test.each(MUTANTS)('noticed: $name', (mutant) => expect(run(mutant)).rejects.toThrow(AssertionError))
