@@ -206,18 +206,23 @@ function isAbout({ labels }: AlertUpdate, name: OwnAlertName, subject: string): 
   return labels.alertname === name && targetOf(labels) === nameOf(subject)
 }
 
+function isOutletOf(key: string, host: HostPolicy): boolean {
+  return host.levels.some((refs) => refs.some((ref) => outletKey(ref) === key))
+}
+
 function isInHands(state: State, host: HostPolicy): boolean {
-  const keys = host.levels.flat().map(outletKey)
-  const names = new Set([host.name, '*', ...keys.map((key) => `outlet:${key}`)])
   const isOff = Object.values(state.outlets).some(
-    ({ key, offOnPurpose }) => offOnPurpose !== undefined && (offOnPurpose.target === host.name || keys.includes(key)),
+    ({ key, offOnPurpose }) =>
+      offOnPurpose !== undefined && (offOnPurpose.target === host.name || isOutletOf(key, host)),
   )
+  const covers = (target: string) =>
+    target === host.name || target === '*' || (target.startsWith('outlet:') && isOutletOf(nameOf(target), host))
   return (
     isOff ||
     Object.values(state.claims).some(
       ({ target, purpose, goal }) =>
-        names.has(target) &&
-        (goal === 'off' || (goal === 'hands-off' && (purpose === 'maintenance' || purpose === 'update'))),
+        (goal === 'off' || (goal === 'hands-off' && (purpose === 'maintenance' || purpose === 'update'))) &&
+        covers(target),
     )
   )
 }
@@ -232,9 +237,8 @@ function isStoppedInOrder(state: State, host: HostPolicy, now: At): boolean {
 function isDownByUs(state: State, host: HostPolicy, now: At): boolean {
   const grace = state.hosts[host.name]?.bootGraceUntil
   if (grace !== undefined && !reached(grace, now)) return true
-  const keys = new Set(host.levels.flat().map(outletKey))
   return Object.values(state.intents).some(
     ({ target, barrier, legs }) =>
-      barrier !== 'checking' && (target === host.name || legs.some(({ ref }) => keys.has(outletKey(ref)))),
+      barrier !== 'checking' && (target === host.name || legs.some(({ ref }) => isOutletOf(outletKey(ref), host))),
   )
 }
