@@ -37,6 +37,9 @@ while [ $# -gt 0 ]; do
   mount -o remount,bind,ro "$root$2"
   shift 2
 done
+# The checkout is read-only. Without a compile cache, every command would strip the types of its source again.
+cache=$root/opt/proxmox-watchdog/node_modules/.cache/node
+[ ! -d "$cache" ] || mount -t tmpfs -o mode=1777 tmpfs "$cache"
 cd "$root"
 name=$(cat etc/hostname)
 if [ ! -d home/owner ]; then
