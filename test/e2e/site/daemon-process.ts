@@ -170,7 +170,9 @@ export class DaemonProcess {
   }
 
   async #until(isSo: () => Promise<boolean>, what: string, withinMs: number): Promise<void> {
-    const come = await until(async () => !this.running || (await isSo().catch(() => false)), withinMs)
+    // The daemon logs its events, so a test that wants to interrupt a step learns of that step at once.
+    const logged = () => this.#stdout.length
+    const come = await until(async () => !this.running || (await isSo().catch(() => false)), withinMs, logged)
     if (this.running && come) return
     const end = this.running ? '' : ` (it has ended with ${JSON.stringify(this.#ended)})`
     throw new Error(`the daemon did not come to ${what}${end}\n${this.#stdout.slice(-6000)}\n${this.#stderr}`)
