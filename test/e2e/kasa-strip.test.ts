@@ -39,6 +39,19 @@ type Bench = {
   readonly slow: number
 }
 
+const MEASURE_EVERY_MS = 3_000
+/** Five tests run at a time, and they slow each other down. */
+const MIN_SLOWNESS = 2
+let measured: { readonly atMs: number; readonly slowness: Promise<number> } | undefined
+
+/** Tests share a measurement, since it takes more CPU time than most of them do. */
+async function recentSlowness(): Promise<number> {
+  if (measured === undefined || performance.now() - measured.atMs > MEASURE_EVERY_MS) {
+    measured = { atMs: performance.now(), slowness: slowness() }
+  }
+  return Math.max(MIN_SLOWNESS, await measured.slowness)
+}
+
 async function bench(
   { onTestFinished }: TestContext,
   options: Partial<LabOptions> = {},
@@ -46,7 +59,7 @@ async function bench(
 ): Promise<Bench> {
   const lab = await startLab({ spec: smallLab(), network: await claimNetwork(), ports: FREE_PORTS, ...options })
   const strip = lab.strip('strip')
-  const slow = await slowness()
+  const slow = await recentSlowness()
   const device = await kasaDriver.create(
     'strip',
     kasaDriver.schema.parse({
