@@ -33,12 +33,13 @@ function projectName(file: string): string {
 
 /**
  * The computing files finish before the others begin, so that a simulation never takes the processor from a probe with a
- * timeout of 300 ms. The others mostly wait, and need more workers than a small machine has cores.
+ * timeout of 300 ms. The others mostly wait, and need more workers than a small machine has cores. Those of
+ * the system suite wait the longest.
  */
 function project([name, include]: [string, string[]]) {
   const schedule = name.startsWith('computing')
     ? { sequence: { groupOrder: 1 }, maxWorkers: '100%' }
-    : { sequence: { groupOrder: 2 }, maxWorkers: 4 }
+    : { sequence: { groupOrder: 2 }, maxWorkers: process.env[SUITE_VARIABLE] === 'system' ? 5 : 4 }
   const cap = name.startsWith('capped') && {
     execArgv: capFlags(TEST_HEAP_MIB),
     setupFiles: ['test/limits/require-cap.ts'],
