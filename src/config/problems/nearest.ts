@@ -24,6 +24,12 @@ function editDistance(a: string, b: string): number {
   return last[b.length] as number
 }
 
+function lettersMissing(wanted: string, offered: string): number {
+  let missing = 0
+  for (const letter of wanted) if (!offered.includes(letter)) missing += 1
+  return missing
+}
+
 /** The candidate that was most likely meant by `word`; undefined where none is near. */
 export function nearest(word: string, candidates: readonly string[]): string | undefined {
   const wanted = plain(word)
@@ -33,8 +39,11 @@ export function nearest(word: string, candidates: readonly string[]): string | u
     const offered = plain(candidate)
     if (offered.length > MAX_WORD) continue
     const begins = wanted.length >= 3 && (offered.startsWith(wanted) || wanted.startsWith(offered))
+    const maxDistance = Math.max(1, Math.floor(Math.max(wanted.length, offered.length) / 3))
+    // Each letter that the candidate lacks costs an edit. This is much cheaper to count, and rules out most candidates.
+    if (!begins && lettersMissing(wanted, offered) > maxDistance) continue
     const distance = editDistance(wanted, offered)
-    const near = distance <= Math.max(1, Math.floor(Math.max(wanted.length, offered.length) / 3))
+    const near = distance <= maxDistance
     // A one-letter name is one edit away from every other: that is no likeness.
     const alike = distance < Math.max(wanted.length, offered.length)
     if ((!near && !begins) || !alike) continue
