@@ -1,4 +1,4 @@
-import { timingSafeEqual } from 'node:crypto'
+import { hash, timingSafeEqual } from 'node:crypto'
 import type { AlertingConfiguration, HooksConfiguration } from '../../config/alerting.ts'
 import { type Revealable, SecretMissing } from '../../config/secret.ts'
 import type { HookGate } from '../../ports/alerting.ts'
@@ -59,9 +59,9 @@ function isSame(shown: string | undefined, secret: Revealable): boolean {
   }
 }
 
-/** Compares in constant time. `timingSafeEqual` needs equal lengths, so it gets the secret twice if they differ. */
+/** Of digests, since the comparison itself takes only texts of one length. */
 function same(shown: string, wanted: string): boolean {
-  const [given, secret] = [Buffer.from(shown), Buffer.from(wanted)]
-  const isSameLength = given.length === secret.length
-  return timingSafeEqual(isSameLength ? given : secret, secret) && isSameLength
+  return timingSafeEqual(digest(shown), digest(wanted))
 }
+
+const digest = (text: string) => hash('sha256', text, 'buffer')
