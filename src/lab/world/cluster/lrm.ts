@@ -155,6 +155,7 @@ function logFence(world: World, cluster: Cluster, node: Node, word: number): voi
 function reset(world: World, cluster: Cluster, node: Node): void {
   node.lrm.starvedSinceMs = undefined
   node.lrm.fenceWords = 0
+  node.selfFences = (node.selfFences ?? 0) + 1
   cluster.changed = true
   boot(world, node.host)
 }

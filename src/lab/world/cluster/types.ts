@@ -106,6 +106,8 @@ export type Node = {
   runningKernel: string
   newestKernel: string
   readonly certificateUntilMs: number
+  /** How often its own watchdog has reset it. */
+  selfFences?: number
   /** watchdog-mux was stopped: nobody feeds the device. */
   muxStopped: boolean
   /** Its corosync-qdevice was stopped. */

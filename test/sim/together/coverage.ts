@@ -1,0 +1,67 @@
+import { liveRun } from '../../../src/core/updates/live.ts'
+import type { Site } from './site.ts'
+
+/** Changes and events that show that a feature has really acted. */
+const SIGNS = {
+  recovery: /^cycle-done$/,
+  shutdown: /^power-node-off$/,
+  return: /^power-node-back$/,
+  update: /^ssh \w+ reboot/,
+  'VM reset': /status\/reset/,
+  snapshot: /^POST \S+\/snapshot /,
+  rollback: /\/rollback/,
+  'missed start': /^guest-started$/,
+}
+
+export const FEATURES = [
+  ...(Object.keys(SIGNS) as (keyof typeof SIGNS)[]),
+  ...(['disarm (freeze)', 'disarm (ignore)', 'pause', 'maintenance', 'dry-run', 'kill'] as const),
+  ...(['HA disarmed by hand', 'noout by hand', 'HA maintenance by hand'] as const),
+]
+export type Feature = (typeof FEATURES)[number]
+
+/** Work that lasts, and the features that are part of it. */
+const OWN: Readonly<Record<string, readonly Feature[]>> = {
+  'power failure': ['shutdown', 'return'],
+  update: ['update'],
+  disarm: ['disarm (freeze)', 'disarm (ignore)'],
+  'hung host': ['recovery'],
+  'patch run': ['snapshot', 'rollback'],
+}
+
+/** Records which features acted in a night, and what else was under way at that moment. */
+export class Coverage {
+  /** `FEATURE` for each that acted, and `FEATURE during WORK` for each overlap. */
+  readonly seen = new Set<string>()
+  readonly #site: Site
+
+  constructor(site: Site) {
+    this.#site = site
+  }
+
+  change(sign: string): void {
+    for (const [feature, pattern] of Object.entries(SIGNS)) if (pattern.test(sign)) this.acted(feature as Feature)
+  }
+
+  event(code: string): void {
+    this.change(code)
+  }
+
+  acted(feature: Feature): void {
+    this.seen.add(feature)
+    for (const work of this.#underWay()) if (!OWN[work]?.includes(feature)) this.seen.add(`${feature} during ${work}`)
+  }
+
+  #underWay(): string[] {
+    const { world, watchdog } = this.#site
+    const { daemon } = watchdog
+    const isUnderWay = {
+      'power failure': !world.mainsOn || world.hosts.some(({ state }) => state === 'standby'),
+      update: daemon !== undefined && liveRun(daemon.state()) !== undefined,
+      disarm: (daemon?.nodeWatchdogs()?.rows().length ?? 0) > 0,
+      'hung host': world.hosts.some(({ state }) => state === 'hung'),
+      'patch run': daemon?.patchRuns().some(({ state }) => state === 'running'),
+    }
+    return Object.entries(isUnderWay).flatMap(([work, is]) => (is ? [work] : []))
+  }
+}

@@ -1,0 +1,114 @@
+import type { Site } from './site.ts'
+
+/** A setting of the whole cluster, as a person can make it by hand. */
+export type Setting = 'HA disarmed (freeze)' | 'HA disarmed (ignore)' | 'noout' | `maintenance of ${string}`
+
+/** The watchdog needs this long to learn of a node that has gone, so a loss of quorum within it is not its fault. */
+const UNSEEN_MS = 45_000
+
+/** Each change that the watchdog can send, with the changes that undo it. */
+const UNDOING: readonly (readonly [RegExp, RegExp])[] = [
+  [/^outlet (\w+) off/, /^outlet (\w+) on/],
+  [/disarm-ha/, /\/arm-ha/],
+  [/ha\/resources\/(\S+) .*state=ignored/, /ha\/resources\/(\S+) .*state=started/],
+  [/noout .*value=(?:true|1)/, /noout .*value=(?:false|0)/],
+  [/maintenance enable (\w+)/, /maintenance disable (\w+)/],
+]
+
+/** Holds the invariants against what the watchdog sends and what becomes of the world. It never reads the daemon's state. */
+export class Judge {
+  /** What a person has set by hand and not taken back. */
+  readonly byHand = new Set<Setting>()
+  /** A person has ordered `node-watchdog disarm`, and HA has not been armed after it. */
+  isDisarmOrdered = false
+  /** Hosts on which a person has paused recovery or begun maintenance; `*` for all. */
+  readonly held = new Map<string, string>()
+  readonly #site: Site
+  readonly #ranAtDusk: ReadonlySet<number>
+  /** Guests that went down with a node that hung or that a person rebooted. */
+  readonly #lostGuests = new Set<number>()
+  readonly #owed = new Set<string>()
+  readonly #fences = new Map<string, number>()
+  readonly #quorumLostMs = new Map<string, number>()
+  readonly #mishapsMs: number[] = []
+
+  constructor(site: Site) {
+    this.#site = site
+    this.#ranAtDusk = new Set(site.cluster.guests.filter(({ running }) => running).map(({ vmid }) => vmid))
+  }
+
+  /** Something other than the watchdog takes a node away, or arms HA. */
+  mishap(node?: string): void {
+    this.#mishapsMs.push(this.#site.time.nowMs)
+    if (node !== undefined) this.#loseGuestsOf(node)
+  }
+
+  /** Judges a change as the watchdog sends it. */
+  change(change: string): void {
+    const { watchdog, world, cluster } = this.#site
+    const isUndoing = this.#isUndoing(change)
+    const isOrdered = this.isDisarmOrdered && /arm-ha/.test(change)
+    if (watchdog.mode === 'dry-run' && !isOrdered && !isUndoing) this.#site.fault(`changed in dry-run: ${change}`)
+    const cut = world.hosts.find(({ name }) => change === `outlet ${name} off`)
+    if (cut?.state === 'up') this.#site.fault(`cut the power of ${cut.name}, which was running`)
+    const node = cut?.state === 'hung' ? cut.name : /nodes\/(\w+)\/.*(?:\/reset|\/snapshot|\/rollback)/.exec(change)?.[1]
+    const hold = node && [...this.held].find(([, target]) => target === '*' || target === node)?.[0]
+    if (hold && cluster.nodes.length > 0) this.#site.fault(`changed during ${hold}: ${change}`)
+  }
+
+  /** Judges the world after each of its changes. */
+  look(): void {
+    for (const { name, quorate, quorumSinceMs, running, selfFences = 0 } of this.#site.cluster.nodes) {
+      if (running && !quorate) this.#quorumLostMs.set(name, quorumSinceMs)
+      if (selfFences === (this.#fences.get(name) ?? 0)) continue
+      this.#fences.set(name, selfFences)
+      this.#loseGuestsOf(name)
+      const lostMs = this.#quorumLostMs.get(name) ?? 0
+      if (this.#mishapsMs.some((atMs) => atMs >= lostMs - UNSEEN_MS)) this.#site.note(`WORLD ${name} fences itself`)
+      else this.#site.fault(`${name} fenced itself because of the watchdog`)
+    }
+    for (const { host, by } of this.#site.world.cuts) if (by === 'battery') this.#loseGuestsOf(host)
+  }
+
+  settings(): Setting[] {
+    const { ha, cephFlags, nodes } = this.#site.cluster
+    return [
+      ...(ha.mode === undefined ? [] : [`HA disarmed (${ha.mode})` as const]),
+      ...(cephFlags?.has('noout') ? ['noout' as const] : []),
+      ...nodes.filter(({ maintenance }) => maintenance).map(({ name }) => `maintenance of ${name}` as const),
+    ]
+  }
+
+  /** Lists what is not as it should be once things are calm. */
+  leftOver(): string[] {
+    const { world, cluster } = this.#site
+    const settings = this.settings()
+    const left = [
+      ...settings.filter((setting) => !this.byHand.has(setting)),
+      ...world.hosts.filter(({ state }) => state !== 'up').map(({ name, state }) => `${name} is ${state}`),
+      ...cluster.ha.services.filter(({ requested }) => requested !== 'started').map((s) => `${s.sid} is ${s.requested}`),
+      ...cluster.guests.flatMap(({ name, vmid, running, snapshots }) => [
+        ...(running === this.#ranAtDusk.has(vmid) || (!running && this.#lostGuests.has(vmid))
+          ? []
+          : [`${name} is ${running ? 'running' : 'stopped'}`]),
+        ...snapshots.map((snapshot) => `${name} has ${snapshot.name}`),
+      ]),
+    ]
+    const undone = [...this.byHand].filter((setting) => !settings.includes(setting))
+    return [...undone.map((each) => `undid what a person set: ${each}`), ...left.map((each) => `not restored: ${each}`)]
+  }
+
+  /** Keeps track of what the watchdog owes. Dry-run does not hold back what restores its own earlier work. */
+  #isUndoing(change: string): boolean {
+    for (const [index, [doing, undoing]] of UNDOING.entries()) {
+      const [done, undone] = [doing.exec(change), undoing.exec(change)]
+      if (done !== null) this.#owed.add(`${index} ${done[1]}`)
+      if (undone !== null) return this.#owed.has(`${index} ${undone[1]}`)
+    }
+    return false
+  }
+
+  #loseGuestsOf(node: string): void {
+    for (const guest of this.#site.cluster.guests) if (guest.node === node) this.#lostGuests.add(guest.vmid)
+  }
+}

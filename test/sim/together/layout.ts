@@ -1,0 +1,87 @@
+import { LAB_API_TOKEN } from '../../../src/lab/servers/pve/options.ts'
+import type { GuestSpec, ProxmoxVersion, WorldSpec } from '../../../src/lab/world/index.ts'
+
+/** What differs between the sites of the nights. Three nodes carry Ceph; two have no QDevice. */
+export type Layout = { readonly nodes: readonly string[]; readonly version: ProxmoxVersion }
+export type Mode = 'act' | 'dry-run'
+
+export const GATEWAY = '127.78.0.254'
+/** The guest that hangs, the one that is patched, and the one whose storage is mounted late after a boot. */
+export const [HANGING, PATCHED, LATE] = [102, 103, 104]
+
+export const addressOf = (node: string) => `127.78.0.${node.at(-1)}`
+
+function guestsOf({ nodes }: Layout): GuestSpec[] {
+  const last = nodes.at(-1) as string
+  const usual = { onboot: true, storage: 'shared' }
+  return [
+    { ...usual, vmid: 100, name: 'web', node: 'pve1', ha: 'started' },
+    { ...usual, vmid: 101, name: 'db', node: last, ha: 'started' },
+    { ...usual, vmid: HANGING, name: 'app', node: 'pve1', agent: true, addresses: ['127.78.0.102'] },
+    { ...usual, vmid: PATCHED, name: 'wiki', node: 'pve2', tags: ['auto-rollback', 'shed'] },
+    { ...usual, vmid: LATE, name: 'media', node: 'pve2', storage: 'slow' },
+    { ...usual, vmid: 105, name: 'manual', node: last, onboot: false },
+    { ...usual, vmid: 106, name: 'retired', node: last, onboot: false, running: false },
+  ]
+}
+
+export function worldOf(layout: Layout): WorldSpec {
+  const { nodes, version } = layout
+  const storage = { type: 'nfs', content: 'images', shared: true }
+  return {
+    strips: [{ name: 'strip', deviceId: 'ID', outletCount: nodes.length }],
+    hosts: nodes.map((name, outlet) => ({ name, supplies: [{ strip: 'strip', outlet }], bootMs: 60_000 })),
+    upses: [{ name: 'ups', strips: ['strip'], capacityWattHours: 150, chargingWatts: 300 }],
+    clusters: [
+      {
+        name: 'main',
+        version,
+        ceph: nodes.length > 2,
+        nodes: nodes.map((host) => ({ host, address: addressOf(host) })),
+        storages: ['shared', 'slow'].map((name) => ({ ...storage, name })),
+        guests: guestsOf(layout),
+      },
+    ],
+  }
+}
+
+/** Every feature is on. Waits are short, so that the features meet within an hour. */
+export function configurationOf({ nodes }: Layout, mode: Mode, stateDirectory: string): object {
+  return {
+    mode,
+    stateDirectory,
+    rounds: { interval: '20s', failureThreshold: 3 },
+    recovery: { offHold: '30s', bootGrace: '3m', startupGrace: '40s' },
+    references: [{ name: 'gateway', address: GATEWAY, probes: ['icmp'] }],
+    powerDevices: [{ name: 'strip', driver: 'kasa', address: '127.78.0.253' }],
+    hosts: nodes.map((name, outlet) => ({
+      name,
+      address: addressOf(name),
+      cluster: 'main',
+      probes: ['icmp'],
+      power: [{ device: 'strip', outlet }],
+    })),
+    proxmox: [
+      {
+        cluster: 'main',
+        token: { id: LAB_API_TOKEN.id, secret: { env: 'TOKEN' } },
+        ssh: { keyFile: '/dev/null' },
+        endpoints: nodes.map((node) => ({ node, url: `https://${addressOf(node)}:8006` })),
+      },
+    ],
+    guests: { startMissed: true, recover: true, recovery: { after: '2m', bootGrace: '1m' } },
+    updates: { onHungReboot: 'cycle', rebootDeadline: '5m', waitDeadline: '15m' },
+    ups: {
+      poll: '5s',
+      stableFor: '1m',
+      firmwareWait: '30s',
+      units: [{ name: 'ups', server: '127.78.0.252' }],
+      hosts: nodes.map((host) => ({ host, units: ['ups'], startBy: ['firmware', 'outlet'] })),
+      stages: [
+        { name: 'shed', after: '1m', shed: ['shed'] },
+        { name: 'secondaries', after: '2m', hosts: nodes.slice(1) },
+        { name: 'last', after: '6m', hosts: ['pve1'] },
+      ],
+    },
+  }
+}

@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict'
+import { liveRun } from '../../../src/core/updates/live.ts'
+import { liveOutage } from '../../../src/core/ups/battery/supply.ts'
+import { seededRandom } from '../../e2e/site/seeded-random.ts'
+import * as episodes from './episodes.ts'
+import { type Layout, PATCHED } from './layout.ts'
+import { MINUTE_MS, Site } from './site.ts'
+import type { Program } from './watchdog.ts'
+
+export const THREE_NODES: Layout = { nodes: ['pve1', 'pve2', 'pve3'], version: '9.2' }
+export const TWO_NODES: Layout = { nodes: ['pve1', 'pve2'], version: '9.2' }
+/** Its HA cannot be disarmed. */
+const OLD_NODES: Layout = { ...THREE_NODES, version: '8.4' }
+
+/** What happens in a night: each episode with the minute at which it begins. */
+export type Script = {
+  readonly layout: Layout
+  readonly seed?: number
+  readonly episodes: readonly (readonly [minute: number, play: (site: Site) => unknown])[]
+}
+
+/** The watchdog has read everything once by then. */
+const DUSK_MS = MINUTE_MS
+const MORNING_MS = 45 * MINUTE_MS
+
+/** Draws a night. Each kind of episode has its own chance, and all begin within twenty minutes. */
+export function randomNight(seed: number): Script {
+  const random = seededRandom(seed)
+  const pick = <T>(...all: readonly T[]) => all[Math.floor(random() * all.length)] as T
+  const minutes = (from: number, to: number) => Math.round((from + random() * (to - from)) * 60) * 1000
+  const layout = pick(THREE_NODES, THREE_NODES, THREE_NODES, TWO_NODES, TWO_NODES, OLD_NODES)
+  const node = () => pick(...layout.nodes)
+  const byHandMs = () => pick(undefined, minutes(2, 12))
+  const script: Script['episodes'][number][] = []
+  const maybe = <Args extends unknown[]>(chance: number, play: (site: Site, ...args: Args) => unknown, ...args: Args) => {
+    const minute = random() * 20
+    if (random() < chance) script.push([minute, (site) => play(site, ...args)])
+  }
+  maybe(0.5, episodes.hang, node())
+  maybe(0.4, episodes.reboot, 'pve2')
+  maybe(0.7, episodes.hangVm)
+  maybe(0.7, episodes.powerFailure, minutes(1, 11))
+  maybe(0.15, episodes.powerFailure, minutes(0.2, 5))
+  maybe(0.7, episodes.update)
+  maybe(0.35, episodes.disarm, node(), 'freeze', minutes(1, 10))
+  maybe(0.35, episodes.disarm, node(), 'ignore', minutes(1, 10))
+  maybe(0.7, episodes.patch, minutes(0.5, 4), random() < 0.5)
+  maybe(0.3, episodes.hold, undefined, minutes(2, 8))
+  maybe(0.3, episodes.hold, node(), minutes(2, 8))
+  maybe(0.3, dryRun, minutes(3, 15), pick('restart', 'reload'))
+  maybe(0.25, episodes.setByHand, pick('HA disarmed (freeze)', 'HA disarmed (ignore)'), byHandMs())
+  maybe(0.3, episodes.setByHand, 'noout', byHandMs())
+  maybe(0.25, episodes.setByHand, `maintenance of ${node()}`, byHandMs())
+  maybe(0.6, (site) => site.kill(minutes(0, 2)))
+  maybe(0.6, episodes.killAt, 'before-change', minutes(0, 1))
+  maybe(0.6, episodes.killAt, 'before-reply', minutes(0, 1))
+  return { layout, seed, episodes: script }
+}
+
+async function dryRun(site: Site, forMs: number, how: 'restart' | 'reload'): Promise<void> {
+  await episodes.switchMode(site, 'dry-run', how)
+  await site.sleep(forMs)
+  await episodes.switchMode(site, 'act', how)
+}
+
+/** Plays a night and the morning after it. Throws at the first broken invariant, with all that led to it. */
+export async function play(script: Script, program: Program): Promise<Site> {
+  const site = new Site(script.layout, program, script.seed ?? 0)
+  try {
+    await site.pass(DUSK_MS)
+    let open = script.episodes.length
+    for (const [minute, episode] of script.episodes) {
+      void site.sleep(minute * MINUTE_MS).then(async () => {
+        await episode(site)
+        open -= 1
+      })
+    }
+    await site.pass(120 * MINUTE_MS, () => open === 0)
+    if (site.faults.length === 0) await morning(site)
+    if (process.env.TOGETHER_DIARY) console.log(site.diary.join('\n'))
+    assert(site.faults.length === 0, `${site.faults.join('; ')}\n${site.diary.join('\n')}`)
+    return site
+  } finally {
+    site.watchdog.close()
+  }
+}
+
+/** Waits until the watchdog has nothing left to do and everything is restored, and checks that it stays so. */
+async function morning(site: Site): Promise<void> {
+  site.note('MORNING')
+  const endMs = site.time.nowMs + MORNING_MS
+  let calmMinutes = 0
+  while (calmMinutes < 2 && site.time.nowMs < endMs && site.faults.length === 0) {
+    void tidyUp(site)
+    await site.pass(MINUTE_MS)
+    calmMinutes = site.judge.leftOver().length === 0 && isIdle(site) ? calmMinutes + 1 : 0
+  }
+  if (site.faults.length > 0) return
+  for (const sentence of site.judge.leftOver()) site.fault(sentence)
+  if (!isIdle(site)) site.fault('the watchdog is still at work')
+}
+
+function isIdle({ watchdog: { daemon } }: Site): boolean {
+  if (daemon === undefined) return false
+  const state = daemon.state()
+  return (liveRun(state) ?? liveOutage(state) ?? daemon.nodeWatchdogs()?.rows()[0]) === undefined
+}
+
+/** Does what the watchdog leaves to people: it aborts an update that has stopped, and finishes a failed patch run. */
+async function tidyUp(site: Site): Promise<void> {
+  const state = site.watchdog.daemon?.state()
+  const run = state && liveRun(state)
+  if (run?.paused !== undefined) {
+    await site.ask('updates abort', (daemon) => daemon.updates()?.order({ order: 'abort', by: episodes.BY }))
+  }
+  if (run === undefined && site.cluster.guests.some(({ snapshots }) => snapshots.length > 0)) {
+    await episodes.askPatching(site, { action: 'release', vmid: PATCHED })
+  }
+}

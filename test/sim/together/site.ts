@@ -1,0 +1,169 @@
+import type { RunningDaemon } from '../../../src/app/daemon.ts'
+import type { Event } from '../../../src/core/state/types.ts'
+import type { Lab } from '../../../src/lab/servers/lab.ts'
+import { PveApi } from '../../../src/lab/servers/pve/pve-api.ts'
+import { Wall } from '../../../src/lab/servers/pve/wall.ts'
+import { SimulatedNodes } from '../../../src/lab/servers/simulated-nodes.ts'
+import { type Action, act, advanceTo, createWorld, type World } from '../../../src/lab/world/index.ts'
+import type { Cluster, Strip, Ups } from '../../../src/lab/world/index.ts'
+import { seededRandom } from '../../e2e/site/seeded-random.ts'
+import { Timeline } from '../pair/machine.ts'
+import { Judge } from './judge.ts'
+import { type Layout, worldOf } from './layout.ts'
+import { type Program, Watchdog } from './watchdog.ts'
+import { Coverage } from './coverage.ts'
+
+export const MINUTE_MS = 60_000
+/** How long after a boot the storage `slow` is mounted. */
+const MOUNT_MS = 90_000
+
+/** A change is stored and about to leave, or it has been made and its reply is on the way. */
+export type Moment = 'before-change' | 'before-reply'
+
+/** A cluster behind a UPS and a strip, and one watchdog with every feature on. */
+export class Site {
+  readonly time = new Timeline()
+  readonly layout: Layout
+  readonly world: World
+  readonly cluster: Cluster
+  readonly strip: Strip
+  readonly ups: Ups
+  readonly api: PveApi
+  readonly nodes: SimulatedNodes
+  readonly watchdog: Watchdog
+  readonly judge: Judge
+  readonly coverage = new Coverage(this)
+  readonly diary: string[] = []
+  readonly faults: string[] = []
+  readonly #watchers: (() => void)[] = []
+  readonly #traps = new Map<Moment, () => void>()
+  #startsAtMs = 0
+
+  constructor(layout: Layout, program: Program, seed: number) {
+    const world = createWorld(worldOf(layout))
+    this.layout = layout
+    this.world = world
+    this.cluster = world.clusters[0] as Cluster
+    this.strip = world.strips[0] as Strip
+    this.ups = world.upses[0] as Ups
+    this.judge = new Judge(this)
+    const lab = {
+      world,
+      nowMs: () => this.time.nowMs,
+      catchUp: () => this.#catchUp(),
+      changed: () => this.#changed(),
+      act: async (action: Action) => act(world, action),
+      onChange: (watcher: () => void) => this.#watchers.push(watcher),
+    }
+    this.nodes = new SimulatedNodes(lab as unknown as Lab)
+    this.watchdog = new Watchdog(this, program, seededRandom(seed))
+    const wall = new Wall(this.watchdog.machine.now().wallMs, 0, 1)
+    this.api = new PveApi({ ...lab, wall }, { delays: { refusedLoginMs: 0, unreachableMs: 0, lockMs: 0 } })
+  }
+
+  /** Lets time pass, or less of it if `isOver` holds earlier. Returns whether it does. */
+  async pass(ms: number, isOver = () => false): Promise<boolean> {
+    const endMs = this.time.nowMs + ms
+    const isStartDue = () => this.watchdog.daemon === undefined && this.ups.output && this.time.nowMs >= this.#startsAtMs
+    const mustStop = () => this.atThisMoment(() => this.faults.length > 0 || isStartDue() || isOver())
+    while ((await this.time.pass(endMs - this.time.nowMs, mustStop)) && isStartDue()) await this.watchdog.start()
+    return isOver()
+  }
+
+  /** For the people of the night, who live on when the watchdog is killed. */
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.time.after(Math.round(ms), resolve))
+  }
+
+  /** Brings the world up to the present before `work` looks at it or changes it. */
+  atThisMoment<T>(work: () => T): T {
+    this.#catchUp()
+    return work()
+  }
+
+  act(action: Action): boolean {
+    const result = this.atThisMoment(() => act(this.world, action))
+    if (result.ok) this.note(`WORLD ${result.sentence}`)
+    this.#changed()
+    return result.ok
+  }
+
+  /** Asks the watchdog once it runs. Returns undefined if it is killed before it answers. */
+  async ask<T>(what: string, question: (daemon: RunningDaemon) => Promise<T> | undefined): Promise<T | undefined> {
+    while (this.watchdog.daemon === undefined) await this.sleep(5_000)
+    const { daemon } = this.watchdog
+    this.note(`PERSON ${what}`)
+    let answer: { value: T | undefined } | undefined
+    void Promise.resolve(question(daemon)).then((value) => (answer = { value }))
+    while (answer === undefined && this.watchdog.daemon === daemon) await this.sleep(500)
+    this.note(`ANSWER to ${what}: ${JSON.stringify(answer?.value)}`)
+    return answer?.value
+  }
+
+  kill(forMs: number): void {
+    this.note(`KILL for ${forMs / 1000} s`)
+    this.coverage.acted('kill')
+    this.watchdog.kill()
+    this.#startsAtMs = this.time.nowMs + forMs
+    this.time.after(forMs, () => {})
+  }
+
+  /** Runs `strike` once, when the watchdog next comes to this moment. Undefined takes it back. */
+  at(moment: Moment, strike: (() => void) | undefined): void {
+    if (strike === undefined) this.#traps.delete(moment)
+    else this.#traps.set(moment, strike)
+  }
+
+  reach(moment: Moment): void {
+    const strike = this.#traps.get(moment)
+    this.#traps.delete(moment)
+    strike?.()
+  }
+
+  sent(change: string): void {
+    this.note(`SENT ${change}`)
+    this.judge.change(change)
+    this.coverage.change(change)
+  }
+
+  reported({ code, sentence }: Event): void {
+    this.note(`${code}: ${sentence}`)
+    this.coverage.event(code)
+  }
+
+  note(sentence: string): void {
+    const seconds = Math.floor(this.time.nowMs / 1000)
+    this.diary.push(`${Math.floor(seconds / 60)}:${`${seconds % 60}`.padStart(2, '0')} ${sentence}`)
+  }
+
+  fault(sentence: string): void {
+    this.note(`FAULT ${sentence}`)
+    this.faults.push(sentence)
+  }
+
+  #catchUp(): void {
+    if (advanceTo(this.world, this.time.nowMs) > 0) this.#changed()
+  }
+
+  #changed(): void {
+    for (const watcher of this.#watchers) watcher()
+    this.#mountLate()
+    this.judge.look()
+    if (!this.ups.output && this.watchdog.daemon !== undefined) {
+      this.kill(MINUTE_MS)
+      this.watchdog.machine.reboot()
+    }
+  }
+
+  /** A node starts its guests before it has mounted the storage `slow`, so it misses the guest on it. */
+  #mountLate(): void {
+    const storage = this.cluster.storages.find(({ name }) => name === 'slow')
+    if (storage === undefined) return
+    const unmounted = (storage.unmountedOn ??= {})
+    for (const { name, state, bootMs } of this.world.hosts) {
+      if (state !== 'booting' || unmounted[name] !== undefined) continue
+      unmounted[name] = this.time.nowMs
+      this.time.after(bootMs + MOUNT_MS, () => delete unmounted[name])
+    }
+  }
+}
