@@ -3,7 +3,7 @@ import type { Site } from './site.ts'
 
 /** Changes and events that show that a feature has really acted. */
 const SIGNS = {
-  recovery: /^cycle-done$/,
+  'dry-run': /-would-begin$/,
   shutdown: /^power-node-off$/,
   return: /^power-node-back$/,
   update: /^ssh \w+ reboot/,
@@ -15,7 +15,7 @@ const SIGNS = {
 
 export const FEATURES = [
   ...(Object.keys(SIGNS) as (keyof typeof SIGNS)[]),
-  ...(['disarm (freeze)', 'disarm (ignore)', 'pause', 'maintenance', 'dry-run', 'kill'] as const),
+  ...(['recovery', 'disarm (freeze)', 'disarm (ignore)', 'pause', 'maintenance', 'kill'] as const),
   ...(['HA disarmed by hand', 'noout by hand', 'HA maintenance by hand'] as const),
 ]
 export type Feature = (typeof FEATURES)[number]
@@ -39,12 +39,11 @@ export class Coverage {
     this.#site = site
   }
 
-  change(sign: string): void {
+  /** Takes a change that was sent, or the code of an event. */
+  note(sign: string): void {
+    const { hosts } = this.#site.world
+    if (hosts.some(({ name, state }) => state === 'hung' && sign === `outlet ${name} off`)) this.acted('recovery')
     for (const [feature, pattern] of Object.entries(SIGNS)) if (pattern.test(sign)) this.acted(feature as Feature)
-  }
-
-  event(code: string): void {
-    this.change(code)
   }
 
   acted(feature: Feature): void {

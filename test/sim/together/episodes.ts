@@ -82,7 +82,6 @@ export async function hold(site: Site, host: string | undefined, forMs: number):
 export async function switchMode(site: Site, mode: Mode, how: 'restart' | 'reload'): Promise<void> {
   site.watchdog.configuredMode = mode
   site.note(`PERSON mode: ${mode}`)
-  if (mode === 'dry-run') site.coverage.acted('dry-run')
   if (how === 'restart') return site.kill(2_000)
   // Either mode may be in force while the reload runs.
   if (mode === 'act') site.watchdog.mode = mode

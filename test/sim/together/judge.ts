@@ -45,7 +45,7 @@ export class Judge {
 
   /** Judges a change as the watchdog sends it. */
   change(change: string): void {
-    const { watchdog, world, cluster } = this.#site
+    const { watchdog, world } = this.#site
     const isUndoing = this.#isUndoing(change)
     const isOrdered = this.isDisarmOrdered && /arm-ha/.test(change)
     if (watchdog.mode === 'dry-run' && !isOrdered && !isUndoing) this.#site.fault(`changed in dry-run: ${change}`)
@@ -53,7 +53,7 @@ export class Judge {
     if (cut?.state === 'up') this.#site.fault(`cut the power of ${cut.name}, which was running`)
     const node = cut?.state === 'hung' ? cut.name : /nodes\/(\w+)\/.*(?:\/reset|\/snapshot|\/rollback)/.exec(change)?.[1]
     const hold = node && [...this.held].find(([, target]) => target === '*' || target === node)?.[0]
-    if (hold && cluster.nodes.length > 0) this.#site.fault(`changed during ${hold}: ${change}`)
+    if (hold) this.#site.fault(`changed during ${hold}: ${change}`)
   }
 
   /** Judges the world after each of its changes. */

@@ -65,6 +65,7 @@ export function configurationOf({ nodes }: Layout, mode: Mode, stateDirectory: s
       {
         cluster: 'main',
         token: { id: LAB_API_TOKEN.id, secret: { env: 'TOKEN' } },
+        poll: '30s',
         ssh: { keyFile: '/dev/null' },
         endpoints: nodes.map((node) => ({ node, url: `https://${addressOf(node)}:8006` })),
       },
@@ -72,7 +73,7 @@ export function configurationOf({ nodes }: Layout, mode: Mode, stateDirectory: s
     guests: { startMissed: true, recover: true, recovery: { after: '2m', bootGrace: '1m' } },
     updates: { onHungReboot: 'cycle', rebootDeadline: '5m', waitDeadline: '15m' },
     ups: {
-      poll: '5s',
+      poll: '10s',
       stableFor: '1m',
       firmwareWait: '30s',
       units: [{ name: 'ups', server: '127.78.0.252' }],

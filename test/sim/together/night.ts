@@ -23,7 +23,7 @@ export type Script = {
 const DUSK_MS = MINUTE_MS
 const MORNING_MS = 45 * MINUTE_MS
 
-/** Draws a night. Each kind of episode has its own chance, and all begin within twenty minutes. */
+/** Draws a night. Each kind of episode has its own chance, and all begin within twelve minutes. */
 export function randomNight(seed: number): Script {
   const random = seededRandom(seed)
   const pick = <T>(...all: readonly T[]) => all[Math.floor(random() * all.length)] as T
@@ -33,7 +33,7 @@ export function randomNight(seed: number): Script {
   const byHandMs = () => pick(undefined, minutes(2, 12))
   const script: Script['episodes'][number][] = []
   const maybe = <Args extends unknown[]>(chance: number, play: (site: Site, ...args: Args) => unknown, ...args: Args) => {
-    const minute = random() * 20
+    const minute = random() * 12
     if (random() < chance) script.push([minute, (site) => play(site, ...args)])
   }
   maybe(0.5, episodes.hang, node())

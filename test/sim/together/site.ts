@@ -123,12 +123,12 @@ export class Site {
   sent(change: string): void {
     this.note(`SENT ${change}`)
     this.judge.change(change)
-    this.coverage.change(change)
+    this.coverage.note(change)
   }
 
   reported({ code, sentence }: Event): void {
     this.note(`${code}: ${sentence}`)
-    this.coverage.event(code)
+    this.coverage.note(code)
   }
 
   note(sentence: string): void {

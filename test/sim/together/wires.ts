@@ -19,7 +19,6 @@ import type { Site } from './site.ts'
 type Process = ReturnType<Machine['process']>
 type Reply = { status: number; reason: string; text: string }
 
-const READ_MS = 10
 const WRITE_MS = 300
 const TIMEOUT_MS = 10_000
 const NEVER = new Promise<never>(() => {})
@@ -141,9 +140,9 @@ export class Wires {
     }
   }
 
+  /** Reads take no time, which makes a night several times cheaper. */
   async #read<T>(work: () => T): Promise<Awaited<T>> {
-    if (!this.isAlive) return NEVER
-    return await this.clock.arrive(READ_MS, () => this.#site.atThisMoment(work))
+    return this.isAlive ? await this.#site.atThisMoment(work) : NEVER
   }
 
   /** The site judges each change as it leaves, and may kill the process before it leaves or before its reply is back. */
