@@ -30,8 +30,8 @@ export async function powerFailure(site: Site, forMs: number): Promise<void> {
   site.act({ kind: 'mains-on' })
 }
 
-export async function update(site: Site): Promise<void> {
-  await site.ask('updates run', (daemon) => daemon.updates()?.order({ order: 'run', by: BY }))
+export async function update(site: Site, only?: readonly string[]): Promise<void> {
+  await site.ask('updates run', (daemon) => daemon.updates()?.order({ order: 'run', by: BY, only }))
 }
 
 export async function disarm(site: Site, node: string, mode: 'freeze' | 'ignore', forMs: number): Promise<void> {

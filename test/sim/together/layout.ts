@@ -71,7 +71,7 @@ export function configurationOf({ nodes }: Layout, mode: Mode, stateDirectory: s
       },
     ],
     guests: { startMissed: true, recover: true, recovery: { after: '2m', bootGrace: '1m' } },
-    updates: { onHungReboot: 'cycle', rebootDeadline: '5m', waitDeadline: '15m' },
+    updates: { twoNodes: 'disarm-ha', onHungReboot: 'cycle', rebootDeadline: '5m', waitDeadline: '15m' },
     ups: {
       poll: '10s',
       stableFor: '1m',

@@ -41,7 +41,7 @@ export function randomNight(seed: number): Script {
   maybe(0.7, episodes.hangVm)
   maybe(0.7, episodes.powerFailure, minutes(1, 11))
   maybe(0.15, episodes.powerFailure, minutes(0.2, 5))
-  maybe(0.7, episodes.update)
+  maybe(0.7, episodes.update, pick([node()], [node()], undefined))
   maybe(0.35, episodes.disarm, node(), 'freeze', minutes(1, 10))
   maybe(0.35, episodes.disarm, node(), 'ignore', minutes(1, 10))
   maybe(0.7, episodes.patch, minutes(0.5, 4), random() < 0.5)

@@ -13,6 +13,8 @@ import { Wires } from './wires.ts'
 
 export type Program = typeof realProgram
 
+const PING_TIMEOUT_MS = 3_000
+
 /** The real daemon with its real store, on virtual time. Only its sockets are replaced. */
 export class Watchdog {
   /** Undefined while no process runs. */
@@ -44,6 +46,8 @@ export class Watchdog {
     })
     this.#replace(program.icmp, 'create', async () => this.#wires.icmp())
     this.#replace(Math, 'random', random)
+    // A start would wait for the first commands to the strip, and those need virtual time.
+    this.#replace(AbortSignal, 'timeout', () => AbortSignal.abort())
     // The daemon's intervals only prune the store and count dead letters, on real time.
     this.#replace(globalThis, 'setInterval', (() => undefined) as never)
   }
@@ -99,6 +103,13 @@ export class Watchdog {
     const loaded = loadConfiguration({ file: 'simulated.yaml', text, env: { TOKEN: 'unused' } })
     if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
     const assembly = await assemble(loaded.configuration, this.#wires.clock)
+    const { probing } = assembly
+    const ask = probing.ask.bind(probing)
+    const { clock } = this.#wires
+    probing.ask = async (...question) => {
+      const evidence = await ask(...question)
+      return clock.arrive(evidence.every(({ says }) => says === 'life') ? 10 : PING_TIMEOUT_MS, () => evidence)
+    }
     return { ...assembly, devices: [this.#wires.strip()], wakeOnLan: undefined }
   }
 
