@@ -20,6 +20,11 @@ export function reboot(site: Site, host: string): void {
   site.act({ kind: 'reboot', host })
 }
 
+export function pressReset(site: Site, host: string): void {
+  site.act({ kind: 'hold-power-button', host })
+  site.act({ kind: 'press-power-button', host })
+}
+
 export function hangVm(site: Site): void {
   site.act({ kind: 'guest-hang', guest: `${HANGING}` })
 }

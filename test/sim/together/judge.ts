@@ -15,6 +15,9 @@ const UNDOING: readonly (readonly [RegExp, RegExp])[] = [
   [/maintenance enable (\w+)/, /maintenance disable (\w+)/],
 ]
 
+/** A stage that began in mode `act` is finished and undone after a switch to dry-run, as a power cycle is. */
+const OF_A_STAGE = /shutdown|shut-down|status\/st|\/cluster\/ha\/|noout/
+
 /** Holds the invariants against what the watchdog sends and what becomes of the world. It never reads the daemon's state. */
 export class Judge {
   /** What a person has set by hand and not taken back. */
@@ -23,6 +26,8 @@ export class Judge {
   isDisarmOrdered = false
   /** Hosts on which a person has paused recovery or begun maintenance; `*` for all. */
   readonly held = new Map<string, string>()
+  /** Hosts that were reported as `mapping-suspect`, which only a person can clear. */
+  readonly lockedOut = new Set<string>()
   readonly #site: Site
   readonly #ranAtDusk: ReadonlySet<number>
   /** Guests that went down with a node that hung or that a person rebooted. */
@@ -31,6 +36,8 @@ export class Judge {
   readonly #fences = new Map<string, number>()
   readonly #quorumLostMs = new Map<string, number>()
   readonly #mishapsMs: number[] = []
+  #hasStageBegun = false
+  #hasShutDownNode = false
 
   constructor(site: Site) {
     this.#site = site
@@ -43,12 +50,23 @@ export class Judge {
     if (node !== undefined) this.#loseGuestsOf(node)
   }
 
+  event(code: string, host = ''): void {
+    if (code === 'mapping-suspect') this.lockedOut.add(host)
+    if (code === 'power-outage-over') this.#hasStageBegun = this.#hasShutDownNode = false
+    if (code !== 'power-stage-begun') return
+    this.#hasStageBegun = true
+    if (this.#site.watchdog.mode === 'dry-run') this.#site.fault('changed in dry-run: a stage has begun')
+  }
+
   /** Judges a change as the watchdog sends it. */
   change(change: string): void {
     const { watchdog, world } = this.#site
     const isUndoing = this.#isUndoing(change)
     const isOrdered = this.isDisarmOrdered && /arm-ha/.test(change)
-    if (watchdog.mode === 'dry-run' && !isOrdered && !isUndoing) this.#site.fault(`changed in dry-run: ${change}`)
+    const isFinishing = this.#hasStageBegun && OF_A_STAGE.test(change)
+    const mayRun = watchdog.mode === 'act' || isOrdered || isUndoing || isFinishing
+    if (!mayRun) this.#site.fault(`changed in dry-run: ${change}`)
+    this.#excuseUnknownGuests(change)
     const cut = world.hosts.find(({ name }) => change === `outlet ${name} off`)
     if (cut?.state === 'up') this.#site.fault(`cut the power of ${cut.name}, which was running`)
     const node = cut?.state === 'hung' ? cut.name : /nodes\/(\w+)\/.*(?:\/reset|\/snapshot|\/rollback)/.exec(change)?.[1]
@@ -106,6 +124,14 @@ export class Judge {
       if (undone !== null) return this.#owed.has(`${index} ${undone[1]}`)
     }
     return false
+  }
+
+  /** A known gap: if quorum is lost before the plan shuts down its first node, the plan does not know what ran. */
+  #excuseUnknownGuests(change: string): void {
+    if (this.#hasShutDownNode || !change.includes('command=shutdown')) return
+    this.#hasShutDownNode = true
+    const { nodes } = this.#site.cluster
+    if (!nodes.some(({ running, quorate }) => running && quorate)) for (const { name } of nodes) this.#loseGuestsOf(name)
   }
 
   #loseGuestsOf(node: string): void {

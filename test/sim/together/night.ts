@@ -5,7 +5,6 @@ import { seededRandom } from '../../e2e/site/seeded-random.ts'
 import * as episodes from './episodes.ts'
 import { type Layout, PATCHED } from './layout.ts'
 import { MINUTE_MS, Site } from './site.ts'
-import type { Program } from './watchdog.ts'
 
 export const THREE_NODES: Layout = { nodes: ['pve1', 'pve2', 'pve3'], version: '9.2' }
 export const TWO_NODES: Layout = { nodes: ['pve1', 'pve2'], version: '9.2' }
@@ -16,12 +15,13 @@ const OLD_NODES: Layout = { ...THREE_NODES, version: '8.4' }
 export type Script = {
   readonly layout: Layout
   readonly seed?: number
+  /** How long the watchdog has to restore everything after the last episode; 45 by default. */
+  readonly morningMinutes?: number
   readonly episodes: readonly (readonly [minute: number, play: (site: Site) => unknown])[]
 }
 
 /** The watchdog has read everything once by then. */
 const DUSK_MS = MINUTE_MS
-const MORNING_MS = 45 * MINUTE_MS
 
 /** Draws a night. Each kind of episode has its own chance, and all begin within twelve minutes. */
 export function randomNight(seed: number): Script {
@@ -64,9 +64,10 @@ async function dryRun(site: Site, forMs: number, how: 'restart' | 'reload'): Pro
 }
 
 /** Plays a night and the morning after it. Throws at the first broken invariant, with all that led to it. */
-export async function play(script: Script, program: Program): Promise<Site> {
-  const site = new Site(script.layout, program, script.seed ?? 0)
+export async function play(script: Script, mutate?: (site: Site) => void): Promise<Site> {
+  const site = new Site(script.layout, script.seed ?? 0)
   try {
+    mutate?.(site)
     await site.pass(DUSK_MS)
     let open = script.episodes.length
     for (const [minute, episode] of script.episodes) {
@@ -76,8 +77,7 @@ export async function play(script: Script, program: Program): Promise<Site> {
       })
     }
     await site.pass(120 * MINUTE_MS, () => open === 0)
-    if (site.faults.length === 0) await morning(site)
-    if (process.env.TOGETHER_DIARY) console.log(site.diary.join('\n'))
+    if (site.faults.length === 0) await morning(site, script.morningMinutes ?? 45)
     assert(site.faults.length === 0, `${site.faults.join('; ')}\n${site.diary.join('\n')}`)
     return site
   } finally {
@@ -86,9 +86,9 @@ export async function play(script: Script, program: Program): Promise<Site> {
 }
 
 /** Waits until the watchdog has nothing left to do and everything is restored, and checks that it stays so. */
-async function morning(site: Site): Promise<void> {
+async function morning(site: Site, minutes: number): Promise<void> {
   site.note('MORNING')
-  const endMs = site.time.nowMs + MORNING_MS
+  const endMs = site.time.nowMs + minutes * MINUTE_MS
   let calmMinutes = 0
   while (calmMinutes < 2 && site.time.nowMs < endMs && site.faults.length === 0) {
     void tidyUp(site)
@@ -106,8 +106,15 @@ function isIdle({ watchdog: { daemon } }: Site): boolean {
   return (liveRun(state) ?? liveOutage(state) ?? daemon.nodeWatchdogs()?.rows()[0]) === undefined
 }
 
-/** Does what the watchdog leaves to people: it aborts an update that has stopped, and finishes a failed patch run. */
+/** Does what the watchdog leaves to people on purpose, and tells them about. */
 async function tidyUp(site: Site): Promise<void> {
+  for (const { name: host, maintenance, host: { state } } of site.cluster.nodes) {
+    // Recovery leaves a node alone while it is in HA maintenance.
+    if (state === 'hung' && maintenance) episodes.pressReset(site, host)
+    if (site.judge.lockedOut.delete(host)) {
+      await site.ask(`clear-lockout ${host}`, (daemon) => daemon.order({ order: 'clear-lockout', host, by: episodes.BY }))
+    }
+  }
   const state = site.watchdog.daemon?.state()
   const run = state && liveRun(state)
   if (run?.paused !== undefined) {

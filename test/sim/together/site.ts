@@ -10,7 +10,7 @@ import { seededRandom } from '../../e2e/site/seeded-random.ts'
 import { Timeline } from '../pair/machine.ts'
 import { Judge } from './judge.ts'
 import { type Layout, worldOf } from './layout.ts'
-import { type Program, Watchdog } from './watchdog.ts'
+import { Watchdog } from './watchdog.ts'
 import { Coverage } from './coverage.ts'
 
 export const MINUTE_MS = 60_000
@@ -39,7 +39,7 @@ export class Site {
   readonly #traps = new Map<Moment, () => void>()
   #startsAtMs = 0
 
-  constructor(layout: Layout, program: Program, seed: number) {
+  constructor(layout: Layout, seed: number) {
     const world = createWorld(worldOf(layout))
     this.layout = layout
     this.world = world
@@ -56,7 +56,7 @@ export class Site {
       onChange: (watcher: () => void) => this.#watchers.push(watcher),
     }
     this.nodes = new SimulatedNodes(lab as unknown as Lab)
-    this.watchdog = new Watchdog(this, program, seededRandom(seed))
+    this.watchdog = new Watchdog(this, seededRandom(seed))
     const wall = new Wall(this.watchdog.machine.now().wallMs, 0, 1)
     this.api = new PveApi({ ...lab, wall }, { delays: { refusedLoginMs: 0, unreachableMs: 0, lockMs: 0 } })
   }
@@ -126,8 +126,9 @@ export class Site {
     this.coverage.note(change)
   }
 
-  reported({ code, sentence }: Event): void {
+  reported({ code, sentence, host }: Event): void {
     this.note(`${code}: ${sentence}`)
+    this.judge.event(code, host)
     this.coverage.note(code)
   }
 

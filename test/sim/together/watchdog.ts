@@ -2,16 +2,18 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Assembly } from '../../../src/app/assemble.ts'
-import type { RunningDaemon } from '../../../src/app/daemon.ts'
-import type { Endpoint } from '../../../src/proxmox/api/endpoint.ts'
+import { type Assembly, assemble } from '../../../src/app/assemble.ts'
+import { loadConfiguration } from '../../../src/app/configuration/load.ts'
+import { UnitPoll } from '../../../src/nut/unit-poll.ts'
+import { icmp } from '../../../src/probes/icmp.ts'
+import { breadcrumbsIn } from '../../../src/store/breadcrumbs.ts'
+import { openStore } from '../../../src/store/open.ts'
+import { RunningDaemon } from '../../../src/app/daemon.ts'
+import { Endpoint } from '../../../src/proxmox/api/endpoint.ts'
 import { Machine } from '../pair/machine.ts'
 import { configurationOf, type Mode } from './layout.ts'
-import type * as realProgram from './program.ts'
 import type { Site } from './site.ts'
 import { Wires } from './wires.ts'
-
-export type Program = typeof realProgram
 
 const PING_TIMEOUT_MS = 3_000
 
@@ -25,37 +27,34 @@ export class Watchdog {
   configuredMode: Mode = 'act'
   readonly machine: Machine
   readonly #site: Site
-  readonly #program: Program
   readonly #directory = mkdtempSync(join(tmpdir(), 'together-'))
   readonly #undo: (() => void)[] = []
   #wires!: Wires
   #closeStore = () => {}
 
-  constructor(site: Site, program: Program, random: () => number) {
+  constructor(site: Site, random: () => number) {
     this.#site = site
-    this.#program = program
     this.machine = new Machine(site.time, 'boot', 3_600_000, 0)
     // An object keeps the wires of the process that first used it, so a killed process cannot use those of the next.
     const owners = new WeakMap<object, Wires>()
     const wiresOf = (user: object) => owners.get(user) ?? (owners.set(user, this.#wires).get(user) as Wires)
-    this.#replace(program.Endpoint.prototype, 'callText', function (this: Endpoint, request, options) {
+    this.replace(Endpoint.prototype, 'callText', function (this: Endpoint, request, options) {
       return wiresOf(this).call(this.name, request, options)
     })
-    this.#replace(program.UnitPoll.prototype, 'look', function (this: object) {
+    this.replace(UnitPoll.prototype, 'look', function (this: object) {
       return wiresOf(this).readUps()
     })
-    this.#replace(program.icmp, 'create', async () => this.#wires.icmp())
-    this.#replace(Math, 'random', random)
+    this.replace(icmp, 'create', async () => this.#wires.icmp())
+    this.replace(Math, 'random', random)
     // A start would wait for the first commands to the strip, and those need virtual time.
-    this.#replace(AbortSignal, 'timeout', () => AbortSignal.abort())
+    this.replace(AbortSignal, 'timeout', () => AbortSignal.abort())
     // The daemon's intervals only prune the store and count dead letters, on real time.
-    this.#replace(globalThis, 'setInterval', (() => undefined) as never)
+    this.replace(globalThis, 'setInterval', (() => undefined) as never)
   }
 
   /** Virtual time must stand still until this resolves, because it loads code. */
   async start(): Promise<void> {
     if (this.daemon !== undefined) return
-    const { RunningDaemon, openStore, breadcrumbsIn } = this.#program
     const stateDirectory = this.#directory
     const wires = new Wires(this.#site, this.machine.process())
     const { clock } = wires
@@ -91,14 +90,22 @@ export class Watchdog {
     this.#closeStore()
   }
 
+  /** Replaces a part of the program until `close`. Returns the real one. */
+  replace<Owner, Key extends keyof Owner>(owner: Owner, key: Key, value: Owner[Key]): Owner[Key] {
+    const real = owner[key]
+    if (real === undefined) throw new TypeError(`the program no longer has ${String(key)}, which the simulation replaces`)
+    owner[key] = value
+    this.#undo.push(() => (owner[key] = real))
+    return real
+  }
+
   close(): void {
     this.kill()
-    for (const undo of this.#undo) undo()
+    for (const undo of this.#undo.toReversed()) undo()
     rmSync(this.#directory, { recursive: true, force: true })
   }
 
   async #assemble(): Promise<Assembly> {
-    const { loadConfiguration, assemble } = this.#program
     const text = JSON.stringify(configurationOf(this.#site.layout, this.configuredMode, this.#directory))
     const loaded = loadConfiguration({ file: 'simulated.yaml', text, env: { TOKEN: 'unused' } })
     if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
@@ -111,12 +118,5 @@ export class Watchdog {
       return clock.arrive(evidence.every(({ says }) => says === 'life') ? 10 : PING_TIMEOUT_MS, () => evidence)
     }
     return { ...assembly, devices: [this.#wires.strip()], wakeOnLan: undefined }
-  }
-
-  #replace<Owner, Key extends keyof Owner>(owner: Owner, key: Key, value: Owner[Key]): void {
-    const real = owner[key]
-    assert(typeof real === 'function', `${String(key)} is gone, so the simulation would use real sockets`)
-    owner[key] = value
-    this.#undo.push(() => (owner[key] = real))
   }
 }

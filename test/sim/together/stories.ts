@@ -1,0 +1,40 @@
+import { disarm, hangVm, hold, powerFailure, reboot, setByHand, switchMode, update } from './episodes.ts'
+import { type Script, THREE_NODES, TWO_NODES } from './night.ts'
+import { MINUTE_MS } from './site.ts'
+
+const story = (layout: Script['layout'], ...episodes: Script['episodes']): Script => ({ layout, episodes })
+
+/** Nights that are written down, because they once went wrong or because a mutant needs them. */
+export const STORIES = {
+  'HA stays disarmed when the time of a disarm ends in the middle of the shutdown': story(
+    THREE_NODES,
+    [0, (site) => disarm(site, 'pve1', 'ignore', 2.3 * MINUTE_MS)],
+    [0, (site) => powerFailure(site, 4.5 * MINUTE_MS)],
+  ),
+  'a missed guest is started only after dry-run has ended': story(
+    THREE_NODES,
+    [0, (site) => switchMode(site, 'dry-run', 'reload')],
+    [0.5, (site) => reboot(site, 'pve2')],
+    [7, (site) => switchMode(site, 'act', 'reload')],
+  ),
+  'noout that a person has set outlasts a power failure': story(
+    THREE_NODES,
+    [0, (site) => setByHand(site, 'noout')],
+    [1, (site) => powerFailure(site, 3 * MINUTE_MS)],
+  ),
+  'a hung VM is reset only after the pause has ended': story(
+    TWO_NODES,
+    [1, hangVm],
+    [1, (site) => hold(site, undefined, 6 * MINUTE_MS)],
+  ),
+  'a power failure in the middle of an update of two nodes leaves HA armed': story(
+    TWO_NODES,
+    [0, (site) => update(site, ['pve1'])],
+    [1.5, (site) => powerFailure(site, 3 * MINUTE_MS)],
+  ),
+  'no further stage begins after a switch to dry-run': story(
+    TWO_NODES,
+    [0, (site) => powerFailure(site, 3 * MINUTE_MS)],
+    [1.5, (site) => switchMode(site, 'dry-run', 'restart')],
+  ),
+} satisfies Record<string, Script>
