@@ -17,7 +17,7 @@ function guestsOf({ nodes }: Layout): GuestSpec[] {
   return [
     { ...usual, vmid: 100, name: 'web', node: 'pve1', ha: 'started' },
     { ...usual, vmid: 101, name: 'db', node: last, ha: 'started' },
-    { ...usual, vmid: HANGING, name: 'app', node: 'pve1', agent: true, addresses: ['127.78.0.102'] },
+    { ...usual, vmid: HANGING, name: 'app', node: 'pve1', agent: true, addresses: ['192.0.2.102'] },
     { ...usual, vmid: PATCHED, name: 'wiki', node: 'pve2', tags: ['auto-rollback', 'shed'] },
     { ...usual, vmid: LATE, name: 'media', node: 'pve2', storage: 'slow' },
     { ...usual, vmid: 105, name: 'manual', node: last, onboot: false },
