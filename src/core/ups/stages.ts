@@ -54,10 +54,27 @@ function runStage(edit: OutageEdit, index: number): void {
   const isShedding = stage.plan.shedTags.length > 0 && due.length > 0 && stage.begunAt === undefined
   if (own.length === 0 && !isShedding) return
   const first = own[0]?.due ?? due[0]?.due
-  if (first !== undefined && stage.begunAt === undefined) beginStage(edit, index, first, own)
+  if (first !== undefined && stage.begunAt === undefined) {
+    if (isSwitchedToDryRun(edit)) return holdStage(edit, index, first)
+    beginStage(edit, index, first, own)
+  }
   if (edit.outage.dryRun) return
   if (isShedding) shedGuests(edit, stage.plan.shedTags)
   for (const { host } of own) prepare(edit, index, host)
+}
+
+/** Only the configured mode counts. A dry-run that was forced by a doubt about the state must not leave nodes on a dying battery. */
+function isSwitchedToDryRun({ outage, state }: OutageEdit): boolean {
+  return !outage.dryRun && state.policy.mode === 'dry-run'
+}
+
+/** The stage stays due, and begins if the mode is `act` again. Its `why` records that this has been reported. */
+function holdStage(edit: OutageEdit, index: number, due: Due): void {
+  const stage = edit.outage.stages[index]
+  if (stage === undefined || stage.why !== undefined) return
+  edit.setStage(index, { why: due.sentence })
+  const sentence = `Stage ${stage.name} is due (${due.sentence}), but does not begin while the mode is dry-run.`
+  edit.report('power-stage-would-begin', sentence)
 }
 
 function dueIn(edit: OutageEdit, host: HostProgress, index: number): Due | undefined {

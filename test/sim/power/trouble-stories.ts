@@ -251,6 +251,24 @@ about('what goes wrong', () => {
     comesBack(site)
   })
 
+  story('after a switch to dry-run no further stage begins until the mode is act again', () => {
+    const site = night()
+    const switchTo = (mode: 'act' | 'dry-run') => {
+      site.policy = { ...site.policy, mode }
+      site.restart()
+    }
+    site.world.mains(false)
+    site.run(2 * MINUTE)
+    switchTo('dry-run')
+    site.run(5 * MINUTE)
+    expect(site.events.filter(({ code }) => code === 'power-stage-would-begin')).toHaveLength(1)
+    expect(site.actions).toEqual([])
+    switchTo('act')
+    site.run(5 * MINUTE)
+    expect(site.has('power-node-off')).toBe(true)
+    comesBack(site)
+  })
+
   story('a dead host is not power-cycled while the plan runs, and is afterwards', () => {
     const stages = [{ name: 'late', afterMs: 3_600_000, shedTags: [], hosts: ['pve1', 'pve2', 'pve3'] }]
     const site = night({ ups: { stages } })
