@@ -16,6 +16,7 @@ import { feedsOf, metaOf, roundOf } from './state/initial.ts'
 import type { Decision, Feeds, Input, State } from './state/types.ts'
 import type { At } from './time.ts'
 import { takeReadings } from './ups/battery/units.ts'
+import { withLastRunning } from './ups/guests/progress.ts'
 import { stepPower } from './ups/step.ts'
 
 /** A part of deciding that is handed in, so that its code is loaded only where it is configured. */
@@ -76,7 +77,7 @@ export function observe(draft: Draft, input: Input): void {
     case 'ups-read':
       return takeReadings(draft, input.readings)
     case 'power-site':
-      return draft.put('powerSites', input.site.cluster, input.site)
+      return draft.put('powerSites', input.site.cluster, withLastRunning(input.site, draft.state))
     case 'service-changes':
       for (const { collection, key, value } of input.changes) draft.put(collection, key, value)
       return

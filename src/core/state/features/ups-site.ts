@@ -62,6 +62,8 @@ export type PowerSite = {
   readonly trusted: boolean
   readonly nodes: readonly SiteNode[]
   readonly guests: readonly SiteGuest[]
+  /** If it is not trusted: the guests that ran in the last trusted report to this process. */
+  readonly lastRunning?: readonly SiteGuest[]
   readonly ha: SiteHa
   readonly quorum?: { readonly present: number; readonly needed: number; readonly qdeviceVotes: number }
   /** Ceph is installed and healthy enough to be asked. */

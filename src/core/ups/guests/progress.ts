@@ -1,13 +1,20 @@
 import { clause } from '../../phrase.ts'
 import { derived } from '../../state/derived.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
-import type { SiteGuest } from '../../state/features/ups-site.ts'
+import type { PowerSite, SiteGuest } from '../../state/features/ups-site.ts'
 import type { State } from '../../state/types.ts'
 import type { OutageEdit } from '../outage-edit.ts'
 
 /** Its key in the guests of a power failure, such as `main/qemu/100`. */
 export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'guest'>): string {
   return `${cluster}/${guest}`
+}
+
+/** A cluster without quorum does not say what runs, so its report keeps what ran before. */
+export function withLastRunning(site: PowerSite, { powerSites }: State): PowerSite {
+  const before = powerSites[site.cluster]
+  if (site.trusted || before === undefined) return site
+  return { ...site, lastRunning: before.trusted ? before.guests.filter(({ running }) => running) : before.lastRunning }
 }
 
 type RunningGuest = { readonly cluster: string; readonly guest: SiteGuest }

@@ -19,7 +19,9 @@ const MIN_DOWN_MS = 20_000
 export function rememberGuests(edit: OutageEdit, name: string): void {
   for (const host of edit.hosts()) {
     if (host.cluster !== name || host.stage < 0) continue
-    for (const { cluster, guest } of runningOn(edit.state, host.host)) {
+    const ran = (edit.site(name)?.lastRunning ?? []).filter(({ node }) => node === host.node)
+    const known = [...runningOn(edit.state, host.host), ...ran.map((guest) => ({ cluster: name, guest }))]
+    for (const { cluster, guest } of known) {
       const key = guestKey({ cluster, guest: guest.guest })
       if (edit.outage.guests[key] !== undefined) continue
       edit.setGuest(key, { ...freshGuest(edit, cluster, guest, host.host), step: 'running' })
