@@ -36,6 +36,7 @@ export class Judge {
   readonly #fences = new Map<string, number>()
   readonly #quorumLostMs = new Map<string, number>()
   readonly #mishapsMs: number[] = []
+  #startedMs = 0
   #hasStageBegun = false
   #hasShutDownNode = false
 
@@ -51,6 +52,7 @@ export class Judge {
   }
 
   event(code: string, host = ''): void {
+    if (code === 'watchdog-started') this.#startedMs = this.#site.time.nowMs
     if (code === 'mapping-suspect') this.lockedOut.add(host)
     if (code === 'power-outage-over') this.#hasStageBegun = this.#hasShutDownNode = false
     if (code !== 'power-stage-begun') return
@@ -126,12 +128,14 @@ export class Judge {
     return false
   }
 
-  /** A known gap: if quorum is lost before the plan shuts down its first node, the plan does not know what ran. */
+  /** A known gap: a process that has never seen the cluster with quorum does not know which guests ran. */
   #excuseUnknownGuests(change: string): void {
     if (this.#hasShutDownNode || !change.includes('command=shutdown')) return
     this.#hasShutDownNode = true
     const { nodes } = this.#site.cluster
-    if (!nodes.some(({ running, quorate }) => running && quorate)) for (const { name } of nodes) this.#loseGuestsOf(name)
+    const lostMs = Math.max(...this.#quorumLostMs.values())
+    const hasQuorum = nodes.some(({ running, quorate }) => running && quorate)
+    if (!hasQuorum && this.#startedMs > lostMs - UNSEEN_MS) for (const { name } of nodes) this.#loseGuestsOf(name)
   }
 
   #loseGuestsOf(node: string): void {

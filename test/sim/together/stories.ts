@@ -1,4 +1,4 @@
-import { disarm, hangVm, hold, powerFailure, reboot, setByHand, switchMode, update } from './episodes.ts'
+import { disarm, hang, hangVm, hold, powerFailure, reboot, setByHand, switchMode, update } from './episodes.ts'
 import { type Script, THREE_NODES, TWO_NODES } from './night.ts'
 import { MINUTE_MS } from './site.ts'
 
@@ -36,5 +36,12 @@ export const STORIES = {
     TWO_NODES,
     [0, (site) => powerFailure(site, 3 * MINUTE_MS)],
     [1.5, (site) => switchMode(site, 'dry-run', 'restart')],
+  ),
+  'guests are started again although quorum was lost before the first stage': story(
+    TWO_NODES,
+    [0, (site) => disarm(site, 'pve1', 'ignore', 3 * MINUTE_MS)],
+    [0, (site) => hold(site, 'pve1', 3 * MINUTE_MS)],
+    [0.5, (site) => hang(site, 'pve1')],
+    [1.5, (site) => powerFailure(site, 6.5 * MINUTE_MS)],
   ),
 } satisfies Record<string, Script>
