@@ -6,7 +6,7 @@ const SIGNS = {
   'dry-run': /-would-begin$/,
   shutdown: /^power-node-off$/,
   return: /^power-node-back$/,
-  update: /^ssh \w+ reboot/,
+  postponement: /^power-stage-postponed$/,
   'VM reset': /status\/reset/,
   snapshot: /^POST \S+\/snapshot /,
   rollback: /\/rollback/,
@@ -16,14 +16,15 @@ const SIGNS = {
 export const FEATURES = [
   ...(Object.keys(SIGNS) as (keyof typeof SIGNS)[]),
   ...(['recovery', 'disarm (freeze)', 'disarm (ignore)', 'pause', 'maintenance', 'kill'] as const),
+  ...(['update', 'update of two nodes'] as const),
   ...(['HA disarmed by hand', 'noout by hand', 'HA maintenance by hand'] as const),
 ]
 export type Feature = (typeof FEATURES)[number]
 
 /** Work that lasts, and the features that are part of it. */
 const OWN: Readonly<Record<string, readonly Feature[]>> = {
-  'power failure': ['shutdown', 'return'],
-  update: ['update'],
+  'power failure': ['shutdown', 'return', 'postponement'],
+  update: ['update', 'update of two nodes'],
   disarm: ['disarm (freeze)', 'disarm (ignore)'],
   'hung host': ['recovery'],
   'patch run': ['snapshot', 'rollback'],
@@ -41,8 +42,12 @@ export class Coverage {
 
   /** Takes a change that was sent, or the code of an event. */
   note(sign: string): void {
-    const { hosts } = this.#site.world
-    if (hosts.some(({ name, state }) => state === 'hung' && sign === `outlet ${name} off`)) this.acted('recovery')
+    const operations = Object.values(this.#site.watchdog.daemon?.state().intents ?? {})
+    const isRecovery = operations.some(
+      ({ claim, target }) => claim.purpose === 'recovery' && sign === `outlet ${target} off`,
+    )
+    if (isRecovery) this.acted('recovery')
+    if (/^ssh \w+ reboot/.test(sign)) this.acted(this.#site.layout.nodes.length > 2 ? 'update' : 'update of two nodes')
     for (const [feature, pattern] of Object.entries(SIGNS)) if (pattern.test(sign)) this.acted(feature as Feature)
   }
 

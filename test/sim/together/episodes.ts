@@ -35,6 +35,17 @@ export async function powerFailure(site: Site, forMs: number): Promise<void> {
   site.act({ kind: 'mains-on' })
 }
 
+/** Waits for a power failure, if one comes within ten minutes, and postpones its next stage. */
+export async function postpone(site: Site, forMs: number): Promise<void> {
+  for (let minute = 0; minute < 10 && site.world.mainsOn; minute += 1) await site.sleep(MINUTE_MS)
+  await site.sleep(45_000)
+  await site.ask(`ups postpone ${forMs / 1000}s`, (daemon) => daemon.order({ order: 'postpone', forMs, by: BY }))
+}
+
+export function drainBattery(site: Site, percent: number): void {
+  if (!site.world.mainsOn) site.act({ kind: 'set-battery', ups: site.ups.name, percent })
+}
+
 export async function update(site: Site, only?: readonly string[]): Promise<void> {
   await site.ask('updates run', (daemon) => daemon.updates()?.order({ order: 'run', by: BY, only }))
 }
@@ -61,7 +72,10 @@ export async function patch(site: Site, forMs: number, fails: boolean): Promise<
   const snapshot = point?.ok ? point.snapshot : undefined
   if (snapshot !== undefined) {
     await site.sleep(forMs)
-    await askPatching(site, fails ? { action: 'roll-back', vmid: PATCHED, snapshot } : { action: 'release', vmid: PATCHED })
+    await askPatching(
+      site,
+      fails ? { action: 'roll-back', vmid: PATCHED, snapshot } : { action: 'release', vmid: PATCHED },
+    )
   }
   await report(snapshot === undefined || fails ? 'failed' : 'updated')
 }

@@ -71,7 +71,8 @@ export class Judge {
     this.#excuseUnknownGuests(change)
     const cut = world.hosts.find(({ name }) => change === `outlet ${name} off`)
     if (cut?.state === 'up') this.#site.fault(`cut the power of ${cut.name}, which was running`)
-    const node = cut?.state === 'hung' ? cut.name : /nodes\/(\w+)\/.*(?:\/reset|\/snapshot|\/rollback)/.exec(change)?.[1]
+    const node =
+      cut?.state === 'hung' ? cut.name : /nodes\/(\w+)\/.*(?:\/reset|\/snapshot|\/rollback)/.exec(change)?.[1]
     const hold = node && [...this.held].find(([, target]) => target === '*' || target === node)?.[0]
     if (hold) this.#site.fault(`changed during ${hold}: ${change}`)
   }
@@ -106,7 +107,9 @@ export class Judge {
     const left = [
       ...settings.filter((setting) => !this.byHand.has(setting)),
       ...world.hosts.filter(({ state }) => state !== 'up').map(({ name, state }) => `${name} is ${state}`),
-      ...cluster.ha.services.filter(({ requested }) => requested !== 'started').map((s) => `${s.sid} is ${s.requested}`),
+      ...cluster.ha.services
+        .filter(({ requested }) => requested !== 'started')
+        .map((s) => `${s.sid} is ${s.requested}`),
       ...cluster.guests.flatMap(({ name, vmid, running, snapshots }) => [
         ...(running === this.#ranAtDusk.has(vmid) || (!running && this.#lostGuests.has(vmid))
           ? []

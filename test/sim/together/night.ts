@@ -32,7 +32,11 @@ export function randomNight(seed: number): Script {
   const node = () => pick(...layout.nodes)
   const byHandMs = () => pick(undefined, minutes(2, 12))
   const script: Script['episodes'][number][] = []
-  const maybe = <Args extends unknown[]>(chance: number, play: (site: Site, ...args: Args) => unknown, ...args: Args) => {
+  const maybe = <Args extends unknown[]>(
+    chance: number,
+    play: (site: Site, ...args: Args) => unknown,
+    ...args: Args
+  ) => {
     const minute = random() * 12
     if (random() < chance) script.push([minute, (site) => play(site, ...args)])
   }
@@ -54,6 +58,8 @@ export function randomNight(seed: number): Script {
   maybe(0.6, (site) => site.kill(minutes(0, 2)))
   maybe(0.6, episodes.killAt, 'before-change', minutes(0, 1))
   maybe(0.6, episodes.killAt, 'before-reply', minutes(0, 1))
+  maybe(0.4, episodes.drainBattery, pick(8, 18, 30))
+  if (random() < 0.35) script.push([random() * 4, (site) => episodes.postpone(site, minutes(1, 8))])
   return { layout, seed, episodes: script }
 }
 
@@ -108,11 +114,17 @@ function isIdle({ watchdog: { daemon } }: Site): boolean {
 
 /** Does what the watchdog leaves to people on purpose, and tells them about. */
 async function tidyUp(site: Site): Promise<void> {
-  for (const { name: host, maintenance, host: { state } } of site.cluster.nodes) {
+  for (const {
+    name: host,
+    maintenance,
+    host: { state },
+  } of site.cluster.nodes) {
     // Recovery leaves a node alone while it is in HA maintenance.
     if (state === 'hung' && maintenance) episodes.pressReset(site, host)
     if (site.judge.lockedOut.delete(host)) {
-      await site.ask(`clear-lockout ${host}`, (daemon) => daemon.order({ order: 'clear-lockout', host, by: episodes.BY }))
+      await site.ask(`clear-lockout ${host}`, (daemon) =>
+        daemon.order({ order: 'clear-lockout', host, by: episodes.BY }),
+      )
     }
   }
   const state = site.watchdog.daemon?.state()

@@ -4,14 +4,14 @@ import type { Lab } from '../../../src/lab/servers/lab.ts'
 import { PveApi } from '../../../src/lab/servers/pve/pve-api.ts'
 import { Wall } from '../../../src/lab/servers/pve/wall.ts'
 import { SimulatedNodes } from '../../../src/lab/servers/simulated-nodes.ts'
-import { type Action, act, advanceTo, createWorld, type World } from '../../../src/lab/world/index.ts'
 import type { Cluster, Strip, Ups } from '../../../src/lab/world/index.ts'
+import { type Action, act, advanceTo, createWorld, type World } from '../../../src/lab/world/index.ts'
 import { seededRandom } from '../../e2e/site/seeded-random.ts'
 import { Timeline } from '../pair/machine.ts'
+import { Coverage } from './coverage.ts'
 import { Judge } from './judge.ts'
 import { type Layout, worldOf } from './layout.ts'
 import { Watchdog } from './watchdog.ts'
-import { Coverage } from './coverage.ts'
 
 export const MINUTE_MS = 60_000
 /** How long after a boot the storage `slow` is mounted. */
@@ -64,7 +64,8 @@ export class Site {
   /** Lets time pass, or less of it if `isOver` holds earlier. Returns whether it does. */
   async pass(ms: number, isOver = () => false): Promise<boolean> {
     const endMs = this.time.nowMs + ms
-    const isStartDue = () => this.watchdog.daemon === undefined && this.ups.output && this.time.nowMs >= this.#startsAtMs
+    const isStartDue = () =>
+      this.watchdog.daemon === undefined && this.ups.output && this.time.nowMs >= this.#startsAtMs
     const mustStop = () => this.atThisMoment(() => this.faults.length > 0 || isStartDue() || isOver())
     while ((await this.time.pass(endMs - this.time.nowMs, mustStop)) && isStartDue()) await this.watchdog.start()
     return isOver()
@@ -160,7 +161,8 @@ export class Site {
   #mountLate(): void {
     const storage = this.cluster.storages.find(({ name }) => name === 'slow')
     if (storage === undefined) return
-    const unmounted = (storage.unmountedOn ??= {})
+    storage.unmountedOn ??= {}
+    const unmounted = storage.unmountedOn
     for (const { name, state, bootMs } of this.world.hosts) {
       if (state !== 'booting' || unmounted[name] !== undefined) continue
       unmounted[name] = this.time.nowMs

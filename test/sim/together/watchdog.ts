@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Assembly, assemble } from '../../../src/app/assemble.ts'
 import { loadConfiguration } from '../../../src/app/configuration/load.ts'
+import { RunningDaemon } from '../../../src/app/daemon.ts'
 import { UnitPoll } from '../../../src/nut/unit-poll.ts'
 import { icmp } from '../../../src/probes/icmp.ts'
+import { Endpoint } from '../../../src/proxmox/api/endpoint.ts'
 import { breadcrumbsIn } from '../../../src/store/breadcrumbs.ts'
 import { openStore } from '../../../src/store/open.ts'
-import { RunningDaemon } from '../../../src/app/daemon.ts'
-import { Endpoint } from '../../../src/proxmox/api/endpoint.ts'
 import { Machine } from '../pair/machine.ts'
 import { configurationOf, type Mode } from './layout.ts'
 import type { Site } from './site.ts'
@@ -93,7 +93,8 @@ export class Watchdog {
   /** Replaces a part of the program until `close`. Returns the real one. */
   replace<Owner, Key extends keyof Owner>(owner: Owner, key: Key, value: Owner[Key]): Owner[Key] {
     const real = owner[key]
-    if (real === undefined) throw new TypeError(`the program no longer has ${String(key)}, which the simulation replaces`)
+    if (real === undefined)
+      throw new TypeError(`the program no longer has ${String(key)}, which the simulation replaces`)
     owner[key] = value
     this.#undo.push(() => (owner[key] = real))
     return real

@@ -92,7 +92,8 @@ export class Wires {
           inspect: (...args) => this.#read(() => real.inspect(...args)),
           check: (...args) => this.#read(() => real.check(...args)),
           act: (node, action, signal) => {
-            const detail = action.do === 'maintenance' ? ` ${action.enable ? 'enable' : 'disable'} ${action.target}` : ''
+            const detail =
+              action.do === 'maintenance' ? ` ${action.enable ? 'enable' : 'disable'} ${action.target}` : ''
             return this.#change(`ssh ${node} ${action.do}${detail}`, () => real.act(node, action, signal))
           },
         }
@@ -194,7 +195,9 @@ export class Wires {
     const { world, cluster } = this.#site
     if (address === GATEWAY) return lookAtGateway(world).says === 'life'
     const guest = cluster.guests.find(({ addresses }) => addresses.includes(address))
-    const host = world.hosts.find(({ name }) => (guest === undefined ? addressOf(name) === address : name === guest.node))
+    const host = world.hosts.find(({ name }) =>
+      guest === undefined ? addressOf(name) === address : name === guest.node,
+    )
     const lives = guest === undefined || (guest.running && guest.system?.frozen === undefined)
     return lives && host !== undefined && look(world, host, 'icmp').says === 'life'
   }
