@@ -1,6 +1,7 @@
 import type { UpsConfiguration } from '../../config/ups.ts'
 import type { Permissions } from '../../core/audit/access/missing.ts'
 import { judgeCluster } from '../../core/cluster/model.ts'
+import type { Section } from '../../core/cluster/types.ts'
 import { liveOutage } from '../../core/queries/supply.ts'
 import type { PowerSite } from '../../core/state/features/ups-site.ts'
 import type { Input, State } from '../../core/state/types.ts'
@@ -112,7 +113,7 @@ export class UpsService {
     const { clock, state, watches } = this.#parts
     while (!signal.aborted) {
       if (liveOutage(state()) !== undefined) {
-        await Promise.all(watches().map((watch) => watch.refresh(['resources', 'ha'])))
+        await Promise.all(watches().map((watch) => watch.refresh(sectionsInOutage(state(), watch.cluster))))
       }
       for (const watch of watches()) await this.#report(watch, signal)
       await clock.sleep(SITE_EVERY_MS, signal)
@@ -175,4 +176,14 @@ export class UpsService {
     this.#permissions.set(watch.cluster, { at: clock.now(), value: asked.value })
     return asked.value
   }
+}
+
+/**
+ * The plan must see a `noout` that a person has just set, or it would take the flag for its own and clear it later. Ceph is
+ * left out once a node is down, because it may then take long to answer.
+ */
+function sectionsInOutage(state: State, cluster: string): readonly Section[] {
+  const site = state.powerSites[cluster]
+  const readsCeph = site?.ceph === true && site.trusted && site.nodes.every(({ online }) => online)
+  return readsCeph ? ['resources', 'ha', 'ceph'] : ['resources', 'ha']
 }
