@@ -1,4 +1,4 @@
-import { liveRun } from '../../../src/core/updates/live.ts'
+import { liveRun } from '../../../src/core/queries/live-update.ts'
 import type { Site } from './site.ts'
 
 /** Changes and events that show that a feature has really acted. */
@@ -28,6 +28,8 @@ const OWN: Readonly<Record<string, readonly Feature[]>> = {
   disarm: ['disarm (freeze)', 'disarm (ignore)'],
   'hung host': ['recovery'],
   'patch run': ['snapshot', 'rollback'],
+  'pause or maintenance': ['pause', 'maintenance'],
+  'setting by hand': ['HA disarmed by hand', 'noout by hand', 'HA maintenance by hand'],
 }
 
 /** Records which features acted in a night, and what else was under way at that moment. */
@@ -57,7 +59,7 @@ export class Coverage {
   }
 
   #underWay(): string[] {
-    const { world, watchdog } = this.#site
+    const { world, watchdog, judge } = this.#site
     const { daemon } = watchdog
     const isUnderWay = {
       'power failure': !world.mainsOn || world.hosts.some(({ state }) => state === 'standby'),
@@ -65,6 +67,8 @@ export class Coverage {
       disarm: (daemon?.nodeWatchdogs()?.rows().length ?? 0) > 0,
       'hung host': world.hosts.some(({ state }) => state === 'hung'),
       'patch run': daemon?.patchRuns().some(({ state }) => state === 'running'),
+      'pause or maintenance': judge.held.size > 0,
+      'setting by hand': judge.byHand.size > 0,
     }
     return Object.entries(isUnderWay).flatMap(([work, is]) => (is ? [work] : []))
   }

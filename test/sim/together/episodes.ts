@@ -115,7 +115,7 @@ export async function setByHand(site: Site, setting: Setting, forMs?: number): P
   if (site.cluster.nodes.some(({ running, quorate }) => running && !quorate)) return
   turn(site, setting, true)
   if (!judge.settings().includes(setting)) return
-  judge.byHand.add(setting)
+  judge.byHand.set(setting, site.time.nowMs)
   const what = setting === 'noout' ? setting : setting.startsWith('HA') ? 'HA disarmed' : 'HA maintenance'
   site.coverage.acted(`${what} by hand`)
   if (forMs === undefined) return

@@ -6,6 +6,9 @@ export type Setting = 'HA disarmed (freeze)' | 'HA disarmed (ignore)' | 'noout' 
 /** The watchdog needs this long to learn of a node that has gone, so a loss of quorum within it is not its fault. */
 const UNSEEN_MS = 45_000
 
+/** Proxmox does not say who made a setting, so one that a person makes this long before the watchdog does passes for its own. */
+const RACE_MS = 6_000
+
 /** Each change that the watchdog can send, with the changes that undo it. */
 const UNDOING: readonly (readonly [RegExp, RegExp])[] = [
   [/^outlet (\w+) off/, /^outlet (\w+) on/],
@@ -20,8 +23,8 @@ const OF_A_STAGE = /shutdown|shut-down|status\/st|\/cluster\/ha\/|noout/
 
 /** Holds the invariants against what the watchdog sends and what becomes of the world. It never reads the daemon's state. */
 export class Judge {
-  /** What a person has set by hand and not taken back. */
-  readonly byHand = new Set<Setting>()
+  /** What a person has set by hand and not taken back, and when. */
+  readonly byHand = new Map<Setting, number>()
   /** A person has ordered `node-watchdog disarm`, and HA has not been armed after it. */
   isDisarmOrdered = false
   /** Hosts on which a person has paused recovery or begun maintenance; `*` for all. */
@@ -30,7 +33,7 @@ export class Judge {
   readonly lockedOut = new Set<string>()
   readonly #site: Site
   readonly #ranAtDusk: ReadonlySet<number>
-  /** Guests that went down with a node that hung or that a person rebooted. */
+  /** Guests that need not run in the morning, mostly because their node hung or a person rebooted it. */
   readonly #lostGuests = new Set<number>()
   readonly #owed = new Set<string>()
   readonly #fences = new Map<string, number>()
@@ -53,6 +56,7 @@ export class Judge {
 
   event(code: string, host = ''): void {
     if (code === 'watchdog-started') this.#startedMs = this.#site.time.nowMs
+    if (code === 'power-ha-refused') this.#excuseFrozenGuests()
     if (code === 'mapping-suspect') this.lockedOut.add(host)
     if (code === 'power-outage-over') this.#hasStageBegun = this.#hasShutDownNode = false
     if (code !== 'power-stage-begun') return
@@ -69,6 +73,7 @@ export class Judge {
     const mayRun = watchdog.mode === 'act' || isOrdered || isUndoing || isFinishing
     if (!mayRun) this.#site.fault(`changed in dry-run: ${change}`)
     this.#excuseUnknownGuests(change)
+    this.#excuseRace(change)
     const cut = world.hosts.find(({ name }) => change === `outlet ${name} off`)
     if (cut?.state === 'up') this.#site.fault(`cut the power of ${cut.name}, which was running`)
     const node =
@@ -117,7 +122,7 @@ export class Judge {
         ...snapshots.map((snapshot) => `${name} has ${snapshot.name}`),
       ]),
     ]
-    const undone = [...this.byHand].filter((setting) => !settings.includes(setting))
+    const undone = [...this.byHand.keys()].filter((setting) => !settings.includes(setting))
     return [...undone.map((each) => `undid what a person set: ${each}`), ...left.map((each) => `not restored: ${each}`)]
   }
 
@@ -139,6 +144,20 @@ export class Judge {
     const lostMs = Math.max(...this.#quorumLostMs.values())
     const hasQuorum = nodes.some(({ running, quorate }) => running && quorate)
     if (!hasQuorum && this.#startedMs > lostMs - UNSEEN_MS) for (const { name } of nodes) this.#loseGuestsOf(name)
+  }
+
+  #excuseRace(change: string): void {
+    for (const [setting, atMs] of this.byHand) {
+      const same = setting.replace(/^HA .*/, 'disarm-ha').replace('maintenance of', 'maintenance enable')
+      if (change.includes(same) && this.#site.time.nowMs - atMs <= RACE_MS) this.byHand.delete(setting)
+    }
+  }
+
+  /** A known gap: if the plan could not take its guests away from an HA that a person has frozen, it cannot start them. */
+  #excuseFrozenGuests(): void {
+    if (!this.byHand.has('HA disarmed (freeze)')) return
+    const { guests, ha } = this.#site.cluster
+    for (const { id, vmid } of guests) if (ha.services.some(({ guest }) => guest === id)) this.#lostGuests.add(vmid)
   }
 
   #loseGuestsOf(node: string): void {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { liveRun } from '../../../src/core/updates/live.ts'
-import { liveOutage } from '../../../src/core/ups/battery/supply.ts'
+import { liveRun } from '../../../src/core/queries/live-update.ts'
+import { liveOutage } from '../../../src/core/queries/supply.ts'
 import { seededRandom } from '../../e2e/site/seeded-random.ts'
 import * as episodes from './episodes.ts'
 import { type Layout, PATCHED } from './layout.ts'

@@ -4,7 +4,7 @@ import { play, randomNight, type Script } from './night.ts'
 import { STORIES } from './stories.ts'
 
 /** Together with the stories, these nights cover every feature. If they stop doing so, add a seed that does. */
-const SEEDS = [1]
+const SEEDS = [1, 2, 21]
 /** `TOGETHER_NIGHTS=N` adds the seeds below N. */
 const MORE = Array.from({ length: Number(process.env.TOGETHER_NIGHTS ?? 0) }, (_, seed) => seed)
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { play, randomNight } from './night.ts'
 
-test('all features act in one night, and everything is restored in the morning', async () => {
-  const { coverage } = await play(randomNight(1))
+test('a night in which several features overlap keeps every invariant', async () => {
+  const { coverage } = await play(randomNight(18))
   expect([...coverage.seen].filter((seen) => seen.includes(' during '))).not.toEqual([])
 })

@@ -1,4 +1,4 @@
-import { disarm, hang, hangVm, hold, powerFailure, reboot, setByHand, switchMode, update } from './episodes.ts'
+import { disarm, hang, hangVm, hold, patch, postpone, powerFailure, reboot, setByHand, switchMode, update } from './episodes.ts'
 import { type Script, THREE_NODES, TWO_NODES } from './night.ts'
 import { MINUTE_MS } from './site.ts'
 
@@ -19,8 +19,8 @@ export const STORIES = {
   ),
   'noout that a person has set outlasts a power failure': story(
     THREE_NODES,
-    [0, (site) => setByHand(site, 'noout')],
-    [1, (site) => powerFailure(site, 3 * MINUTE_MS)],
+    [0, (site) => powerFailure(site, 3 * MINUTE_MS)],
+    [1.7, (site) => setByHand(site, 'noout')],
   ),
   'a hung VM is reset only after the pause has ended': story(
     TWO_NODES,
@@ -43,5 +43,23 @@ export const STORIES = {
     [0, (site) => hold(site, 'pve1', 3 * MINUTE_MS)],
     [0.5, (site) => hang(site, 'pve1')],
     [1.5, (site) => powerFailure(site, 6.5 * MINUTE_MS)],
+  ),
+  'a stage is postponed, and HA guests go down and come back although a person has frozen HA': story(
+    TWO_NODES,
+    [0, (site) => powerFailure(site, 4 * MINUTE_MS)],
+    [0.2, (site) => setByHand(site, 'HA disarmed (freeze)')],
+    [0.5, (site) => postpone(site, MINUTE_MS)],
+  ),
+  'patching, recovery and an update all do their work while a person works on the nodes': story(
+    THREE_NODES,
+    [0, (site) => patch(site, MINUTE_MS, true)],
+    [0, (site) => hold(site, 'pve3', 2 * MINUTE_MS)],
+    [0.1, (site) => setByHand(site, 'maintenance of pve3', 0.5 * MINUTE_MS)],
+    [1, hangVm],
+    [1.2, (site) => disarm(site, 'pve1', 'freeze', 9 * MINUTE_MS)],
+    [1.5, (site) => hold(site, undefined, 0.5 * MINUTE_MS)],
+    [2, (site) => hang(site, 'pve2')],
+    [10, (site) => setByHand(site, 'noout')],
+    [11, (site) => update(site, ['pve3'])],
   ),
 } satisfies Record<string, Script>
