@@ -46,7 +46,7 @@ export class Coverage {
   note(sign: string): void {
     const operations = Object.values(this.#site.watchdog.daemon?.state().intents ?? {})
     const isRecovery = operations.some(
-      ({ claim, target }) => claim.purpose === 'recovery' && sign === `outlet ${target} off`,
+      ({ purpose, target }) => purpose === 'recovery' && sign === `outlet ${target} off`,
     )
     if (isRecovery) this.acted('recovery')
     if (/^ssh \w+ reboot/.test(sign)) this.acted(this.#site.layout.nodes.length > 2 ? 'update' : 'update of two nodes')
