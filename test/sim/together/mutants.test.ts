@@ -23,7 +23,7 @@ const without =
 const instead =
   (others: (action: Action) => readonly Action[]) =>
   ({ watchdog }: Site) => {
-    const real = watchdog.replace(
+    const real: ActionRunner['perform'] = watchdog.replace(
       ActionRunner.prototype,
       'perform',
       async function (this: ActionRunner, action, signal) {

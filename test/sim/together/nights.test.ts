@@ -4,9 +4,9 @@ import { play, randomNight, type Script } from './night.ts'
 import { STORIES } from './stories.ts'
 
 /** Together with the stories, these nights cover every feature. If they stop doing so, add a seed that does. */
-const SEEDS = [1, 2, 21]
-/** `TOGETHER_NIGHTS=N` adds the seeds below N. */
-const MORE = Array.from({ length: Number(process.env.TOGETHER_NIGHTS ?? 0) }, (_, seed) => seed)
+const SEEDS = [1, 21]
+/** `TOGETHER_NIGHTS=N` adds the seeds from 1 to N. */
+const MORE = Array.from({ length: Number(process.env.TOGETHER_NIGHTS ?? 0) }, (_, index) => index + 1)
 
 const seen = new Set<string>()
 

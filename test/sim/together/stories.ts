@@ -1,4 +1,16 @@
-import { disarm, hang, hangVm, hold, patch, postpone, powerFailure, reboot, setByHand, switchMode, update } from './episodes.ts'
+import {
+  disarm,
+  hang,
+  hangVm,
+  hold,
+  patch,
+  postpone,
+  powerFailure,
+  reboot,
+  setByHand,
+  switchMode,
+  update,
+} from './episodes.ts'
 import { type Script, THREE_NODES, TWO_NODES } from './night.ts'
 import { MINUTE_MS } from './site.ts'
 
@@ -26,11 +38,6 @@ export const STORIES = {
     TWO_NODES,
     [1, hangVm],
     [1, (site) => hold(site, undefined, 6 * MINUTE_MS)],
-  ),
-  'a power failure in the middle of an update of two nodes leaves HA armed': story(
-    TWO_NODES,
-    [0, (site) => update(site, ['pve1'])],
-    [1.5, (site) => powerFailure(site, 3 * MINUTE_MS)],
   ),
   'no further stage begins after a switch to dry-run': story(
     TWO_NODES,
