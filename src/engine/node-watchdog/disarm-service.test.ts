@@ -106,6 +106,25 @@ describe('for a time', () => {
     expect(store.load()).toEqual([])
   })
 
+  test('a new request does not show the steps of an earlier one, which say that work may begin', async () => {
+    const { clock, ha, open } = site()
+    const service = open()
+    const shown = () =>
+      service
+        .work({ node: 'pve1' })
+        ?.steps.map(({ sentence }) => sentence)
+        .join('\n')
+    await service.disarm(TWO_HOURS)
+    await pass(clock, 20_000)
+    expect(shown()).toContain('is disarmed for work on pve1')
+    await pass(clock, 2 * HOUR, 600_000)
+    ha.stuck = true
+    await service.disarm(TWO_HOURS)
+    await pass(clock, 20_000)
+    expect(shown()).toContain('Asking HA to release the watchdogs.')
+    expect(shown()).not.toContain('is disarmed for work on pve1')
+  })
+
   test('a request whose answer was lost is made again; one that is refused turns everything back', async () => {
     const { clock, ha, open, store, reported } = site()
     const service = open()

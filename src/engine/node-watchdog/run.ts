@@ -59,6 +59,8 @@ export class DisarmRun {
   replace(row: DisarmRow): void {
     const ended = this.#row === undefined
     this.#row = row
+    // The steps of the earlier request may say that work can begin.
+    this.#steps = []
     this.#nap.abort()
     if (ended) this.start()
   }
