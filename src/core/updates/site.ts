@@ -56,6 +56,7 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
         replicatedTo: own.filter(({ idle }) => idle === undefined).map(({ target }) => target),
         replicationJobs: own.map(({ target, idle }) => ({ target, isRemoved: idle === 'being removed' })),
         lastFailure: failed && (sources.explained?.get(failed.upid) ?? failed.status),
+        isStoppedInHa: found.ha?.requestState === 'stopped',
         runsWatchdog: isUs(found, sources.ownAddresses),
       }
     }),

@@ -6,6 +6,7 @@ import type { UpdateNight } from './update-night.ts'
 
 const TWO: SiteOptions = { nodes: 2, updates: { twoNodes: 'disarm-ha' } }
 const PVE1 = { only: ['pve1'] }
+const DB = { vmid: 100, name: 'db', node: 'pve1', onboot: true }
 const DISARM = 'disarm HA in cluster main, so that no node fences itself'
 const ARM = 'arm HA in cluster main again'
 
@@ -37,6 +38,30 @@ export const twoNodeStories: Stories = {
   'two nodes without HA resources are updated without touching HA'(open) {
     const night = open({ ...TWO, guests: [{ vmid: 101, name: 'app', node: 'pve1' }] })
     expect(night.order('run').finishes().actions).not.toContain(DISARM)
+  },
+
+  'an HA guest that was shut down stays running at the end, although the reboot has started it without HA'(open) {
+    for (const disarmsHa of [true, false]) {
+      const guests = [{ ...DB, ha: 'started' as const, tags: ['update-shutdown'] }]
+      const night = open({ ...TWO, guests, cluster: { disarmsHa } })
+      night
+        .order('run', PVE1)
+        .reaches('pve1', 'booting')
+        .order('pause')
+        .sim.runFor(5 * MINUTE)
+      expect(night.runningGuests()).toEqual(night.ranOn)
+      night.order('resume').finishes()
+      expect(night.proxmox.cluster.ha.services).toMatchObject([{ requested: 'started' }])
+    }
+  },
+
+  'a stopped HA guest that the reboot starts is shut down again before HA is armed, as planned'(open) {
+    const night = open({ ...TWO, guests: [{ ...DB, ha: 'stopped', running: false }] })
+    const [planned] = night.plan(PVE1).hosts
+    expect(planned?.warnings.join()).toContain('db (qemu/100) is stopped, but the reboot starts it')
+    night.order('run', PVE1).finishes({})
+    expect(night.actions[night.actions.indexOf(ARM) - 1]).toMatch(/^shut down qemu\/100/)
+    expect(night.actions).toEqual(planned?.steps.map(({ what }) => what))
   },
 
   'one of two nodes is not rebooted while the HA that a person has armed again holds a watchdog'(open) {

@@ -155,6 +155,8 @@ export type UpdateGuest = SiteGuest & {
   readonly replicationJobs?: readonly { readonly target: string; readonly isRemoved: boolean }[]
   /** How its last start or migration failed. Set only for a guest of HA, whose tasks the watchdog does not start itself. */
   readonly lastFailure?: string
+  /** Its requested state in HA is `stopped`, so HA shuts it down if it runs. */
+  readonly isStoppedInHa?: boolean
   readonly runsWatchdog: boolean
 }
 

@@ -4,7 +4,7 @@ import type { HostFacts, PendingUpgrade } from '../../state/features/update-host
 import type { UpdateGuest, UpdateSite } from '../../state/features/update-observation.ts'
 import type { GuestMove, HostUpdate, UpdateWork } from '../../state/features/updates.ts'
 import type { FullScene } from '../scene.ts'
-import { guestsOn, runningOn } from '../site.ts'
+import { guestsOn, runningOn, survivorOf } from '../site.ts'
 import { GUEST_DOWN_MS } from '../steps/drain.ts'
 
 const ORDER_MS = 15_000
@@ -106,8 +106,10 @@ export class HostModel {
           boot: { ...boot, runningKernel: boot.nextKernel },
           rebootReasons: [],
         }
-        for (const { guest, onboot, ha } of guestsOn(this.site, this.#node)) {
-          if (onboot && !ha) this.#setGuest(guest, { running: true })
+        const isHaReleased = survivorOf(this.site, this.#node) !== undefined
+        for (const { guest, onboot, ha, isStoppedInHa } of guestsOn(this.site, this.#node)) {
+          // While HA is released, the boot also starts its guests. Those that the run has shut down still need a start by HA.
+          if (onboot && (!ha || (isStoppedInHa && isHaReleased))) this.#setGuest(guest, { running: true })
         }
         return REBOOT_MS
       }

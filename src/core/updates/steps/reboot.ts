@@ -51,9 +51,15 @@ export function reboot(edit: RunEdit, scene: FullScene): void {
   edit.send({ do: 'reboot', bootId }, { ...marks, ...booting, keptStopped })
 }
 
-/** Returns the stopped guests that Proxmox starts at boot. It leaves those of HA to HA (`startall` in PVE/API2/Nodes.pm). */
+/**
+ * Returns the stopped guests that Proxmox starts at boot. It leaves those of HA to HA (`startall` in PVE/API2/Nodes.pm),
+ * except while HA ignores them, as it does for the reboot of one of two nodes.
+ */
 export function startedByReboot({ site, node }: Pick<Scene, 'site' | 'node'>): readonly UpdateGuest[] {
-  return guestsOn(site, node.node).filter(({ running, onboot, ha }) => running === false && onboot && !ha)
+  const isHaReleased = survivorOf(site, node.node) !== undefined
+  return guestsOn(site, node.node).filter(
+    ({ running, onboot, ha }) => running === false && onboot && (!ha || isHaReleased),
+  )
 }
 
 /** A host is back with another boot id, as a member, with its services and its storages. */

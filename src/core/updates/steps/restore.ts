@@ -16,6 +16,11 @@ const ONBOOT_MS = 90_000
 
 /** Starts what was shut down, unless Proxmox has. HA guests follow after the maintenance. */
 export function startGuests(edit: RunEdit, scene: Scene): void {
+  // HA ignores the shutdown of a guest that it regards as stopped, so it is armed only after those are down again.
+  if (edit.host.haRelease !== undefined && edit.host.keptStopped?.length) {
+    if (!stopAgain(edit, scene)) return
+    if (scene.node.startsGuests || mayStillStart(edit)) return waitForOnboot(edit, scene)
+  }
   if (!rearmHa(edit)) return
   if (edit.host.trial !== undefined) {
     if (edit.host.hadFallback && edit.host.result !== 'updated') {
@@ -27,17 +32,23 @@ export function startGuests(edit: RunEdit, scene: Scene): void {
     }
     edit.setHost({ trial: undefined })
   }
-  if (scene.node.startsGuests) return edit.wait('guests-starting', `${scene.host} is starting its guests.`)
+  if (scene.node.startsGuests) return waitForOnboot(edit, scene)
   if (!stopAgain(edit, scene)) return
   if (scene.site.ha.busy === undefined) noteReturned(edit, scene)
   for (const move of awayFrom(edit)) {
     const guest = guestOf(scene, move)
     if (guest?.node === scene.node.node && !guest.ha && !bringBack(edit, scene, move, guest)) return
   }
-  if (edit.host.keptStopped?.length && edit.sinceMs(edit.host.since) < ONBOOT_MS) {
-    return edit.wait('guests-starting', `${scene.host} is starting its guests.`)
-  }
+  if (mayStillStart(edit)) return waitForOnboot(edit, scene)
   edit.go('leaving-maintenance')
+}
+
+function mayStillStart(edit: RunEdit): boolean {
+  return Boolean(edit.host.keptStopped?.length) && edit.sinceMs(edit.host.since) < ONBOOT_MS
+}
+
+function waitForOnboot(edit: RunEdit, { host }: Scene): void {
+  edit.wait('guests-starting', `${host} is starting its guests.`)
 }
 
 /** Shuts down the guests that were stopped before the reboot and were started by it. Returns true if none of them runs. */
@@ -61,11 +72,13 @@ function stopAgain(edit: RunEdit, { site, node }: Scene): boolean {
 
 /** Stores in one change which guests already run on their host again. */
 function noteReturned(edit: RunEdit, scene: Scene): void {
-  const returned = edit.host.guests.filter((move) => move.step === 'away' && isBack(scene, guestOf(scene, move)))
+  const returned = edit.host.guests.filter((move) => move.step === 'away' && isBack(scene, move, guestOf(scene, move)))
   edit.setGuests(returned.map((move) => ({ ...move, step: 'back' })))
 }
 
-function isBack({ node }: Scene, guest: UpdateGuest | undefined): boolean {
+function isBack({ node }: Scene, { way }: GuestMove, guest: UpdateGuest | undefined): boolean {
+  // A reboot while HA was released starts the guest without HA, which would shut it down again.
+  if (way === 'shut-down' && guest?.isStoppedInHa) return false
   return guest?.node === node.node && guest.running === true && guest.lock !== 'migrate'
 }
 
@@ -121,7 +134,7 @@ function bringBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: UpdateGu
   if (!isNodeUp) return giveUp(edit, move, `${guest.name} is on ${guest.node}, which is offline.`)
   // After an abort, an order to leave may not show yet.
   if (move.step === 'leaving' && edit.isSettling()) return false
-  if (isBack(scene, guest)) {
+  if (isBack(scene, move, guest)) {
     edit.setGuests([{ ...move, step: 'back' }])
     return true
   }

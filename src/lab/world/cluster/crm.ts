@@ -147,7 +147,10 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
 /** What is `ignored` from now on is dropped in the next round, and taken up again in one, too. */
 function obey(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): boolean {
   const { requested, state } = service
-  const isRequested = requested === 'ignored' || requested === 'started' ? state === requested : state !== 'started'
+  const isRequested =
+    requested === 'ignored' || requested === 'started'
+      ? state === requested
+      : state !== 'started' && state !== 'ignored'
   const mayObey = state === 'started' || state === 'stopped' || state === 'ignored' || requested === 'ignored'
   if (cluster.ha.armed !== 'armed' || isRequested || !mayObey) return false
   const roundMs = Math.ceil(world.nowMs / CRM_ROUND_MS) * CRM_ROUND_MS
@@ -156,7 +159,7 @@ function obey(world: World, cluster: Cluster, master: Node, service: Service, gu
     return true
   }
   if (requested === 'stopped' || requested === 'disabled') {
-    if (state === 'started') guest.running = false
+    guest.running = false
     setService(world, cluster, master, service, 'stopped')
   } else setService(world, cluster, master, service, requested)
   return true
