@@ -72,3 +72,15 @@ test('an endpoint that is another node than the configuration says', () => {
     ['https://pve2', 'https://pve2 is pve2 and not pve1, as the configuration says: its data is left out.'],
   ])
 })
+
+test('of two endpoints, the one in a cluster is believed, and not a node whose corosync is down', () => {
+  const member = (name: string, local: boolean) => ({ name, nodeId: 0, online: local, local })
+  const odd = strangers([
+    { endpoint: 'first', status: { quorate: true, members: [member('pve1', true)] } },
+    {
+      endpoint: 'second',
+      status: { name: 'lab', quorate: false, members: [member('pve1', false), member('pve2', true)] },
+    },
+  ])
+  expect([...odd.keys()]).toEqual(['first'])
+})

@@ -19,7 +19,9 @@ export function strangers(reported: readonly EndpointStatus[]): ReadonlyMap<stri
     if (group === undefined) groups.push([each])
     else group.push(each)
   }
-  const [main, ...others] = groups.toSorted((a, b) => b.length - a.length)
+  // A member whose corosync is down reports no cluster, and must not outvote the other of two nodes.
+  const named = ([first]: EndpointStatus[]) => Number(first?.status.name !== undefined)
+  const [main, ...others] = groups.toSorted((a, b) => b.length - a.length || named(b) - named(a))
   const odd = new Map<string, string>()
   for (const { endpoint, status } of others.flat()) odd.set(endpoint, strangeness(endpoint, status, main ?? []))
   for (const { endpoint, status, configuredNode } of main ?? []) {

@@ -82,6 +82,17 @@ export const twoNodeStories: Stories = {
     expect(night.order('abort', { force: true }).run.ended?.sentence).toContain('HA is disarmed')
   },
 
+  'one of two nodes that comes back as a single node, without corosync, has not rejoined'(open) {
+    const night = open(TWO).order('run', PVE1).reaches('pve1', 'booting')
+    const look = night.look.bind(night)
+    night.look = (wanted) => {
+      const sight = look(wanted)
+      const { main } = sight.sites
+      return main === undefined ? sight : { ...sight, sites: { main: { ...main, nodes: main.nodes.slice(0, 1) } } }
+    }
+    expect(night.stops('not-member').actions).not.toContain(ARM)
+  },
+
   'the hung reboot of one of two nodes is ended by its outlet'(open) {
     const night = open({ ...TWO, updates: { ...TWO.updates, onHungReboot: 'cycle' } })
     night.inside('pve1').newKernelHangs = true

@@ -72,7 +72,9 @@ export function awaitBoot(edit: RunEdit, sight: UpdateSight): void {
   const seen = fullSceneOf(edit.draft.state, sight, edit.host)
   if (!seen.ok) return edit.wait(seen.code, seen.sentence)
   const { site, node, facts } = seen.scene
-  if (!node.online || isAlone(site, host))
+  // Without corosync a node describes itself as a single node with quorum.
+  const missesSurvivor = expected.survivor !== undefined && !site.nodes.some((each) => each.node === expected.survivor)
+  if (!node.online || isAlone(site, host) || missesSurvivor)
     return edit.wait('not-member', `${host} has booted, but has not rejoined the cluster.`)
   if (edit.isHeldBy(serviceObjections(seen.scene))) return
   // The cluster is read after the new boot id, so what the node has confirmed is from this boot.
