@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
 import { DiscordManners } from '../../lab/servers/channels/discord.ts'
 
-/** What can happen to the lab's channel. */
+/** The commands for the lab's channel, each with the server mode that it sets and the message that confirms it. */
 export const CHANNEL_ORDERS = {
   'discord-down': ['reset', 'Discord is down: every message to it is lost on the way.'],
   'discord-ratelimit': ['ratelimit', 'Discord takes nothing for now: it asks everybody to come back later.'],
@@ -10,10 +10,10 @@ export const CHANNEL_ORDERS = {
 } as const
 export type ChannelOrder = keyof typeof CHANNEL_ORDERS
 
-/** What stands in the channel: newly `posted`, or `changed` where it stood. */
+/** A message that was newly posted to the channel, or edited there. */
 export type Arrival = { readonly how: 'posted' | 'changed'; readonly text: string }
 
-/** Of everything in the lab the one place where alerts arrive: a Discord on loopback, as strict as the real one. */
+/** The lab's only notification channel: a Discord emulator on loopback that is as strict as the real service. */
 export class LabChannel {
   readonly #manners: DiscordManners
   readonly #server: ChannelServer
@@ -29,7 +29,7 @@ export class LabChannel {
     return new LabChannel(manners, await ChannelServer.open(manners, address))
   }
 
-  /** Puts the address of the webhook, which is a secret as a whole, into a file. */
+  /** Writes the webhook URL to a file. The whole URL is a secret. */
   writeWebhook(file: string): void {
     writeFileSync(file, `${this.#server.url}${this.#manners.path}\n`, { mode: 0o600 })
   }
@@ -50,7 +50,7 @@ export class LabChannel {
       for (const { id, content, embeds } of this.#manners.messages) {
         const before = this.#seen.get(id)
         const text = content === '' ? embeds.map(({ title = '' }) => title).join(' / ') : content.replaceAll('**', '')
-        // A change of the small print is none that anybody would look up for.
+        // Edits that leave the headline unchanged are not worth reporting.
         if (text === before) continue
         this.#seen.set(id, text)
         report({ how: before === undefined ? 'posted' : 'changed', text })

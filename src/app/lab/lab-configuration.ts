@@ -5,13 +5,13 @@ import { LAB_API_TOKEN, LAB_CERTIFICATE, LAB_CREDENTIALS, LAB_UPSD_USER, type La
 import type { LabPaths } from './lab-directory.ts'
 import { timeoutAt } from './pace.ts'
 
-/** Real waits of the lab's probes and of the strip: short, since everything is on loopback. */
+/** These timeouts are in real time. They can be short because all traffic stays on loopback. */
 const PROBE_TIMEOUT_MS = 300
 const STRIP_TIMEOUT_MS = 400
 const CHANNEL_TIMEOUT_MS = 2_000
 const NAS = 'nas'
 
-/** The configuration of the lab, as a person would write it for a real one. */
+/** Returns the watchdog's configuration file for the lab, written as it would be for real hardware. */
 export function labConfiguration(
   lab: Lab,
   paths: Pick<LabPaths, 'state' | 'password' | 'webhook' | 'apiToken' | 'upsPassword'>,
@@ -53,7 +53,7 @@ export function labConfiguration(
   return `${lines.join('\n')}\n`
 }
 
-/** What the configuration calls the outlet of a host. Behind Home Assistant each is a device of its own. */
+/** Returns the device and outlet that power a host. With Home Assistant, each outlet is a separate device. */
 export function supplyOf(lab: Lab, host: string): DeviceRef {
   const index = lab.world.hosts.find(({ name }) => name === host)?.supplies[0]?.index ?? 0
   const outlet = outletName(lab, index)
@@ -98,7 +98,7 @@ function powerDevices(lab: Lab, passwordFile: string, timeout: string): object[]
     }))
 }
 
-/** Every node is asked at its own address, where its pages are, too. */
+/** Returns the `proxmox` section. Each node serves its API on the same address and port as its web interface. */
 function proxmox(lab: Lab, tokenFile: string): string[] {
   const { hosts, clusters } = lab.state()
   return clusters.length === 0
@@ -112,9 +112,10 @@ function proxmox(lab: Lab, tokenFile: string): string[] {
             `  - cluster: ${nodeHosts[0]?.cluster}`,
             `    token: { id: "${LAB_API_TOKEN.id}", secret: { file: ${tokenFile} } }`,
             `    tls: { fingerprint: "${new X509Certificate(LAB_CERTIFICATE).fingerprint256}" }`,
-            // In lab time: a real second at full pace, and more when a busy machine slows the lab down.
+            // This is lab time: one real second at full speed, and longer when a busy machine slows the lab down.
             '    timeout: 30s',
-            // The lab's watchdog never runs ssh. A command that is given this file finds no key, and the lab on that port.
+            // The lab's watchdog never runs ssh. If a command uses this configuration, it has no key and reaches only
+            // the lab.
             `    ssh: { keyFile: /dev/null, port: ${nodeHosts[0]?.bannerPort} }`,
             '    endpoints:',
             ...nodeHosts.map(({ name, address, httpsPort }) => {
@@ -125,14 +126,19 @@ function proxmox(lab: Lab, tokenFile: string): string[] {
       ]
 }
 
-/** Two guests have local disks, which have to be copied. A node boots in under two minutes, so five count as hung. */
+/**
+ * Returns the `updates` section. Two guests have local disks, which have to be copied. A node boots in under two
+ * minutes, so a reboot that takes five counts as hung.
+ */
 function updates(lab: Lab): string[] {
   return lab.world.clusters.length === 0
     ? []
     : ['updates: { localDisks: copy, onHungReboot: cycle, rebootDeadline: 5m }']
 }
 
-/** The nodes go in the two default stages; the NAS stays as long as the battery does. */
+/**
+ * Returns the `ups` section. The nodes shut down in the two default stages; the NAS runs until the battery is empty.
+ */
 function ups(lab: Lab, passwordFile: string): string[] {
   const { upsd, upses, clusters } = lab.state()
   if (upsd === undefined) return []

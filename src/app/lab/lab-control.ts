@@ -7,7 +7,7 @@ import type { SimulatedNodes } from '../../lab/servers/simulated-nodes.ts'
 import type { Action } from '../../lab/world/index.ts'
 import { CHANNEL_ORDERS, type ChannelOrder, type LabChannel } from './lab-channel.ts'
 
-/** What another terminal may do to the running lab. */
+/** The commands that a running lab accepts from another terminal. */
 const ACTION = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.enum(['hang', 'wedge', 'cut-net', 'heal', 'shutdown', 'press-power-button', 'partition', 'rejoin']),
@@ -31,10 +31,10 @@ const ANSWER = z.strictObject({ ok: z.boolean(), sentence: z.string() })
 
 const MAX_BYTES = 4096
 
-/** An order to the lab changes its world or its channel, or releases new updates. */
+/** A lab command changes the simulated world or the notification channel, or releases new updates. */
 export type LabOrder = Action | { readonly kind: ChannelOrder } | { readonly kind: 'new-updates' }
 
-/** Serves orders to the lab on a Unix socket of this user. */
+/** Accepts lab commands on a Unix socket that belongs to the current user. */
 export function serveLabControl(lab: Lab, channel: LabChannel, nodes: SimulatedNodes, socket: string): Promise<Server> {
   const carryOut = (order: LabOrder) => {
     if (order.kind === 'new-updates') return nodes.releaseUpdates()
@@ -79,7 +79,7 @@ async function take(
   }
 }
 
-/** Orders something from the running lab. `unavailable` where none runs. */
+/** Sends a command to the running lab. Returns `unavailable` if no lab is running. */
 export async function orderFromLab(socket: string, order: LabOrder): Promise<Answer | 'unavailable'> {
   const open = () => request({ socketPath: socket, method: 'POST', path: '/act' })
   const end = await exchange(open, { body: JSON.stringify(order), maxBytes: Number.POSITIVE_INFINITY })

@@ -3,10 +3,10 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative, sep } from 'node:path'
 
-/** Labs at once on one machine, whoever runs them: each has a network of loopback of its own. */
+/** The maximum number of labs on one machine, across all users. Each lab has its own loopback subnet. */
 export const MAX_LABS = 9
 
-/** Where a lab of this user lives, by the number that it has on this machine. */
+/** Returns the directory of the current user's lab with the given number. */
 export function labDirectory(env: NodeJS.ProcessEnv = process.env, number = 1): string {
   const base = env.XDG_RUNTIME_DIR
   const suffix = number === 1 ? '' : `-${number}`
@@ -16,14 +16,15 @@ export function labDirectory(env: NodeJS.ProcessEnv = process.env, number = 1): 
 }
 
 export type LabsFound = {
-  /** Numbers of this user's labs that run, the lowest first. */
+  /** The numbers of the current user's running labs, in ascending order. */
   readonly running: readonly number[]
-  /** Why what lies in the place of a lab is not believed. */
+  /** One warning for each lab directory that cannot be trusted. */
   readonly foreign: readonly string[]
 }
 
 /**
- * The labs of this user that answer on the socket asked for. Nobody talks to what another user put in the place of one.
+ * Finds the current user's labs that accept connections on the given socket. It never connects to a socket that another
+ * user may have put in a lab's place.
  */
 export async function runningLabs(
   env: NodeJS.ProcessEnv,
@@ -80,15 +81,16 @@ export function labPaths(directory: string): LabPaths {
   }
 }
 
-/** Whether something of a lab is there; `foreign` is why it is not believed, as a sentence. */
+/** Whether a lab's socket exists. If it cannot be trusted, `foreign` is a sentence that explains why. */
 export type LabFound = { readonly there: false } | { readonly there: true; readonly foreign?: string }
 
 const OTHERS_WRITE = 0o022
 const STICKY = 0o1000
 
 /**
- * Looks at a socket of the lab before anybody talks to it. The name of the folder is no secret, and below /tmp any user can
- * make it first: what answers there is ours only where the folder, all on the way to the socket and the socket itself are.
+ * Checks a lab's socket before it is used. The directory name is predictable, and under /tmp any user can create it
+ * first. The socket is therefore trusted only if the current user owns it, the lab directory and every directory
+ * between them.
  */
 export function lookForLab({ directory }: LabPaths, socket: string): LabFound {
   const open = isOpen(dirname(directory))
@@ -105,7 +107,7 @@ export function lookForLab({ directory }: LabPaths, socket: string): LabFound {
   return { there: true }
 }
 
-/** Whoever can write there can put another folder in the place of ours; below /tmp the sticky bit keeps them from that. */
+/** Reports whether other users could replace an entry of the directory. In /tmp, the sticky bit prevents that. */
 function isOpen(directory: string): boolean {
   const found = look(directory)
   return found !== undefined && (found.mode & OTHERS_WRITE) !== 0 && (found.mode & STICKY) === 0
@@ -132,7 +134,7 @@ function foreignSentence(directory: string, path: string, trouble: string): stri
   return `${where} cannot be trusted: ${trouble}. It is ignored.`
 }
 
-/** Why a lab cannot have this folder: somebody else made it. */
+/** Returns an error message if the lab directory is a symbolic link or belongs to another user. */
 export function inTheWay({ directory }: LabPaths): string | undefined {
   const found = look(directory)
   if (found === undefined || (!found.isSymbolicLink() && found.uid === self())) return undefined
@@ -140,8 +142,8 @@ export function inTheWay({ directory }: LabPaths): string | undefined {
 }
 
 /**
- * A fresh directory, readable by this user only. Answers why there can be none: one that somebody else made is neither
- * removed nor written to.
+ * Creates an empty lab directory that only the current user can read, or returns an error message. A directory that
+ * belongs to another user is neither removed nor written to.
  */
 export function prepareLabDirectory(paths: LabPaths, password: string): string | undefined {
   const found = look(paths.directory)
@@ -155,7 +157,7 @@ export function prepareLabDirectory(paths: LabPaths, password: string): string |
   if (isOpen(above)) return `anybody can write to ${above}. Set XDG_RUNTIME_DIR to a folder of yours.`
   try {
     mkdirSync(above, { recursive: true, mode: 0o700 })
-    // Not recursive: that would take one that was made in between.
+    // A recursive mkdir would accept a directory that another user has created since the check.
     mkdirSync(paths.directory, { mode: 0o700 })
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
@@ -165,7 +167,7 @@ export function prepareLabDirectory(paths: LabPaths, password: string): string |
   return undefined
 }
 
-/** What is not ours stays. */
+/** Removes the lab directory, but only if it belongs to the current user. */
 export function removeLabDirectory(paths: LabPaths): void {
   if (look(paths.directory)?.uid === self()) rmSync(paths.directory, { recursive: true, force: true })
 }

@@ -9,10 +9,10 @@ type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'magenta' | 'cyan'
 /** The command line supplies the colours, because it escapes every control sequence that it did not make itself. */
 export type Paint = (style: Style | undefined, text: string) => string
 
-/** Words that have less room than this stand below their name. */
+/** If fewer columns than this are left for a description, it is printed below its name. */
 const MIN_WORDS = 30
 
-/** Not shown to the person watching; they are in the event history. */
+/** These events are not printed. They still appear in the event history. */
 const QUIET = new Set([
   'watchdog-started',
   'identity-pinned',
@@ -35,7 +35,7 @@ const GOOD = new Set([
   'power-mains-back',
 ])
 
-/** A host that boots after a power cycle does not respond, and is not cycled for that. Everybody expects it. */
+/** Reports whether the event only says that a host is not power-cycled again while it boots, which is expected. */
 function isWaiting({ code, guards }: Event): boolean {
   return code === 'refused' && guards?.some((guard) => guard === 'boot-grace' || guard === 'cycle-in-flight') === true
 }
@@ -45,7 +45,7 @@ function withoutProbes(sentence: string): string {
   return sentence.replace(/(?:: | \()(?:tcp|https?):\d+: .*/, '.')
 }
 
-/** Prints what happens, one line each, in the lab's own time. */
+/** Prints one line per event, with a timestamp in lab time. */
 export class Narrator {
   /** The tour turns this off, because an edit of a message adds nothing to its story. */
   showsEdits = true
@@ -68,13 +68,13 @@ export class Narrator {
     this.#startMs = options.startMs
   }
 
-  /** The first answers of these hosts are shown in one line, once all of them have come. */
+  /** Combines the first `host-up` events of these hosts into one line, which is printed once all of them are up. */
   greet(hosts: readonly string[]): void {
     this.#greeted = hosts
     this.#strangers = new Set(hosts)
   }
 
-  /** The lab's own words: what was done to it. */
+  /** Prints a line that describes a change made to the lab, such as an injected fault. */
   stage(atMs: number, sentence: string): void {
     this.#line(atMs, this.#paint('cyan', '>'), 'cyan', sentence)
   }
@@ -100,12 +100,12 @@ export class Narrator {
     this.#write(`\n${this.#paint('bold', text)}\n`)
   }
 
-  /** A line as it stands; what is too long for the terminal goes on below, indented as it began. */
+  /** Prints text without a timestamp. Long lines wrap and keep their indentation. */
   plain(text: string): void {
     this.#write(`${wrap(text, this.#columns, /^ */.exec(text)?.[0] ?? '')}\n`)
   }
 
-  /** Something and what it is, beside each other as far as there is room. */
+  /** Prints names and their descriptions, in two columns if the terminal is wide enough. */
   pairs(pairs: readonly Pair[]): void {
     const width = Math.max(...pairs.map(([name]) => name.length))
     const beside = width + MIN_WORDS <= this.#columns
@@ -128,7 +128,7 @@ export class Narrator {
   }
 }
 
-/** `mm:ss` of the lab's time. */
+/** Formats lab time as `mm:ss`. */
 function clockOf(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000))
   const minutes = Math.floor(seconds / 60)

@@ -1,25 +1,28 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 
-/** Lab seconds in a real one on a machine that keeps up: the tour then takes half a minute. */
+/** Lab seconds per real second on a machine that is fast enough. At this speed the tour takes half a minute. */
 const FULL_PACE = 30
-/** A machine on which a Node that does nothing takes no longer keeps up with that. An idle one takes 30 to 90 ms. */
+/**
+ * The lab runs at full speed if an empty Node process finishes within this time. On an idle machine it takes 30 to 90
+ * ms.
+ */
 const FULL_PACE_START_MS = 100
 const MAX_SLOWNESS = 12
 
-/** The pace that this machine can follow right now. */
+/** Returns the lab speed that this machine can sustain under its current load. */
 export async function paceOfMachine(): Promise<number> {
   return Math.round(FULL_PACE / (await slowness(FULL_PACE_START_MS)))
 }
 
-/** Timeouts are real time: one that is right at full pace grows as the lab slows down, and stays the same in lab time. */
+/** Scales a real-time timeout so that it stays the same in lab time when the lab runs below full speed. */
 export function timeoutAt(pace: number, atFullPaceMs: number): number {
   return Math.round(atFullPaceMs * within(FULL_PACE / pace))
 }
 
 /**
- * How many times longer than `usualMs` a Node that does nothing takes right now, from 1. That shows a slow processor as
- * well as a busy one.
+ * Measures how many times longer than `usualMs` an empty Node process takes to run. The result is at least 1. This
+ * detects both a slow processor and a busy one.
  */
 export async function slowness(usualMs: number): Promise<number> {
   let slowestMs = 0

@@ -33,12 +33,12 @@ import { type TourEnd, tour } from './tour.ts'
 
 export type LabRunOptions = {
   readonly env: NodeJS.ProcessEnv
-  /** Lab seconds in a real one; by default what this machine can follow. */
+  /** Lab seconds per real second. The default depends on the speed of the machine. */
   readonly pace?: number
   readonly strip: StripKind
-  /** Play the tour; else the lab waits for orders from another terminal. */
+  /** Whether to play the tour. Without it, the lab waits for commands from another terminal. */
   readonly tour: boolean
-  /** Go on after the tour, until interrupted. */
+  /** Whether to keep running after the tour, until interrupted. */
   readonly stay: boolean
   readonly write: (text: string) => void
   readonly paint: Paint
@@ -47,7 +47,7 @@ export type LabRunOptions = {
 
 export type LabRunEnd = Result<unknown, CodedFailure<'cannot-start' | 'tour-failed'>>
 
-/** Starts the lab on loopback and the real watchdog on it, plays the tour, and takes everything down again. */
+/** Starts the lab on loopback, runs the real watchdog against it, plays the tour, and then cleans up. */
 export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
   const interrupted = new AbortController()
   const stopListening = onStopSignals(
@@ -56,12 +56,13 @@ export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
       interrupted.abort()
     },
     () => process.exit(130),
-    // A terminal that is closed ends the lab, too.
+    // Closing the terminal also stops the lab.
     ['SIGINT', 'SIGTERM', 'SIGHUP'],
   )
   let remove = () => {}
   try {
-    // The watchdog would load these while the lab's clock runs, and take the pause for a suspend.
+    // Load these modules first. Otherwise the watchdog would load them while the lab's clock is running, and would
+    // mistake the pause for a system suspend.
     await Promise.all([
       import('../proxmox/cluster-service.ts'),
       import('../ups/ups-service.ts'),
@@ -98,8 +99,8 @@ export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
 type Place = { readonly lab: Lab; readonly number: number; readonly paths: LabPaths }
 
 /**
- * Labs at once differ in their network, which only one of them can listen in: its number is that of the lab, and of its
- * folder. What another user put in the place of a folder is reported and left alone.
+ * Starts a lab on the first free loopback subnet. Only one lab can listen on a subnet, so the subnet determines the
+ * lab's number and directory. A directory that belongs to another user is reported and skipped.
  */
 async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock): Promise<Place> {
   let taken = ''
@@ -116,7 +117,7 @@ async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock):
         spec: homeLabWithUps(),
         timeScale: clock.pace,
         network: networkOf(number),
-        // Nodes and watchdog live by the same clock, which runs fast.
+        // The nodes and the watchdog share the same accelerated clock.
         proxmox: { wallStartMs: () => clock.now().wallMs, wallScale: 1 },
       })
       return { lab, number, paths }
@@ -131,9 +132,9 @@ async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock):
 
 const networkOf = (number: number) => `127.77.${number - 1}`
 
-/** Beside the addresses that the lab gives its hosts and strips. */
+/** The last octet of the channel's address. The lab does not assign it to any host or power strip. */
 const CHANNEL = 250
-/** Of the first lab; each further one has the next. */
+/** The HTTP port of the first lab. Each further lab uses the next port. */
 const HTTP_PORT = 8000
 const PAGE_USER = 'lab'
 
@@ -142,7 +143,7 @@ type Site = {
   readonly channel: LabChannel
   readonly clock: PacedClock
   readonly number: number
-  /** Of the page, for this run only. */
+  /** The password of the status page, which is valid for this run only. */
   readonly password: string
 }
 
@@ -164,7 +165,7 @@ async function runIn(
   const narrator = new Narrator({ ...options, startMs: clock.now().monoMs })
   const nodes = new SimulatedNodes(lab)
   const started = await startDaemon({
-    // The lab never takes over what the environment says of real machines.
+    // The lab ignores environment variables, because they may describe real machines.
     load: () =>
       loadConfiguration({ file: paths.configuration, text: readFileSync(paths.configuration, 'utf8'), env: {} }),
     clock,

@@ -17,10 +17,10 @@ type Tour = {
 }
 
 const VICTIM = 'pve3'
-/** Lab time after which a step that did not come is a failure: far more than any step needs. */
+/** The tour fails if a step takes longer than this in lab time. No step should come close. */
 const PATIENCE_MS = 40 * 60_000
 
-/** One host hangs, is found dead, cycled and seen alive again. */
+/** Hangs one host and waits until the watchdog has detected it, power-cycled it and seen it recover. */
 export async function tour(tour: Tour): Promise<TourEnd> {
   const seen: Event[] = []
   const unsubscribe = tour.daemon.subscribe((event) => seen.push(event))

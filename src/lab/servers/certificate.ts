@@ -1,6 +1,6 @@
 /**
- * The self-signed certificate of every host in the lab, from 2020 to 2119. LAB ONLY: its key is public, it protects
- * nothing, and nothing outside the lab may ever trust it.
+ * The self-signed certificate of every host in the lab, valid from 2020 to 2119. LAB ONLY: its private key is public,
+ * so nothing outside the lab may ever trust it.
  */
 export const LAB_CERTIFICATE = `-----BEGIN CERTIFICATE-----
 MIIBujCCAWGgAwIBAgIBATAKBggqhkjOPQQDAjA+MSIwIAYDVQQKDBlwcm94bW94

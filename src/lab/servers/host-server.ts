@@ -5,7 +5,7 @@ import { Listener, type ListenerMode } from './listener.ts'
 
 export const SSH_BANNER = 'SSH-2.0-OpenSSH_9.2p1 Debian-2+deb12u3\r\n'
 
-/** One host on real sockets: a web page as pveproxy gives it, and the banner of its SSH server. */
+/** The listeners of one simulated host: an HTTPS server that imitates pveproxy, and a port that sends an SSH banner. */
 export type HostServer = {
   readonly address: string
   readonly httpsPort: number
@@ -14,7 +14,7 @@ export type HostServer = {
   stop(): Promise<void>
 }
 
-/** Serves a request to `/api2/`; `answers` says whether the host may still speak. */
+/** Serves a request to `/api2/`. The callback reports whether the host is still able to respond. */
 export type ServeApi = (request: IncomingMessage, response: ServerResponse, answers: () => boolean) => Promise<void>
 
 export async function serveHost(
@@ -24,7 +24,7 @@ export async function serveHost(
   serveApi?: ServeApi,
 ): Promise<HostServer> {
   const web = createServer({ key: LAB_KEY, cert: LAB_CERTIFICATE, requestTimeout: 0, headersTimeout: 0 })
-  // Never closed for idleness: a hung host does not say goodbye either.
+  // Idle connections are never closed, because a hung host would not close them either.
   web.keepAliveTimeout = 0
   web.on('clientError', (_error, socket) => socket.destroy())
   const https = await Listener.open(address, ports.https, (socket) => web.emit('connection', socket))

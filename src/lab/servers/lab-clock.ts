@@ -1,4 +1,4 @@
-/** The lab's time: real time, `scale` times as fast. `realMs` is a monotonic clock in milliseconds. */
+/** The lab's clock, which runs `scale` times as fast as real time. `realMs` is a monotonic clock in milliseconds. */
 export class LabClock {
   readonly scale: number
   readonly #realMs: () => number
@@ -12,12 +12,12 @@ export class LabClock {
     this.#realStartMs = realMs()
   }
 
-  /** Whole milliseconds. */
+  /** Returns the lab time in whole milliseconds. */
   nowMs(): number {
     return this.#startMs + Math.floor((this.#realMs() - this.#realStartMs) * this.scale)
   }
 
-  /** How long to wait, in real milliseconds, until it is `atMs` in the lab. Never negative. */
+  /** Returns the real milliseconds until the lab time `atMs`, or 0 if it has passed. */
   realUntilMs(atMs: number): number {
     return Math.max(0, (atMs - this.nowMs()) / this.scale)
   }

@@ -1,4 +1,4 @@
-/** The machine cannot give the lab what it needs: a port in use, no child process, too few addresses. */
+/** Thrown if the lab cannot run, for example because a port is in use, a child process fails or addresses run out. */
 export class LabFault extends Error {
   override name = 'LabFault'
   readonly code: 'address-in-use' | 'cannot-listen' | 'cannot-hang' | 'bad-options'

@@ -17,7 +17,7 @@ import { describeLab, type LabServers, type LabState } from './state.ts'
 import type { SwitchServer } from './switches/switch-server.ts'
 import type { UpsdServer } from './upsd/upsd-server.ts'
 
-/** No timer waits longer: `setTimeout` counts in 31 bits. */
+/** Waits are capped because `setTimeout` overflows at 31 bits. */
 const MAX_WAIT_MS = 60_000
 
 type OwnServers = LabServers & {
@@ -27,7 +27,7 @@ type OwnServers = LabServers & {
   readonly upsd?: UpsdServer
 }
 
-/** The lab on real sockets. Time runs from its start until `stop`. */
+/** Exposes the simulated world on real sockets. Lab time runs until `stop` is called. */
 export class Lab {
   readonly world: World
   readonly #clock: LabClock
@@ -50,14 +50,14 @@ export class Lab {
     return this.#clock.nowMs()
   }
 
-  /** Lets everything happen that is due by now. */
+  /** Runs all simulated events that are due. */
   catchUp(): void {
     if (this.#stopped) return
     const happened = advanceTo(this.world, Math.max(this.world.nowMs, this.#clock.nowMs()))
     if (happened > 0) this.changed()
   }
 
-  /** Something changed in the world: the sockets follow, and the next due time is waited for. */
+  /** Must be called after the world changes. It updates the sockets and sets a timer for the next event. */
   changed(): void {
     if (this.#stopped) return
     const work = Promise.all([...this.#follow()]).then(() => {})
@@ -68,7 +68,7 @@ export class Lab {
     for (const watcher of this.#watchers) watcher()
   }
 
-  /** Does one thing to the lab, now; resolves when the sockets follow it. Throws `LabFault` where they cannot. */
+  /** Applies an action and resolves when the sockets reflect it. Throws `LabFault` if they cannot be updated. */
   async act(action: Action): Promise<ActResult> {
     this.catchUp()
     const result = act(this.world, action)
@@ -77,7 +77,7 @@ export class Lab {
     return result
   }
 
-  /** Resolves when every socket behaves as the world has it. */
+  /** Resolves when all sockets match the simulated world. */
   async settled(): Promise<void> {
     await this.#following
     const fault = this.#faults.shift()
@@ -89,26 +89,26 @@ export class Lab {
     return describeLab(this.world, this.#servers, this.#clock.scale)
   }
 
-  /** The strip's own controls: transport, faults, mishaps, record. */
+  /** Returns a strip's emulator, which gives access to its transport, faults and request log. */
   strip(name: string): StripServer {
     const server = this.#servers.strips.get(name)
     if (server === undefined) throw new RangeError(`the lab has no strip ${name}`)
     return server
   }
 
-  /** Undefined where the strip is a Kasa device. */
+  /** Returns a strip's emulator, or undefined if the strip is a Kasa device. */
   switchServer(name: string): SwitchServer | undefined {
     return this.#servers.switches.get(name)
   }
 
-  /** The Proxmox API's own controls: what is wrong with it, and what it was asked. */
+  /** Returns the Proxmox API emulator, which gives access to its faults and request log. */
   proxmox(): PveApi {
     return this.#servers.pve
   }
 
   /**
-   * Resolves true as soon as the lab is so, or false when `withinRealMs` of real time passed first or it stopped. It
-   * looks at each change (an action, a request, a due time), not at the mere passing of time.
+   * Resolves to true as soon as the condition holds, or to false if `withinRealMs` of real time passes or the lab stops
+   * first. The condition is checked after each action, request and scheduled event, not continuously.
    */
   async until(isSo: (state: LabState) => boolean, withinRealMs: number): Promise<boolean> {
     if (isSo(this.state())) return true
@@ -132,7 +132,7 @@ export class Lab {
     this.#watchers.add(watcher)
   }
 
-  /** Closes every socket and ends every child. May be called again. */
+  /** Closes all sockets and stops all child processes. It is safe to call this more than once. */
   stop(): Promise<void> {
     this.#stopped = true
     this.#stopping ??= this.#stop()
@@ -179,12 +179,14 @@ export class Lab {
   #noteFault(error: unknown): void {
     if (!(error instanceof LabFault)) throw error
     process.emitWarning(error.message)
-    // A few are enough to show that the sockets do not follow.
+    // A few errors are enough to show that the sockets cannot be updated.
     if (this.#faults.length < 10) this.#faults.push(error)
   }
 }
 
-/** What a host's ports do in each of its states. Its own firmware and a booting kernel have no ports open yet. */
+/**
+ * Returns how a host's ports behave in its current state. No ports are open while the firmware or kernel is booting.
+ */
 function hostMode(world: World, host: Host): ListenerMode {
   if (world.watcherIsolated || host.netCut) return 'silent'
   if (host.state === 'up') return 'answering'

@@ -4,8 +4,11 @@ import { LabFault } from './lab-fault.ts'
 import { LISTEN_BACKLOG, type Silence, silence } from './silence.ts'
 
 /**
- * `answering`: connections are served. `accepting`: they are accepted and nothing is ever said (userland is dead).
- * `silent`: connects time out (the machine is dead). `closed`: connects are refused (the port is closed).
+ * How a port behaves.
+ * - `answering`: connections are served.
+ * - `accepting`: connections are accepted but get no response, as when user space has hung.
+ * - `silent`: connection attempts time out, as when the machine is down.
+ * - `closed`: connection attempts are refused.
  */
 export type ListenerMode = 'answering' | 'accepting' | 'silent' | 'closed'
 
@@ -13,7 +16,7 @@ const MAX_CONNECTIONS = 256
 const LISTEN_TRIES = 40
 const LISTEN_RETRY_MS = 25
 
-/** One TCP port of the lab that can fail in the ways that a machine's port does. */
+/** A TCP listener that can fail in the same ways as a port on a real machine. */
 export class Listener {
   readonly address: string
   #port: number
@@ -30,7 +33,10 @@ export class Listener {
     this.#serve = serve
   }
 
-  /** Listens and answers. `port` 0 takes a free one and keeps it. Throws `LabFault` where it cannot listen. */
+  /**
+   * Starts listening. Port 0 picks a free port, which is kept across mode changes. Throws `LabFault` if it cannot
+   * listen.
+   */
   static async open(address: string, port: number, serve: (socket: Socket) => void): Promise<Listener> {
     const listener = new Listener(address, port, serve)
     await listener.#listen(1)
@@ -41,18 +47,22 @@ export class Listener {
     return this.#port
   }
 
-  /** Whether it speaks now. Ask again before each answer: an established connection stops responding with the rest. */
+  /**
+   * Reports whether the port responds. Check this before each response, because it also applies to open connections.
+   */
   answers(): boolean {
     return this.#mode === 'answering'
   }
 
-  /** Resolves when the port behaves so. What is said stops at once; changes are carried out in order. */
+  /**
+   * Changes the mode and resolves when it is in effect. Responses stop immediately; mode changes are applied in order.
+   */
   set(mode: ListenerMode): Promise<void> {
     if (mode !== this.#mode) {
       const before = this.#mode
       this.#mode = mode
       const work = this.#work.then(() => this.#change(before, mode))
-      // Whoever waits hears of a failure; the chain goes on for the next change.
+      // The caller receives any error, while the queue continues with the next change.
       this.#work = work.catch(() => {})
       return work
     }
@@ -64,7 +74,8 @@ export class Listener {
   }
 
   async #change(before: ListenerMode, mode: ListenerMode): Promise<void> {
-    // A dead machine leaves its connections hanging; one that is back, or whose program is gone, resets them.
+    // A dead machine leaves its connections hanging. They are reset when it comes back or when the server process
+    // exits.
     if (mode !== 'silent' && !(before === 'answering' && mode === 'accepting')) this.#resetConnections()
     if (mode === 'silent') {
       if (this.#silence !== undefined) return

@@ -16,7 +16,7 @@ export type LabPorts = {
   readonly upsd: number
 }
 
-/** An ordinary user may not listen below 1024, so the strip's port 80 is 8080 here. */
+/** The default ports. Unprivileged users cannot listen below 1024, so the strip uses 8080 instead of 80. */
 export const USUAL_PORTS: LabPorts = {
   https: 8006,
   banner: 2222,
@@ -24,7 +24,7 @@ export const USUAL_PORTS: LabPorts = {
   klap: 8080,
   legacy: 9999,
   klapDiscovery: 20_002,
-  // A real upsd of this machine may have 3493 on every address.
+  // A real upsd on this machine may already be listening on port 3493 of every address.
   upsd: 34_930,
 }
 
@@ -32,34 +32,34 @@ export const LAB_CREDENTIALS: Credentials = { username: 'lab@example.com', passw
 
 export type LabOptions = {
   readonly spec: WorldSpec
-  /** Lab milliseconds in a real one; default 1. */
+  /** Lab milliseconds per real millisecond. The default is 1. */
   readonly timeScale?: number
-  /** The /24 of loopback that the lab takes, such as `127.77.0` (the default). Labs at once need different ones. */
+  /** The loopback /24 that the lab uses, by default `127.77.0`. Concurrent labs need different subnets. */
   readonly network?: string
-  /** Addresses by the names of hosts and strips, and `gateway` and `upsd`; the rest are numbered as in the first deployment. */
+  /** Fixed addresses, keyed by host name, strip name, `gateway` or `upsd`. All others are assigned automatically. */
   readonly addresses?: Readonly<Record<string, string>>
-  /** 0 takes a free port. */
+  /** Overrides the default ports. A value of 0 picks a free port. */
   readonly ports?: Partial<LabPorts>
-  /** Default `HS300`. */
+  /** The model to emulate, by default `HS300`. */
   readonly kasaModel?: KasaModel
-  /** Serves the strips as another kind of device than Kasa, on the port `klap`. */
+  /** If set, this emulator serves the strips instead of the Kasa emulator. It listens on the `klap` port. */
   readonly switchServer?: new (
     site: SwitchSite,
     login: Login,
   ) => SwitchServer
   readonly transport?: Transport
   readonly credentials?: Credentials
-  /** From 0 up to 1: the device's seeds and cookies. Default `Math.random`; the lab guards no secrets. */
+  /** Returns a number in [0, 1) for the device's seeds and cookies. The default, `Math.random`, is enough for a lab. */
   readonly random?: () => number
-  /** Who may call the Proxmox API of the lab's clusters, and how slowly it fails. */
+  /** The users, tokens and failure delays of the emulated Proxmox API. */
   readonly proxmox?: PveOptions
-  /** A monotonic clock in milliseconds; default `performance.now`. */
+  /** A monotonic clock in milliseconds, by default `performance.now`. */
   readonly realMs?: () => number
 }
 
 const FIRST = { gateway: 1, nas: 10, host: 105, strip: 205, upsd: 251 }
 
-/** Which loopback address each thing gets. */
+/** Assigns a loopback address to each host and strip, to the gateway and to upsd. */
 export function assignAddresses(options: Pick<LabOptions, 'spec' | 'network' | 'addresses'>): Record<string, string> {
   const { spec, network = '127.77.0', addresses: given = {} } = options
   if (!/^127\.\d{1,3}\.\d{1,3}$/.test(network)) {

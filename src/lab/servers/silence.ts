@@ -3,20 +3,23 @@ import { connect, type Server, type Socket } from 'node:net'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { LabFault } from './lab-fault.ts'
 
-/** Of the lab's listening sockets. Small, so that few connections fill the queue; the kernel holds one more. */
+/**
+ * The backlog of the lab's listening sockets. It is small so that a few connections fill the queue, which holds one
+ * more than this.
+ */
 export const LISTEN_BACKLOG = 3
 const MAX_FILLERS = LISTEN_BACKLOG + 4
 const FILLER_WAIT_MS = 40
 
 /**
- * A listening socket that nobody accepts from and whose queue is full: the kernel drops every further SYN, so that a
- * connect times out as it does to a dead machine, and nothing is ever refused. Needs no privilege.
+ * A listening socket with a full accept queue that is never drained. The kernel drops every further SYN, so connection
+ * attempts time out instead of being refused, as they do with a dead machine. This needs no privileges.
  */
 export type Silence = { end(): Promise<void> }
 
 /**
- * Takes the listening socket away from `server` and silences it; resolves when it is silent. The socket is held by a
- * child that ends by itself when this process dies, however that happens: it reads a pipe that only we hold open.
+ * Takes over the listening socket of `server`, and resolves when connection attempts to it time out. A child process
+ * holds the socket. The child reads a pipe from this process, so it exits whenever this process dies.
  */
 export async function silence(server: Server, address: string, port: number): Promise<Silence> {
   const child = await holdSocket(server)
@@ -42,18 +45,18 @@ async function connectsSoon(filler: Socket): Promise<boolean> {
   const waited = new AbortController()
   filler.once('connect', () => waited.abort())
   await setTimeout(FILLER_WAIT_MS, undefined, { signal: waited.signal }).catch(() => {})
-  // A late timer may run before an event that is ready: one turn of the loop lets it through.
+  // A late timer can fire before a pending connect event, so let the event loop run once more.
   await setImmediate()
   await setImmediate()
   return !filler.connecting
 }
 
 async function holdSocket(server: Server): Promise<ChildProcess> {
-  // Node offers no public way to the descriptor of a listening socket.
+  // Node has no public API for the file descriptor of a listening socket.
   const handle = (server as unknown as { _handle?: { fd?: number } })._handle
   const fd = handle?.fd
   if (fd === undefined || fd < 0) throw new LabFault('cannot-hang', 'a listening socket without a descriptor')
-  // Detached, so that Ctrl-C on the terminal does not end the silence before the lab ends it.
+  // The child is detached so that Ctrl-C in the terminal does not kill it before the lab does.
   const child = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore', fd], detached: true })
   await new Promise<void>((resolve, reject) => {
     child.once('spawn', resolve)

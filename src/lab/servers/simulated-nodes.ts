@@ -14,8 +14,8 @@ type SimulatedNode = {
 }
 
 /**
- * Answers what the watchdog would ask the lab's nodes over SSH, without a connection or a child process. Each node
- * starts with a new kernel and a security update pending.
+ * Simulates the SSH commands that the watchdog runs on the lab's nodes, without a connection or a child process. Each
+ * node starts with a new kernel and a security update pending.
  */
 export class SimulatedNodes implements NodeAccess {
   readonly #lab: Lab
@@ -28,7 +28,8 @@ export class SimulatedNodes implements NodeAccess {
       get nowMs() {
         return lab.nowMs()
       },
-      // The world changes at once. The lab has already warned of a socket that cannot follow it.
+      // The world changes immediately. Errors can be ignored, because the lab already warns if a socket cannot be
+      // updated.
       act: (action: Action) => void lab.act(action).catch(() => {}),
     }
     this.#nodes = lab.world.clusters.flatMap((cluster) =>
@@ -104,7 +105,7 @@ export class SimulatedNodes implements NodeAccess {
     return result.ok ? result : failed('refused', result.sentence)
   }
 
-  /** Lets each node catch up with its host, and makes the Proxmox API report the same packages and kernels. */
+  /** Updates each node from the state of its host, and makes the Proxmox API report the same packages and kernels. */
   #follow(): void {
     for (const { node, inside } of this.#nodes) {
       inside.follow()

@@ -13,8 +13,8 @@ import type { SwitchServer } from './switches/switch-server.ts'
 import { UpsdServer } from './upsd/upsd-server.ts'
 
 /**
- * Builds the world of `spec` on loopback sockets and lets its time run. Throws `LabFault` where the machine cannot
- * give what it needs (a port in use), with everything closed again.
+ * Creates the world that `spec` describes, serves it on loopback sockets and starts its clock. If that fails, for
+ * example because a port is in use, it closes everything and throws `LabFault`.
  */
 export async function startLab(options: LabOptions): Promise<Lab> {
   const { timeScale = 1, realMs = () => performance.now() } = options
@@ -24,7 +24,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   const world = createWorld(options.spec)
   const addresses = assignAddresses(options)
   const ports = { ...USUAL_PORTS, ...options.ports }
-  // The network of a cluster is that of its hosts.
+  // Each cluster node uses the address of its host.
   for (const { nodes } of world.clusters) for (const node of nodes) node.address = addressOf(addresses, node.name)
   const opened: { stop(): Promise<void> }[] = []
   try {
@@ -54,7 +54,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   }
 }
 
-/** Where the lab has a UPS. It begins to be asked only once the lab is there. */
+/** Starts upsd if the lab has a UPS. `lab` is a function because the lab is created later, before the first request. */
 async function openUpsd(
   world: World,
   addresses: Readonly<Record<string, string>>,
@@ -66,7 +66,7 @@ async function openUpsd(
   return UpsdServer.open(addressOf(addresses, 'upsd'), port, parts)
 }
 
-/** The Proxmox API of the lab's nodes. It begins to be asked only once the lab is there. */
+/** Creates the Proxmox API. `lab` is a function because the lab is created later, before the first request. */
 function openApi(options: LabOptions, world: World, timeScale: number, lab: () => Lab): PveApi {
   const given = options.proxmox ?? {}
   const wall = new Wall((given.wallStartMs ?? Date.now)(), world.nowMs, given.wallScale ?? timeScale)
@@ -114,7 +114,7 @@ async function openStrips(work: StripWork): Promise<void> {
   }
 }
 
-/** A reference target: it accepts and says nothing, which is life enough. */
+/** Starts the reference target. It only accepts connections, which is enough for a TCP probe to succeed. */
 function openGateway(address: string, port: number): Promise<Listener> {
   return Listener.open(address, port, (socket) => socket.resume())
 }

@@ -26,7 +26,7 @@ export type LabHostState = {
   readonly hasPower: boolean
   readonly netCut: boolean
   readonly watts: number
-  /** `STRIP/OUTLET`. */
+  /** The outlets that power the host, each as `STRIP/OUTLET`. */
   readonly supplies: readonly string[]
   readonly address: string
   readonly httpsPort: number
@@ -37,14 +37,14 @@ export type LabNodeState = {
   readonly name: string
   readonly running: boolean
   readonly quorate: boolean
-  /** Whom it counts as members. */
+  /** The nodes that this node considers to be cluster members. */
   readonly members: readonly string[]
-  /** As the cluster resource manager has it. */
+  /** The node's state according to the cluster resource manager. */
   readonly haState: string
   readonly lrm: string
 }
 
-/** A Proxmox cluster: its nodes each by their own eyes, the rest as it is. */
+/** The state of a Proxmox cluster. Each node entry shows that node's own view; the other fields show the true state. */
 export type LabClusterState = {
   readonly name: string
   readonly nodes: readonly LabNodeState[]
@@ -69,7 +69,7 @@ export type LabStripState = {
   readonly outlets: readonly OutletView[]
 }
 
-/** The whole lab as plain data, for people and for assertions. Times are the lab's. */
+/** A snapshot of the whole lab as plain data, for display and for assertions. All times are in lab time. */
 export type LabState = {
   readonly nowMs: number
   readonly timeScale: number
@@ -80,7 +80,7 @@ export type LabState = {
   readonly strips: readonly LabStripState[]
   readonly clusters: readonly LabClusterState[]
   readonly upses: readonly UpsView[]
-  /** Where they are served; missing where there are none. */
+  /** The address of upsd, or undefined if the lab has no UPS. */
   readonly upsd?: { readonly address: string; readonly port: number }
   readonly cuts: readonly PowerCut[]
   readonly switchings: readonly Switching[]

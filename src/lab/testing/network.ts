@@ -1,13 +1,13 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 
-/** No server of a lab and no daemon listens there. */
+/** Listening on this host and port reserves a subnet. No lab server or daemon uses them. */
 const RESERVATION = { host: 254, port: 8001 }
 
 let next = process.pid
 /**
- * A /24 of loopback that no other lab has, in this process or another: it stays claimed for as long as this one lives.
- * Below 127.128 is the network of a lab that was given none.
+ * Reserves a loopback /24 for the lifetime of this process, so that no other lab in any process uses it. It starts at
+ * 127.128, because the default subnet of the lab is below that.
  */
 export async function claimNetwork(): Promise<string> {
   for (;;) {
@@ -28,5 +28,5 @@ async function hasReserved(network: string): Promise<boolean> {
   }
 }
 
-/** For a lab: any free ports on its addresses. */
+/** These options make a lab listen on any free ports. */
 export const FREE_PORTS = { https: 0, banner: 0, gateway: 0, klap: 0, legacy: 0, klapDiscovery: 0, upsd: 0 }

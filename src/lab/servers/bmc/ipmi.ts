@@ -7,7 +7,7 @@ import { type Bmc, RmcpSessions } from './rmcp-sessions.ts'
 
 const RMCP_IPMI = Buffer.of(6, 0, 0xff, 7)
 const FORMAT_RMCP_PLUS = 6
-/** Network function and command. */
+/** Each value holds the network function in its high byte and the command in its low byte. */
 const COMMAND = {
   chassisStatus: 0x0001,
   chassisControl: 0x0002,
@@ -20,7 +20,9 @@ const COMMAND = {
 const OK = 0
 const INVALID_COMMAND = 0xc1
 
-/** A BMC that speaks enough IPMI 2.0 for the real ipmitool. Its chassis is the first outlet of a strip. */
+/**
+ * Emulates a BMC with enough of IPMI 2.0 for the real ipmitool. The first outlet of a strip acts as its chassis power.
+ */
 export class IpmiServer extends SwitchServer implements Bmc {
   cipher: Bmc['cipher'] = 3
   otherSuite: Bmc['otherSuite'] = 'unknown'
@@ -75,7 +77,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
         respond(message, this.#carryOut(commandOf(message), message.readUInt8(6))),
       )
     } catch {
-      // A BMC drops what it cannot read.
+      // A real BMC drops packets that it cannot parse.
       return undefined
     }
   }
@@ -105,14 +107,14 @@ export class IpmiServer extends SwitchServer implements Bmc {
 
 const commandOf = (message: Buffer): number => ((message.readUInt8(1) >> 2) << 8) | message.readUInt8(5)
 
-/** All that it says to strangers: channel 1 takes named users, by IPMI 2.0 alone. */
+/** Handles requests outside a session. The only reply is that channel 1 accepts named users, over IPMI 2.0 only. */
 function answerWithoutSession(message: Buffer): Buffer | undefined {
   if (commandOf(message) !== COMMAND.capabilities) return undefined
   const response = respond(message, [OK, 1, 0x80, 0x04, 0x02, 0, 0, 0, 0])
   return Buffer.concat([Buffer.alloc(9), Buffer.of(response.length), response])
 }
 
-/** A response swaps the addresses of its request and has the next network function. */
+/** Builds a response, which swaps the request's addresses and uses the next network function. */
 function respond(request: Buffer, data: readonly number[]): Buffer {
   const [responder = 0, netFn = 0, , requester = 0, sequence = 0, command = 0] = request
   const summed = (bytes: number[]) => [...bytes, -bytes.reduce((sum, byte) => sum + byte) & 0xff]

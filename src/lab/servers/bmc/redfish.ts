@@ -17,8 +17,9 @@ function error(status: number, message: string): SwitchAnswer {
 }
 
 /**
- * A BMC with the resources of DMTF's mockup public-rackmount1 (Redfish 1.15) that concern power. Its systems are the
- * first outlets of a strip. Unlike the mockup it wants a login, switches, and refuses to switch to the present state.
+ * Emulates a BMC with the power-related resources of DMTF's mockup public-rackmount1 (Redfish 1.15). Its systems are
+ * the first outlets of a strip. Unlike the mockup, it requires a login, actually switches power, and rejects a request
+ * for the current power state.
  */
 export class RedfishServer extends HttpSwitchServer {
   systemCount = 1
@@ -33,11 +34,11 @@ export class RedfishServer extends HttpSwitchServer {
     'ForceOn',
     'PushPowerButton',
   ]
-  /** Properties that replace those of a system. */
+  /** These properties override the defaults in each system resource. */
   overrides: Readonly<Record<string, unknown>> = {}
   /** Returns where a path is redirected to with HTTP 308, or undefined if it is served. */
   redirect: (path: string) => string | undefined = () => undefined
-  /** Requests that have carried a login, right or wrong. */
+  /** The number of requests that carried credentials, whether valid or not. */
   logins = 0
   readonly #secureContext = createSecureContext({ cert: LAB_CERTIFICATE, key: LAB_KEY })
 

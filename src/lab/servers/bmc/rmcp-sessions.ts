@@ -1,7 +1,9 @@
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto'
 import type { Login } from '../switches/switch-server.ts'
 
-/** Authentication, integrity and confidentiality algorithm of a cipher suite, its hash, and the length of its checks. */
+/**
+ * For each cipher suite: its authentication, integrity and confidentiality algorithms, its hash, and its MAC length.
+ */
 const SUITES = {
   3: { algorithms: [1, 1, 1], hash: 'sha1', checkBytes: 12 },
   17: { algorithms: [3, 4, 1], hash: 'sha256', checkBytes: 16 },
@@ -21,9 +23,11 @@ const MAX_SESSIONS = 16
 export type Bmc = {
   readonly login: Login | undefined
   readonly cipher: keyof typeof SUITES
-  /** How it turns down the other suite. A suite may be listed, and yet be unused or limited in the table of privileges. */
+  /**
+   * How the BMC rejects the other cipher suite. A listed suite can still be unused or limited in the privilege table.
+   */
   readonly otherSuite: 'unknown' | 'unused' | 'limited' | 'ignored'
-  /** The highest level of its user: 2 user, 3 operator, 4 administrator. */
+  /** The user's highest privilege level: 2 is user, 3 is operator and 4 is administrator. */
   readonly privilege: number
   readonly guid: Buffer
 }
@@ -36,7 +40,7 @@ type Session = {
   key?: Buffer
 }
 
-/** The sessions of IPMI 2.0 (RMCP+): open session, RAKP 1 to 4, then signed and encrypted messages. */
+/** Implements IPMI 2.0 (RMCP+) sessions: Open Session, RAKP 1 to 4, and then signed and encrypted messages. */
 export class RmcpSessions {
   readonly #bmc: Bmc
   readonly #sessions = new Map<number, Session>()
@@ -46,7 +50,10 @@ export class RmcpSessions {
     this.#bmc = bmc
   }
 
-  /** `packet` and the answer begin behind the RMCP header. Undefined: no answer. Throws for a damaged packet. */
+  /**
+   * Returns the response, or undefined if there is none. Both `packet` and the response exclude the RMCP header. Throws
+   * if the packet is malformed.
+   */
   answer(packet: Buffer, serve: (message: Buffer) => Buffer): Buffer | undefined {
     const type = packet.readUInt8(1)
     const payload = packet.subarray(HEADER_BYTES, HEADER_BYTES + packet.readUInt16LE(10))
@@ -126,7 +133,7 @@ export class RmcpSessions {
     if (!this.#check(signing, packet.subarray(0, end)).equals(packet.subarray(end))) return undefined
     session.sequence += 1
     const framed = frame(PAYLOAD.sealedMessage, encrypt(key, serve(decrypt(key, payload))), session)
-    // Header and ciphertext are whole words, so two bytes of padding complete the trailer.
+    // The header and ciphertext are multiples of four bytes, so the trailer needs two bytes of padding.
     const signed = Buffer.concat([framed, Buffer.of(0xff, 0xff, 2, 7)])
     return Buffer.concat([signed, this.#check(signing, signed)])
   }

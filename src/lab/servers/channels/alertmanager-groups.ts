@@ -4,13 +4,13 @@ export type HeldAlert = {
   readonly fingerprint: string
   readonly startsMs: number
   readonly endsMs: number
-  /** The end is `resolve_timeout`, since whoever posted it gave none. */
+  /** True if the client sent no end time, so that `resolve_timeout` determines it. */
   readonly timeout: boolean
   readonly updatedMs: number
   readonly generatorUrl: string
 }
 
-/** Of the one route that there is. As Alertmanager's own, where a configuration says nothing. */
+/** The grouping and timing of the only route. The defaults are the same as Alertmanager's. */
 export type RouteTimes = {
   readonly groupBy: readonly string[]
   readonly groupWaitMs: number
@@ -24,7 +24,7 @@ export const ROUTE: RouteTimes = {
   repeatIntervalMs: 14_400_000,
 }
 
-/** What people receive: one notification, with every alert of its group. */
+/** One notification, which contains every alert of its group. */
 export type Notified = {
   readonly atMs: number
   readonly firing: readonly HeldAlert[]
@@ -34,19 +34,19 @@ export type Notified = {
 type Group = { readonly alerts: Map<string, HeldAlert>; nextMs: number; hasFlushed: boolean }
 type LogEntry = { readonly atMs: number; readonly firing: ReadonlySet<string>; readonly resolved: ReadonlySet<string> }
 
-/** Groups without an alert are looked for this often. */
+/** The interval at which empty groups are removed. */
 const CLEANUP_MS = 30_000
 
 /**
- * How an Alertmanager gets from alerts to notifications: groups that are flushed at their times (dispatch/dispatch.go), and
- * a log of what was notified against which each flush is held (`DedupStage.needsUpdate` of notify/notify.go). Read in 0.25;
- * 0.34 decides the same. It works when it is asked, in the order of the times that have passed.
+ * Models how Alertmanager turns alerts into notifications. Groups are flushed on a schedule (dispatch/dispatch.go), and
+ * each flush is compared with the notification log (`DedupStage.needsUpdate` in notify/notify.go). It follows the
+ * source of 0.25; 0.34 behaves the same. There are no timers: each call runs the overdue flushes in order.
  */
 export class AlertmanagerGroups {
   readonly notified: Notified[] = []
   readonly #route: RouteTimes
   readonly #groups = new Map<string, Group>()
-  /** It is on disk there: a restart loses the alerts and keeps this. */
+  /** Alertmanager keeps the notification log on disk, so the log survives a restart while the alerts do not. */
   readonly #log = new Map<string, LogEntry>()
 
   constructor(route: RouteTimes) {
@@ -64,11 +64,11 @@ export class AlertmanagerGroups {
         : known
     this.#groups.set(key, group)
     group.alerts.set(alert.fingerprint, alert)
-    // One that has waited for longer already is reported at once.
+    // An alert that started more than `group_wait` ago is flushed immediately.
     if (!group.hasFlushed && alert.startsMs + groupWaitMs < nowMs) group.nextMs = nowMs
   }
 
-  /** Does what is due by now. */
+  /** Runs every flush that is due at or before `nowMs`. */
   advance(nowMs: number): void {
     for (;;) {
       const [next] = [...this.#groups].sort(([, a], [, b]) => a.nextMs - b.nextMs)
@@ -82,7 +82,7 @@ export class AlertmanagerGroups {
     }
   }
 
-  /** Its next alert begins a new one, which waits for others again. */
+  /** Reports whether an empty group has been cleaned up. The next alert then starts a new group, which waits again. */
   #isGone({ alerts, nextMs, hasFlushed }: Group, nowMs: number): boolean {
     return hasFlushed && alerts.size === 0 && nowMs - (nextMs - this.#route.groupIntervalMs) >= CLEANUP_MS
   }

@@ -2,23 +2,25 @@ import { fingerprintOf } from '../../../core/alerts/fingerprint.ts'
 import { AlertmanagerGroups, type HeldAlert, type Notified, ROUTE, type RouteTimes } from './alertmanager-groups.ts'
 import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-server.ts'
 
-/** `global.resolve_timeout`. */
+/** The default of Alertmanager's `global.resolve_timeout`. */
 const RESOLVE_TIMEOUT_MS = 300_000
 const NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/
-/** RFC 3339, as go-openapi takes a date-time. */
+/** Matches an RFC 3339 timestamp in the form that go-openapi accepts. */
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/
 
 /**
- * As much of an Alertmanager 0.25 as somebody needs who pushes alerts: `POST` and `GET /api/v2/alerts`, `/-/healthy` and
- * `/-/ready`. As strict as it: what does not fit the schema refuses the whole call with 400 or 422; an alert that is
- * wrong in itself is left out with 400, and the others are taken. And as forgetful: an alert is over at its end if nobody
- * pushes it again, a restart loses all of them, and what resolves before it was sent is never sent.
+ * Emulates the parts of Alertmanager 0.25 that a client needs to push alerts: `POST` and `GET /api/v2/alerts`,
+ * `/-/healthy` and `/-/ready`.
+ *
+ * As in the real server, a schema violation rejects the whole request with 400 or 422, while an invalid alert is
+ * skipped with 400 and the others are accepted. An alert expires at its end time unless it is pushed again, a restart
+ * loses all alerts, and an alert that resolves before its first notification is never sent.
  */
 export class AlertmanagerManners implements ChannelManners {
   readonly name = 'alertmanager'
-  /** By fingerprint, resolved ones too. */
+  /** All alerts by fingerprint, including resolved ones. */
   readonly alerts = new Map<string, HeldAlert>()
-  /** With one, every call needs this `Authorization`. */
+  /** If set, every API request must carry this `Authorization` header. */
   authorization: string | undefined
   readonly #now: () => number
   readonly #groups: AlertmanagerGroups
@@ -28,13 +30,13 @@ export class AlertmanagerManners implements ChannelManners {
     this.#groups = new AlertmanagerGroups({ ...ROUTE, ...route })
   }
 
-  /** What people have received so far. */
+  /** The notifications that have been sent so far. */
   get notified(): readonly Notified[] {
     this.#groups.advance(this.#now())
     return this.#groups.notified
   }
 
-  /** Alerts are in its memory only; what it notified is on its disk. */
+  /** Simulates a restart, which loses the alerts in memory but keeps the notification log. */
   restart(): void {
     this.#groups.advance(this.#now())
     this.#groups.restart()
@@ -54,7 +56,7 @@ export class AlertmanagerManners implements ChannelManners {
   }
 
   rateLimited(): ChannelReply {
-    // It has none itself; this is what a proxy before it says.
+    // Alertmanager has no rate limit, so this imitates a reverse proxy in front of it.
     return { status: 429, headers: { 'retry-after': '1' }, body: 'Too Many Requests\n' }
   }
 
@@ -76,7 +78,7 @@ export class AlertmanagerManners implements ChannelManners {
     return wrong.length === 0 ? { status: 200, body: '' } : json(400, wrong.join('; '))
   }
 
-  /** Why the alert was not taken. */
+  /** Stores an alert. Returns the validation errors if it is rejected. */
   #put(alert: Posted): readonly string[] {
     const now = this.#now()
     const labels = Object.fromEntries(Object.entries(alert.labels).filter(([, value]) => value !== ''))
@@ -123,9 +125,9 @@ export class AlertmanagerManners implements ChannelManners {
 }
 
 /**
- * What becomes of an alert that is pushed again (`Alerts.Put` of provider/mem/mem.go, `Alert.Merge` of types/types.go): where
- * the two do not overlap the new one takes its place, whatever it says; else the earliest begin counts, an end that has
- * passed, and of two that lie ahead the later one.
+ * Merges an alert that is pushed again, like `Alerts.Put` in provider/mem/mem.go and `Alert.Merge` in types/types.go.
+ * If the time ranges do not overlap, the new alert replaces the old one. Otherwise the earlier start is kept. An end in
+ * the past takes effect, and if both ends are in the future, the later one wins.
  */
 function merged(old: HeldAlert | undefined, posted: HeldAlert): HeldAlert {
   if (old === undefined) return posted
@@ -151,7 +153,7 @@ type Posted = {
   readonly generatorURL?: string
 }
 
-/** What of it does not fit the schema: 400 where it cannot be decoded at all, 422 where it can. */
+/** Returns the schema violations of an alert, with status 400 if it cannot be decoded and 422 otherwise. */
 function misfitsOf(alert: unknown): readonly { readonly status: 400 | 422; readonly message: string }[] {
   const undecodable = (what: string) => [
     { status: 400 as const, message: `parsing alerts body from "" failed: ${what}` },

@@ -1,14 +1,14 @@
 export type BucketOptions = {
-  /** So many calls in each window. */
+  /** The number of calls allowed per window. */
   readonly calls: number
   readonly windowMs: number
-  /** Milliseconds of any clock. */
+  /** Returns the current time in milliseconds, from any clock. */
   readonly now?: () => number
 }
 
 export type BucketState = { readonly taken: boolean; readonly remaining: number; readonly resetAfterMs: number }
 
-/** How services count calls: so many in a window, which begins with its first call. */
+/** A fixed-window rate limiter. Each window starts with its first call. */
 export class Bucket {
   readonly calls: number
   readonly #windowMs: number

@@ -3,10 +3,16 @@ import type { AddressInfo } from 'node:net'
 import { LabFault } from '../lab-fault.ts'
 
 /**
- * What a channel's server does with the next calls. `up`: as documented. `ratelimit`: 429 with the service's own word
- * when to come back. `error`: 500. `not-found`: 404. `reset`: the connection is reset after the request was read.
- * `hang`: no answer. `slow`: an answer after `slowMs`. `garbage`: 200 and no JSON. `lost`: it takes the message and then
- * resets the connection: it arrived, and nobody knows.
+ * How the server treats the next requests.
+ * - `up`: it behaves as the service documents.
+ * - `ratelimit`: it returns 429 with the service's own retry hint.
+ * - `error`: it returns 500.
+ * - `not-found`: it returns 404.
+ * - `reset`: it reads the request and resets the connection.
+ * - `hang`: it never responds.
+ * - `slow`: it responds after `slowMs`.
+ * - `garbage`: it returns 200 with a body that is not JSON.
+ * - `lost`: it accepts the message and then resets the connection, so the client cannot know that it arrived.
  */
 export type ChannelMode = 'up' | 'ratelimit' | 'error' | 'not-found' | 'reset' | 'hang' | 'slow' | 'garbage' | 'lost'
 
@@ -24,7 +30,7 @@ export type ChannelReply = {
   readonly body: string
 }
 
-/** How one service behaves: the answer to a call, and its own form of a 429. */
+/** Emulates one service: how it responds to a request, and what its 429 response looks like. */
 export interface ChannelManners {
   readonly name: string
   reply(request: ChannelRequest): ChannelReply
@@ -33,13 +39,13 @@ export interface ChannelManners {
 
 const MAX_BODY_BYTES = 4 * 1024 * 1024
 
-/** One service that takes messages, on a loopback port, with the faults that such services have. */
+/** Serves an emulated notification service on a loopback port, and can inject the failures of such services. */
 export class ChannelServer {
   mode: ChannelMode = 'up'
   slowMs = 500
-  /** Only so many of the next calls are answered by `mode`; then it is `up` again. Missing: all. */
+  /** If set, `mode` applies to only this many requests, after which the server is `up` again. */
   modeCalls: number | undefined
-  /** Every call, whatever became of it. */
+  /** Every request that was received, regardless of the response. */
   readonly requests: ChannelRequest[] = []
   readonly #manners: ChannelManners
   readonly #server: Server
@@ -51,7 +57,7 @@ export class ChannelServer {
     this.#server = createServer((incoming, outgoing) => void this.#take(incoming, outgoing))
   }
 
-  /** `port` 0 takes a free one. Throws `LabFault` where it cannot listen. */
+  /** Starts a server; port 0 picks a free port. Throws `LabFault` if it cannot listen. */
   static async open(manners: ChannelManners, address = '127.0.0.1', port = 0): Promise<ChannelServer> {
     const server = new ChannelServer(manners)
     await new Promise<void>((resolve, reject) => {
@@ -70,7 +76,7 @@ export class ChannelServer {
     return `http://${address}:${port}`
   }
 
-  /** Called after each request was taken in. Answers how to stop. */
+  /** Calls `watcher` after each request. Returns a function that unsubscribes it. */
   watch(watcher: () => void): () => void {
     this.#watchers.add(watcher)
     return () => this.#watchers.delete(watcher)
@@ -122,7 +128,7 @@ export class ChannelServer {
   }
 }
 
-/** Undefined where the caller went away or sent more than any service takes. */
+/** Reads a request. Returns undefined if the client disconnected or the body is larger than any service accepts. */
 async function read(incoming: IncomingMessage): Promise<ChannelRequest | undefined> {
   const chunks: Buffer[] = []
   let bytes = 0

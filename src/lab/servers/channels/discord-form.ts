@@ -1,4 +1,4 @@
-/** Where a body breaks a limit, as the API names the place, and its code for that. Undefined: it is in order. */
+/** A validation error, with the field path and the error code that Discord's API uses. */
 export type FormError = { readonly at: string; readonly code: string }
 
 export type DiscordEmbed = {
@@ -28,7 +28,10 @@ export type DiscordBody = {
 
 type Anything = Readonly<Record<string, unknown>>
 
-/** What the documentation of webhooks and messages demands of a body. Sizes are counted after trimming, as there. */
+/**
+ * Validates a body against Discord's documentation of webhooks and messages, and returns the first error. Like Discord,
+ * it measures text after trimming.
+ */
 export function formError(body: Anything): FormError | undefined {
   const { content, username, avatar_url: avatar, embeds, allowed_mentions: mentions } = body
   return (
@@ -117,7 +120,7 @@ function text(value: unknown, at: string, least: number, most: number): FormErro
   return length > most ? { at, code: 'BASE_TYPE_MAX_LENGTH' } : undefined
 }
 
-/** A part of an embed that must have its text where it is there at all. */
+/** Validates an optional part of an embed. If the part is present, its text is required. */
 function named(value: unknown, key: string, at: string, most: number): FormError | undefined {
   if (value === undefined) return undefined
   if (!isMap(value)) return { at, code: 'MODEL_TYPE_CONVERT' }

@@ -2,14 +2,14 @@ import { Bucket, type BucketOptions, type BucketState } from './bucket.ts'
 import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-server.ts'
 import { type AllowedMentions, type DiscordBody, type DiscordEmbed, formError } from './discord-form.ts'
 
-/** A message as it stands in the channel. */
+/** A message in the channel, with all edits applied. */
 export type DiscordMessage = {
   readonly id: string
   readonly thread?: string
   readonly content: string
   readonly embeds: readonly DiscordEmbed[]
   readonly username?: string
-  /** Who was pinged by it: `everyone`, `role:ID`, `user:ID`. An edit pings nobody. */
+  /** The mentions that caused a ping: `everyone`, `role:ID` or `user:ID`. Edits never ping. */
   readonly pinged: readonly string[]
   readonly edits: number
 }
@@ -17,12 +17,12 @@ export type DiscordMessage = {
 export type DiscordOptions = {
   readonly webhookId?: string
   readonly token?: string
-  /** Threads of the webhook's channel. */
+  /** The IDs of the threads in the webhook's channel. */
   readonly threads?: readonly string[]
-  /** A forum takes no message outside of a thread. */
+  /** Whether the channel is a forum, which accepts messages only in threads. */
   readonly forum?: boolean
   readonly bucket?: BucketOptions
-  /** What a 429 of the mode `ratelimit` says, in seconds. */
+  /** The retry delay in seconds that a 429 response reports in `ratelimit` mode. */
   readonly retryAfter?: number
 }
 
@@ -35,8 +35,8 @@ const FIXED: Readonly<Record<Fixed, () => ChannelReply>> = {
 const PATH = /^\/api(?:\/v(?:6|7|8|9|10))?\/webhooks\/(\d+)\/([\w-]+)(?:\/messages\/(\d+))?$/
 
 /**
- * A webhook of Discord, as strict as the documentation: https://docs.discord.com/developers/resources/webhook. It
- * remembers what was posted, and whom that pinged.
+ * Emulates a Discord webhook as strictly as https://docs.discord.com/developers/resources/webhook describes it. It
+ * records each message and the mentions that caused a ping.
  */
 export class DiscordManners implements ChannelManners {
   readonly name = 'discord'
@@ -48,7 +48,7 @@ export class DiscordManners implements ChannelManners {
   readonly #retryAfter: number
   readonly #messages = new Map<string, DiscordMessage>()
   readonly #archived = new Set<string>()
-  /** Why a message cannot be changed any more. */
+  /** The messages that can no longer be edited, with the reason for each. */
   readonly #fixed = new Map<string, Fixed>()
   #lastId = 1_200_000_000_000_000_000n
 
@@ -61,30 +61,33 @@ export class DiscordManners implements ChannelManners {
     this.#retryAfter = options.retryAfter ?? 0.75
   }
 
-  /** What follows the address of the server. */
+  /** The path of the webhook URL. */
   get path(): string {
     return `/api/webhooks/${this.webhookId}/${this.token}`
   }
 
-  /** What stands in the channel, in its order. */
+  /** The messages in the channel, oldest first. */
   get messages(): readonly DiscordMessage[] {
     return [...this.#messages.values()]
   }
 
-  /** As a moderator does it. */
+  /** Deletes a message, as a moderator would. */
   takeAway(id: string): void {
     this.#messages.delete(id)
   }
 
   /**
-   * As Discord does it with a thread that was inactive for a while: nothing in it can be changed until somebody posts there
-   * (topics/threads and resources/webhook of its documentation).
+   * Archives a thread, as Discord does after a period of inactivity. Its messages cannot be edited until a new one is
+   * posted there (see topics/threads and resources/webhook in Discord's documentation).
    */
   archive(thread: string): void {
     this.#archived.add(thread)
   }
 
-  /** `foreign`: another webhook posted it. `old`: it was changed too often since it is an hour old. */
+  /**
+   * Makes edits of a message fail. With `foreign`, another webhook posted it. With `old`, it is more than an hour old
+   * and has been edited too often.
+   */
   fix(id: string, why: Fixed): void {
     this.#fixed.set(id, why)
   }
@@ -96,7 +99,7 @@ export class DiscordManners implements ChannelManners {
   }
 
   reply(request: ChannelRequest): ChannelReply {
-    // What stands before Discord turns such callers away: https://docs.discord.com/developers/reference#user-agent
+    // Discord's proxy rejects requests without a user agent: https://docs.discord.com/developers/reference#user-agent
     if (request.headers['user-agent'] === undefined) return problem(403, 'internal network error', 40_333)
     const [, webhook, token, message] = PATH.exec(request.path) ?? []
     if (webhook === undefined) return problem(404, '404: Not Found', 0)
@@ -196,13 +199,13 @@ function bodyOf({ headers, text }: ChannelRequest): DiscordBody | ChannelReply {
   return json(400, { message: 'Invalid Form Body', code: 50_035, errors })
 }
 
-/** Of embeds with one URL only the first is shown. */
+/** Removes embeds with a duplicate URL, because Discord shows only the first. */
 function shown(embeds: readonly DiscordEmbed[]): DiscordEmbed[] {
   const urls = new Set<string>()
   return embeds.filter(({ url }) => url === undefined || (!urls.has(url) && urls.add(url)))
 }
 
-/** Only the content pings, never an embed, and only whom the sender allows: everybody where it says nothing. */
+/** Returns the mentions that cause a ping. Mentions in embeds never do. Without `allowed_mentions`, all are allowed. */
 function pingedBy(content: string, allowed: AllowedMentions = { parse: ['roles', 'users', 'everyone'] }): string[] {
   const { parse = [], roles = [], users = [] } = allowed
   const pinged = new Set<string>()

@@ -11,17 +11,17 @@ export type GotifyMessage = {
 export type GotifyOptions = {
   readonly appToken?: string
   readonly clientToken?: string
-  /** Where it lives below another server, such as `/gotify`. */
+  /** The path prefix if Gotify runs behind a reverse proxy, such as `/gotify`. */
   readonly path?: string
 }
 
-/** Of a TEXT column in MySQL. */
+/** The maximum size of a TEXT column in MySQL. */
 const MAX_TEXT_BYTES = 65_535
 const APPLICATION = 'Proxmox'
 
 /**
- * A Gotify server as its API documentation and source describe it: an application posts messages, a client reads them.
- * It refuses what the real one refuses, and remembers what it took.
+ * Emulates a Gotify server, based on its API documentation and source. An application posts messages and a client reads
+ * them. It rejects the same requests as the real server, and records the messages that it accepts.
  */
 export class GotifyManners implements ChannelManners {
   readonly name = 'gotify'
@@ -51,7 +51,7 @@ export class GotifyManners implements ChannelManners {
     return request.method === 'GET' ? this.#list(request) : refusal(404, 'Not Found', 'page not found')
   }
 
-  /** Gotify itself limits nothing; what stands before it may. */
+  /** Gotify has no rate limit, so this imitates a reverse proxy in front of it. */
   rateLimited(): ChannelReply {
     return { status: 429, headers: { 'retry-after': '2' }, body: 'Too Many Requests' }
   }
@@ -81,7 +81,7 @@ export class GotifyManners implements ChannelManners {
     return json(200, { appid: 1, date: '2026-03-01T02:10:00Z', ...taken })
   }
 
-  /** The newest first, with a smaller id than `since`. */
+  /** Lists the messages with an ID below `since`, newest first. */
   #list({ query }: ChannelRequest): ChannelReply {
     const limit = Number(query.get('limit') ?? 100)
     const since = Number(query.get('since') ?? 0)

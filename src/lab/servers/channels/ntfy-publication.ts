@@ -29,7 +29,7 @@ const KINDS: Readonly<Record<string, (value: unknown) => boolean>> = {
   sequence_id: isText,
 }
 
-/** What somebody wants to publish, or how ntfy refuses it. Fields that it does not know it ignores. */
+/** Parses a publish request, or returns the error that ntfy would. Unknown fields are ignored. */
 export function publicationIn(text: string, limits: { messageLimit: number; titleLimit: number | undefined }): Found {
   const wrong = (code: number, error: string) => ({ code, error })
   const given = objectIn(text)
@@ -73,7 +73,7 @@ function badAction(actions: readonly NtfyAction[]): string | undefined {
   return undefined
 }
 
-/** The JSON becomes headers inside the server, and those are decoded as RFC 2047 has it. */
+/** Decodes RFC 2047 encoded words. ntfy does this because it converts the JSON fields to headers internally. */
 function decodeWords(title: string): string {
   return title.replace(/=\?utf-8\?([bq])\?([^?]*)\?=/gi, (_, how: string, text: string) =>
     how.toLowerCase() === 'b'

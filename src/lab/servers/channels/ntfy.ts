@@ -2,18 +2,18 @@ import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-ser
 import { type NtfyMessage, publicationIn } from './ntfy-publication.ts'
 
 export type NtfyOptions = {
-  /** Whoever shows it may write; without it everybody may. `Bearer TOKEN` or `Basic ...`, as the header has it. */
+  /** The required `Authorization` header, `Bearer TOKEN` or `Basic ...`. If it is unset, any client may publish. */
   readonly authorization?: string
-  /** Whether that also gives the right to read. Default: yes. */
+  /** Whether clients that may publish may also read. The default is true. */
   readonly readable?: boolean
-  /** Bytes of a message; more becomes an attachment, which this server does not take. */
+  /** The maximum message size in bytes. ntfy turns a larger message into an attachment, which this server rejects. */
   readonly messageLimit?: number
-  /** Bytes of a title; only some servers have a limit. */
+  /** The maximum title size in bytes. Only some servers have this limit. */
   readonly titleLimit?: number
-  /** Requests of a visitor at once; then one each `refillMs`. */
+  /** The number of requests allowed in a burst. After that, one is allowed every `refillMs`. */
   readonly burst?: number
   readonly refillMs?: number
-  /** Milliseconds of the wall clock. */
+  /** Returns the wall-clock time in milliseconds. */
   readonly now?: () => number
 }
 
@@ -21,8 +21,8 @@ const CLEAR = /^\/([-_A-Za-z0-9]{1,64})\/([-_A-Za-z0-9]{1,64})\/(?:read|clear)$/
 const ID = /^[A-Za-z0-9]{12}$/
 
 /**
- * An ntfy server as docs.ntfy.sh and its source describe it: publishing JSON to the root, and polling a topic. It refuses
- * what the real one refuses, and remembers what it took.
+ * Emulates an ntfy server, based on docs.ntfy.sh and its source. It supports publishing JSON to the root URL and
+ * polling a topic. It rejects the same requests as the real server, and records the messages that it accepts.
  */
 export class NtfyManners implements ChannelManners {
   readonly name = 'ntfy'
@@ -38,10 +38,10 @@ export class NtfyManners implements ChannelManners {
     this.#filledMs = this.#options.now()
   }
 
-  /** Sequences that were taken off the phones. */
+  /** The IDs of the sequences whose notifications have been cleared. */
   readonly #cleared = new Set<string>()
 
-  /** What a phone shows: of each sequence the newest. */
+  /** The notifications that a phone would show: the newest message of each sequence that has not been cleared. */
   get shown(): readonly NtfyMessage[] {
     const newest = new Map(this.messages.map((message) => [message.sequence_id ?? message.id, message]))
     return [...newest].flatMap(([sequence, message]) => (this.#cleared.has(sequence) ? [] : [message]))
@@ -57,7 +57,7 @@ export class NtfyManners implements ChannelManners {
     return refusal(404, 40_401, 'page not found')
   }
 
-  /** Without a `Retry-After`: the real one sends none. */
+  /** Like the real server, this sends no `Retry-After` header. */
   rateLimited(): ChannelReply {
     return refusal(429, 42_901, 'limit reached: too many requests, please be nice')
   }
@@ -74,7 +74,7 @@ export class NtfyManners implements ChannelManners {
     return true
   }
 
-  /** Undefined where the caller may. A wrong credential is 401, none where one is needed 403. */
+  /** Returns 401 for wrong credentials, 403 for missing ones, and undefined if access is allowed. */
   #refusedAccess({ headers }: ChannelRequest): ChannelReply | undefined {
     const { authorization } = this.#options
     if (headers.authorization !== undefined && headers.authorization !== authorization) {
@@ -120,7 +120,7 @@ export class NtfyManners implements ChannelManners {
     }
   }
 
-  /** The messages after one (not with it), or from a second on. */
+  /** Returns the messages after the given message ID, or those at or after the given Unix time. */
   #since(since: string): readonly NtfyMessage[] | undefined {
     if (since === 'all') return this.messages
     if (since === 'none') return []

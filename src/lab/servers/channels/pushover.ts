@@ -3,12 +3,12 @@ import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-ser
 export type PushoverMessage = Readonly<Record<string, string>>
 
 export type PushoverOptions = {
-  /** 30 letters and digits, as is the user's key. */
+  /** The application token. Like the user key, it consists of 30 letters and digits. */
   readonly token?: string
   readonly user?: string
-  /** Messages of a month. */
+  /** The number of messages allowed per month. */
   readonly monthlyLimit?: number
-  /** When the month ends, in seconds since 1970. */
+  /** The Unix time in seconds at which the monthly quota resets. */
   readonly resetSeconds?: number
 }
 
@@ -20,13 +20,13 @@ const CANCEL = /^\/1\/receipts\/(?:cancel_by_tag\/([^/]+)|([A-Za-z0-9]{30})\/can
 const MAX_CHARACTERS = { title: 250, message: 1024, url: 512, url_title: 100 }
 
 /**
- * Pushover's message API as pushover.net/api describes it. It refuses what the real one refuses, with every reason at
- * once as the real one does, and remembers what it took.
+ * Emulates Pushover's message API as pushover.net/api describes it. Like the real service, it lists all validation
+ * errors in one response. It records the messages that it accepts.
  */
 export class PushoverManners implements ChannelManners {
   readonly name = 'pushover'
   readonly messages: PushoverMessage[] = []
-  /** What is repeated until somebody acknowledges it, by its receipt. */
+  /** The emergency messages that repeat until they are acknowledged, keyed by receipt. */
   readonly repeated = new Map<string, PushoverMessage>()
   readonly token: string
   readonly user: string
@@ -69,7 +69,7 @@ export class PushoverManners implements ChannelManners {
     return this.#answer(200, { status: 1, receipt: id })
   }
 
-  /** By tag it answers how many it ended, also where that is none. */
+  /** Cancels emergency messages. Cancelling by tag succeeds and returns a count even if no message matches. */
   #cancel(tag: string | undefined, receipt = ''): ChannelReply {
     if (tag === undefined) {
       if (this.repeated.delete(receipt)) return this.#answer(200, { status: 1 })

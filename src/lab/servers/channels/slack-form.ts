@@ -1,6 +1,6 @@
 type Anything = Readonly<Record<string, unknown>>
 
-/** Its keys, beside `type` and `block_id`. */
+/** The keys that each block type allows in addition to `type` and `block_id`. */
 const BLOCKS: Readonly<Record<string, readonly string[]>> = {
   header: ['text'],
   section: ['text', 'fields', 'accessory', 'expand'],
@@ -8,10 +8,13 @@ const BLOCKS: Readonly<Record<string, readonly string[]>> = {
   divider: [],
 }
 
-/** Of all texts of a message. Not documented; a little above this the service answers `msg_blocks_too_long`. */
+/**
+ * The limit on the total text length of a message. It is undocumented, but slightly above this length Slack returns
+ * `msg_blocks_too_long`.
+ */
 const MAX_IN_ALL = 13_000
 
-/** The word with which Slack refuses a message, as its documentation of webhooks and Block Kit has it. */
+/** Returns Slack's error code for an invalid message, according to its documentation of webhooks and Block Kit. */
 export function refusalOf(message: Anything): string | undefined {
   const { text, blocks } = message
   if (text !== undefined && typeof text !== 'string') return 'invalid_payload'
@@ -23,7 +26,7 @@ export function refusalOf(message: Anything): string | undefined {
   return total > MAX_IN_ALL ? 'msg_blocks_too_long' : undefined
 }
 
-/** The texts of blocks that are in order. */
+/** Returns all text in the blocks, which must already have been validated. */
 export function textsOf(blocks: readonly unknown[]): string[] {
   return (blocks as Anything[]).flatMap(({ text, fields, elements }) => {
     const objects = [text, ...((fields as unknown[]) ?? []), ...((elements as unknown[]) ?? [])].filter(isMap)

@@ -4,24 +4,24 @@ import { refusalOf, textsOf } from './slack-form.ts'
 
 /** A message as a reader sees it. */
 export type SlackMessage = {
-  /** Each text of it, without the escapes; the links are in `links`. */
+  /** The visible pieces of text, unescaped. The links are listed in `links`. */
   readonly shown: readonly string[]
-  /** What its notification says. */
+  /** The text of the push notification. */
   readonly notification: string
   readonly links: readonly string[]
-  /** `channel`, `here`, `everyone`, `@U123`, `subteam^S123`. */
+  /** The mentions, such as `channel`, `here`, `everyone`, `@U123` or `subteam^S123`. */
   readonly pinged: readonly string[]
-  /** The message that it answers. */
+  /** The timestamp of the parent message, if this is a reply in a thread. */
   readonly thread?: string
 }
 
 export type SlackOptions = {
-  /** `T.../B.../X...` */
+  /** The webhook's path after `/services/`, in the form `T.../B.../X...`. */
   readonly service?: string
-  /** What became of the channel; the webhook then refuses with this word. */
+  /** If set, the channel is unavailable and the webhook fails with this error code. */
   readonly gone?: 'channel_not_found' | 'channel_is_archived' | 'action_prohibited' | 'no_team'
   readonly bucket?: BucketOptions
-  /** Of the mode `ratelimit`, in seconds. */
+  /** The retry delay in seconds that a 429 response reports in `ratelimit` mode. */
   readonly retryAfter?: number
 }
 
@@ -29,8 +29,9 @@ const GONE_STATUS = { channel_not_found: 404, channel_is_archived: 410, action_p
 const MAX_SHOWN = 40_000
 
 /**
- * An incoming webhook of Slack, as strict as the documentation: https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks
- * and https://docs.slack.dev/reference/block-kit/blocks. Its answers are words, not JSON.
+ * Emulates a Slack incoming webhook as strictly as its documentation describes it. Responses are plain text, not JSON.
+ * See https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks and
+ * https://docs.slack.dev/reference/block-kit/blocks.
  */
 export class SlackManners implements ChannelManners {
   readonly name = 'slack'
@@ -43,12 +44,12 @@ export class SlackManners implements ChannelManners {
   constructor(options: SlackOptions = {}) {
     this.#service = options.service ?? 'T00000000/B00000000/labLabLabLabLabLabLabLab'
     this.#gone = options.gone
-    // One a second, and short bursts.
+    // Slack allows one message per second, with short bursts.
     this.#bucket = new Bucket(options.bucket ?? { calls: 5, windowMs: 5000 })
     this.#retryAfter = options.retryAfter ?? 1
   }
 
-  /** What follows the address of the server. */
+  /** The path of the webhook URL. */
   get path(): string {
     return `/services/${this.#service}`
   }
@@ -85,7 +86,7 @@ function messageIn({ method, headers, text }: ChannelRequest): Record<string, un
   }
 }
 
-/** What stands between `<` and `>` is read as a link or a mention, also in a text that has no other markup. */
+/** Renders a message. Text between `<` and `>` is treated as a link or a mention, even if there is no other markup. */
 function shownAs({ text = '', blocks, thread_ts: thread }: Message): SlackMessage {
   const texts = blocks === undefined ? [text.slice(0, MAX_SHOWN)] : textsOf(blocks)
   const sequences = [text, ...texts].flatMap((written) =>

@@ -1,4 +1,4 @@
-/** What a text is after its entities were read. Offsets and lengths are UTF-16 units, as in the API. */
+/** The result of parsing a message's markup. As in the API, offsets and lengths are in UTF-16 code units. */
 export type Parsed =
   | { readonly ok: true; readonly text: string; readonly links: readonly string[]; readonly bold: readonly string[] }
   | { readonly ok: false; readonly description: string }
@@ -9,7 +9,7 @@ const TAG = /<(\/?)([a-zA-Z][a-zA-Z0-9-]*|)((?:\s+[a-zA-Z-]+(?:=(?:"[^"]*"|'[^']
 
 type Open = { readonly tag: string; readonly from: number; readonly href?: string | undefined }
 
-/** `parse_mode` HTML as the documentation has it: https://core.telegram.org/bots/api#html-style */
+/** Parses text with `parse_mode` HTML, as described at https://core.telegram.org/bots/api#html-style. */
 export function parseHtml(source: string): Parsed {
   const open: Open[] = []
   const links: string[] = []
@@ -51,7 +51,7 @@ export function parseHtml(source: string): Parsed {
   return { ok: true, text: text.trim(), links, bold }
 }
 
-/** Only these names are known; anything else stays as it is. */
+/** Decodes the HTML entity at a position. Telegram knows only four named entities and leaves the others unchanged. */
 function entityAt(source: string, at: number): [string, string] {
   const [whole, decimal, hexadecimal, name = ''] =
     /^&(?:#(\d{1,7})|#x([0-9a-fA-F]{1,6})|([a-z]+));?/.exec(source.slice(at, at + 12)) ?? []

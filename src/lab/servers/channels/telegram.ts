@@ -2,16 +2,16 @@ import { Bucket, type BucketOptions } from './bucket.ts'
 import type { ChannelManners, ChannelReply, ChannelRequest } from './channel-server.ts'
 import { type Parsed, parseHtml } from './telegram-html.ts'
 
-/** A message as it stands in a chat. */
+/** A message in a chat, with all edits applied. */
 export type TelegramMessage = {
   readonly id: number
   readonly chat: string
   readonly thread?: number
-  /** After the markup was read. */
+  /** The text without its markup. */
   readonly text: string
   readonly bold: readonly string[]
   readonly links: readonly string[]
-  /** Names that were called, with their `@`. */
+  /** The usernames that the text mentions, including the `@`. */
   readonly called: readonly string[]
   readonly silent: boolean
   readonly edits: number
@@ -19,18 +19,18 @@ export type TelegramMessage = {
 
 export type TelegramChat = {
   readonly topics?: readonly number[]
-  /** The bot was taken out of it. */
+  /** Whether the bot has been removed from the chat. */
   readonly kicked?: boolean
-  /** It became a supergroup with this id. */
+  /** If set, the chat has been upgraded to a supergroup with this ID. */
   readonly movedTo?: number
 }
 
 export type TelegramOptions = {
   readonly token?: string
   readonly chats?: Readonly<Record<string, TelegramChat>>
-  /** Of each chat. */
+  /** The rate limit, which applies to each chat separately. */
   readonly bucket?: BucketOptions
-  /** Of the mode `ratelimit`, in seconds. */
+  /** The retry delay in seconds that a 429 response reports in `ratelimit` mode. */
   readonly retryAfter?: number
 }
 
@@ -39,8 +39,8 @@ type Parameters = Readonly<Record<string, unknown>>
 const MAX_TEXT = 4096
 
 /**
- * The Bot API of Telegram, as far as a bot needs it that sends, changes and takes away its own messages:
- * https://core.telegram.org/bots/api. Descriptions of errors as the service words them.
+ * Emulates the parts of the Telegram Bot API that a bot needs to send, edit and delete its own messages. The error
+ * descriptions match those of the real service. See https://core.telegram.org/bots/api.
  */
 export class TelegramManners implements ChannelManners {
   readonly name = 'telegram'
@@ -56,7 +56,7 @@ export class TelegramManners implements ChannelManners {
   constructor(options: TelegramOptions = {}) {
     this.token = options.token ?? '123456:lab-bot-token'
     this.#chats = options.chats ?? { '-1001234567890': { topics: [7] } }
-    // 20 a minute in a group.
+    // Telegram allows 20 messages per minute in a group.
     this.#bucketOptions = options.bucket ?? { calls: 20, windowMs: 60_000 }
     this.#retryAfter = options.retryAfter ?? 3
   }
@@ -65,12 +65,12 @@ export class TelegramManners implements ChannelManners {
     return [...this.#messages.values()]
   }
 
-  /** As an administrator does it. */
+  /** Deletes a message, as an administrator would. */
   takeAway(id: number): void {
     this.#messages.delete(id)
   }
 
-  /** It cannot be changed any more; `description` is what the service says of that. */
+  /** Makes edits of a message fail with the given error description. */
   fix(id: number, description: string): void {
     this.#fixed.set(id, description)
   }
@@ -162,7 +162,7 @@ export class TelegramManners implements ChannelManners {
   }
 }
 
-/** Without a content type that it knows the service sees no parameters. */
+/** Parses the request parameters. Like Telegram, it ignores a body with an unknown content type. */
 function parametersOf({ headers, query, text }: ChannelRequest): Parameters | undefined {
   const type = headers['content-type'] ?? ''
   if (/^application\/x-www-form-urlencoded\b/.test(type)) return Object.fromEntries(new URLSearchParams(text))

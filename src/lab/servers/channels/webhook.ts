@@ -5,26 +5,26 @@ export type WebhookDelivery = {
   readonly key: string
   readonly payload: Readonly<Record<string, unknown>>
   readonly headers: ChannelRequest['headers']
-  /** How often it came. */
+  /** The number of times that this delivery was received. */
   times: number
 }
 
 export type WebhookOptions = {
-  /** Where it listens. */
+  /** The URL path that accepts deliveries. */
   readonly path?: string
   readonly token?: string
   readonly signingSecret?: string
   readonly toleranceSeconds?: number
   readonly maxBodyBytes?: number
-  /** Milliseconds of the wall clock. */
+  /** Returns the wall-clock time in milliseconds. */
   readonly now?: () => number
 }
 
 const FIELDS = ['key', 'thread', 'kind', 'status', 'severity', 'sender', 'createdAt', 'title', 'text']
 
 /**
- * A receiver as somebody would write it who has read what the webhook sends: it checks token, signature and form, and
- * takes each delivery once.
+ * A typical receiver for the generic webhook. It verifies the token, the signature and the payload format, and
+ * deduplicates deliveries.
  */
 export class WebhookManners implements ChannelManners {
   readonly name = 'webhook'

@@ -4,7 +4,7 @@ export type LabCheckIn = { readonly ok: boolean; readonly message: string }
 
 const MAX_MESSAGE = 256
 
-/** Snitches that check in at `/<token>?m=&s=`: an `s` that is missing, empty or 0 is a success. */
+/** Emulates Dead Man's Snitch. Clients check in at `/<token>?m=&s=`; a missing, empty or zero `s` means success. */
 export class DeadMansSnitchManners implements ChannelManners {
   readonly name = 'dead-mans-snitch'
   readonly snitches = new Map<string, LabCheckIn[]>()

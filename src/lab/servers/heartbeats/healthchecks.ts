@@ -4,9 +4,9 @@ import type { ChannelManners, ChannelReply, ChannelRequest } from '../channels/c
 export type LabCheck = {
   readonly uuid: string
   readonly slug: string
-  /** `new` until its first end of a run. */
+  /** The status is `new` until the first success or failure ping. */
   status: 'new' | 'up' | 'down'
-  /** The run that was started and not ended yet, by its `rid`; empty: one without. */
+  /** The `rid` of the run in progress, or an empty string if that run has no ID. */
   startedRun: string | undefined
   readonly pings: LabPing[]
 }
@@ -20,9 +20,11 @@ export type LabPing = {
 
 export type HealthchecksOptions = {
   readonly pingKey: string
-  /** What is kept of a body, in bytes; undefined: the server says no limit. */
+  /** The number of body bytes that the server stores. If it is undefined, the server announces no limit. */
   readonly bodyLimit: number | undefined
-  /** How the hosted service and older servers answer: 200 `OK (not found)`, 200 `OK (rate limited)`. */
+  /**
+   * Whether errors return 200 with `OK (not found)` or `OK (rate limited)`, as the hosted service and older servers do.
+   */
   readonly saysOkAnyway: boolean
   readonly nowMs: () => number
 }
@@ -32,9 +34,9 @@ const MAX_PER_MINUTE = 5
 const MINUTE_MS = 60_000
 
 /**
- * The pinging API of Healthchecks (https://healthchecks.io/docs/http_api/) with its documented answers: 200, 201 for a
- * check that its first ping made, 400 for what is no address of a check, 404, 409 for a slug that several have; no more
- * than five pings a minute of one check are counted.
+ * Emulates the ping API of Healthchecks (https://healthchecks.io/docs/http_api/). It returns 200 on success, 201 if the
+ * ping created the check, 400 for a malformed URL, 404 for an unknown check and 409 for an ambiguous slug. It records
+ * at most five pings per minute for each check.
  */
 export class HealthchecksManners implements ChannelManners {
   readonly name = 'healthchecks'
@@ -94,7 +96,10 @@ export class HealthchecksManners implements ChannelManners {
     return uuid === undefined && pingKey === this.#options.pingKey && query.get('create') === '1'
   }
 
-  /** An end with another id than the start's leaves the run open: the check goes down when its grace time is over. */
+  /**
+   * Records a ping. A success with a different run ID than the start leaves the run open, so the real service would
+   * mark the check as down after its grace time.
+   */
   #count(check: LabCheck, ping: LabPing): void {
     check.pings.push(ping)
     const { action, rid } = ping
@@ -113,7 +118,10 @@ type Place = {
   readonly action: LabPing['action']
 }
 
-/** `/<uuid>`, `/<ping key>/<slug>`, each with `/start`, `/fail`, `/log` or an exit status behind it; also below `/ping`. */
+/**
+ * Parses `/<uuid>` or `/<ping key>/<slug>`. The path may start with `/ping`, and may end with `/start`, `/fail`, `/log`
+ * or an exit status.
+ */
 function placeOf(path: string): Place | undefined {
   const parts = path
     .replace(/^\/ping(?=\/)/, '')

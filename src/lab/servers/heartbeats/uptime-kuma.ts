@@ -7,19 +7,20 @@ const MAX_PING_MS = 86_400_000
 const BUFFER_MS = 1_000
 
 /**
- * Whether a monitor without retries was ever down from the first of these pushes on, all of them up, until a moment: it
- * is once its interval and one second have passed without one (`bufferTime` in server/model/monitor.js of 2.5.3).
+ * Reports whether a monitor without retries would have gone down between the first of these successful pushes and
+ * `untilMs`. It goes down after its interval plus one second without a push (`bufferTime` in server/model/monitor.js of
+ * 2.5.3).
  */
 export function wasDown(pushesMs: readonly number[], intervalMs: number, untilMs: number): boolean {
   return pushesMs.some((atMs, index) => (pushesMs[index + 1] ?? untilMs) - atMs > intervalMs + BUFFER_MS)
 }
 
-/** Push monitors of Uptime Kuma (`/api/push/<token>`), of version 2. */
+/** Emulates the push monitors of Uptime Kuma 2 (`/api/push/<token>`). */
 export class UptimeKumaManners implements ChannelManners {
   readonly name = 'uptime-kuma'
-  /** By token. A paused monitor is as good as none. */
+  /** The monitors by token. A paused monitor responds as if it did not exist. */
   readonly monitors = new Map<string, { active: boolean; readonly pushes: LabPush[] }>()
-  /** What an unknown token is answered with: it was 404, and is 500 in some versions. */
+  /** The HTTP status for an unknown token. It is normally 404, but some versions return 500. */
   unknownStatus = 404
 
   reply({ path, query }: ChannelRequest): ChannelReply {

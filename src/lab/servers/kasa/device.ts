@@ -6,7 +6,10 @@ import type { Model } from './models.ts'
 import { type Bench, parseObject, type RequestKind } from './reply.ts'
 import { BoundedRecord, type Query, type Violation, type ViolationCode } from './violations.ts'
 
-/** The lab around the device. `catchUp` lets happen what is due; `changed` lets the sockets follow the world. */
+/**
+ * The device's access to the lab. `catchUp` runs the events that are due, and `changed` updates the sockets to match
+ * the simulated world.
+ */
 export type Site = {
   readonly world: World
   readonly realMs: () => number
@@ -15,7 +18,7 @@ export type Site = {
   changed(): void
 }
 
-/** What goes back over the wire. `cut`: the connection is reset; `silence`: it stays open and nothing comes. */
+/** The device's response. With `cut`, the connection is reset; with `silence`, it stays open and nothing is sent. */
 export type Answer =
   | { readonly how: 'answer'; readonly text: string; readonly twice: boolean }
   | { readonly how: 'garbage'; readonly garbage: Garbage; readonly text: string }
@@ -25,7 +28,10 @@ export type Answer =
 const RECORD_LIMIT = 500
 const MISHAP_LIMIT = 100
 
-/** What the transports share: one query at a time, the faults, the record, and the dialect. */
+/**
+ * Holds the state that all transports share: the faults, the request log and the dialect. It serves one query at a
+ * time.
+ */
 export class Device {
   readonly strip: Strip
   readonly site: Site
@@ -33,9 +39,9 @@ export class Device {
   faults: StripFaults = { ...NO_FAULTS }
   readonly violations = new BoundedRecord<Violation>(RECORD_LIMIT)
   readonly queries = new BoundedRecord<Query>(RECORD_LIMIT)
-  /** When each exchange began, handshakes too, in real milliseconds. */
+  /** The start time of each exchange, including handshakes, in real milliseconds. */
   readonly contacts = new BoundedRecord<number>(RECORD_LIMIT)
-  /** Held commands that never arrived, because the client had reset its connection. */
+  /** The number of delayed commands that never arrived because the client had reset its connection. */
   takenBack = 0
   #mishaps: { left: number; readonly mishap: Mishap }[] = []
   #busy = false
@@ -59,7 +65,9 @@ export class Device {
     this.violations.add({ atMs: this.site.world.nowMs, strip: this.strip.name, code, detail })
   }
 
-  /** Takes the device for one exchange; the answer gives it back. Undefined while another exchange goes on. */
+  /**
+   * Locks the device for one exchange and returns a function that unlocks it. Returns undefined if the device is busy.
+   */
   enter(): (() => void) | undefined {
     this.contacts.add(this.site.realMs())
     if (this.#busy) {
@@ -75,7 +83,7 @@ export class Device {
     }
   }
 
-  /** `client`: the connection that it came by. */
+  /** Executes a decrypted request and applies any scheduled fault. `client` is the connection on which it arrived. */
   async query(text: string, transport: string, client: Socket): Promise<Answer> {
     const request = parseObject(text)
     if (request === undefined) {
@@ -130,7 +138,7 @@ export class Device {
   }
 }
 
-/** Whether the client resets its connection within `ms`: then nobody sends again what was lost. */
+/** Reports whether the client resets its connection within `ms`, which stops its kernel from retransmitting. */
 async function isTakenBack(client: Socket, ms: number): Promise<boolean> {
   let reset = false
   const onError = (error: NodeJS.ErrnoException) => {

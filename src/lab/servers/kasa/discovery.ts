@@ -7,19 +7,19 @@ import { xorSeal, xorUnseal } from './transports/xor-cipher.ts'
 const HEADER_BYTES = 16
 
 /**
- * The two ways of being found, over UDP. Port 9999: the request `{"system":{"get_sysinfo":{}}}` under the legacy
- * cipher, without a length. Port 20002: a 16-byte header that begins `02 00 00 01`, answered with a header and plain
- * JSON. A strip that speaks KLAP answers only the second, one that speaks the legacy protocol only the first (as the
- * discovery of python-kasa tells them apart).
+ * The UDP listeners for the two discovery protocols. Port 9999 takes `{"system":{"get_sysinfo":{}}}` in the legacy
+ * cipher, without a length prefix. Port 20002 takes a 16-byte header that starts with `02 00 00 01`, and replies with a
+ * header and plain JSON. A KLAP device replies only on the second port and a legacy device only on the first, which is
+ * how python-kasa distinguishes them.
  */
 export type Discovery = { readonly legacyPort: number; readonly klapPort: number; stop(): Promise<void> }
 
 export type DiscoveryContext = {
   readonly device: Device
   readonly address: string
-  /** What it speaks now and on which HTTP port, or undefined while it is unreachable. */
+  /** Returns the device's current encryption scheme and HTTP port, or undefined while it is unreachable. */
   readonly speaks: () => { readonly encryption: string; readonly httpPort: number } | undefined
-  /** Called when a probe of the newer discovery has arrived. */
+  /** Called when a request of the newer discovery protocol arrives. */
   readonly discovered?: () => void
 }
 

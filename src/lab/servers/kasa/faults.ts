@@ -1,36 +1,38 @@
-/** How the device misbehaves until set otherwise. */
+/** Persistent faults and firmware quirks, which apply until they are changed. */
 export type StripFaults = {
   /** Some firmware forgets the session after every request. */
   sessionDiesAfterOneRequest: boolean
-  /** A handshake sooner than this after the one before gets a hash that looks like a wrong password; real ms, 0: never. */
+  /**
+   * A handshake within this many real milliseconds of the previous one fails like a wrong password. 0 disables this.
+   */
   throttledHandshakeMs: number
-  /** How long its part of a handshake takes; real ms. */
+  /** The time that the device takes to respond to a handshake, in real milliseconds. */
   slowHandshakeMs: number
-  /** Lists `00`..`05` as child ids, while commands still need the full 42 digits. */
+  /** The device lists `00` to `05` as child IDs, but commands still need the full 42 digits. */
   twoDigitChildIds: boolean
-  /** Before it acts and answers; real ms. A client that gave up meanwhile is acted for all the same. */
+  /** The delay before a request is executed, in real milliseconds. It is executed even if the client has given up. */
   slowMs: number
-  /** Sends its answers in small pieces. */
+  /** The device sends its responses in small fragments. */
   fragmentAnswers: boolean
-  /** Closes the connection after each answer. */
+  /** The device closes the connection after each response. */
   closesConnections: boolean
-  /** Says yes to every switch and moves nothing. */
+  /** The device acknowledges every switching command but does not move the relay. */
   ackWithoutApplying: boolean
-  /** Milliwatts (firmware of hardware 2.0), unit-less floats (older), or no meter. */
+  /** The meter reports milliwatts (hardware 2.0) or floats without units (older firmware), or there is no meter. */
   meter: 'milli' | 'floats' | 'none'
-  /** What it announces and honours as the life of a session, in real seconds. */
+  /** The session lifetime that the device announces and enforces, in real seconds. */
   sessionTimeoutSeconds: number
-  /** An OFF ends the outlet's countdown, as reported of a KP115. */
+  /** An OFF command cancels the outlet's countdown, as has been reported for the KP115. */
   offCancelsTimer: boolean
   /** After a power loss the HTTP port stays closed until a discovery datagram arrives, as on a P110 with firmware 1.4.6. */
   deafUntilDiscovered: boolean
   /** Fields that are added to what a Tapo outlet reports about itself. */
   tapoInfo: Readonly<Record<string, unknown>>
-  /** 1: the earliest firmware, which wants the password itself rather than its hash. */
+  /** Version 1 is the earliest firmware, which expects the password itself rather than its hash. */
   aesLoginVersion: 1 | 2
-  /** The TPAP passcode is name and password, rather than a hash of the password alone. */
+  /** The TPAP passcode consists of the username and password, rather than a hash of the password alone. */
   tpapUsesName: boolean
-  /** Fields that replace its own in the results of a TPAP login. */
+  /** These fields override the defaults in the responses to a TPAP login. */
   tpapAnswers: Readonly<Record<string, unknown>>
 }
 
@@ -66,19 +68,19 @@ export const GARBAGE = [
 export type Garbage = (typeof GARBAGE)[number]
 
 /**
- * What befalls the next `count` requests that match, each once. `of` is what it waits for: switching commands (the
- * default), what arms or clears timers, what only asks (`other`), or any request.
+ * A fault that affects the next `count` matching requests. `of` selects the requests: switching commands (the default),
+ * commands that set or clear timers, read-only requests (`other`), or any request.
  */
 export type Mishap = { readonly count: number; readonly of?: 'switching' | 'timers' | 'other' | 'any' } & (
   | { readonly kind: 'lose-command' | 'lose-answer'; readonly how?: 'cut' | 'silence' }
-  /** Never answered, applied `delayMs` of the lab's time later. */
+  /** The command gets no response, and is applied after `delayMs` of lab time. */
   | { readonly kind: 'late-command'; readonly delayMs: number }
   /**
-   * Lost on the way and sent again by the client's kernel until it arrives `delayMs` real ms later: also after the client
-   * has closed the connection, but not after it has reset it.
+   * The command is lost, and the client's kernel retransmits it until it arrives after `delayMs` of real time. It still
+   * arrives if the client has closed the connection, but not if the client has reset it.
    */
   | { readonly kind: 'held-command'; readonly delayMs: number }
-  /** Applied now, answered, and applied again `delayMs` of the lab's time later. */
+  /** The command is applied and acknowledged, and then applied again after `delayMs` of lab time. */
   | { readonly kind: 'repeat-command'; readonly delayMs: number }
   | { readonly kind: 'ack-without-applying' }
   | { readonly kind: 'double-answer' }

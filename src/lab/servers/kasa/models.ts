@@ -3,13 +3,13 @@ import type { Dialect } from './reply.ts'
 import { smartDialect } from './smart-dialect.ts'
 
 export type Model = {
-  /** As the discovery reports them. */
+  /** The model name and device type, as they appear in discovery responses. */
   readonly label: string
   readonly type: string
   readonly dialect: Dialect
 }
 
-/** A strip has as many outlets as the lab's world gives it; a plug is the first of them. */
+/** The emulated models. A strip has as many outlets as the simulated world gives it; a plug uses only the first. */
 export const MODELS = {
   HS300: { label: 'HS300(US)', type: 'IOT.SMARTPLUGSWITCH', dialect: iotDialect },
   P316M: {

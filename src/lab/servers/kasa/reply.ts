@@ -2,7 +2,7 @@ import { clearTimers, type Delivery, type Outlet, relay, type Strip, type World 
 import type { StripFaults } from './faults.ts'
 import type { Query, ViolationCode } from './violations.ts'
 
-/** What one request may touch. `delivery` is how a switch reaches the relay. */
+/** The state that a request can access. `delivery` determines whether and when a command reaches the relay. */
 export type Bench = {
   readonly world: World
   readonly strip: Strip
@@ -11,13 +11,16 @@ export type Bench = {
   readonly violate: (code: ViolationCode, detail: string) => void
 }
 
-/** The outlet that a request is about. `none`: it named no child; `unknown`: a child that does not exist. */
+/**
+ * The outlet that a request addresses. It is `none` if the request names no child, and `unknown` if there is no such
+ * child.
+ */
 export type Child = Outlet | 'none' | 'unknown'
 export type Reply = Record<string, unknown>
 
 export type RequestKind = 'switching' | 'timers' | 'other'
 
-/** The JSON that a family of devices speaks. */
+/** The JSON protocol of one family of devices. */
 export type Dialect = {
   answer(bench: Bench, request: Reply): Reply
   error(request: Reply, code: number, words: string): Reply

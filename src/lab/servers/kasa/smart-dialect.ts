@@ -1,12 +1,12 @@
 import { armTimer, clearTimers, type Outlet, readOutlet, type Strip } from '../../world/index.ts'
 import { type Bench, type Dialect, isObject, MAC, type Reply, switchOutlet } from './reply.ts'
 
-/* The dialect of Tapo devices, after the recordings in python-kasa at a29d061 (tests/fixtures/smart). */
+/* This file implements the Tapo dialect, based on the recordings in python-kasa at a29d061 (tests/fixtures/smart). */
 
 type Hardware = {
   readonly model: string
   readonly isStrip: boolean
-  /** The most exact of its methods that report watts. */
+  /** The most precise power-reading method that the model supports. */
   readonly meter: 'get_emeter_data' | 'get_energy_usage' | 'get_current_power'
 }
 
@@ -14,7 +14,7 @@ const UNKNOWN_METHOD = { error_code: -1002 }
 const UNREADABLE = { error_code: -1003 }
 const BAD_PARAMETERS = { error_code: -1008 }
 const COUNTDOWN_CONFLICT = { error_code: -1902 }
-/** Fewer than real strips put on a page, so that a client has to turn it. */
+/** This is smaller than the page size of real strips, so that clients have to paginate. */
 const CHILDREN_PER_PAGE = 4
 
 const ok = (result?: Reply): Reply => ({ result, error_code: 0 })
@@ -39,7 +39,7 @@ export function smartDialect(hardware: Hardware): Dialect {
   }
 }
 
-/** Without `outlet`, the call is for the parent of a strip. */
+/** Handles one method call. If `outlet` is undefined, the call addresses the strip itself. */
 function answer(hardware: Hardware, bench: Bench, { method, params }: Reply, outlet: Outlet | undefined): Reply {
   if (typeof method !== 'string') return UNREADABLE
   const given = objectIn(params)
@@ -90,7 +90,7 @@ function answerAsParent(hardware: Hardware, bench: Bench, method: string, given:
   }
   if (method !== 'get_child_device_list') return UNKNOWN_METHOD
   const start = Number(given.start_index ?? 0)
-  // The last socket first, as the P300 lists them.
+  // Like the P300, list the outlets in reverse order.
   const page = bench.strip.outlets.toReversed().slice(start, start + CHILDREN_PER_PAGE)
   return ok({
     child_device_list: page.map((outlet) => describe(hardware, bench, outlet)),

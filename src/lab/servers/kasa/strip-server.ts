@@ -13,7 +13,7 @@ import { createWebServer, empty, type Handled, type WebRequest } from './transpo
 import { serveXor } from './transports/xor-server.ts'
 import type { Query, Violation } from './violations.ts'
 
-/** `locked`: firmware with a protocol that nobody knows yet. It answers 403 to all the others. */
+/** `locked` stands for future firmware with an unknown protocol, which responds with 403 to all known ones. */
 export type Transport = KlapVersion | 'legacy-xor' | 'aes' | 'tpap' | 'locked'
 
 const ENCRYPTION: Record<Transport, string> = {
@@ -35,7 +35,7 @@ export type StripOptions = {
   readonly credentials: Credentials
 }
 
-/** A Kasa or Tapo device on real sockets that forgives nothing and can be asked to misbehave. */
+/** Emulates a Kasa or Tapo device on real sockets. It enforces the protocol strictly and supports fault injection. */
 export class StripServer {
   readonly name: string
   readonly address: string
@@ -75,7 +75,7 @@ export class StripServer {
       await server.#listen(options.ports)
     } catch (error) {
       await server.stop()
-      // The number of a free TCP port may be taken for UDP.
+      // The free TCP port that was picked may already be in use for UDP.
       if (options.ports.legacy === 0 && tries > 1) return StripServer.open(strip, site, options, tries - 1)
       throw error
     }
@@ -94,12 +94,12 @@ export class StripServer {
     return this.#device.faults
   }
 
-  /** Lasting faults, changed one by one. */
+  /** Changes the given persistent faults and keeps the others. */
   set(faults: Partial<StripFaults>): void {
     Object.assign(this.#device.faults, faults)
   }
 
-  /** What befalls the next requests, in the order planned. */
+  /** Schedules a fault for upcoming requests. Faults apply in the order in which they were scheduled. */
   plan(mishap: Mishap): void {
     this.#device.plan(mishap)
   }
@@ -108,14 +108,14 @@ export class StripServer {
     this.#device.clearMishaps()
   }
 
-  /** Every session is gone, as when the phone app logs in: the next request gets 403. */
+  /** Ends all sessions, as happens when the phone app logs in. The next request gets a 403. */
   expireSessions(): void {
     this.#sessions.clear()
     this.#aes.clear()
     this.#tpap.clear()
   }
 
-  /** TPAP logins refused in a row. */
+  /** Returns the number of consecutive failed TPAP logins. */
   failedLogins(): number {
     return this.#tpap.failedLogins
   }
@@ -125,7 +125,9 @@ export class StripServer {
     this.expireSessions()
   }
 
-  /** The other transport's port closes; sessions are gone. Resolves when the sockets follow. */
+  /**
+   * Switches the transport, which ends all sessions and closes the unused port. Resolves when the sockets are updated.
+   */
   async setTransport(transport: Transport): Promise<void> {
     this.#transport = transport
     this.expireSessions()
@@ -136,25 +138,25 @@ export class StripServer {
     return this.#device.violations.all()
   }
 
-  /** The last requests that it understood. */
+  /** Returns the most recent requests that the device could parse. */
   queries(): readonly Query[] {
     return this.#device.queries.all()
   }
 
-  /** How many held commands the client has taken back. */
+  /** Returns the number of delayed commands that the client cancelled by resetting its connection. */
   takenBack(): number {
     return this.#device.takenBack
   }
 
-  /** When the last exchanges began, handshakes too, on the lab's real clock in milliseconds. */
+  /** Returns the start times of the most recent exchanges, including handshakes, in real milliseconds. */
   contacts(): readonly number[] {
     return this.#device.contacts.all()
   }
 
-  /** Lets the sockets follow the world. Resolves when they do. */
+  /** Updates the sockets to match the simulated world. */
   async follow(): Promise<void> {
     if (this.#strip.boots !== this.#seenBoots) {
-      // Power-cycling the strip closes the legacy port that the account's switch had opened.
+      // Power-cycling the strip closes the legacy port that was enabled through the account setting.
       this.#seenBoots = this.#strip.boots
       this.#isDeaf = this.faults.deafUntilDiscovered
       if (this.#transport === 'legacy-xor') this.#transport = this.#home
@@ -173,7 +175,7 @@ export class StripServer {
   }
 
   async stop(): Promise<void> {
-    // Some of them are missing where opening failed half way.
+    // Some listeners do not exist if startup failed partway.
     await Promise.all([this.#klap?.stop(), this.#legacy?.stop(), this.#discovery?.stop()])
   }
 

@@ -5,7 +5,8 @@ import { LAB_CREDENTIALS, type Lab, type LabOptions, startLab } from '../index.t
 import { type KlapLogin, TestKlapClient, TestXorClient } from './test-client.ts'
 
 /*
- * What the tests of the emulator share: a lab on free ports of its own network, and clients that are closed with it.
+ * This file holds helpers for the emulator's tests. They start a lab on free ports in its own subnet, and create
+ * clients that are closed with it.
  */
 
 export const SYSINFO = { system: { get_sysinfo: {} } }
@@ -18,7 +19,7 @@ export const relay = (outlet: number, state: 0 | 1) => ({ ...child(outlet), syst
 
 const cleanup: (() => unknown)[] = []
 
-/** Closes what the test opened, latest first. */
+/** Closes everything that the test opened, in reverse order. */
 export async function cleanUp(): Promise<void> {
   for (const one of cleanup.splice(0).reverse()) await one()
 }
@@ -36,7 +37,7 @@ export function clientOf(lab: Lab, login: Partial<KlapLogin> = {}): TestKlapClie
   return client
 }
 
-/** A client whose session stands. */
+/** Returns a client that has completed the handshake. */
 export async function shaken(lab: Lab, login: Partial<KlapLogin> = {}): Promise<TestKlapClient> {
   const client = clientOf(lab, login)
   const status = await client.handshake()
@@ -58,7 +59,7 @@ export const codes = (lab: Lab) =>
     .violations()
     .map((violation) => violation.code)
 
-/** `answered`, or the code of the failure. */
+/** Resolves to `answered` if the request succeeds, and to the error code otherwise. */
 export const failure = (promise: Promise<unknown>) =>
   promise.then(
     () => 'answered',

@@ -4,7 +4,7 @@ import { Agent, type IncomingHttpHeaders, request } from 'node:http'
 import { connect, type Socket } from 'node:net'
 
 /*
- * Clients for the tests of the emulator only. They share no code with it, so that one bug cannot hide in both.
+ * These clients exist only to test the emulator. They share no code with it, so that a bug cannot cancel itself out.
  */
 
 const digest = (name: string, ...parts: (string | Buffer)[]) =>
@@ -27,7 +27,7 @@ export function post(
 ): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     const asked = request(url, { method: 'POST', agent, headers: { 'Content-Length': body.length, ...headers } })
-    // `setTimeout` of the request starts only at the connection, which an unresponsive device never makes.
+    // The request's own timeout starts only after connecting, which never happens if the device is unresponsive.
     const late = () => asked.destroy(new TooLate())
     const timer = setTimeout(late, timeoutMs)
     asked.on('close', () => clearTimeout(timer))
@@ -62,7 +62,9 @@ export class TestKlapClient {
     this.login = login
   }
 
-  /** Both handshakes; the status of the second, or `wrong-hash` where the device's proof is not ours. */
+  /**
+   * Performs both handshakes and returns the last HTTP status, or `wrong-hash` if the device's proof does not match.
+   */
   async handshake(local = Buffer.from(Array.from({ length: 16 }, (_, i) => i))): Promise<number | 'wrong-hash'> {
     const { version, username, password } = this.login
     const secret =
@@ -98,7 +100,7 @@ export class TestKlapClient {
     return Buffer.concat([digest('sha256', this.#sig, this.#seq(), sealed), sealed])
   }
 
-  /** The raw HTTP answer to one request with the next sequence number. */
+  /** Sends a request with the next sequence number and returns the raw HTTP response. */
   async send(message: unknown, headers: Record<string, string> = {}, timeoutMs = 60_000): Promise<HttpAnswer> {
     this.sequence = this.sequence === 2147483647 ? -2147483648 : this.sequence + 1
     const url = `${this.base}/app/request?seq=${this.sequence}`
@@ -136,7 +138,10 @@ export function xor(data: Buffer, seal: boolean): Buffer {
   )
 }
 
-/** One request of the legacy protocol, sent in pieces; everything that came back until the frame was whole. */
+/**
+ * A client for the legacy protocol. It sends each request in fragments and buffers the response until a frame is
+ * complete.
+ */
 export class TestXorClient {
   readonly socket: Socket
   #received = Buffer.alloc(0)

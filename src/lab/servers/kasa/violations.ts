@@ -1,4 +1,4 @@
-/** What no careful client ever does. */
+/** The protocol violations that the emulator detects. A correct client causes none of them. */
 export type ViolationCode =
   | 'relay-without-context'
   | 'several-children'
@@ -18,18 +18,18 @@ export type Violation = {
   readonly detail: string
 }
 
-/** One request that the device understood, in the words of its dialect. `child` is an outlet's number. */
+/** A logged request, with the method names of its dialect. `child` is the outlet number. */
 export type Query = {
   readonly atMs: number
   readonly realMs: number
   readonly transport: string
-  /** `module.method`, several joined with a comma. */
+  /** A comma-separated list of `module.method` names. */
   readonly methods: string
   readonly child?: number
   readonly arguments: unknown
 }
 
-/** A record that forgets its oldest entry rather than grow for ever. */
+/** A log of limited size that drops its oldest entry when it is full. */
 export class BoundedRecord<T> {
   readonly #limit: number
   readonly #entries: T[] = []

@@ -4,14 +4,14 @@ import { LAB_TOKENS, LAB_USERS } from './options.ts'
 import type { Permission } from './parameters.ts'
 import { Refusal } from './refusal.ts'
 
-/** A ticket is good for two hours. */
+/** A ticket is valid for two hours. */
 const TICKET_S = 7_200
-/** The lab signs with a key that everybody may know. */
+/** This signing key is not secret, because it is used only in the lab. */
 const KEY = 'proxmox-watchdog lab only'
 
 export type Caller = { readonly user: string; readonly tokenId: string | undefined; readonly grants: Grants }
 
-/** Who may do what: tokens, tickets with their CSRF token, and privileges on paths. */
+/** Implements authentication for the emulated API, with API tokens or with tickets and their CSRF tokens. */
 export class Access {
   readonly #options: PveOptions
   readonly #delays: PveDelays
@@ -23,7 +23,7 @@ export class Access {
     this.#nowS = nowS
   }
 
-  /** `POST /access/ticket`. A ticket that is still good serves as the password. */
+  /** Handles `POST /access/ticket`. A valid ticket is accepted in place of the password. */
   ticket(username: string, password: string) {
     const users = this.#options.users ?? LAB_USERS
     const user = Object.hasOwn(users, username) ? users[username] : undefined
@@ -37,7 +37,7 @@ export class Access {
     return { username, ticket: `${stamped}::${sign(stamped)}`, CSRFPreventionToken, cap: capabilities(user.grants) }
   }
 
-  /** Who calls, by the headers of the request; a write with a ticket needs its CSRF token, too. */
+  /** Authenticates a request by its headers. A write that uses a ticket also needs the CSRF token. */
   caller(headers: Readonly<Record<string, string | readonly string[] | undefined>>, writes: boolean): Caller {
     const authorization = text(headers.authorization)
     if (authorization.startsWith('PVEAPIToken')) return this.#byToken(authorization)
@@ -78,7 +78,7 @@ export class Access {
   }
 }
 
-/** The privileges on a path: of its nearest ancestor that has any of its own. */
+/** Returns the privileges on a path, which are inherited from the nearest ancestor that has a grant. */
 export function privilegesOn(grants: Grants, path: string): readonly string[] {
   for (let at = path; ; at = at.slice(0, at.lastIndexOf('/')) || '/') {
     const own = grants[at]
@@ -92,7 +92,10 @@ export function may(caller: Caller, path: string, ...anyOf: readonly string[]): 
   return anyOf.some((privilege) => has.includes(privilege))
 }
 
-/** Checks `["perm", "/nodes/{node}", ["Sys.Audit"], "any", 1]`; `all` and `world` let everybody in. */
+/**
+ * Enforces a permission such as `["perm", "/nodes/{node}", ["Sys.Audit"], "any", 1]`. `all` and `world` allow any
+ * caller.
+ */
 export function checkPermission(
   permission: Permission | undefined,
   parameters: Record<string, string>,

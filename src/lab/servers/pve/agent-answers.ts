@@ -4,7 +4,7 @@ import type { Answer, Call } from './call.ts'
 import { guestWithAgent, uuid } from './guest-answers.ts'
 import { Refusal } from './refusal.ts'
 
-// PVE/API2/Qemu/Agent.pm of qemu-server 9.2.6, with the errors of qemu-ga 7.2.
+// These handlers follow PVE/API2/Qemu/Agent.pm of qemu-server 9.2.6, with the error messages of qemu-ga 7.2.
 
 export const agentPing: Answer = (call) => {
   guestWithAgent(call)
@@ -48,7 +48,7 @@ export const agentExec: Answer = (call) => {
   return { pid }
 }
 
-/** The agent forgets a command once it has reported its end. */
+/** Returns the result of a command. The agent reports it only once and then forgets the command. */
 export const agentExecStatus: Answer = (call) => {
   const { commands } = systemOf(allowing(call, 'guest-exec-status'))
   const { pid = '' } = call.parameters
@@ -59,7 +59,10 @@ export const agentExecStatus: Answer = (call) => {
   return { exited: 1, exitcode, ...(text === '' ? {} : { [exitcode === 0 ? 'out-data' : 'err-data']: text }) }
 }
 
-/** The lab has no shell: it knows a script by what that touches. The scripts themselves are tested in QEMU. */
+/**
+ * Simulates a script by recognising characteristic strings, because the lab has no shell. The real scripts are tested
+ * in QEMU.
+ */
 function run(world: World, guest: Guest, script: string) {
   const system = systemOf(guest)
   if (script.includes('echo c >/proc/sysrq-trigger')) {

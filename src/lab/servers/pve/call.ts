@@ -5,11 +5,11 @@ import type { PveDelays } from './options.ts'
 import type { Parameters } from './parameters.ts'
 import type { Wall } from './wall.ts'
 
-/** One call as the node that answers it sees it. */
+/** The context of one API request. */
 export type Call = {
   readonly world: World
   readonly cluster: Cluster
-  /** The node that answers: the one asked, or the one it passed the call on to. */
+  /** The node that handles the request, which differs from the receiving node if the request was proxied. */
   readonly node: ClusterNode
   readonly wall: Wall
   readonly version: ProxmoxVersion
@@ -19,10 +19,10 @@ export type Call = {
   readonly faults: PveFaults
 }
 
-/** Answers what goes into `data`; throws a `Refusal`. */
+/** A route handler. It returns the `data` field of the response, or throws to send an error response. */
 export type Answer = (call: Call) => unknown
 
-/** Something that stands beside `data` in the answer. */
+/** A handler result with additional top-level fields next to `data`. */
 export class Beside {
   readonly data: unknown
   readonly fields: Readonly<Record<string, unknown>>
@@ -33,7 +33,9 @@ export class Beside {
   }
 }
 
-/** Something that is done once the answer is out: a node that goes down says so first. */
+/**
+ * A handler result with an effect that runs after the response is sent, so that a node can reply before it shuts down.
+ */
 export class Afterwards {
   readonly data: unknown
   readonly run: () => void
@@ -44,7 +46,7 @@ export class Afterwards {
   }
 }
 
-/** Before 9 the API is poorer. */
+/** Reports whether the node runs Proxmox VE 9. Earlier versions lack some fields and routes. */
 export function isNine(call: Call): boolean {
   return call.version.startsWith('9')
 }

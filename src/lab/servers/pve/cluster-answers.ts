@@ -17,7 +17,7 @@ export function managerVersion({ version: which }: Call): string {
   return `pve-manager/${full}/${repoid}`
 }
 
-/** No votes are reported here, and with the QDevice lost it says `quorate: 1` all the same. */
+/** This route does not report votes, and it still returns `quorate: 1` after the QDevice is lost. */
 export const clusterStatus: Answer = ({ world, cluster, node, faults }) => {
   const { members, quorate } = viewOf(world, cluster, node)
   const name = faults.ownName ?? cluster.ownName
@@ -35,7 +35,7 @@ export const clusterStatus: Answer = ({ world, cluster, node, faults }) => {
   return cluster.standalone ? nodes.map((one) => ({ ...one, nodeid: 0 })) : [row, ...nodes]
 }
 
-/** Numbers are strings here: they are read from corosync.conf as they stand. */
+/** This route returns numbers as strings, because Proxmox copies them verbatim from corosync.conf. */
 export const configNodes: Answer = ({ cluster }) => {
   if (cluster.standalone) return []
   return cluster.nodes.map(({ name, id, votes, address }) => {
@@ -45,7 +45,7 @@ export const configNodes: Answer = ({ cluster }) => {
 
 export const configQdevice: Answer = ({ world, cluster, node, wall }) => {
   const { qdevice } = cluster
-  // The API asks the node's own daemon: without it there is none, as if none were configured.
+  // The API queries the node's own QDevice daemon, so a stopped daemon looks as if no QDevice were configured.
   if (qdevice === undefined || node.qdeviceStopped) return {}
   const connected = reachesQdevice(cluster, node)
   const at = new Date(wall.ms(world.nowMs - 4_000)).toISOString().slice(0, 19)
@@ -64,7 +64,7 @@ export const options: Answer = ({ cluster }) => {
   return { keyboard: 'en-us', mac_prefix: 'BC:24:11', description: '', 'allowed-tags': tags }
 }
 
-/** A peer that is not a member has no uptime and no load, and says nothing of either. */
+/** Lists the nodes. Uptime and load are omitted for a node that is not currently a cluster member. */
 export const nodes: Answer = (call) => {
   return call.cluster.nodes.map((node) => {
     const { hastate: _ha, 'cgroup-mode': _mode, ...row } = nodeRow(call, node.name)
@@ -77,7 +77,7 @@ function fingerprint(name: string): string {
   return bytes.map((byte) => byte.toString(16).toUpperCase().padStart(2, '0')).join(':')
 }
 
-/** A row of a node as `/cluster/resources` has it. */
+/** Returns a node's entry in `/cluster/resources`. */
 export function nodeRow(call: Call, name: string): Record<string, unknown> {
   const { world, cluster, node: viewer, wall } = call
   const found = findNode(world, name)
@@ -104,7 +104,7 @@ export function nodeRow(call: Call, name: string): Record<string, unknown> {
 export const DISK_BYTES = 270_553_174_016
 export const DISK_USED_BYTES = 36_682_629_120
 
-/** A number that has a fraction, as a load has. */
+/** Returns a pseudo-random CPU usage that always has a fractional part, like a real one. */
 export function busy({ world }: Call, name: string): number {
   return 0.05 + ((hash(`${name}@${Math.floor(world.nowMs / 10_000)}`) % 4_000) + 0.5) / 10_000
 }

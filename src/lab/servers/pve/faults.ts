@@ -1,24 +1,24 @@
 import type { ProxmoxVersion } from '../../world/index.ts'
 
 /**
- * What may be wrong with the API of a node, beside what is wrong with its world.
- * - `slow`: each answer comes `slowMs` late.
- * - `html`: a page of a proxy instead of JSON.
- * - `cut-off`: the body ends in its middle.
- * - `not-json`: the body is no JSON although it says so.
- * - `unauthorized`: every token and ticket is refused.
- * - `silent`: the request is taken and never answered.
+ * Faults of a node's API that are independent of the simulated world. `slowMs` delays each response, and `answers`
+ * changes it:
+ * - `html`: a proxy's HTML page is sent instead of JSON.
+ * - `cut-off`: the body is truncated.
+ * - `not-json`: the content type is JSON but the body is not.
+ * - `unauthorized`: every token and ticket is rejected.
+ * - `silent`: the request is accepted but never gets a response.
  */
 export type PveFaults = {
   readonly slowMs: number
   readonly answers: 'as-usual' | 'html' | 'cut-off' | 'not-json' | 'unauthorized' | 'silent'
-  /** Only for paths that begin with this; default every path. */
+  /** The faults apply only to paths with this prefix. By default they apply to all paths. */
   readonly only: string
-  /** So many more lines stand before those of its journal. */
+  /** The number of filler lines to insert at the start of the node's journal. */
   readonly journalPadding: number
-  /** It says and does what another release does. */
+  /** If set, the node reports this Proxmox version and behaves like it. */
   readonly version: ProxmoxVersion | undefined
-  /** It reports that it belongs to another cluster. */
+  /** If set, the node reports this cluster name instead of its own. */
   readonly ownName: string | undefined
 }
 

@@ -11,7 +11,9 @@ import { Refusal } from './refusal.ts'
 
 const PRESSURES = ['cpusome', 'cpufull', 'iosome', 'iofull', 'memorysome', 'memoryfull'] as const
 
-/** A guest in `/cluster/resources`: of one that nobody reports any more only what is configured is left. */
+/**
+ * Returns a guest's entry in `/cluster/resources`. If its node has stopped reporting, only configured fields remain.
+ */
 export function guestRow(call: Call, view: GuestView, services: readonly ServiceView[]): Record<string, unknown> {
   const { guest, status } = view
   const service = services.find((one) => one.guest === guest.id)
@@ -52,7 +54,7 @@ function tagsOf(guest: Guest) {
   return guest.tags.length === 0 ? {} : { tags: guest.tags.join(';') }
 }
 
-/** The guests that the cluster file system puts on this node, of one kind. */
+/** Lists the guests of one type that the cluster file system assigns to this node. */
 export const guestsOn = (type: 'qemu' | 'lxc'): Answer => {
   return (call) => {
     const { world, cluster, node } = call
@@ -87,7 +89,7 @@ function guestOf(call: Call, view: GuestView): Record<string, unknown> {
   }
 }
 
-/** The guest of the path, which has to be on this node. */
+/** Returns the guest named in the path. Throws if it is not on this node. */
 export function guestHere(call: Call, type: 'qemu' | 'lxc'): GuestView {
   const { world, cluster, node, parameters } = call
   const guest = cluster.guests.find((one) => one.type === type && `${one.vmid}` === parameters.vmid)
@@ -112,7 +114,10 @@ export const guestStatus = (type: 'qemu' | 'lxc'): Answer => {
   }
 }
 
-/** What `vmstatus` asks QEMU for. Without an answer it repeats `status` as `qmpstatus` (PVE/QemuServer.pm). */
+/**
+ * Returns the fields that `vmstatus` gets from QEMU. If QEMU does not respond, `qmpstatus` repeats `status`
+ * (PVE/QemuServer.pm).
+ */
 function fromMonitor({ world }: Call, { guest, status }: GuestView) {
   const { halted, frozen, bootedMs } = systemOf(guest)
   if (status !== 'running' || halted === 'blocked') return { qmpstatus: status }
@@ -144,7 +149,7 @@ export function volumeOf({ storage, vmid }: Guest): string {
   return `${storage}:${vmid}/vm-${vmid}-disk-0.raw`
 }
 
-/** What was never set is not there. Some numbers are strings, some are not. */
+/** Returns a guest's configuration. As in Proxmox, unset options are omitted and some numbers are strings. */
 export const guestConfig = (type: 'qemu' | 'lxc'): Answer => {
   return (call) => {
     const { guest } = guestHere(call, type)
@@ -165,7 +170,7 @@ export const guestConfig = (type: 'qemu' | 'lxc'): Answer => {
       return { ...common, hostname: guest.name, arch: 'amd64', ostype: 'debian', memory: memoryMiB, net0, swap: 512 }
     }
     const { pending, os } = systemOf(guest)
-    // Unless asked for the current ones, Proxmox shows pending values as if they were in effect.
+    // Without `current=1`, Proxmox shows pending values as if they were in effect.
     const { watchdog } = pending === undefined || call.parameters.current === '1' ? guest : pending
     return {
       ...common,
@@ -185,7 +190,7 @@ export const guestConfig = (type: 'qemu' | 'lxc'): Answer => {
   }
 }
 
-/** `assert_agent_available` of PVE/QemuServer/Agent.pm. */
+/** Returns the VM if its agent is available, like `assert_agent_available` in PVE/QemuServer/Agent.pm. */
 export function guestWithAgent(call: Call): Guest {
   const view = guestHere(call, 'qemu')
   const { guest } = view
@@ -196,7 +201,7 @@ export function guestWithAgent(call: Call): Guest {
   return guest
 }
 
-/** What the guest's agent reports about its addresses, where there is one that answers. */
+/** Returns the network addresses that the guest agent reports. Fails if the agent is not available. */
 export const agentInterfaces: Answer = (call) => {
   const guest = guestWithAgent(call)
   const address = (ip: string) => ({ 'ip-address': ip, 'ip-address-type': kind(ip), prefix: 24 })

@@ -5,9 +5,9 @@ import { type Answer, type Call, isNine } from './call.ts'
 import { flag } from './cluster-answers.ts'
 import { noQuorum, Refusal } from './refusal.ts'
 
-/** What an LRM or the master wrote is called old after this, and `dead?` (PVE/API2/HA/Status.pm). */
+/** An LRM or master timestamp older than this is reported as `old timestamp - dead?` (PVE/API2/HA/Status.pm). */
 const OLD_S = 30
-/** From the future by more than this, it is called a time drift. */
+/** A timestamp that is more than this far in the future is reported as time drift. */
 const DRIFT_S = 2
 const MAX = { max_restart: 1, max_relocate: 1 }
 
@@ -36,14 +36,15 @@ export const haCurrent: Answer = (call) => {
   return items
 }
 
-/** pve-ha-manager 5.1.3 reports it with the call that disarms. */
+/** Reports whether the status has a fencing entry, which pve-ha-manager 5.1.3 added together with `disarm-ha`. */
 function reportsFencing(call: Call): boolean {
   return isNine(call) && call.cluster.disarmsHa
 }
 
 /**
- * What is `ignored` is not a service of the manager any more, once that has seen it: then only its configuration is reported.
- * While HA is disarmed with `ignore` the manager keeps its states, and only the words change.
+ * Returns the status entry of a service. Once the manager has processed an `ignored` service, it drops it and only its
+ * configuration is reported. While HA is disarmed with `ignore`, the manager keeps its states and only the displayed
+ * state changes.
  */
 function serviceItem(call: Call, { sid, node, state, requested }: ServiceView) {
   const { armed, mode } = call.cluster.ha
@@ -64,7 +65,9 @@ function serviceItem(call: Call, { sid, node, state, requested }: ServiceView) {
   }
 }
 
-/** What a machine's watchdog is held by is reported in words only, and not always rightly. */
+/**
+ * Returns the status entry of an LRM. The watchdog state appears only in the status text, and is not always accurate.
+ */
 function lrmItem(call: Call, name: string, lrm: LrmView | undefined) {
   const { wall } = call
   const stampMs = lrm?.stampMs ?? 0
@@ -86,7 +89,7 @@ function lrmItem(call: Call, name: string, lrm: LrmView | undefined) {
   }
 }
 
-/** What an LRM says that it is there for: as it last wrote, and while HA is disarmed that. */
+/** Returns the mode that an LRM last wrote, except that `active` becomes `disarm` while HA is disarmed. */
 function modeOf({ cluster }: Call, written: LrmMode = 'active'): LrmMode | 'disarm' {
   return written === 'active' && cluster.ha.armed !== 'armed' ? 'disarm' : written
 }
@@ -125,7 +128,7 @@ export const managerStatus: Answer = (call) => {
   })
   const wanted = cluster.nodes.filter(({ maintenance }) => maintenance).map(({ name }) => [name, { maintenance: 1 }])
   return {
-    // A string here, a number elsewhere.
+    // `quorate` is a string here, although other routes return a number.
     quorum: { node: node.name, quorate: `${flag(node.quorate)}` },
     manager_status: {
       ...(seen.master === undefined ? {} : { master_node: seen.master }),
@@ -147,7 +150,9 @@ export const haResources: Answer = (call) => {
   })
 }
 
-/** The manager takes it up in its next round, and an LRM lets go only long after that. */
+/**
+ * Changes the requested state. The manager applies it in its next round, and an LRM releases its lock only much later.
+ */
 export const setHaResource: Answer = ({ cluster, node, parameters, delays }) => {
   const service = cluster.ha.services.find(({ sid }) => sid === parameters.sid)
   if (!node.quorate) throw noQuorum(delays.lockMs)
@@ -172,7 +177,7 @@ function confined({ cluster }: Call) {
   })
 }
 
-/** Groups became rules with 9: each release knows one of the two. */
+/** Proxmox VE 9 replaced HA groups with rules, so each version supports only one of the two routes. */
 export const haRules: Answer = (call) => {
   const rule = { type: 'node-affinity', strict: 1 }
   if (isNine(call))
@@ -189,7 +194,7 @@ export const disarm: Answer = (call) => {
   const { world, cluster, node, parameters, delays } = call
   if (!reportsFencing(call)) throw new Refusal(501, "Method 'POST /cluster/ha/status/disarm-ha' not implemented")
   if (!node.quorate) throw noQuorum(delays.lockMs)
-  // The call only leaves word for the manager, which makes nothing of it where HA is disarmed already.
+  // The call only queues a command for the manager, which ignores it if HA is already disarmed.
   disarmHa(world, cluster, parameters['resource-mode'] === 'ignore' ? 'ignore' : 'freeze')
   return null
 }

@@ -6,7 +6,7 @@ import { guestHere } from './guest-answers.ts'
 import { Refusal } from './refusal.ts'
 
 const MINUTE = 60
-/** Seconds between two points, and how many there are. */
+/** For each timeframe, the seconds between data points and the number of points. */
 const SPANS_9: Readonly<Record<string, readonly [number, number]>> = {
   hour: [MINUTE, 60],
   day: [MINUTE, 1_440],
@@ -23,7 +23,9 @@ const SPANS: Readonly<Record<string, readonly [number, number]>> = {
   year: [10_080 * MINUTE, 70],
 }
 
-/** Points with nothing but their time are from before it ran, or while it did not. */
+/**
+ * Generates RRD data points. Points from before `sinceMs` have only a timestamp, as they do for downtime in Proxmox.
+ */
 function points(call: Call, sinceMs: number, values: (atS: number, labS: number) => Record<string, number>): object[] {
   const { parameters, world, wall } = call
   const spans = isNine(call) ? SPANS_9 : SPANS
@@ -102,7 +104,7 @@ export const storageHistory: Answer = (call) => {
   return points(call, node.boots[0]?.startMs ?? 0, () => ({ total: storage.totalBytes, used: usedBytes(storage) }))
 }
 
-/** From 8.3. Of this node alone with `local-only`, else of every node that it hears. */
+/** This route exists since 8.3. It covers all reachable nodes, or only this node if `local-only` is set. */
 export const metricsExport: Answer = (call) => {
   const { world, cluster, node: viewer, wall, parameters, version } = call
   if (version === '7.4') throw new Refusal(501, "Method 'GET /cluster/metrics/export' not implemented")

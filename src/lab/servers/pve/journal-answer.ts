@@ -6,8 +6,8 @@ import { Refusal } from './refusal.ts'
 type Line = { readonly entry: JournalEntry; readonly boot: Boot }
 
 /**
- * Cursor, lines, cursor; between two boots stands `-- Reboot --`. `since` and `startcursor` exclude each other, and
- * where nothing is new there is the cursor alone.
+ * Returns the journal lines between a start cursor and an end cursor, with `-- Reboot --` between boots. If there are
+ * no new lines, it returns only a cursor. `since` and `startcursor` are mutually exclusive.
  */
 export const journal: Answer = (call) => {
   const { since, until, lastentries, startcursor, endcursor } = call.parameters
@@ -33,7 +33,7 @@ export const journal: Answer = (call) => {
   return beside([cursor(call, first), ...written(call, lines), cursor(call, last)])
 }
 
-/** What is streamed from a program is wrapped once more. */
+/** Proxmox adds a `success` field to output that it streams from another program. */
 function beside(lines: readonly string[]): Beside {
   return new Beside(lines, { success: 1 })
 }

@@ -8,7 +8,7 @@ import { guestHere, volumeOf } from './guest-answers.ts'
 import { noQuorum, Refusal } from './refusal.ts'
 import { upidOf } from './task-answers.ts'
 
-// `migrate_vm_precondition` and `migrate_vm` of qemu-server 9.2.6 and pve-container 6.1.10.
+// These handlers follow `migrate_vm_precondition` and `migrate_vm` in qemu-server 9.2.6 and pve-container 6.1.10.
 
 export const migrationCheck = (type: 'qemu' | 'lxc'): Answer => {
   return (call) => {
@@ -40,7 +40,10 @@ export const migrationCheck = (type: 'qemu' | 'lxc'): Answer => {
   }
 }
 
-/** Few mistakes are refused at once: most only fail the task, and for a guest of HA not even that. */
+/**
+ * Starts a migration. Only a few errors reject the request. Most fail the task instead, and for an HA guest even the
+ * task succeeds.
+ */
 export const migrateGuest = (type: 'qemu' | 'lxc'): Answer => {
   return (call) => {
     const { world, cluster, node, parameters, delays, caller } = call

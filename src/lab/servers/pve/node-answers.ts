@@ -59,7 +59,7 @@ export const nodeStorage: Answer = (call) => {
 
 export const storageStatus: Answer = (call) => storageHere(call, call.parameters.storage ?? '')
 
-/** One that is not active reports no sizes. */
+/** Returns the status of a storage on this node. An inactive storage reports zero for all sizes. */
 function storageHere({ world, cluster, node }: Call, name: string) {
   const storage = cluster.storages.find((one) => one.name === name)
   if (storage === undefined) throw new Refusal(500, `storage '${name}' does not exist`)
@@ -97,10 +97,10 @@ const SERVICES = [
   'systemd-journald',
   'systemd-timesyncd',
 ]
-/** Masked or not installed on a usual node. */
+/** These services are masked or not installed on a typical node. */
 const DEAD = ['ksmtuned', 'syslog', 'systemd-timesyncd']
 
-/** watchdog-mux is not among them. */
+/** Lists the node's services. As in Proxmox, the list does not include watchdog-mux. */
 export const services: Answer = () => {
   return SERVICES.map((name) => {
     const dead = DEAD.includes(name)
@@ -109,7 +109,7 @@ export const services: Answer = () => {
   })
 }
 
-/** Reads a file that is locked: without quorum the lock is never had. */
+/** Lists the node's replication jobs. This needs a cluster lock, so it fails without quorum. */
 export const nodeReplication: Answer = (call) => {
   const { world, cluster, node, wall, caller, delays } = call
   if (!node.quorate) {
@@ -140,7 +140,10 @@ export const nodeReplication: Answer = (call) => {
   })
 }
 
-/** Runs the job within the minute. From 9 on the guest's privilege is asked for, before that one of all storages. */
+/**
+ * Schedules a job to run within a minute. Version 9 requires a privilege on the guest; earlier versions require one on
+ * `/storage`.
+ */
 export const replicateNow: Answer = (call) => {
   const { cluster, node, caller, parameters, world } = call
   const job = cluster.replications.find(({ id }) => id === parameters.id)
@@ -171,7 +174,10 @@ export const backupJobs: Answer = ({ cluster, world, wall }) => {
   })
 }
 
-/** Guests in no job. One that is disabled counts, too (pve-manager, PVE/API2/Cluster/BackupInfo.pm, 7.4 to 9.2). */
+/**
+ * Lists the guests that no backup job covers. A disabled job still counts as covering its guests (pve-manager 7.4 to
+ * 9.2, PVE/API2/Cluster/BackupInfo.pm).
+ */
 export const notBackedUp: Answer = ({ cluster, caller }) => {
   return cluster.guests
     .filter(({ vmid }) => !cluster.backupJobs.some(({ vmids }) => vmids === undefined || vmids.includes(vmid)))
@@ -192,7 +198,7 @@ export const time: Answer = ({ wall, world, node }) => {
 
 const NO_CEPH = 'binary not installed: /usr/bin/ceph-mon'
 
-/** Flags are a warning of its health; `pause` is reported as the two that it is. */
+/** Returns the Ceph status. Any flag causes a health warning, and `pause` is reported as `pauserd,pausewr`. */
 export const ceph: Answer = ({ cluster: { cephFlags } }) => {
   if (cephFlags === undefined) throw new Refusal(500, NO_CEPH)
   if (cephFlags.size === 0) return { health: { status: 'HEALTH_OK', checks: {} } }

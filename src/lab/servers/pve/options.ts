@@ -1,11 +1,11 @@
-/** Path to privileges, as `GET /access/permissions` reports them; a grant on `/` reaches everything below it. */
+/** Maps paths to privileges, like `GET /access/permissions`. A grant on `/` applies to all paths below it. */
 export type Grants = Readonly<Record<string, readonly string[]>>
 
 export type ApiUser = { readonly password?: string; readonly grants: Grants }
-/** By `user@realm!name`. */
+/** An API token. Its ID has the form `user@realm!name`. */
 export type ApiToken = { readonly secret: string; readonly grants: Grants }
 
-/** What the watchdog needs for everything it can do with Proxmox. */
+/** The privileges that the watchdog needs if all of its Proxmox features are enabled. */
 export const ALL_PRIVILEGES = [
   'Datastore.Allocate',
   'Datastore.Audit',
@@ -25,7 +25,7 @@ export const ALL_PRIVILEGES = [
   'VM.Snapshot',
 ] as const
 
-/** LAB ONLY: printed here for everybody, it opens nothing else. */
+/** LAB ONLY: this token is public and works only with the emulator. */
 export const LAB_API_TOKEN = { id: 'watchdog@pve!lab', secret: '1ab0ab1e-0000-4000-8000-1ab0ab1e0001' } as const
 export const LAB_API_USER = { name: 'watchdog@pve', password: 'lab-only' } as const
 
@@ -33,19 +33,22 @@ export type PveOptions = {
   readonly tokens?: Readonly<Record<string, ApiToken>>
   readonly users?: Readonly<Record<string, ApiUser>>
   readonly delays?: Partial<PveDelays>
-  /** The wall clock at the lab's begin, in milliseconds since 1970; default `Date.now()`. */
+  /** Returns the wall-clock time at which the lab starts, in Unix milliseconds. The default is `Date.now`. */
   readonly wallStartMs?: () => number
-  /** Lab milliseconds in one of the nodes' wall clock; default the lab's time scale: nodes keep the real time. */
+  /**
+   * Lab milliseconds per millisecond of the nodes' wall clock. By default it is the lab's time scale, so nodes show
+   * real time.
+   */
   readonly wallScale?: number
 }
 
-/** Real milliseconds that Proxmox takes over what fails. */
+/** How long Proxmox takes to report each kind of failure, in real milliseconds. */
 export type PveDelays = {
-  /** Before a wrong password or token is reported. */
+  /** The delay before a wrong password or token is rejected. */
   readonly refusedLoginMs: number
-  /** Before a peer counts as unreachable (595). */
+  /** The delay before a request to an unreachable peer fails with 595. */
   readonly unreachableMs: number
-  /** Before a lock of the cluster file system is given up without quorum. */
+  /** The timeout for locking the cluster file system without quorum. */
   readonly lockMs: number
 }
 export const USUAL_DELAYS: PveDelays = { refusedLoginMs: 3_000, unreachableMs: 3_000, lockMs: 10_000 }

@@ -20,10 +20,10 @@ export type Method = {
   readonly proxyto?: string
 }
 
-/** What the recorded schema of 9.2 says of the paths that the lab serves. */
+/** The recorded API schema of Proxmox VE 9.2, limited to the paths that the lab serves. */
 export const SCHEMA = schema as Readonly<Record<string, Readonly<Record<string, Method>>>>
 
-/** Parameters that older releases do not know. */
+/** The parameters that were added in Proxmox VE 9. */
 const SINCE_9: Readonly<Record<string, readonly string[]>> = {
   '/nodes/{node}/journal': ['identifiers', 'kernel', 'priority', 'service', 'structured', 'unit', 'units'],
 }
@@ -38,7 +38,7 @@ const FORMATS: Readonly<Record<string, RegExp>> = {
 
 export type Parameters = Readonly<Record<string, string>>
 
-/** As strict as Proxmox: what is not in the schema is refused, as is what is missing or of another type. */
+/** Validates parameters as strictly as Proxmox does, and rejects unknown, missing or mistyped ones. */
 export function checkParameters(path: string, method: Method, given: Parameters, version: ProxmoxVersion): void {
   const unknown = version.startsWith('9') ? [] : (SINCE_9[path] ?? [])
   const errors: Record<string, string> = {}

@@ -16,13 +16,13 @@ export function begin(call: Call, type: string, id: string, forMs: number, endsA
   return upidOf(call, task)
 }
 
-/** Answers null, and no UPID: the outcome is not reported. */
+/** Reboots or shuts down the node. It returns null rather than a UPID, so the caller never learns the outcome. */
 export const nodePower: Answer = ({ world, node, parameters }) => {
   const kind = parameters.command === 'reboot' ? 'reboot' : 'shutdown'
   return new Afterwards(null, () => act(world, { kind, host: node.name }))
 }
 
-/** Proxmox begins a task and says so at once; what comes of it is the task's matter. */
+/** Starts a task and returns its UPID immediately. Only the task's status shows whether the guest started. */
 export const startGuest = (type: 'qemu' | 'lxc'): Answer => {
   return (call) => {
     const { world, cluster, node, delays } = call
@@ -45,8 +45,8 @@ export const startGuest = (type: 'qemu' | 'lxc'): Answer => {
 }
 
 /**
- * Of a guest that HA manages the task only asks HA for it, and succeeds at once (`hastop` in PVE/API2/Qemu.pm). One that
- * is locked is left alone, whatever `forceStop` says.
+ * Stops a guest. For an HA guest, the task only sends a request to HA and succeeds immediately (`hastop` in
+ * PVE/API2/Qemu.pm). A locked guest is not stopped, even with `forceStop`.
  */
 export const stopGuest = (type: 'qemu' | 'lxc', how: 'shutdown' | 'stop'): Answer => {
   return (call) => {
@@ -66,7 +66,7 @@ export const stopGuest = (type: 'qemu' | 'lxc', how: 'shutdown' | 'stop'): Answe
   }
 }
 
-/** Needs VM.PowerMgmt on each guest, or on all of them. */
+/** Starts or stops all guests of a node. This requires VM.PowerMgmt on each guest or on `/`. */
 export const allGuests = (how: 'startall' | 'stopall'): Answer => {
   return (call) => {
     const { world, cluster, node, caller, parameters, delays } = call
@@ -84,11 +84,11 @@ export const allGuests = (how: 'startall' | 'stopall'): Answer => {
   }
 }
 
-/** Without a setting an empty object. */
+/** Returns the node's configuration, which is an empty object if nothing is set. */
 export const nodeConfig: Answer = ({ node: { wakeAddress } }) =>
   wakeAddress === undefined ? {} : { wakeonlan: wakeAddress }
 
-/** By whoever is asked, to a node that sleeps; PVE/API2/Nodes.pm of pve-manager 9.2. */
+/** The node that receives the request sends the magic packet to the target (PVE/API2/Nodes.pm of pve-manager 9.2). */
 export const wakeOnLan: Answer = ({ world, cluster, node, parameters }) => {
   const name = parameters.node ?? ''
   if (name === node.name) throw new Refusal(500, `'${name}' is local node, cannot wake my self!`)

@@ -16,12 +16,12 @@ import { garble, type Reply, readParameters, refusalOf, replyOf, send } from './
 const ROOT = '/api2/json'
 const MAX_RECORDED = 2_000
 
-/** What the API is part of. */
+/** The API's access to the lab. */
 export type PveSite = {
   readonly world: World
   readonly wall: Wall
   readonly catchUp: () => void
-  /** A call changed the world. */
+  /** Called after a request has changed the simulated world. */
   readonly changed: () => void
 }
 
@@ -34,7 +34,10 @@ export type RecordedCall = {
 
 type Outcome = { readonly reply: Reply; readonly isJournal: boolean; readonly run?: () => void }
 
-/** The Proxmox API of every node in the lab. Each answers what it knows itself, and passes on what others know. */
+/**
+ * Emulates the Proxmox API of every node in the lab. Each node responds from its own view of the cluster, and proxies
+ * requests that concern other nodes.
+ */
 export class PveApi {
   readonly #site: PveSite
   readonly #delays: PveDelays
@@ -49,22 +52,22 @@ export class PveApi {
     this.#access = new Access(options, this.#delays, () => site.wall.s(site.world.nowMs))
   }
 
-  /** From now on something is wrong with the API of this node; `{}` ends it. */
+  /** Replaces the faults of a node's API. Pass `{}` to clear them. */
   setFaults(node: string, faults: Partial<PveFaults>): void {
     this.#faults.set(node, { ...NO_PVE_FAULTS, ...faults })
   }
 
-  /** The last calls, oldest first. */
+  /** Returns the most recent requests, oldest first. */
   calls(): readonly RecordedCall[] {
     return this.#record
   }
 
-  /** Nothing that still waits is answered. */
+  /** Stops the API. Pending requests get no response. */
   stop(): void {
     this.#ended.abort()
   }
 
-  /** Serves a request to `host`, unless by the time of its answer it may not speak any more. */
+  /** Serves a request to `host`. No response is sent if the host has stopped responding in the meantime. */
   async serve(host: string, request: IncomingMessage, response: ServerResponse, answers: () => boolean): Promise<void> {
     this.#site.catchUp()
     const faults = this.#faults.get(host) ?? NO_PVE_FAULTS
@@ -130,7 +133,7 @@ export class PveApi {
     this.#follow()
   }
 
-  /** What comes of a write at once is there before it is answered. */
+  /** Applies the immediate effects of a write before the response is sent. */
   #follow(): void {
     touchClusters(this.#site.world)
     this.#site.catchUp()
@@ -145,7 +148,9 @@ export class PveApi {
     return this.#access.ticket(username.includes('@') ? username : `${username}@${realm ?? 'pam'}`, password)
   }
 
-  /** The node that answers: most of what is under `/nodes/{node}` is passed on to that node, over the same network. */
+  /**
+   * Returns the node that handles a request. Most routes under `/nodes/{node}` are proxied over the cluster network.
+   */
   #nodeFor(asked: ClusterNode, route: Route, parameters: Parameters): ClusterNode {
     const name = parameters.node
     if (!route.path.startsWith('/nodes/{node}') || name === undefined || name === asked.name) return asked
@@ -155,9 +160,9 @@ export class PveApi {
       const why = `failed to get address info for: ${name}: Name or service not known`
       throw new Refusal(500, `hostname lookup '${name}' failed - ${why}`)
     }
-    // It is sent by whoever is asked.
+    // The magic packet is sent by the node that received the request.
     if (route.path === '/nodes/{node}/wakeonlan') return asked
-    // Round-robin data is kept by every node of all of them.
+    // Every node stores the RRD data of all nodes, so such routes work even if the target is unreachable.
     if (route.method.proxyto !== 'node') return found.node
     if (!hears(found.cluster, asked, found.node) || !hears(found.cluster, found.node, asked)) {
       throw new Refusal(595, 'No route to host', { afterMs: this.#delays.unreachableMs })
@@ -175,7 +180,7 @@ export class PveApi {
   }
 }
 
-/** Before 9 whatever a guest's agent reports needs VM.Monitor. */
+/** Returns the permission that a route requires. Before version 9, all guest agent routes require VM.Monitor. */
 function permissionOf({ path, method }: Route, version: string) {
   return path.includes('/agent/') && !version.startsWith('9')
     ? ['perm', '/vms/{vmid}', ['VM.Monitor']]

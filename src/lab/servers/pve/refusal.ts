@@ -1,9 +1,9 @@
-/** An answer that is an error: its text is the reason phrase as well as the message. */
+/** An error response. Its text is used as both the HTTP reason phrase and the message. */
 export class Refusal extends Error {
   override name = 'Refusal'
   readonly status: number
   readonly errors: Readonly<Record<string, string>> | undefined
-  /** Real milliseconds before it is reported. */
+  /** The delay before the response is sent, in real milliseconds. */
   readonly afterMs: number
 
   constructor(status: number, text: string, more: { errors?: Record<string, string>; afterMs?: number } = {}) {
@@ -14,7 +14,7 @@ export class Refusal extends Error {
   }
 }
 
-/** What the cluster file system says to a write without quorum. */
+/** Returns the error that the cluster file system gives for a write without quorum. */
 export function noQuorum(afterMs: number): Refusal {
   return new Refusal(500, "unable to open file '/etc/pve/local/lock': Permission denied", { afterMs })
 }

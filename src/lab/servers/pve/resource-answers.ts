@@ -5,7 +5,7 @@ import type { Answer, Call } from './call.ts'
 import { flag, nodeRow } from './cluster-answers.ts'
 import { guestRow } from './guest-answers.ts'
 
-/** Rows of everything, and of what the caller may see. An isolated node goes on reporting what it last heard. */
+/** Lists all resources that the caller may see. An isolated node keeps reporting the last state that it received. */
 export const resources: Answer = (call) => {
   const { type } = call.parameters
   const wants = (kind: string) => type === undefined || type === kind
@@ -46,7 +46,7 @@ function storages(call: Call): object[] {
         id: `storage/${node.name}/${storage.name}`,
         storage: storage.name,
         node: node.name,
-        // What was last said of it by a node that is gone.
+        // For an offline node, this is the last status that it reported.
         status: !known || active ? 'available' : 'unknown',
         shared: flag(storage.shared),
         plugintype: storage.type,

@@ -130,11 +130,13 @@ export type Route = {
   readonly path: string
   readonly method: Method
   readonly answer: Answer
-  /** Parameters that stand in the path. */
+  /** The parameters that were extracted from the path. */
   readonly inPath: Readonly<Record<string, string>>
 }
 
-/** Which route a path is, with its parts decoded. `/access/...` is not among them. */
+/**
+ * Returns the route that matches a request, with its path parameters. The `/access/...` routes are handled elsewhere.
+ */
 export function routeOf(verb: string | undefined, path: string): Route | undefined {
   const answers = { GET, POST, PUT, DELETE }[verb ?? ''] ?? {}
   const parts = path.split('/')

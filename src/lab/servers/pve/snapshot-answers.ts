@@ -8,12 +8,13 @@ import { guestHere } from './guest-answers.ts'
 import { begin } from './power-answers.ts'
 import { Refusal } from './refusal.ts'
 
-// By PVE/API2/LXC/Snapshot.pm of pve-container 6.1.10, PVE/API2/Qemu.pm of qemu-server 9.2.6, and PVE/AbstractConfig.pm.
+// These handlers follow PVE/API2/LXC/Snapshot.pm of pve-container 6.1.10, PVE/API2/Qemu.pm of qemu-server 9.2.6, and
+// PVE/AbstractConfig.pm.
 
 type Kind = Guest['type']
 
 const WITH_SNAPSHOTS = ['zfspool', 'lvmthin', 'rbd', 'btrfs']
-/** VMs have qcow2 images there; containers have raw ones, which cannot be snapshotted. */
+/** On these storage types, VMs have qcow2 images. Containers have raw images, which cannot be snapshotted. */
 const WITH_FILES = ['dir', 'nfs', 'cifs']
 
 export const listSnapshots =
@@ -22,7 +23,7 @@ export const listSnapshots =
     const { guest } = guestHere(call, type)
     const taken = guest.snapshots.map(({ name, description, atMs }) => ({
       name,
-      // It is stored as comment lines of the configuration.
+      // Proxmox stores the description as comment lines in the configuration, which adds a newline.
       description: `${description}\n`,
       snaptime: call.wall.s(atMs),
     }))
@@ -51,7 +52,7 @@ export const deleteSnapshot =
       return 'OK'
     })
 
-/** The guest is stopped for it, and stays so without `start`. */
+/** Rolls back to a snapshot. This stops the guest, and it stays stopped unless `start` is set. */
 export const rollBack =
   (type: Kind): Answer =>
   (call) => {
@@ -71,7 +72,9 @@ export const rollBack =
 
 const has = (guest: Guest, name: string) => guest.snapshots.some((each) => each.name === name)
 
-/** The call succeeds whatever becomes of the work: only the task's exit status tells. */
+/**
+ * Runs `work` as a task. The request succeeds even if the work fails; only the task's exit status shows the failure.
+ */
 function worker(call: Call, type: Kind, verb: string, work: (guest: Guest, name: string) => string): string {
   const { guest } = guestHere(call, type)
   const locked = guest.lock === undefined ? undefined : lockedWords(guest)
@@ -80,7 +83,9 @@ function worker(call: Call, type: Kind, verb: string, work: (guest: Guest, name:
   return begin(call, `${type === 'qemu' ? 'qm' : 'vz'}${verb}`, `${guest.vmid}`, 0, status)
 }
 
-/** Backups that the caller may not use are left out without a word (`check_volume_access` of pve-storage 9.1.7). */
+/**
+ * Lists backups, silently omitting those that the caller may not access (`check_volume_access` of pve-storage 9.1.7).
+ */
 export const storageContent: Answer = ({ world, cluster, node, caller, parameters, wall }) => {
   const storage = cluster.storages.find(({ name }) => name === parameters.storage)
   if (storage === undefined) throw new Refusal(500, `storage '${parameters.storage}' does not exist`)

@@ -3,7 +3,7 @@ import { may } from './access.ts'
 import { type Answer, Beside, type Call } from './call.ts'
 import { Refusal } from './refusal.ts'
 
-/** `UPID:pve3:000000A5:0004C75B:6B0094B1:qmstart:103:root@pam:` */
+/** Returns a task's UPID, such as `UPID:pve3:000000A5:0004C75B:6B0094B1:qmstart:103:root@pam:`. */
 export function upidOf({ wall }: Call, task: Task): string {
   const start = wall.s(task.startMs)
   const parts = [pid(task), pstart(task), start].map((part) => part.toString(16).toUpperCase().padStart(8, '0'))
@@ -18,7 +18,10 @@ function pstart(task: Task): number {
   return 300_000 + task.serial
 }
 
-/** Each node reports those that run, and the newest of the others, so many in all (pve-common, PVE/RESTEnvironment.pm). */
+/**
+ * Each node lists its running tasks, and then its newest finished ones up to this total (pve-common,
+ * PVE/RESTEnvironment.pm).
+ */
 const LISTED = 25
 
 function listed({ cluster }: Call): readonly Task[] {
@@ -30,7 +33,10 @@ function listed({ cluster }: Call): readonly Task[] {
   })
 }
 
-/** Of all nodes, as far as this one has heard; what ran when a peer went still runs in its eyes. */
+/**
+ * Lists the tasks of all nodes as known to this node. A task that was running when its node was lost still appears to
+ * run.
+ */
 export const clusterTasks: Answer = (call) => {
   const { node: viewer } = call
   return listed(call).flatMap((task) => {
@@ -101,7 +107,7 @@ export const taskStatus: Answer = (call) => {
   return { ...row, status: 'stopped', exitstatus: status }
 }
 
-/** The last line says how it ended. */
+/** Returns a task's log. Once the task has ended, the last line gives its exit status. */
 export const taskLog: Answer = (call) => {
   const { cluster, parameters } = call
   const task = cluster.tasks.find((one) => upidOf(call, one) === parameters.upid)

@@ -10,7 +10,7 @@ export type Heard = {
   readonly phrase: string
   readonly headers: IncomingHttpHeaders
   readonly body: string
-  /** Parsed, where it is JSON. */
+  /** The parsed body, or undefined if it is not JSON. */
   readonly json: unknown
   readonly data: unknown
 }
@@ -22,7 +22,7 @@ export type Asking = {
 
 const TOKEN = { Authorization: `PVEAPIToken=${LAB_API_TOKEN.id}=${LAB_API_TOKEN.secret}` }
 
-/** Asks the API of one node as any HTTP client would. Rejects where the connection breaks. */
+/** Sends a plain HTTPS request to one node's API. Rejects if the connection fails. */
 export function askNode(lab: Lab, node: string, path: string, asking: Asking = {}): Promise<Heard> {
   const host = lab.state().hosts.find(({ name }) => name === node)
   if (host === undefined) throw new RangeError(`the lab has no host ${node}`)

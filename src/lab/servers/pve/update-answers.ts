@@ -1,7 +1,7 @@
 import { hash } from '../../world/cluster/journal.ts'
 import type { Answer } from './call.ts'
 
-/** Packages that wait, as apt names them: with capitals. */
+/** Lists the pending updates. The field names are capitalised, as in apt. */
 export const updates: Answer = ({ node }) => {
   return node.updates.map(({ package: name, from, to }) => ({
     Package: name,
@@ -18,7 +18,10 @@ export const updates: Answer = ({ node }) => {
 
 const INSTALLED = ['proxmox-ve', 'pve-manager', 'corosync', 'libknet1', 'pve-ha-manager', 'pve-cluster'] as const
 
-/** What is installed; the running kernel is reported with the package of the release, the newest one has its own row. */
+/**
+ * Lists the installed packages. The running kernel is a field of `proxmox-ve`, and each installed kernel has its own
+ * entry.
+ */
 export const versions: Answer = ({ node, version }) => {
   const row = (name: string, installed: string) => ({
     Package: name,

@@ -6,7 +6,8 @@ import { guestConfig, guestHere } from './guest-answers.ts'
 import { begin } from './power-answers.ts'
 import { noQuorum, Refusal } from './refusal.ts'
 
-// PVE/API2/Qemu.pm of qemu-server 9.2.6. Of a VM's settings the lab can change only `watchdog`.
+// These handlers follow PVE/API2/Qemu.pm of qemu-server 9.2.6. `watchdog` is the only VM option that the lab can
+// change.
 
 export const pendingConfig: Answer = (call) => {
   const { guest } = guestHere(call, 'qemu')

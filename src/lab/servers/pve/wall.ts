@@ -1,8 +1,8 @@
 import type { ClusterNode } from '../../world/index.ts'
 
 /**
- * The wall clock of the lab's nodes. A lab whose time runs faster still keeps the real time: what it calls
- * a minute is over sooner, and so its times are squeezed.
+ * Converts lab time to the nodes' wall-clock time. By default the nodes show real time even in an accelerated lab, so
+ * simulated durations appear shorter.
  */
 export class Wall {
   readonly #startMs: number
@@ -15,29 +15,29 @@ export class Wall {
     this.#scale = scale
   }
 
-  /** Milliseconds since 1970 of a moment of the lab, by the clock of `node` where one is given. */
+  /** Converts a lab time to Unix milliseconds, including the clock skew of `node` if it is given. */
   ms(labMs: number, node?: ClusterNode): number {
     return this.#startMs + (labMs - this.#labStartMs) / this.#scale + (node?.clockSkewMs ?? 0)
   }
 
-  /** The same in whole seconds. */
+  /** Converts a lab time to whole Unix seconds. */
   s(labMs: number, node?: ClusterNode): number {
     return Math.floor(this.ms(labMs, node) / 1000)
   }
 
-  /** How long a span of the lab is for everybody else, in whole seconds. */
+  /** Converts a duration in lab time to whole wall-clock seconds. */
   spanS(labMs: number): number {
     return Math.max(0, Math.floor(labMs / this.#scale / 1000))
   }
 
-  /** `Fri Nov 20 18:47:16 2026`. */
+  /** Formats a time like `Fri Nov 20 18:47:16 2026`. */
   words(labMs: number, node?: ClusterNode): string {
     const date = new Date(this.ms(labMs, node))
     const day = DAYS[date.getUTCDay()]
     return `${day} ${monthAndDay(date)} ${time(date)} ${date.getUTCFullYear()}`
   }
 
-  /** `Nov 20 18:47:14`. */
+  /** Formats a time like `Nov 20 18:47:14`. */
   stamp(labMs: number, node: ClusterNode): string {
     const date = new Date(this.ms(labMs, node))
     return `${monthAndDay(date)} ${time(date)}`

@@ -6,10 +6,10 @@ import type { Parameters } from './parameters.ts'
 import { Refusal } from './refusal.ts'
 
 const MAX_BODY_BYTES = 512 * 1024
-/** What is longer is packed for those who take it. */
+/** Longer bodies are compressed if the client accepts gzip. */
 const PACK_BYTES = 1024
 
-/** Parameters of the query, and of a form or JSON body. A list (`vms=1&vms=2`) is joined as Proxmox does. */
+/** Reads the parameters from the query string and from a form or JSON body. */
 export async function readParameters(request: IncomingMessage, url: URL): Promise<Parameters> {
   const given: Record<string, string> = {}
   for (const [name, value] of url.searchParams) given[name] = value
@@ -48,23 +48,23 @@ export function replyOf(data: unknown, isJournal: boolean): Reply {
   return { status: 200, phrase: 'OK', body: JSON.stringify(body), type }
 }
 
-/** The text of an error is the reason phrase and, with a line end, the message. */
+/** Builds an error response. The error text is the reason phrase and, with a newline appended, the message. */
 export function refusalOf({ status, message, errors }: Refusal): Reply {
   const type = 'application/json;charset=UTF-8'
-  // An unreachable peer has no body at all; a refused login has only this.
+  // The response for an unreachable peer has no body, and the one for a failed login has no message.
   if (status === 595) return { status, phrase: message, body: '', type }
   const body = status === 401 ? { data: null } : { data: null, message: `${message}\n`, ...(errors ? { errors } : {}) }
   return { status, phrase: message, body: JSON.stringify(body), type }
 }
 
 export type Manner = {
-  /** Packed whether the caller takes it or not, as a journal is. */
+  /** Whether to compress the body even if the client does not accept gzip, as Proxmox does for the journal. */
   readonly packed: boolean
-  /** The clock of the node that was asked, milliseconds since 1970. */
+  /** The time on the node that received the request, in Unix milliseconds. */
   readonly clockMs: number
 }
 
-/** Sends it as pveproxy does. */
+/** Sends a response with the same headers and compression as pveproxy. */
 export function send(request: IncomingMessage, response: ServerResponse, reply: Reply, manner: Manner): void {
   const takes = /\bgzip\b/.test(`${request.headers['accept-encoding'] ?? ''}`)
   const packs = manner.packed || (takes && reply.body.length > PACK_BYTES)
@@ -83,12 +83,12 @@ export function send(request: IncomingMessage, response: ServerResponse, reply: 
   response.end(body)
 }
 
-/** A reason phrase has one line of plain characters. */
+/** Reduces text to one line of printable ASCII, so that it can be used as a reason phrase. */
 function latin1(text: string): string {
   return text.replace(/[^\x20-\x7e]/g, ' ').slice(0, 300)
 }
 
-/** Something that is not an answer of Proxmox, where that is requested. */
+/** Sends the malformed response that a fault calls for. */
 export function garble(response: ServerResponse, kind: PveFaults['answers'], reply: Reply): void {
   const json = { 'Content-Type': 'application/json;charset=UTF-8' }
   if (kind === 'html') {

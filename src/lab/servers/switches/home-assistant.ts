@@ -10,11 +10,14 @@ const BAD_REQUEST = { status: 400, body: '400: Bad Request' }
 const sensorOf = (index: number) => `sensor.outlet_${index}_power`
 
 /**
- * Home Assistant's REST API in front of a strip. Like the real one it answers from memory, and a service call succeeds
- * whether or not a device heard it.
+ * Emulates Home Assistant's REST API in front of a strip. Like the real one, it serves cached states, and a service
+ * call succeeds even if it never reaches the device.
  */
 export class HomeAssistantServer extends HttpSwitchServer {
-  /** `polling` learns of the device on `update_entity` alone. `push` hears its reports, and never notices that it is gone. */
+  /**
+   * A `polling` integration reads the device only on `update_entity`. A `push` integration receives its reports, but
+   * never notices that it has gone offline.
+   */
   integration: 'polling' | 'push' = 'polling'
   /** Some integrations list a plug as a light. */
   domain: 'switch' | 'light' = 'switch'
@@ -34,7 +37,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
     return ''
   }
 
-  /** Retained MQTT messages bring every state back, with a new timestamp. */
+  /** Simulates a restart, after which retained MQTT messages restore every state with a new timestamp. */
   restart(): void {
     const retained = [...this.#entities.values()]
     this.#entities.clear()
@@ -80,7 +83,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
     if (outlet === undefined || domain !== this.domain || !this.isDeviceReachable) return { body: [] }
     const on = state === 'on'
     this.switchRelay(outlet, on)
-    // Many integrations show the wanted state until their next poll.
+    // Many integrations optimistically show the requested state until their next poll.
     if (this.integration === 'polling')
       this.#write(this.#switchOf(outlet.index), on ? 'on' : 'off', this.#attributes(outlet))
     return { body: [] }
@@ -97,7 +100,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
     this.#reports += 1
     const known = (state: string) => (this.isDeviceReachable ? state : 'unavailable')
     for (const outlet of this.site.strip.outlets) {
-      // No real load is steady.
+      // Add some jitter, because real loads are never constant.
       const watts = outlet.watts === 0 ? 0 : outlet.watts + (this.#reports % 7) / 20
       this.#write(this.#switchOf(outlet.index), known(outlet.on ? 'on' : 'off'), this.#attributes(outlet))
       this.#write(sensorOf(outlet.index), known(watts.toFixed(2)), { unit_of_measurement: 'W', device_class: 'power' })

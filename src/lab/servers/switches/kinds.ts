@@ -6,7 +6,7 @@ import { TasmotaServer } from './tasmota.ts'
 
 export type StripKind = { readonly title: string; readonly options: Partial<LabOptions> }
 
-/** What the lab's strip can be, by the word after `--strip`. */
+/** The device types that the lab can emulate, keyed by the value of `--strip`. */
 export const STRIP_KINDS: ReadonlyMap<string, StripKind> = new Map<string, StripKind>([
   ['kasa', { title: 'KLAP v2', options: {} }],
   ['tapo', { title: 'Tapo P316M, TPAP', options: { kasaModel: 'P316M', transport: 'tpap' } }],

@@ -2,7 +2,7 @@ import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { act, findHost, type World } from '../../world/index.ts'
 
-/** The network card of a host: a magic packet for its MAC address starts the host, but only from standby. */
+/** Emulates a host's network card. A magic packet for its MAC address starts the host, but only from standby. */
 export async function openNetworkCard(world: World, host: string, mac: string, address: string): Promise<Socket> {
   const magic = Buffer.from('ff'.repeat(6) + mac.replaceAll(':', '').repeat(16), 'hex')
   const socket = createSocket('udp4').bind(0, address)

@@ -8,9 +8,9 @@ const NAME = 'pdu'
 
 type Session = { USERNAME?: string; PASSWORD?: string }
 
-/** upsd with one switched PDU, after server/netinstcmd.c and server/netuser.c of NUT 2.8.5. */
+/** Emulates upsd with one switched PDU, based on server/netinstcmd.c and server/netuser.c of NUT 2.8.5. */
 export class NutPduServer extends SwitchServer {
-  /** The driver is between two polls: upsd serves what it has, and does not know that the PDU is gone. */
+  /** While the driver is between polls, upsd serves cached values and does not notice that the PDU is offline. */
   isBetweenPolls = false
   protected override readonly isHub = true
   #variables: [string, string][] = []
@@ -67,7 +67,7 @@ export class NutPduServer extends SwitchServer {
     )
   }
 
-  /** The OK says only that the command was handed to the driver. */
+  /** Handles INSTCMD. An OK means only that the command was passed to the driver. */
   #instantCommand([command = '', argument]: string[]): string {
     if (this.#isStale) return 'ERR DATA-STALE'
     if (!this.commands().includes(command)) return 'ERR CMD-NOT-SUPPORTED'
@@ -75,7 +75,7 @@ export class NutPduServer extends SwitchServer {
     return 'OK'
   }
 
-  // The side of NUT's driver, which can also be put behind a real upsd.
+  // This and the following methods implement the NUT driver, so they can also be used behind a real upsd.
 
   commands(): string[] {
     const own = this.site.strip.outlets.map(({ index }) => `outlet.${index + 1}`)

@@ -3,16 +3,16 @@ import { isRecord, parseJsonObject } from '../../../core/json.ts'
 import { armTimer, clearTimers, type Outlet } from '../../world/index.ts'
 import { HttpSwitchServer, type Login, type SwitchAnswer, type SwitchRequest } from './switch-server.ts'
 
-// After Shelly's API documentation, and the answers of real devices that aioshelly keeps as fixtures.
+// These emulators are based on Shelly's API documentation and on the recorded device responses in aioshelly's fixtures.
 
 const NOT_FOUND = { status: 404, body: 'Not Found' }
 
 abstract class ShellyServer extends HttpSwitchServer {
-  /** The app's "auto off": every ON starts a timer of this length. */
+  /** The app's "auto off" setting. Every ON command starts a timer of this length. */
   autoOffSeconds: number | undefined
   /** The setting for the state after a power loss. Undefined restores the last one. */
   initialState: string | undefined
-  /** A tripped protection, by its name in Gen 2. */
+  /** The protection that has tripped, named as in Gen 2. */
   error: 'overtemp' | 'overpower' | undefined
 
   settings(password: object): Record<string, unknown> {
@@ -24,7 +24,7 @@ abstract class ShellyServer extends HttpSwitchServer {
     return this.site.strip.deviceId.slice(-12)
   }
 
-  /** A command replaces the running timer. The new one flips the relay back, whichever way that is. */
+  /** Switches a relay and cancels its running timer. A new timer switches the relay back to the opposite state. */
   protected set(outlet: Outlet, on: boolean, flipAfterSeconds = on ? this.autoOffSeconds : undefined): void {
     if (!this.switchRelay(outlet, on)) return
     clearTimers(outlet)
@@ -35,7 +35,7 @@ abstract class ShellyServer extends HttpSwitchServer {
 const timerSeconds = ({ timer }: Outlet) => (timer === undefined || timer.fired ? undefined : timer.delayMs / 1000)
 
 export class ShellyGen1Server extends ShellyServer {
-  /** A Shelly 1 has none, and lists one all the same. */
+  /** A Shelly 1 has no meter, but still lists one. */
   hasMeter = true
 
   protected answer({ url, headers }: SwitchRequest): SwitchAnswer {
@@ -164,7 +164,7 @@ export class ShellyGen2Server extends ShellyServer {
     return { status: 401, headers: { 'www-authenticate': challenge }, body: '' }
   }
 
-  /** The user is always admin, and a count is good only once. */
+  /** Verifies digest authentication. The user is always admin, and each nonce count can be used only once. */
   #admits({ method, url, headers }: SwitchRequest, { password }: Login): boolean {
     const pairs = [...(headers.authorization ?? '').matchAll(/(\w+)=(?:"([^"]*)"|([^\s,]+))/g)]
     const given = Object.fromEntries(pairs.map(([, key, quoted, bare]) => [key, quoted ?? bare]))

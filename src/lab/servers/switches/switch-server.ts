@@ -8,10 +8,13 @@ import { Listener, type ListenerMode } from '../listener.ts'
 
 export type Login = { readonly username: string; readonly password: string }
 
-/** The lab around a device. `catchUp` lets happen what is due; `changed` lets the sockets follow the world. */
+/**
+ * The device's access to the lab. `catchUp` runs the events that are due, and `changed` updates the sockets to match
+ * the simulated world.
+ */
 export type SwitchSite = { readonly world: World; readonly strip: Strip; catchUp(): void; changed(): void }
 
-/** What happens to the next `count` switching commands. Delays are in the lab's milliseconds. */
+/** A fault that affects the next `count` switching commands. Delays are in milliseconds of lab time. */
 export type SwitchMishap = { readonly count: number } & (
   | { readonly kind: 'ack-without-applying' }
   | { readonly kind: 'lose-answer' }
@@ -19,14 +22,14 @@ export type SwitchMishap = { readonly count: number } & (
   | { readonly kind: 'repeat-command'; readonly delayMs: number }
 )
 
-/** A strip of the lab's world behind one TCP port. Subclasses speak the protocol of one kind of device. */
+/** Serves a simulated strip on one TCP port. Each subclass implements the protocol of one kind of device. */
 export abstract class SwitchServer {
-  /** Undefined: anybody may switch. */
+  /** The required credentials, or undefined if authentication is disabled. */
   login: Login | undefined
-  /** For a device behind a hub: the hub itself is down. Call `follow` after a change. */
+  /** Simulates an outage of the hub in front of the device. Call `follow` after changing it. */
   isHubDown = false
   protected readonly site: SwitchSite
-  /** A hub goes on answering when its device is gone. */
+  /** Whether this is a hub, which keeps responding while its device is offline. */
   protected readonly isHub: boolean = false
   #listener!: Listener
   #mishap: SwitchMishap | undefined
@@ -37,17 +40,20 @@ export abstract class SwitchServer {
     this.login = login
   }
 
-  /** Its section in a configuration, without `name`. `secret` refers to the password; `index` chooses among a hub's switches. */
+  /**
+   * Returns the device's configuration section, without `name`. `secret` refers to the password, and `index` selects
+   * one of a hub's switches.
+   */
   abstract settings(secret: object, index?: number): Record<string, unknown>
 
   protected abstract serve(socket: Socket): void
 
-  /** What a configuration calls the world's outlet `index`. */
+  /** Returns the name that the configuration uses for the outlet at `index`. */
   outletName(index: number): string {
     return String(index)
   }
 
-  /** `port` 0 takes a free one. */
+  /** Starts listening. Port 0 picks a free port. */
   async listen(address: string, port: number): Promise<this> {
     this.#listener = await Listener.open(address, port, (socket) => this.serve(socket))
     return this
@@ -82,7 +88,7 @@ export abstract class SwitchServer {
     return stripReachable(this.site.world, this.site.strip)
   }
 
-  /** Moves a relay, as far as the planned mishap lets it. False where it does not move now. */
+  /** Switches a relay, subject to any scheduled fault. Returns whether the relay is now in the requested state. */
   protected switchRelay(outlet: Outlet, on: boolean): boolean {
     const { world } = this.site
     const mishap = this.#mishap
@@ -96,7 +102,10 @@ export abstract class SwitchServer {
     return outlet.on === on
   }
 
-  /** Runs one request against the world. Undefined where its answer is lost: end the connection then. */
+  /**
+   * Runs one request against the simulated world. Returns undefined if the response is lost, in which case the caller
+   * should close the connection.
+   */
   protected exchange<Answer>(work: () => Answer): Answer | undefined {
     this.site.catchUp()
     if (!this.#listener.answers()) return undefined

@@ -1,20 +1,20 @@
 import { armTimer, clearTimers, type Outlet } from '../../world/index.ts'
 import { HttpSwitchServer, type SwitchAnswer, type SwitchRequest } from './switch-server.ts'
 
-/** After Tasmota's own command handlers, with its check of the referrer switched on. */
+/** Emulates Tasmota, based on the source of its command handlers. The Referer check is enabled. */
 export class TasmotaServer extends HttpSwitchServer {
   /** Old firmware has no `TimedPower`, reports its relays as a number, and refuses a login with status 200. */
   isOld = false
-  /** One meter for all relays, as on most strips. */
+  /** Whether all relays share one meter, as they do on most strips. */
   sharesMeter = false
   stateText = { on: 'ON', off: 'OFF' }
-  /** OpenBeken knows only some commands, and answers `{}` to the others. */
+  /** OpenBeken supports only some commands, and returns `{}` for the others. */
   isOpenBeken = false
-  /** 4 turns the relays on and ignores every later command. */
+  /** The value 4 turns the relays on and makes them ignore all commands. */
   powerOnState = 3
-  /** A bit for each relay that ignores commands. */
+  /** A bit mask of the relays that ignore commands. */
   powerLock = 0
-  /** In tenths of a second, for every relay. */
+  /** The PulseTime of every relay, in tenths of a second. */
   pulseTime = 0
 
   settings(password: object): Record<string, unknown> {
@@ -47,13 +47,13 @@ export class TasmotaServer extends HttpSwitchServer {
     for (const outlet of outlets) {
       if (this.powerOnState === 4 || (this.powerLock >> outlet.index) & 1) continue
       if (timed !== undefined) this.#timedPower(outlet, payload)
-      // A plain command leaves a running timer alone.
+      // A plain power command does not cancel a running timer.
       else if (payload !== undefined) this.switchRelay(outlet, isOn(payload))
     }
     return timed !== undefined && payload === undefined ? { TimedPower: 'Done' } : this.#powers(outlets)
   }
 
-  /** Without a state it turns on now and off later. */
+  /** Handles `TimedPower`. If the payload has no state, the relay turns on now and off later. */
   #timedPower(outlet: Outlet, payload: string | undefined): void {
     clearTimers(outlet)
     if (payload === undefined) return

@@ -2,7 +2,7 @@ import { act, UPS_COMMANDS, type Ups, type UpsCommand, type World } from '../../
 import { variablesOf } from './variables.ts'
 import { quote, split } from './words.ts'
 
-/** The one user of the lab's upsd; it may do everything. */
+/** The only user of the lab's upsd, which has all permissions. */
 export const LAB_UPSD_USER = { username: 'lab', password: 'lab-only' }
 
 const USED_UP = 'ERR INVALID-ARGUMENT'
@@ -10,16 +10,16 @@ const DENIED = 'ERR ACCESS-DENIED'
 
 export type UpsdSite = {
   readonly world: World
-  /** The world up to now. */
+  /** Advances the simulated world to the current time. */
   readonly catchUp: () => void
   readonly changed: () => void
-  /** UPS by the sessions that hold a LOGIN on it. */
+  /** The sessions that are logged in to each UPS, keyed by UPS name. */
   readonly logins: Map<string, Set<UpsdSession>>
 }
 
 type Answer = { readonly lines: readonly string[]; readonly close?: boolean }
 
-/** One client of the lab's upsd: line by line, as docs/net-protocol.txt of NUT has it. */
+/** Handles one client connection to the lab's upsd, line by line, as NUT's docs/net-protocol.txt specifies. */
 export class UpsdSession {
   readonly #site: UpsdSite
   #username: string | undefined
@@ -81,7 +81,7 @@ export class UpsdSession {
     }
   }
 
-  /** upsd believes both until something is asked that needs them. */
+  /** Stores the username or password. upsd does not verify them until a command requires authentication. */
   #say([word]: readonly string[], what: 'username' | 'password'): readonly string[] {
     if (word === undefined) return [USED_UP]
     if ((what === 'username' ? this.#username : this.#password) !== undefined) {

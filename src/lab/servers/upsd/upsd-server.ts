@@ -2,14 +2,14 @@ import type { Socket } from 'node:net'
 import { Listener } from '../listener.ts'
 import { UpsdSession, type UpsdSite } from './session.ts'
 
-/** upsd takes no longer line. */
+/** The maximum line length that upsd accepts. */
 const MAX_LINE = 1_024
 
 export type UpsdServerParts = Omit<UpsdSite, 'logins'>
 
 /**
- * The lab's upsd, written from the protocol's description and not from our client: an emulator that shares code with
- * its client shares its bugs.
+ * Emulates upsd. It is written from the protocol specification rather than from our client, because shared code would
+ * mean shared bugs.
  */
 export class UpsdServer {
   readonly #listener: Listener
@@ -34,7 +34,7 @@ export class UpsdServer {
     return this.#listener.port
   }
 
-  /** Where any of its UPSes is to be silent, upsd is: there is one for all of them. */
+  /** Updates the listener. One upsd serves all UPSes, so it stops responding if any of them has the `silent` fault. */
   follow(): Promise<void> {
     const isSilent = this.#site.world.upses.some(({ fault }) => fault === 'silent')
     return this.#listener.set(isSilent ? 'silent' : 'answering')

@@ -1,6 +1,6 @@
 import { LOW_PERCENT, LOW_RUNTIME_MS, readUps, type Ups, type World } from '../../world/index.ts'
 
-/** What upsd reports about a UPS, by the names of NUT. */
+/** Returns the NUT variables that upsd reports for a UPS. */
 export function variablesOf(world: World, ups: Ups): Readonly<Record<string, string>> {
   const view = readUps(world, ups)
   return {

@@ -1,6 +1,6 @@
 /**
- * A line of the protocol of NUT as words: a word in quotes may hold spaces, and `\` takes the next character as it is
- * (docs/net-protocol.txt of NUT). Undefined where a quote is never closed.
+ * Splits a NUT protocol line into words. A quoted word may contain spaces, and `\` escapes the next character (NUT's
+ * docs/net-protocol.txt). Returns undefined if a quote is not closed.
  */
 export function split(line: string): string[] | undefined {
   const words: string[] = []
@@ -25,7 +25,7 @@ export function split(line: string): string[] | undefined {
   return word === undefined ? words : [...words, word]
 }
 
-/** In quotes, as values are sent. */
+/** Quotes and escapes a value for the NUT protocol. */
 export function quote(text: string): string {
   return `"${text.replaceAll(/[\\"]/g, (character) => `\\${character}`)}"`
 }

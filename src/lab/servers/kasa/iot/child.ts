@@ -1,7 +1,10 @@
 import type { Strip } from '../../../world/index.ts'
 import { type Bench, type Child, isObject } from '../reply.ts'
 
-/** Only the first child counts, whatever the rest is: so does hardware 2.0, and it still answers `err_code` 0. */
+/**
+ * Returns the outlet that a request addresses. Like hardware 2.0, it uses only the first child ID and ignores the rest
+ * without an error.
+ */
 export function childOf(bench: Pick<Bench, 'strip' | 'violate'>, context: unknown): Child {
   const ids = isObject(context) ? context.child_ids : undefined
   if (!Array.isArray(ids) || ids.length === 0) return 'none'

@@ -1,7 +1,10 @@
 import { armTimer, clearTimers, type Outlet, readOutlet } from '../../../world/index.ts'
 import { BAD_ARGUMENT, type Bench, type Child, failed, NO_ENTRY, NO_MEMBER, type Reply } from '../reply.ts'
 
-/** The timers inside the device: one rule an outlet, in the lab's time; a rule that fired still fills its place. */
+/**
+ * Handles the countdown timers, which run in lab time. Each outlet has room for one rule, and a rule that has fired
+ * still occupies it.
+ */
 export function answerCountDown(bench: Bench, method: string, given: Record<string, unknown>, child: Child): Reply {
   if (child === 'none') return BAD_ARGUMENT
   if (child === 'unknown') return NO_ENTRY

@@ -3,10 +3,12 @@ import { type Bench, type Child, NO_ENTRY, NO_MEMBER, type Reply } from '../repl
 
 const VOLTS = 120
 
-/** One outlet a request. Newer firmware counts in thousandths, older in floats without units. */
+/**
+ * Returns the meter reading of one outlet. Newer firmware reports milli-units, and older firmware floats without units.
+ */
 export function answerMeter(bench: Bench, method: string, _given: Record<string, unknown>, named: Child): Reply {
   if (method !== 'get_realtime') return NO_MEMBER
-  // A recorded HS300 answers for its first outlet when none is named.
+  // A recording of an HS300 shows that it reports its first outlet if the request names none.
   const child = named === 'none' ? (bench.strip.outlets[0] ?? 'unknown') : named
   if (child === 'unknown') return NO_ENTRY
   const { watts, totalWattHours } = readOutlet(bench.world, child)

@@ -8,7 +8,9 @@ const SESSION_GONE = 9999
 
 type Session = { readonly id: string; readonly key: Buffer; readonly iv: Buffer; token?: string }
 
-/** "securePassthrough" of older Tapo firmware. It keeps one session: a new handshake ends the one before. */
+/**
+ * Implements "securePassthrough" of older Tapo firmware. It has one session, so a new handshake ends the previous one.
+ */
 export class AesServer {
   readonly #device: Device
   #session: Session | undefined

@@ -4,7 +4,7 @@ import { badSignature, wireGarbage } from './wire-garbage.ts'
 
 const PIECE_BYTES = 7
 
-/** Sends what the dialect answered, or what became of it on the way. `seal` encrypts for this request. */
+/** Sends the device's response, or simulates the fault that replaces it. `seal` encrypts text for this request. */
 export async function deliver(
   device: Device,
   response: ServerResponse,
@@ -47,7 +47,7 @@ export async function deliver(
   }
 }
 
-/** One plain HTTP answer; resolves when it left or the client did. */
+/** Sends a plain HTTP response. Resolves when it has been written or the client has disconnected. */
 export async function send(device: Device, response: ServerResponse, status: number, body: Buffer): Promise<void> {
   const { closesConnections, fragmentAnswers } = device.faults
   response.sendDate = false
@@ -61,7 +61,7 @@ export async function send(device: Device, response: ServerResponse, status: num
       await new Promise((resolve) => setImmediate(resolve))
     }
   }
-  // Only when it left is the device free for the next query.
+  // The device stays busy until the response has been written.
   await new Promise<void>((resolve) => {
     response.once('close', resolve)
     if (fragmentAnswers) response.end(resolve)

@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http'
 
-/** What ordinary HTTP clients add and this device's small server trips over. */
+/** Headers that ordinary HTTP clients send but that the device's embedded server cannot handle. */
 const ODD_HEADERS = ['accept-language', 'upgrade', 'expect', 'transfer-encoding', 'origin', 'referer', 'http2-settings']
 
-/** Why the device answers 400 to a request, or undefined where it is plain enough. */
+/** Returns the reason why the device would reject a request with 400, or undefined if it would accept it. */
 export function unusualHttp(request: IncomingMessage): string | undefined {
   if (request.method !== 'POST') return `method ${request.method}`
   for (const name of Object.keys(request.headers)) {
@@ -14,7 +14,7 @@ export function unusualHttp(request: IncomingMessage): string | undefined {
   return connection === 'keep-alive' || connection === 'close' ? undefined : `connection ${connection}`
 }
 
-/** The session of a request. `unclean`: a cookie that holds more than `TP_SESSIONID=...`. */
+/** Returns the session ID of a request, or `unclean` if the cookie contains more than `TP_SESSIONID=...`. */
 export function sessionCookie(request: IncomingMessage): { readonly id: string } | 'none' | 'unclean' {
   const { cookie } = request.headers
   if (cookie === undefined) return 'none'
@@ -22,7 +22,7 @@ export function sessionCookie(request: IncomingMessage): { readonly id: string }
   return id === undefined ? 'unclean' : { id }
 }
 
-/** The signed 32-bit number of `/app/request?seq=N`, or undefined. */
+/** Returns the signed 32-bit sequence number in `/app/request?seq=N`, or undefined if it is invalid. */
 export function sequenceOf(url: URL): number | undefined {
   const text = url.searchParams.get('seq') ?? ''
   const value = Number(text)

@@ -4,7 +4,7 @@ import { createCipheriv, createDecipheriv, createHash } from 'node:crypto'
 export type KlapVersion = 'klap-v1' | 'klap-v2'
 export type Credentials = { readonly username: string; readonly password: string }
 
-/** The device answers at all times to these, when no account was bound to it. */
+/** The default credentials, which a device accepts while it is not bound to an account. */
 export const SETUP_CREDENTIALS: Credentials = { username: 'kasa@tp-link.net', password: 'kasaSetup' }
 
 export const SIGNATURE_BYTES = 32
@@ -17,12 +17,12 @@ export function authHash(version: KlapVersion, { username, password }: Credentia
   return hash('sha256', hash('sha1', username), hash('sha1', password))
 }
 
-/** What the device answers to the client's seed, after its own seed. */
+/** Returns the hash that the device sends after its own seed in the first handshake. */
 export function deviceProof(version: KlapVersion, local: Buffer, remote: Buffer, auth: Buffer): Buffer {
   return version === 'klap-v1' ? hash('sha256', local, auth) : hash('sha256', local, remote, auth)
 }
 
-/** What the client must answer in its second handshake. */
+/** Returns the hash that the client must send in the second handshake. */
 export function clientProof(version: KlapVersion, local: Buffer, remote: Buffer, auth: Buffer): Buffer {
   return version === 'klap-v1' ? hash('sha256', remote, auth) : hash('sha256', remote, local, auth)
 }
@@ -49,14 +49,14 @@ export function nextSequence(sequence: number): number {
   return sequence === INT32_MAX ? INT32_MIN : sequence + 1
 }
 
-/** `signature(32) || ciphertext`. */
+/** Encrypts a message and returns a 32-byte signature followed by the ciphertext. */
 export function seal(keys: SessionKeys, sequence: number, plaintext: string): Buffer {
   const cipher = createCipheriv('aes-128-cbc', keys.key, fullIv(keys, sequence))
   const ciphertext = Buffer.concat([cipher.update(plaintext, 'utf8'), cipher.final()])
   return Buffer.concat([signature(keys, sequence, ciphertext), ciphertext])
 }
 
-/** The plaintext, or undefined where the signature or the padding is wrong. */
+/** Returns the plaintext, or undefined if the signature or the padding is invalid. */
 export function unseal(keys: SessionKeys, sequence: number, body: Buffer): string | undefined {
   const ciphertext = body.subarray(SIGNATURE_BYTES)
   if (ciphertext.length === 0 || ciphertext.length % 16 !== 0) return undefined

@@ -22,7 +22,7 @@ export async function handleKlap(
     case '/app/request':
       return open(device, sessions, request)
     case '/app':
-      // What firmware that has left AES answers to it.
+      // Firmware that no longer supports AES returns this error to an AES request.
       return json({ error_code: 1003 })
     default:
       return empty(404)

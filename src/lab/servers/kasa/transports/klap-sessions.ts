@@ -35,7 +35,7 @@ export type SessionRules = {
   readonly throttleMs: number
 }
 
-/** The sessions in the device's memory: few, and any of them may be gone at the next request. */
+/** The device's session table. It is small, so any session may have been evicted by the next request. */
 export class KlapSessions {
   readonly #realMs: () => number
   readonly #randomBytes: (count: number) => Buffer
@@ -55,7 +55,10 @@ export class KlapSessions {
     this.#sessions = this.#sessions.filter((session) => session.id !== id)
   }
 
-  /** The first handshake: the device's seed and its proof, and a cookie. Undefined for a seed that is none. */
+  /**
+   * Handles the first handshake. Returns a session ID and the device's seed and proof, or undefined if the client's
+   * seed has the wrong length.
+   */
   begin(local: Buffer, rules: SessionRules): { readonly id: string; readonly body: Buffer } | undefined {
     if (local.length !== SEED_BYTES) return undefined
     const now = this.#realMs()
@@ -71,7 +74,7 @@ export class KlapSessions {
     return { id, body: Buffer.concat([remote, deviceProof(rules.version, local, remote, auth)]) }
   }
 
-  /** The second handshake. A wrong proof ends what the first one began. */
+  /** Handles the second handshake. A wrong proof drops the session. */
   confirm(id: string, proof: Buffer): boolean {
     const session = this.#find(id, Number.POSITIVE_INFINITY)
     if (session === undefined) return false
@@ -83,7 +86,9 @@ export class KlapSessions {
     return true
   }
 
-  /** A request: the very next sequence number and a right signature, or the session is gone. */
+  /**
+   * Decrypts a request. The session is dropped unless the request has the next sequence number and a valid signature.
+   */
   open(id: string, sequence: number, body: Buffer, timeoutSeconds: number): Opened {
     const session = this.#find(id, timeoutSeconds * 1000)
     if (session === undefined) return { ok: false, detail: 'no such session' }

@@ -13,7 +13,10 @@ type Session = { readonly stok: string; readonly key: Buffer; readonly nonce: Bu
 
 const decoded = (value: unknown) => Buffer.from(String(value), 'base64')
 
-/** TPAP as owners report it in python-kasa's pull request 1592. One session at a time; a lockout does not end here. */
+/**
+ * Implements TPAP as owners describe it in python-kasa's pull request 1592. It has one session at a time, and its
+ * lockout never expires.
+ */
 export class TpapServer {
   failedLogins = 0
   readonly #device: Device

@@ -1,6 +1,9 @@
 import { createHash, createHmac, ECDH, hkdfSync } from 'node:crypto'
 
-/* The device's side of SPAKE2+ (RFC 9383) on P-256, in plain projective arithmetic: the lab guards no secrets. */
+/*
+ * This file implements the device's side of SPAKE2+ (RFC 9383) on P-256. Plain projective arithmetic is enough, because
+ * the lab has no secrets to protect.
+ */
 
 type Point = readonly [x: bigint, y: bigint, z: bigint]
 
@@ -12,14 +15,14 @@ const N = decode('03d8bbd6c639c62937b04d997f38c3770719c629d7014d49a24b4f98baa129
 
 export type Verifier = {
   readonly share: Buffer
-  /** Undefined where the client does not know the password. */
+  /** Completes the exchange. Returns undefined if the client does not know the password. */
   finish(
     clientShare: Buffer,
     clientConfirm: Buffer,
   ): { readonly confirm: Buffer; readonly sharedKey: Buffer } | undefined
 }
 
-/** `stretched`: the 80 bytes that PBKDF2 has made of the passcode. */
+/** Starts an exchange. `stretched` holds the 80 bytes that PBKDF2 derived from the passcode. */
 export function startVerifier(context: Buffer, stretched: Buffer, random: Buffer): Verifier {
   const reduce = (bytes: Buffer) => BigInt(`0x${bytes.toString('hex')}`) % ORDER
   const w0 = reduce(stretched.subarray(0, 40))
@@ -56,7 +59,7 @@ export function startVerifier(context: Buffer, stretched: Buffer, random: Buffer
   }
 }
 
-/** Whole bytes, and a sign byte only where it makes their number even. */
+/** Encodes a number in as few bytes as possible. A sign byte is added only if it makes the length even. */
 function shortest(value: bigint): Buffer {
   const digits = value.toString(16)
   const hex = digits.length % 2 === 0 ? digits : `0${digits}`
@@ -77,7 +80,7 @@ function encode([x, y, z]: Point): Buffer {
   return Buffer.from(`04${hex(x)}${hex(y)}`, 'hex')
 }
 
-/** The line through both points, or the tangent, has the slope rise / run. */
+/** Adds two points. `rise / run` is the slope of the line through them, or of the tangent if they are equal. */
 function plus([x1, y1, z1]: Point, [x2, y2, z2]: Point): Point {
   const [a, b, c, z] = [(x1 * z2) % P, (x2 * z1) % P, (y1 * z2) % P, (z1 * z2) % P]
   const rise = (a === b ? 3n * (x1 * x1 - z1 * z1) : y2 * z1 - c) % P

@@ -5,12 +5,12 @@ import { sessionCookie, unusualHttp } from './http-manners.ts'
 
 const MAX_BODY_BYTES = 16_384
 
-/** `cookie` is the id of the session, or empty. */
+/** A request to the device. `cookie` is the session ID, or an empty string if there is none. */
 export type WebRequest = { readonly url: URL; readonly body: Buffer; readonly cookie: string; readonly port: number }
 
 type Plain = { readonly status: number; readonly body: Buffer; readonly setCookie?: string }
 
-/** A transport answers a request by itself, or has decrypted it for the device. */
+/** Either a response from the transport itself, or a decrypted request for the device to execute. */
 export type Handled = Plain | { readonly text: string; seal(answer: string): Buffer; endSession(): void }
 
 export const empty = (status: number): Plain => ({ status, body: Buffer.alloc(0) })
@@ -18,13 +18,13 @@ export const json = (value: object): Plain => ({ status: 200, body: Buffer.from(
 
 type WebContext = {
   readonly device: Device
-  /** Whether the network lets anything out now. */
+  /** Reports whether the simulated network currently lets the device respond. */
   readonly answers: () => boolean
   readonly transport: () => string
   readonly handle: (request: WebRequest) => Handled | Promise<Handled>
 }
 
-/** The device's HTTP server; connections are handed to it by `emit('connection', socket)`. */
+/** Creates the device's HTTP server. It does not listen; pass connections to it with `emit('connection', socket)`. */
 export function createWebServer(context: WebContext): Server {
   const server = createServer({ requestTimeout: 0, headersTimeout: 0 })
   server.keepAliveTimeout = 0
@@ -50,7 +50,7 @@ async function exchange(context: WebContext, request: IncomingMessage, response:
     request.socket.resetAndDestroy()
     return
   }
-  // A client that gives up frees the device, as does the end of the answer.
+  // The device is unlocked when the client disconnects or the response is complete.
   request.socket.once('close', leave)
   try {
     const body = await readBody(request)

@@ -1,6 +1,6 @@
 import type { Garbage } from '../faults.ts'
 
-/** Correctly encrypted nonsense. */
+/** Returns an invalid payload, which the transport then encrypts correctly. */
 export function wireGarbage(garbage: Extract<Garbage, 'not-json' | 'not-an-object'>): string {
   return garbage === 'not-json' ? '{"system":{"get_sysinfo":' : '"ok"'
 }

@@ -1,6 +1,6 @@
 const FIRST_KEY = 171
 
-/** The legacy cipher: each byte is XORed with the ciphertext byte before it, the first one with 171. */
+/** Encrypts with the legacy cipher, which XORs each byte with the previous ciphertext byte, starting with 171. */
 export function xorSeal(plaintext: string): Buffer {
   const bytes = Buffer.from(plaintext, 'utf8')
   let key = FIRST_KEY
@@ -21,7 +21,7 @@ export function xorUnseal(ciphertext: Buffer): string {
   return bytes.toString('utf8')
 }
 
-/** Over TCP each message has its length before it, as a big-endian 32-bit number; over UDP it has not. */
+/** Encrypts a message and prefixes its length as a big-endian 32-bit number. TCP uses this prefix; UDP does not. */
 export function xorFrame(plaintext: string): Buffer {
   const body = xorSeal(plaintext)
   const frame = Buffer.alloc(4 + body.length)

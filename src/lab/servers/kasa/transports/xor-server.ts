@@ -6,7 +6,7 @@ import { xorFrame, xorUnseal } from './xor-cipher.ts'
 const MAX_FRAME_BYTES = 16_384
 const PIECE_BYTES = 5
 
-/** Serves one connection of the legacy protocol: framed requests, however they are cut into pieces. */
+/** Serves one connection of the legacy protocol, reassembling requests that arrive in fragments. */
 export function serveXor(device: Device, socket: Socket, answers: () => boolean): void {
   let pending = Buffer.alloc(0)
   let working = false
