@@ -1,13 +1,14 @@
-# An example for /etc/proxmox-watchdog/config.yaml. `proxmox-watchdog init ADDRESS-OF-THE-STRIP` writes one with the
-# outlets of yours. All keys: /usr/share/doc/proxmox-watchdog/docs/configuration.md
+# This is an example of /etc/proxmox-watchdog/config.yaml. To generate one that lists your outlets, run
+# `proxmox-watchdog init ADDRESS-OF-THE-STRIP`.
+# All keys are described in /usr/share/doc/proxmox-watchdog/docs/configuration.md.
 
-# Nothing is switched: it reports each power cycle that it would have made. `act` once you trust it.
+# In dry-run mode the watchdog only reports the power cycles that it would run. Change this to `act` once you trust it.
 mode: dry-run
 
-# Reachable from this machine only; use 0.0.0.0 if Prometheus runs elsewhere.
+# The HTTP server is reachable only from this machine. Use 0.0.0.0 if Prometheus runs elsewhere.
 http: { listen: 127.0.0.1 }
 
-# Something that always answers: it shows that the watchdog's own network works.
+# A reference is a device that is always up. The watchdog probes it to verify that its own network works.
 references:
   - { name: gateway, address: 192.168.1.1 }
 
@@ -16,7 +17,7 @@ powerDevices:
     driver: kasa
     address: 192.168.1.205
     username: me@example.com
-    # In /etc/proxmox-watchdog/environment, which only root reads: KASA_PASSWORD='...'
+    # Set KASA_PASSWORD='...' in /etc/proxmox-watchdog/environment, which only root can read.
     password: { env: KASA_PASSWORD }
 
 hosts:

@@ -1,4 +1,4 @@
-# The dashboards for a Grafana in Kubernetes whose sidecar looks for this label, as in the chart kube-prometheus-stack:
+# Installs the dashboards for a Grafana sidecar that watches the label below, as in the kube-prometheus-stack chart:
 #   kubectl apply -n monitoring -k deploy/grafana
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

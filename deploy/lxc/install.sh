@@ -1,9 +1,9 @@
 #!/bin/bash
-# Puts proxmox-watchdog into a small container of its own. Read it, then run it as root on a Proxmox VE node, 7.4 to 9.
-# It makes one unprivileged container and installs one Debian package in it. The node itself stays as it is.
+# Installs proxmox-watchdog in a small container. Review this script, then run it as root on a Proxmox VE 7.4 to 9 node.
+# It creates one unprivileged container and installs one Debian package in it. The node itself is not modified.
 set -u -o pipefail
 
-# Where the package comes from when no file is given: the https address of a .deb, with its SHA256SUMS beside it.
+# The HTTPS URL of the .deb to use if no file is given. SHA256SUMS must be in the same directory.
 PACKAGE_URL=''
 
 usage() {
@@ -40,7 +40,7 @@ die() {
   exit 1
 }
 
-# --- What is wanted ---
+# --- Parse the options ---
 
 package='' carrier='' id='' name='' storage='' bridge='' vlan='' address='' gateway='' memory='' disk='' yes='' dry_run=''
 while (($# > 0)); do
@@ -58,7 +58,7 @@ while (($# > 0)); do
   esac
 done
 
-# Whatever changes something goes through here.
+# Runs a command, or only prints it with --dry-run. Every command that changes something must use this.
 run() {
   if [[ $dry_run ]]; then
     echo "+$(printf ' %q' "$@" | sed 's/\\,/,/g')"
@@ -67,8 +67,8 @@ run() {
   fi
 }
 
-# Sets the variable $1: to what its option gave, else to the answer to $2, else to $3. The function $4 says what is
-# wrong with a value, or nothing.
+# Sets the variable named $1 from its option, or else by prompting with $2 and the default $3. The function $4 validates
+# the value and prints an error message if it is invalid.
 ask() {
   local -n value=$1
   local given=$value wrong
@@ -89,13 +89,13 @@ confirm() {
   [[ ${answer:-y} == [Yy]* ]] || die 'Nothing was changed.'
 }
 
-# Proxmox's API answers with a list of flat objects: one a line, and a field of each.
+# The Proxmox API returns a list of flat objects. `api` prints one per line, and `field` extracts a field from each.
 api() { pvesh get "$@" --output-format json | sed 's/},{/}\n{/g'; }
 field() { sed -n "s/.*\"$1\":\"\{0,1\}\([^\",}]*\).*/\1/p"; }
-# Whether $1 is one of the lines of $2.
+# Succeeds if $1 is one of the lines of $2.
 among() { [[ $'\n'$2$'\n' == *$'\n'"$1"$'\n'* ]]; }
 
-# --- Can it be done here? ---
+# --- Check the prerequisites ---
 
 command -v pveversion >/dev/null ||
   die 'This is not a Proxmox VE node. Run it on the node that is to carry the container.'
@@ -109,7 +109,7 @@ nodes=$(api /nodes | field node | sort) ||
   die 'Proxmox does not say which nodes there are. Look at:
   systemctl status pve-cluster'
 
-# --- The package ---
+# --- Find and verify the package ---
 
 scratch=$(mktemp -d) || die 'No temporary folder can be made.'
 trap 'rm -rf "$scratch"' EXIT
@@ -138,14 +138,14 @@ read -r is version made_for < <(dpkg-deb --show --showformat '${Package} ${Versi
 [[ ${is:-} == proxmox-watchdog ]] || die "$package is not a package of proxmox-watchdog."
 [[ $made_for == "$arch" ]] || die "$package is for $made_for, and this node is $arch. Take the package for $arch."
 
-# In the container: with a locale that each Debian has, and nobody to answer questions of apt.
+# Runs a command in the container, non-interactively and with a locale that every Debian system has.
 inside() { run pct exec "$id" -- env LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive "$@" </dev/null; }
 
 install_package() {
   run pct push "$id" "$package" /var/tmp/proxmox-watchdog.deb --perms 644
-  # What an earlier run left half done would be in apt's way.
+  # Finish any interrupted installation first, because it would block apt.
   inside dpkg --configure -a --force-confold
-  # Without a mirror the package is installed all the same; only fping is missing then.
+  # If no mirror is reachable, the package is still installed, but without fping.
   inside apt-get update -q
   inside apt-get install -q -y --reinstall -o Dpkg::Options::=--force-confold /var/tmp/proxmox-watchdog.deb || return
   inside rm /var/tmp/proxmox-watchdog.deb
@@ -154,9 +154,9 @@ install_package() {
   pct exec $id -- apt-get install fping"
 }
 
-# --- Is there a container already? Then it is upgraded. ---
+# --- Upgrade the container if it already exists ---
 
-# Ours have a tag, or at least the name.
+# An existing container is recognised by its tag or by its name.
 found=$(api /cluster/resources --type vm | grep '"type":"lxc"' |
   grep -E '"tags":"([^"]*;)?proxmox-watchdog[;"]|"name":"proxmox-watchdog"')
 [[ ! $id ]] || found=$(grep -E "\"vmid\":$id\b" <<<"$found")
@@ -178,7 +178,7 @@ if [[ $found ]]; then
   exit
 fi
 
-# --- Which node is to carry it? ---
+# --- Choose the node ---
 
 cat <<'END'
 A watchdog in a container cannot cut the power of the node that carries it, and
@@ -191,7 +191,7 @@ ask carrier "Node to carry it (${nodes//$'\n'/, })" "$node" wrong_node
 [[ $carrier == "$node" ]] ||
   die "This is $node, and a container can only be made on the node where this runs. Copy this script and the package to $carrier and run it there."
 
-# --- What kind of container? ---
+# --- Choose the container's settings ---
 
 wrong_id() {
   if [[ ! $1 =~ ^[1-9][0-9]{2,8}$ ]]; then
@@ -207,7 +207,7 @@ wrong_name() {
 }
 ask name 'Host name' proxmox-watchdog wrong_name
 
-# Those that live on the network or the cluster come last: the watchdog would stand still with them.
+# Network and cluster storage is listed last, because the watchdog would hang whenever that storage does.
 storages=$(pvesm status --content rootdir --enabled 1 | awk 'NR > 1 && $3 == "active" {
   print ($2 ~ /^(nfs|cifs|glusterfs|rbd|cephfs)$/), $1 }' | sort | cut -d ' ' -f 2)
 [[ $storages ]] || die "No storage of $node holds containers. Allow it for one: Datacenter, Storage, Edit, Content, Container."
@@ -223,7 +223,7 @@ wrong_bridge() { among "$1" "$bridges" || echo "$node has no bridge $1, only ${b
 among "${bridge_there:-}" "$bridges" || bridge_there=${bridges%%$'\n'*}
 ask bridge "Bridge (${bridges//$'\n'/, })" "$bridge_there" wrong_bridge
 
-# Sets `number` to what the IPv4 address $1 stands for, or fails where it is not one.
+# Sets `number` to the numeric value of the IPv4 address $1, or fails if the address is invalid.
 read_ip() {
   local octet='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
   [[ $1 =~ ^$octet\.$octet\.$octet\.$octet$ ]] || return
@@ -276,9 +276,9 @@ disk=${disk:-4}
 say "Container $id ($name) on $node: $disk GiB on $storage, $memory MiB, $address on $bridge, proxmox-watchdog $version."
 confirm
 
-# --- A template of Debian: one that is there, else the newest that Proxmox offers ---
+# --- Use an existing Debian template, or download the newest one ---
 
-# Proxmox 7 refuses Debian 13, and so do the first versions of 8.
+# Proxmox VE 7 and early versions of 8 do not support Debian 13.
 [[ $(pveversion) == pve-manager/[78].* ]] && releases=12 || releases='12|13'
 file="debian-($releases)-standard_[^ ]+_$arch\.[^ ]+"
 stores=$(pvesm status --content vztmpl --enabled 1 | awk 'NR > 1 && $3 == "active" { print $1 }')
@@ -293,12 +293,12 @@ if [[ ! $template ]]; then
   [[ $offered || $dry_run ]] || die "Proxmox offers no template of Debian. Can $node reach download.proxmox.com? See /var/log/pveam.log."
   store=${stores%%$'\n'*}
   run pveam download "$store" "${offered:=debian-12-standard}"
-  # It exits with 0 even where the download failed: so check.
+  # pveam exits with 0 even if the download failed, so check that the template exists.
   [[ $dry_run ]] && template=$store:vztmpl/$offered || template=$(find_template)
   [[ $template ]] || die "The template $offered was not downloaded, for the reason above."
 fi
 
-# --- The container. From here on, whatever goes wrong removes it again. ---
+# --- Create the container, and remove it again if a later step fails ---
 
 undo() {
   local code=$?
@@ -313,12 +313,12 @@ undo() {
   exit "$code"
 }
 unfinished='' interrupted=''
-# Interrupted, pct create cleans up behind itself. Only what it has made whole is ours to remove.
+# pct create cleans up after itself if it is interrupted, so this script removes only a fully created container.
 trap 'interrupted=1' INT TERM HUP
 
-# nesting: systemd isolates services by mounts of their own, which AppArmor forbids in a container without it.
-# Ping needs nothing: a container is master of its own network, raw sockets included.
-# It starts first with its node, and stops last.
+# Nesting is enabled because systemd isolates services with private mounts, which AppArmor otherwise forbids. Ping needs
+# no extra permission, because a container may open raw sockets in its own network namespace. With order=1, the
+# container starts first when its node boots, and stops last.
 run pct create "$id" "$template" --unprivileged 1 --features nesting=1 --arch "$arch" --hostname "$name" \
   --rootfs "$storage:$disk" --memory "$memory" --timezone host --onboot 1 --startup order=1 --tags proxmox-watchdog \
   --net0 "name=eth0,bridge=$bridge,ip=$address${gateway:+,gw=$gateway}${vlan:+,tag=$vlan}" ||
@@ -341,7 +341,7 @@ install_package || die "The package was not installed, for the reason above."
 unfinished=''
 [[ ! $dry_run ]] || exit 0
 
-# --- What comes next ---
+# --- Print the next steps ---
 
 cat <<END
 

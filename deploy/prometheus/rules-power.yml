@@ -1,7 +1,8 @@
-# Alert rules about UPSes and power failures, on what the watchdog exports in /metrics. Those on network_ups_tools_ also
-# work on nut_exporter itself, but for UpsAlarm, whose flag it does not know.
+# Alert rules for UPSes and power failures, based on the watchdog's /metrics. The rules on network_ups_tools_* also work
+# with nut_exporter, except UpsAlarm, because nut_exporter does not export that flag.
 #
-# The watchdog raises the same alerts by itself. If you get both, turn one of them off: `alerts.disable`, or this file.
+# The watchdog raises the same alerts itself. To avoid duplicates, either list them in `alerts.disable` or omit this
+# file.
 groups:
   - name: proxmox-power
     rules:

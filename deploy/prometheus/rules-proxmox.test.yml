@@ -180,7 +180,7 @@ tests:
         values: '1x24'
       - series: 'proxmox_watchdog_cluster_guest_backed_up{cluster="home",guest="qemu/101"}'
         values: '0x24'
-      # No job covers it: its last backup was made by hand, and grows old.
+      # No backup job covers this guest, so its manual backup is allowed to age.
       - series: 'proxmox_watchdog_cluster_backup_age_seconds{cluster="home",guest="qemu/101"}'
         values: '900000x24'
       - series: 'proxmox_watchdog_cluster_replication_failures{cluster="home",exported_job="100-0"}'
@@ -191,7 +191,7 @@ tests:
         values: '90000x24'
       - series: 'proxmox_watchdog_cluster_replication_on_hold{cluster="home",exported_job="100-0"}'
         values: '0x24'
-      # One of its nodes is in maintenance.
+      # One of this job's nodes is in maintenance.
       - series: 'proxmox_watchdog_cluster_replication_failures{cluster="home",exported_job="102-0"}'
         values: '9x24'
       - series: 'proxmox_watchdog_cluster_replication_age_seconds{cluster="home",exported_job="102-0"}'
@@ -382,21 +382,21 @@ tests:
   - name: a guest that is meant to run is reported, whoever keeps it, and whoever is silenced is not
     interval: 1m
     input_series:
-      # By onboot.
+      # This guest should run because onboot is set.
       - series: 'pve_up{instance="home",id="qemu/100"}'
         values: '0x10'
       - series: 'pve_onboot_status{instance="home",id="qemu/100",node="pve1",type="qemu"}'
         values: '1x10'
       - series: 'pve_guest_info{instance="home",id="qemu/100",node="pve1",name="web",type="qemu",template="0",tags="no-alerts;prod"}'
         values: '1x10'
-      # By HA, though not by onboot.
+      # This guest should run because HA requests it, although onboot is not set.
       - series: 'pve_up{instance="home",id="lxc/101"}'
         values: '0x10'
       - series: 'pve_ha_state{instance="home",id="lxc/101",state="started"}'
         values: '1x10'
       - series: 'pve_guest_info{instance="home",id="lxc/101",node="pve1",name="db",type="lxc",template="0",tags=""}'
         values: '1x10'
-      # Stopped in HA on purpose.
+      # This guest was deliberately stopped in HA.
       - series: 'pve_up{instance="home",id="qemu/102"}'
         values: '0x10'
       - series: 'pve_onboot_status{instance="home",id="qemu/102",node="pve1",type="qemu"}'
@@ -405,14 +405,14 @@ tests:
         values: '1x10'
       - series: 'pve_guest_info{instance="home",id="qemu/102",node="pve1",name="c",type="qemu",template="0",tags=""}'
         values: '1x10'
-      # Silenced.
+      # This guest is silenced by a tag.
       - series: 'pve_up{instance="home",id="qemu/103"}'
         values: '0x10'
       - series: 'pve_onboot_status{instance="home",id="qemu/103",node="pve1",type="qemu"}'
         values: '1x10'
       - series: 'pve_guest_info{instance="home",id="qemu/103",node="pve1",name="d",type="qemu",template="0",tags="a;maintenance;z"}'
         values: '1x10'
-      # Being backed up.
+      # This guest is being backed up.
       - series: 'pve_up{instance="home",id="qemu/104"}'
         values: '0x10'
       - series: 'pve_onboot_status{instance="home",id="qemu/104",node="pve1",type="qemu"}'
@@ -421,7 +421,7 @@ tests:
         values: '1x10'
       - series: 'pve_guest_info{instance="home",id="qemu/104",node="pve1",name="e",type="qemu",template="0",tags=""}'
         values: '1x10'
-      # On a node that is away.
+      # This guest is on an offline node.
       - series: 'pve_up{instance="home",id="qemu/105"}'
         values: '0x10'
       - series: 'pve_up{instance="home",id="node/pve2"}'
@@ -432,7 +432,7 @@ tests:
         values: '1x10'
       - series: 'pve_guest_info{instance="home",id="qemu/105",node="pve2",name="f",type="qemu",template="0",tags=""}'
         values: '1x10'
-      # A template, and one that need not run.
+      # One guest is a template, and the other is not expected to run.
       - series: 'pve_up{instance="home",id="qemu/106"}'
         values: '0x10'
       - series: 'pve_onboot_status{instance="home",id="qemu/106",node="pve1",type="qemu"}'

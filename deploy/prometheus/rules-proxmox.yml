@@ -1,13 +1,13 @@
-# Alert rules about Proxmox clusters, on what the watchdog exports about them. docs/prometheus-setup.md has the scrape jobs:
-# /metrics for the first group, /pve for the second, which also works on prometheus-pve-exporter itself.
+# Alert rules for Proxmox clusters. The first group uses the watchdog's /metrics. The second uses /pve, and also works
+# with prometheus-pve-exporter. See docs/prometheus-setup.md for the scrape jobs.
 #
-# The watchdog raises the same alerts by itself, and a few more that no metric shows (a countdown to a fence, the cause of
-# a reboot, guests that a boot did not start). If you get both, turn one of them off: `alerts.disable`, or this file.
+# The watchdog raises the same alerts itself, and can add details that no metric has, such as the cause of a reboot. To
+# avoid duplicates, either list them in `alerts.disable` or omit this file.
 groups:
   - name: proxmox-cluster
     rules:
       - alert: PveNodeOffline
-        # Not when it is intended: maintenance, or an OFF on request.
+        # This does not fire for a node that is in maintenance or was turned off on request.
         expr: |
           proxmox_watchdog_cluster_node_online == 0
             unless on (instance, cluster, node)
@@ -34,7 +34,7 @@ groups:
           runbook_url: docs/runbook.md#pvequorumlost
 
       - alert: PveMarginZero
-        # A node alone has nothing to lose but itself, and two without a third vote never have more.
+        # Single nodes and two-node clusters without a third vote are excluded, because they never have a margin.
         expr: |
           proxmox_watchdog_cluster_quorum_margin == 0
             and on (instance, cluster) proxmox_watchdog_cluster_quorate == 1
@@ -86,7 +86,7 @@ groups:
           runbook_url: docs/runbook.md#pveviewsdisagree
 
       - alert: PveViewStale
-        # Of a node that is known to be away there is nothing to hear.
+        # A node that is known to be offline is not expected to report.
         expr: |
           proxmox_watchdog_cluster_view_age_seconds > 180
             unless on (instance, cluster, node) proxmox_watchdog_cluster_node_online == 0
@@ -123,7 +123,7 @@ groups:
           runbook_url: docs/runbook.md#pvestorageinactive
 
       - alert: PveBackupFailed
-        # How old the last good one is. Where backups are made less often than daily this is the number to change.
+        # This checks the age of the last successful backup. Raise the threshold if backups run less often than daily.
         expr: |
           proxmox_watchdog_cluster_backup_age_seconds > 2 * 86400
             and on (instance, cluster, guest) proxmox_watchdog_cluster_guest_backed_up == 1
@@ -148,8 +148,8 @@ groups:
           runbook_url: docs/runbook.md#pveguestnotbackedup
 
       - alert: PveReplicationFailed
-        # The replication job is in exported_job: job is the name of the scrape job. Not while one of its nodes is in
-        # maintenance.
+        # The replication job is in `exported_job`, because `job` is the scrape job. This does not fire while one of the
+        # job's nodes is in maintenance.
         expr: |
           proxmox_watchdog_cluster_replication_failures > 0
             unless on (instance, cluster, exported_job) proxmox_watchdog_cluster_replication_on_hold == 1
@@ -163,7 +163,7 @@ groups:
           runbook_url: docs/runbook.md#pvereplicationfailed
 
       - alert: PveReplicationStale
-        # The watchdog itself goes by the interval of each job; here it is a day and three hours for all of them.
+        # The watchdog uses each job's own interval, but this rule uses 27 hours for all jobs.
         expr: |
           proxmox_watchdog_cluster_replication_age_seconds > 97200
             unless on (instance, cluster, exported_job) proxmox_watchdog_cluster_replication_on_hold == 1
@@ -220,7 +220,7 @@ groups:
           runbook_url: docs/runbook.md#pveupdatespending
 
       - alert: PveTimeSkew
-        # Against the middle of the cluster: where all are off alike it is the clock of the watchdog.
+        # Nodes are compared with the cluster's median, because an offset that all of them share is the watchdog's own.
         expr: |
           abs(
             proxmox_watchdog_cluster_time_skew_seconds
@@ -237,7 +237,7 @@ groups:
           runbook_url: docs/runbook.md#pvetimeskew
 
       - alert: PveCertificateExpiring
-        # Proxmox renews its own when less than two weeks are left.
+        # Proxmox renews its own certificates when less than two weeks are left.
         expr: proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds - time() < 12 * 86400
         for: 1h
         labels:
@@ -303,8 +303,8 @@ groups:
   - name: proxmox-guests
     rules:
       - alert: PveGuestDown
-        # Meant to run by HA, or else by onboot; silenced by tags. A node that is away is reported by itself, and what works
-        # on a guest locks it.
+        # A guest should be running if HA requests it or, without HA, if onboot is set. Guests are excluded if a tag
+        # silences them, if a task has locked them, or if their node is offline, which has its own alert.
         expr: |
           (
             pve_up{id=~"(qemu|lxc)/.+"} == 0
@@ -330,7 +330,7 @@ groups:
           runbook_url: docs/runbook.md#pveguestdown
 
       - alert: PveGuestMaintenanceTagStale
-        # Without the node: it may move meanwhile.
+        # The node label is dropped, because the guest may migrate in the meantime.
         expr: max by (job, instance, id, name) (pve_guest_info{template!="1", tags=~"(.*;)?maintenance(;.*)?"}) == 1
         for: 1d
         labels:

@@ -5,13 +5,13 @@
 #       static_configs:
 #         - targets: ['127.0.0.1:8000']
 #
-# `promtool check rules` and `promtool test rules rules.test.yml` are part of the tests of the project. The paths in
-# `runbook_url` are within the project; put the address of your copy of it before them.
+# The project's tests run `promtool check rules` and `promtool test rules rules.test.yml`. The paths in `runbook_url`
+# are relative to the repository, so prefix them with the URL of your copy.
 groups:
   - name: proxmox-watchdog
     rules:
       - alert: ProxmoxHostDown
-        # Not when it is intended: maintenance, or an OFF on request.
+        # This does not fire for a host that is in maintenance or was turned off on request.
         expr: |
           proxmox_watchdog_host_up == 0
             unless on (instance, host, cluster) proxmox_watchdog_host_hands_off == 1
@@ -26,7 +26,7 @@ groups:
           runbook_url: docs/runbook.md#proxmoxhostdown
 
       - alert: ProxmoxMaxPowerCycles
-        # The limit is also reached when the last of the allowed cycles is over and the host is still not up.
+        # This also fires if the last allowed power cycle has finished and the host is still down.
         expr: |
           proxmox_watchdog_host_lockout == 1
             or (
@@ -57,7 +57,7 @@ groups:
           runbook_url: docs/runbook.md#proxmoxwatchdogdown
 
       - alert: KasaOutletHighPower
-        # Each outlet has its own limit, 150 W where nothing else is configured.
+        # Each outlet has its own limit, which is 150 W by default.
         expr: proxmox_watchdog_outlet_power_watts > proxmox_watchdog_outlet_power_limit_watts
         for: 5m
         labels:
@@ -119,7 +119,7 @@ groups:
           runbook_url: docs/runbook.md#watchdogheartbeatmissing
 
       - alert: WatchdogInboxStuck
-        # Under load there is always something in it; for ten minutes without a single empty moment there is not.
+        # The inbox is often non-empty under load, but it should be empty at least once in ten minutes.
         expr: min_over_time(proxmox_watchdog_alert_inbox_size[5m]) > 0
         for: 5m
         labels:

@@ -1,5 +1,5 @@
 ---
-# Your settings, on top of the watchdog's inventory: copy this to /etc/proxmox-watchdog/patching.yml.
+# These settings are merged into the watchdog's inventory. Copy this file to /etc/proxmox-watchdog/patching.yml.
 # All variables are in roles/patch_guest/defaults/main.yml.
 lxc_containers:
   vars:

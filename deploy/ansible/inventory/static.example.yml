@@ -1,6 +1,6 @@
 ---
-# A list kept by hand, in place of the watchdog's: ANSIBLE_INVENTORY=/path/to/hosts.yml patch-guests
-# Guests are patched in this order. proxmox_vmid says which guest gets the snapshot.
+# To use a static inventory instead of the watchdog's, run: ANSIBLE_INVENTORY=/path/to/hosts.yml patch-guests
+# Guests are patched in this order. proxmox_vmid identifies the guest to snapshot.
 lxc_containers:
   hosts:
     dns1:

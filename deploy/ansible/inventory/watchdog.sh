@@ -1,3 +1,4 @@
 #!/bin/sh
-# The guests that the running watchdog sees. PROXMOX_WATCHDOG_CONFIG names a configuration in an unusual place.
+# Lists the guests known to the running watchdog. Set PROXMOX_WATCHDOG_CONFIG if its configuration is not in the default
+# location.
 exec proxmox-watchdog inventory "$@"

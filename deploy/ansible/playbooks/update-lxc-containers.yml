@@ -1,7 +1,7 @@
 ---
 - name: Update LXC containers
   hosts: lxc_containers
-  # One at a time; the first guest that fails ends the run.
+  # Guests are patched one at a time, and the first failure stops the run.
   serial: 1
   gather_facts: false
   become: true

@@ -1,4 +1,4 @@
-"""Calls the watchdog on its control socket, for both plugins. The routes are in docs/openapi.yaml."""
+"""A client for the watchdog's control socket, shared by both plugins. The routes are in docs/openapi.yaml."""
 
 import http.client
 import json
@@ -8,7 +8,7 @@ DEFAULT_SOCKET = "/var/lib/proxmox-watchdog/control.sock"
 
 
 def post(socket_path, route, body, timeout_seconds):
-    """Returns the answer, which has `ok` and `sentence` also where the call failed."""
+    """Returns the response, which contains `ok` and `sentence` even if the request failed."""
     path = str(socket_path or DEFAULT_SOCKET)
     connection = http.client.HTTPConnection("localhost")
     try:

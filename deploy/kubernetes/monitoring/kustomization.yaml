@@ -1,4 +1,4 @@
-# For the Prometheus operator: scrapes the watchdog and the relays, and brings the alert rules.
+# Configures the Prometheus operator to scrape the watchdog and the relays, and installs the alert rules.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: proxmox-watchdog

@@ -3,7 +3,7 @@ kind: ServiceMonitor
 metadata:
   name: proxmox-watchdog
 spec:
-  # The rules look for the job proxmox-watchdog.
+  # The alert rules expect the job name proxmox-watchdog.
   jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:

@@ -1,4 +1,4 @@
-# Two relays for the alerts of Alertmanager, Proxmox and others: docs/kubernetes.md.
+# Deploys two relays that forward alerts from Alertmanager, Proxmox and other sources. See docs/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: proxmox-watchdog

@@ -4,9 +4,9 @@ metadata:
   name: proxmox-watchdog-relay
 type: Opaque
 stringData:
-  # What callers such as Alertmanager show: `openssl rand -hex 32`.
+  # The token that senders such as Alertmanager must present. Generate it with `openssl rand -hex 32`.
   HOOKS_TOKEN: REPLACE-ME
-  # What the relays show each other: another one.
+  # A different token, which the relays use to authenticate to each other.
   RELAY_TOKEN: REPLACE-ME
-  # Where people are reached, such as ntfy://ntfy.sh/TOPIC or discord://TOKEN@ID.
+  # The destination for notifications, such as ntfy://ntfy.sh/TOPIC or discord://TOKEN@ID.
   CHANNEL_URL: REPLACE-ME

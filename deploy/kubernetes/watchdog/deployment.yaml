@@ -5,7 +5,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proxmox-watchdog
 spec:
-  # More only with `pair:` (overlays/watchdog-pair): else each would cut power by itself.
+  # More replicas require `pair:` (overlays/watchdog-pair). Otherwise each of them would cut power independently.
   replicas: 1
   strategy:
     type: Recreate
@@ -17,15 +17,16 @@ spec:
       labels:
         app.kubernetes.io/name: proxmox-watchdog
     spec:
-      # It has to reach hosts and strip when the network of the cluster is gone, and its DNS with it.
+      # The watchdog must reach the hosts and the power strip even if the cluster's network and DNS are down.
       hostNetwork: true
       dnsPolicy: Default
       priorityClassName: system-cluster-critical
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # What it turned off it turns on before it ends.
+      # The watchdog needs time to turn on any outlets that it has turned off.
       terminationGracePeriodSeconds: 180
-      # Its node may be a guest of the host that died: then it comes up elsewhere at once, not after five minutes.
+      # The pod's node may be a guest of the failed host, so the pod is rescheduled quickly instead of after five
+      # minutes.
       tolerations:
         - key: node.kubernetes.io/unreachable
           operator: Exists
@@ -44,7 +45,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: watchdog
-          # `images:` of your own folder says where it is, and from which commit.
+          # Set the registry and the commit tag under `images:` in your own kustomization.
           image: proxmox-watchdog:000000000000
           envFrom:
             - configMapRef:
@@ -60,7 +61,7 @@ spec:
               port: metrics
             periodSeconds: 10
             timeoutSeconds: 5
-          # By its own socket: a port that another program of the node has is no reason to restart it.
+          # This probe uses the control socket, so that a port conflict on the node does not cause restarts.
           livenessProbe:
             exec:
               command: [proxmox-watchdog, health, --answers]
@@ -76,7 +77,8 @@ spec:
               memory: 384Mi
           securityContext:
             readOnlyRootFilesystem: true
-            # fping gets its right to send echoes from its file; nothing else can get any.
+            # fping needs its file capability to send ICMP echo requests. NET_RAW is the only capability that can be
+            # gained.
             allowPrivilegeEscalation: true
             capabilities:
               drop: [ALL]
@@ -85,6 +87,6 @@ spec:
             - name: state
               mountPath: /var/lib/proxmox-watchdog
       volumes:
-        # Ends with the pod; overlays/watchdog-volume keeps it.
+        # The state is lost when the pod is deleted. Use overlays/watchdog-volume to keep it.
         - name: state
           emptyDir: {}

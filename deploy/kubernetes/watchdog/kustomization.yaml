@@ -1,4 +1,4 @@
-# The watchdog. How to fill it in, and what to know: docs/kubernetes.md.
+# Deploys the watchdog. See docs/kubernetes.md for the values to fill in and for the limitations.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: proxmox-watchdog

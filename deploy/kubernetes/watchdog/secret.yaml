@@ -1,4 +1,4 @@
-# The account of the TP-Link strip.
+# The credentials of the TP-Link account for the power strip.
 apiVersion: v1
 kind: Secret
 metadata:

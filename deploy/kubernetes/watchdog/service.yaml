@@ -5,7 +5,7 @@ metadata:
   labels:
     app.kubernetes.io/name: proxmox-watchdog
 spec:
-  # One that is not ready is the one whose metrics matter.
+  # Metrics matter most while the watchdog is not ready.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: proxmox-watchdog

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Waits at boot until the guests' storage is ready. It traps no signal: that could hold up a power-off.
+# Waits at boot until the guests' storage is ready. It does not trap signals, because that could delay a power-off.
 
 NETWORK_PROBE_SECONDS=5
 # pvesm checks every storage of the node, even when asked for one, and each dead one takes several seconds.
@@ -7,7 +7,7 @@ PVESM_SECONDS=30
 
 boot_gate() {
   gate_has_targets || return 0
-  # Pulled in again after the boot, there is nothing left to hold back.
+  # If the unit is started again after boot, the guests are already running and there is no need to wait.
   if systemctl --quiet is-active pve-guests.service; then return 0; fi
   if gate_lacks_curl; then log warning 'boot gate: curl is not installed, so only the ports of URLs are checked'; fi
   started=$(now) attempts=0 waited=0 before='' steady=yes
@@ -28,7 +28,7 @@ boot_gate() {
     elif [ "$steady" = yes ] || [ "$waited" -ge "$GATE_TIMEOUT" ]; then
       break
     else
-      # A NAS that is starting restarts its services: after a failure, one good attempt is not enough.
+      # A NAS restarts its services while it boots, so two successful attempts in a row are needed after a failure.
       steady=yes
     fi
     store "$RUN/gate" "waiting $waited $attempts"
@@ -39,7 +39,7 @@ boot_gate() {
   refresh_soon
 }
 
-# SECONDS REASON
+# Logs and records that the gate gave up after $1 seconds for the reason $2.
 gate_gives_up() {
   log warning "boot gate: gave up after $1 s, starting the guests anyway; $2"
   store "$RUN/gate" "timed-out $1 ${attempts:-0}"
@@ -54,7 +54,7 @@ gate_lacks_curl() {
   [ -n "$GATE_URLS$GATE_TRUENAS" ] && ! command -v curl >/dev/null
 }
 
-# Tries all targets at once, with $1 seconds left. Prints a line for each: yes|no TARGET DETAIL.
+# Probes all targets in parallel, with $1 seconds remaining. Prints "yes|no TARGET DETAIL" for each.
 gate_attempt() (
   set -f
   {
@@ -80,13 +80,14 @@ log_changes() {
   done
 }
 
-# Certificates are not checked: nothing secret is sent, a NAS signs its own, and the clock may not be set yet.
+# Certificates are not verified, because nothing secret is sent, a NAS is usually self-signed, and the clock may not be
+# set yet.
 http_status() {
   curl -q --silent --insecure --globoff --noproxy '*' --max-time "$NETWORK_PROBE_SECONDS" \
     --output /dev/null --write-out '%{http_code}' --url "$1"
 }
 
-# TARGET STATUS
+# Prints the result line for the target $1, given its HTTP status $2.
 judge_status() {
   case $2 in
     2?? | 401 | 403) printf 'yes %s HTTP %s\n' "$1" "$2" ;;
@@ -99,9 +100,9 @@ probe_url() {
   if gate_lacks_curl; then probe_port "$1" "$(port_of_url "$1")"; else judge_status "$1" "$(http_status "$1")"; fi
 }
 
-# nginx passes /api to the middleware and answers 502 until that runs; it redirects other paths to /ui/ all by itself
-# (truenas/middleware 01b6743, nginx.conf.mako). So the 404 of a version without the REST API proves the middleware,
-# and a redirect proves nothing.
+# nginx proxies /api to the middleware and returns 502 until that is running, but redirects other paths to /ui/ on its
+# own (truenas/middleware 01b6743, nginx.conf.mako). A 404 from a version without the REST API therefore shows that the
+# middleware is up, whereas a redirect does not.
 probe_truenas() {
   case $1 in
     *://*) base=${1%/} ;;
@@ -130,7 +131,8 @@ port_of_url() {
   esac
 }
 
-# TARGET HOST:PORT. A POSIX shell cannot open a connection; bash is an essential package of Debian.
+# Probes the target $1 by connecting to $2 (HOST:PORT). This uses bash, which is an essential Debian package, because a
+# POSIX shell cannot open connections.
 probe_port() {
   host=${2%:*}
   host=${host#[}
@@ -142,11 +144,11 @@ probe_port() {
   fi
 }
 
-# Columns: name, type, and active, inactive or disabled (pve-storage 9.1.7, PVE/CLI/pvesm.pm). A storage that is
-# limited to other nodes is disabled here, and will never be active.
+# pvesm prints the name, the type and the status: active, inactive or disabled (pve-storage 9.1.7, PVE/CLI/pvesm.pm). A
+# storage that is restricted to other nodes is shown as disabled and will never become active.
 probe_storages() {
   seconds=$(($1 > PVESM_SECONDS ? PVESM_SECONDS : $1 < NETWORK_PROBE_SECONDS ? NETWORK_PROBE_SECONDS : $1))
-  # Into a file: a pvesm that is stuck in the kernel would keep a pipe open.
+  # The output goes to a file, because a pvesm that is stuck in the kernel would keep a pipe open.
   table=$RUN/pvesm.$$
   { timeout -k 1 "$seconds" pvesm status >"$table" </dev/null; } 2>/dev/null
   case $? in

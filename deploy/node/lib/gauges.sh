@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# The file for node_exporter's textfile collector.
+# Writes the metrics file for node_exporter's textfile collector.
 
 PREFIX=proxmox_watchdog_node
 
@@ -16,12 +16,12 @@ remove_gauges() {
   rm -f "$(cat "$STATE/textfile-directory")/$NAME.prom" "$STATE/textfile-directory"
 }
 
-# Prints those of kernel, flag-file and needrestart that ask for a reboot. Proxmox's kernels do not create the flag file.
+# Prints each reason for a reboot: kernel, flag-file or needrestart. Proxmox's kernels do not create the flag file.
 reboot_reasons() {
   next=$(next_kernel '')
   [ -z "$next" ] || [ "$next" = "$(uname -r)" ] || echo kernel
   [ ! -e /run/reboot-required ] || echo flag-file
-  # needrestart knows no pins: it counts only if the kernel that it expects is the one that would boot.
+  # needrestart ignores kernel pins, so its result counts only if it expects the kernel that would actually boot.
   timeout -k 1 30 needrestart -b -k </dev/null 2>/dev/null | awk -v next_kernel="$next" '
     $1 == "NEEDRESTART-KEXP:" { expected = $2 }
     $1 == "NEEDRESTART-KSTA:" { pending = $2 >= 2 }
@@ -33,7 +33,7 @@ truth() {
   if "$@"; then echo 1; else echo 0; fi
 }
 
-# NAME TYPE HELP [VALUE]
+# Prints the header of a metric, and its value if there is one. The arguments are NAME TYPE HELP [VALUE].
 metric() {
   printf '# HELP %s %s\n# TYPE %s %s\n' "${PREFIX}_$1" "$3" "${PREFIX}_$1" "$2"
   [ $# -lt 4 ] || echo "${PREFIX}_$1 $4"
@@ -41,8 +41,8 @@ metric() {
 
 reboot_gauges() {
   reasons=$(reboot_reasons)
-  # Debian's apt collector writes this metric too, from the flag file alone. node_exporter drops a series that has
-  # the labels of another, or a different help text.
+  # Debian's apt collector also writes this metric, based only on the flag file. node_exporter drops a series that
+  # duplicates the labels of another or has a different help text.
   other=$(grep -ls --exclude="$NAME.prom" '^node_reboot_required' "$TEXTFILE_DIRECTORY"/*.prom | head -n 1)
   if [ -n "$other" ]; then
     grep -E '^# (HELP|TYPE) node_reboot_required ' "$other"
@@ -77,7 +77,7 @@ own_gauges() {
   metric refresh_timestamp_seconds gauge 'When this file was written.' "$(date +%s)"
 }
 
-# NAME COLUMN HELP
+# Prints a counter for each VM from one column of the counts file. The arguments are NAME COLUMN HELP.
 guest_counter() {
   metric "$1" counter "$3"
   awk -v name="${PREFIX}_$1" -v column="$2" '$1 == "vm" { printf "%s{vmid=\"%d\"} %d\n", name, $2, $column }' "$GUEST_COUNTS" | sort

@@ -1,8 +1,9 @@
 # shellcheck shell=sh
-# Counts what the watchdogs of VMs do. With -v, qmeventd logs each event of QEMU as `100: got QMP event: WATCHDOG`
-# (qemu-server 9.2.6, qmeventd.c).
+# Counts the expiries and resets of VM watchdogs. With -v, qmeventd logs each QEMU event in the form `100: got QMP
+# event: WATCHDOG` (qemu-server 9.2.6, qmeventd.c).
 
-# `vm VMID EXPIRIES RESETS PENDING` for each VM, and the journal's cursor: in one file, so nothing is counted twice.
+# This file has a line `vm VMID EXPIRIES RESETS PENDING` for each VM. It also holds the journal cursor, so that both are
+# updated together and nothing is counted twice.
 GUEST_COUNTS=$STATE/guest-watchdogs
 
 qmeventd_is_verbose() {
@@ -13,17 +14,17 @@ qmeventd_will_be_verbose() {
   systemctl show -p ExecStart qmeventd.service | grep -q -e ' -v '
 }
 
-# Not during a backup: qmeventd would forget that a VM which shuts down must be kept alive until its backup ends.
+# qmeventd is not restarted during a backup, because it would forget to keep a stopping VM alive until its backup ends.
 restart_qmeventd_if_due() {
   if qmeventd_is_verbose || ! qmeventd_will_be_verbose; then return 0; fi
   if [ -e /run/vzdump.lock ] && ! flock -n /run/vzdump.lock true; then return 0; fi
-  # Once only, even if the restart does not have the expected effect.
+  # The restart is attempted only once, even if it does not have the expected effect.
   [ ! -e "$RUN/qmeventd-restarted" ] || return 0
   touch "$RUN/qmeventd-restarted"
   timeout 20 systemctl try-restart qmeventd.service
 }
 
-# A guest's own reboot gives RESET alone. A watchdog with the action `pause` gives WATCHDOG and STOP.
+# A guest that reboots itself logs only RESET. A watchdog with the action `pause` logs WATCHDOG and STOP.
 count_guest_resets() {
   touch "$GUEST_COUNTS"
   cursor=$(sed -n 's/^cursor //p' "$GUEST_COUNTS")

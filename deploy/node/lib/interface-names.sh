@@ -1,23 +1,24 @@
 # shellcheck shell=sh
-# Keeps the names that the network cards have now, by systemd.link(5). No other file has to change for that.
+# Pins the current names of the network cards with systemd.link(5) files. No other configuration has to change.
 
-# After the 50-*.link of pve-network-interface-pinning, which is to win if it is used later; before Debian's 73 and 99.
+# These files sort after the 50-*.link files of pve-network-interface-pinning, which should win if that tool is used
+# later, and before Debian's 73-* and 99-* files.
 PINS=/etc/systemd/network/60-$NAME-
 
-# NAME MAC for each Ethernet card.
+# Prints the name and MAC address of each Ethernet card.
 network_cards() {
   for card in /sys/class/net/*; do
     if [ ! -e "$card/device" ] || [ -e "$card/device/physfn" ] || [ -e "$card/wireless" ]; then continue; fi
-    # A member of a bond carries the address of the bond; ip then also shows its own, as permaddr.
+    # A bond member uses the MAC address of the bond, and ip then shows its own address as permaddr.
     ip link show dev "${card##*/}" | awk -v name="${card##*/}" '$1 == "link/ether" {
       for (i = 1; i < NF; i++) if ($i == "link/ether" || $i == "permaddr") mac = $(i + 1)
-      # udev ignores an address that it cannot read, and the pin would then match every card.
+      # udev ignores an address that it cannot parse, and the pin would then match every card.
       if (mac ~ /^[0-9a-f:]+$/ && length(mac) == 17) print name, mac
     }'
   done
 }
 
-# NAME MAC
+# Prints the reason why the card with the name $1 and the MAC address $2 cannot be pinned, if there is one.
 reason_not_to_pin() {
   case $1 in eth[0-9]*) echo 'the kernel may give this name to another card first' && return ;; esac
   if grep -qsx 1 "/sys/class/net/$1/addr_assign_type"; then
@@ -29,13 +30,13 @@ reason_not_to_pin() {
   fi
 }
 
-# Only one file applies to a card, so ours would either do nothing or hide somebody's settings.
+# Only one .link file applies to a card, so ours would either have no effect or override the existing settings.
 has_other_link_file() {
   udevadm info --query=property "/sys/class/net/$1" 2>/dev/null |
     grep -E '^ID_NET_LINK_FILE=/(etc|usr/local)/' | grep -qvF -e "$PINS" -e /99-default.link
 }
 
-# NAME MAC. By us or by somebody else.
+# Succeeds if this package or another .link file pins the card with the name $1 and the MAC address $2.
 is_pinned() {
   grep -qsx "PermanentMACAddress=$2" "$PINS$1.link" ||
     grep -lsx "Name=$1" /etc/systemd/network/*.link /usr/local/lib/systemd/network/*.link | grep -qvF "$PINS"
@@ -58,7 +59,7 @@ AlternativeNamesPolicy=database onboard slot path mac" && log notice "Pinned the
   update_initramfs
 }
 
-# A pin that has prevented a rename stays: without it the node would come up with no network.
+# Removes the pins, except those that prevent a rename. Without such a pin, the node would boot without a network.
 unpin_names() {
   for pin in "$PINS"*.link; do
     [ -e "$pin" ] || continue
@@ -74,7 +75,7 @@ unpin_names() {
 }
 
 keeps_name_unpinned() {
-  # What another kernel will call it cannot be known before that kernel runs.
+  # The name that a different kernel would assign is unknown until that kernel runs.
   case $(next_kernel '') in '' | "$(uname -r)") ;; *) return 1 ;; esac
   names=$(udevadm test-builtin net_id "/sys/class/net/$1" 2>/dev/null)
   case $1 in enx*) policies=MAC ;; *) policies='ONBOARD SLOT PATH' ;; esac

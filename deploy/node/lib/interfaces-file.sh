@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# Reads interfaces(5). Not by ifquery: that would start Python twice a minute, and Proxmox VE 7 may lack ifupdown2.
+# Parses interfaces(5). It avoids ifquery, which would start Python twice a minute and may be missing on Proxmox VE 7.
 
-# Prints the file and those that it includes, to a depth of four.
+# Prints the path of the file and of the files that it includes, to a depth of four.
 interfaces_files() (
   file=${1:-/etc/network/interfaces} depth=${2:-0}
   if [ ! -f "$file" ] || [ "$depth" -gt 4 ]; then return 0; fi
@@ -16,7 +16,7 @@ interfaces_text() {
   interfaces_files | xargs -r -d '\n' awk 1
 }
 
-# A line for each address family of each interface that comes up at boot:
+# Prints one line for each address family of each interface that comes up at boot:
 # NAME 4|6 dhcp|ADDRESS[,ADDRESS...] GATEWAY|- METRIC
 configured_addresses() {
   interfaces_text | awk '
@@ -35,7 +35,7 @@ configured_addresses() {
     $1 == "netmask" { mask = $2 }
     $1 == "gateway" { gateway[name " " family($2)] = $2 }
     $1 == "metric" { metric[name] = $2 }
-    # Its routes belong in a table of their own, and SDN manages it.
+    # An interface in a VRF is skipped, because it has a separate routing table and is managed by SDN.
     $1 == "vrf" { in_vrf[name] }
     END {
       end_stanza()
@@ -48,7 +48,7 @@ configured_addresses() {
     }' | sort
 }
 
-# INTERFACE OPTION
+# Prints the value of the option $2 of the interface $1.
 interface_option() {
   interfaces_text | awk -v name="$1" -v option="$2" '
     $1 == "iface" { inside = $2 == name }

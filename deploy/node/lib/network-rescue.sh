@@ -1,9 +1,9 @@
 # shellcheck shell=sh
-# Gives a bridge its address back. It never runs ifdown: the guests' ports would leave the bridge and not return.
+# Restores the lost address of a bridge. It never runs ifdown, which would permanently detach the guests' ports.
 
 # ifup, ifdown and ifreload truncate and lock this file (ifupdown2 3.0.0, ifupdown/utils.py).
 IFUPDOWN_LOCK=/run/network/.lock
-# A reload touches every interface, corosync's too. What three did not fix, a fourth will not.
+# Reloads are limited because each one affects every interface, including corosync's, and a fourth is unlikely to help.
 MAX_RELOADS=3
 
 rescue() {
@@ -27,7 +27,7 @@ rescue() {
   refresh_soon
 }
 
-# The lines of configured_addresses for bridges and the VLANs on them.
+# Prints the configured addresses of bridges and of the VLANs on them.
 watched_addresses() {
   configured_addresses | while read -r device rest; do
     case " $RESCUE_IGNORE " in *" $device "*) continue ;; esac
@@ -41,14 +41,15 @@ lost_addresses() {
   watched_addresses | while read -r device family addresses rest; do
     grep -qsx 1 "/sys/class/net/$device/carrier" || continue
     [ "$family" = 4 ] || grep -qsx 0 "/proc/sys/net/ipv6/conf/$device/disable_ipv6" || continue
-    # Another address on the bridge, or this address on another interface, is somebody's work in progress.
+    # If the bridge has another address, or another interface has this one, an administrator is probably making changes.
     [ -z "$(addresses_on "$device" "$family" "$addresses")" ] || continue
     [ "$addresses" = dhcp ] || [ -z "$(ip -o address show to "${addresses%%[/,]*}")" ] || continue
     echo "$device $family $addresses $rest"
   done
 }
 
-# DEVICE FAMILY ADDRESSES. An address from a router advertisement does not replace a static one.
+# Prints the current addresses of a device. The arguments are DEVICE FAMILY ADDRESSES. An address from a router
+# advertisement does not count as a replacement for a static one.
 addresses_on() {
   case $2:$3 in
     4:* | 6:dhcp) ip "-$2" -o address show dev "$1" scope global ;;
@@ -56,7 +57,7 @@ addresses_on() {
   esac
 }
 
-# Notes since when each of these lines has been lost, and prints those whose grace is over.
+# Records when each address was first found missing, and prints those whose grace period has expired.
 lost_for_long() {
   : >"$RUN/lost-since.new"
   printf '%s\n' "$1" | while read -r device family addresses rest; do
@@ -82,7 +83,7 @@ restore() {
   fi
   reason=$(reason_not_to_reload)
   if [ -z "$reason" ]; then
-    # A dhclient that this starts lives on, and must not inherit the lock.
+    # A dhclient started by ifreload keeps running, so it must not inherit the lock.
     timeout -k 5 120 ifreload -a </dev/null >"$RUN/ifreload.log" 2>&1 9>&-
     case $1 in *' dhcp '*) patience=$RESCUE_DHCP_GRACE ;; *) patience=0 ;; esac
     if is_restored "$1" "$patience"; then
@@ -113,12 +114,14 @@ add_addresses() {
   done
 }
 
-# FAMILY GATEWAY. A default route that exists is never replaced.
+# Succeeds if the address family $1 already has a default route, or if no gateway $2 is configured. An existing default
+# route is never replaced.
 has_route() {
   [ "$2" = - ] || [ -n "$(ip "-$1" route show default)" ]
 }
 
-# LINES SECONDS. It reads back after a pause, in which IPv6 finds a duplicate, or whatever took the address does so again.
+# Waits up to $2 seconds for the addresses in $1 to be present. It pauses before checking, which gives IPv6 time to
+# detect a duplicate and shows whether the address is removed again.
 is_restored() {
   deadline=$(($(now) + $2))
   until sleep 2 && all_present "$1"; do
@@ -145,8 +148,8 @@ reason_not_to_reload() {
   fi
 }
 
-# Debian's ifupdown2 removes every port that the file does not name or condone (3.0.0, addons/bridge.py). Proxmox's
-# build keeps those of guests.
+# Debian's ifupdown2 removes every bridge port that the configuration does not list or condone (3.0.0,
+# addons/bridge.py). Proxmox's build keeps the ports of guests.
 reload_drops_guests() {
   case $(dpkg-query -W -f '${Version}' ifupdown2 2>/dev/null) in *pmx* | *pve*) return 1 ;; esac
   for path in /sys/class/net/*/brif/*; do

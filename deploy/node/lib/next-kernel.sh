@@ -1,10 +1,12 @@
 # shellcheck shell=sh
-# Which kernel the next boot would run. Functions only: the watchdog also sends this file to hosts without the package.
+# Determines which kernel the next boot would run. This file must only define functions, because the watchdog also sends
+# it to hosts that do not have the package.
 
-# Prints the release, as `uname -r` would, or nothing where no kernel is installed. $1: the root directory, / by default.
+# Prints the release as `uname -r` would, or nothing if no kernel is installed. $1 is the root directory, / by default.
 next_kernel() (
   root=${1:-}
-  # `proxmox-boot-tool kernel pin [--next-boot]` writes these. Without them a pinned node would always ask for a reboot.
+  # `proxmox-boot-tool kernel pin [--next-boot]` writes these files. Ignoring them would make a pinned node always
+  # appear to need a reboot.
   for pin in next-boot-pin proxmox-boot-pin; do
     release=$(head -n 1 "$root/etc/kernel/$pin" 2>/dev/null) || continue
     if [ -f "$root/boot/vmlinuz-$release" ]; then
@@ -12,7 +14,7 @@ next_kernel() (
       return
     fi
   done
-  # Where proxmox-boot-tool manages the boot partitions, the machine does not boot from /boot/grub.
+  # If proxmox-boot-tool manages the boot partitions, the machine does not boot from /boot/grub.
   if [ ! -s "$root/etc/kernel/proxmox-boot-uuids" ] && [ -r "$root/boot/grub/grub.cfg" ]; then
     release=$(grub_kernel "$root/boot/grub")
     if [ -f "$root/boot/vmlinuz-$release" ]; then
@@ -23,7 +25,8 @@ next_kernel() (
   newest_kernel "$root/boot"
 )
 
-# Prefers the running flavour: a Raspberry Pi has a kernel for each model, a Proxmox node may still have Debian's.
+# Prints the newest kernel, preferring the running flavour. A Raspberry Pi has a kernel for each model, and a Proxmox
+# node may still have a Debian kernel.
 newest_kernel() (
   running=$(uname -r)
   for ending in "-${running##*-}" ''; do
@@ -34,8 +37,9 @@ newest_kernel() (
   return 0
 )
 
-# The kernel of the default entry in what grub-mkconfig writes. An entry is named by its number, title or id, with `>`
-# after a submenu. `grub-reboot` and `grub-set-default` write to grubenv. GRUB boots the first entry if none matches.
+# Prints the kernel of the default entry in the output of grub-mkconfig. An entry is selected by number, title or ID,
+# with `>` after a submenu. `grub-reboot` and `grub-set-default` write to grubenv. GRUB boots the first entry if none
+# matches.
 grub_kernel() {
   cat "$1/grubenv" "$1/grub.cfg" 2>/dev/null | awk -F "'" '
     function named(name, number) { return name == number "" || name == $2 || name == $(NF - 1) }

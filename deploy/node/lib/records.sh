@@ -1,7 +1,8 @@
 # shellcheck shell=sh
-# What the package writes down: log lines, lines of `status`, and small files of state.
+# Helpers that write log lines, `status` output and small state files.
 
-# notice|warning TEXT. The watchdog raises alerts from some of these lines (src/core/cluster/node-reports.ts).
+# Logs the text $2 at the level $1 (notice or warning). The watchdog raises alerts from some of these lines
+# (src/core/cluster/node-reports.ts).
 log() {
   case ${IN_UNIT:-no}:$1 in
     yes:warning) printf '<4>%s\n' "$2" ;;
@@ -10,23 +11,23 @@ log() {
   esac
 }
 
-# ok|off|warning PART TEXT. `proxmox-watchdog nodes status` reads these.
+# Prints a status line from the arguments ok|off|warning PART TEXT. `proxmox-watchdog nodes status` parses these lines.
 show() {
   printf '%-8s %-16s %s\n' "$1" "$2" "$3"
 }
 
-# Seconds since boot. The wall clock often jumps during a boot.
+# Prints the seconds since boot. The wall clock is not used because it often jumps during boot.
 now() {
   IFS=. read -r uptime _ </proc/uptime
   echo "$uptime"
 }
 
-# FILE TEXT. Readers see the old text or the new, never a part.
+# Atomically replaces the contents of the file $1 with $2.
 store() {
   printf '%s\n' "$2" >"$1.new" && mv -f "$1.new" "$1"
 }
 
-# The number in a file; 0 if the file is missing, or damaged by a crash.
+# Prints the number in a file, or 0 if the file is missing or was corrupted by a crash.
 counted() {
   grep -sxE -m 1 '[1-9][0-9]{0,14}' "$1" || echo 0
 }
@@ -35,7 +36,7 @@ count() {
   store "$1" "$(($(counted "$1") + 1))"
 }
 
-# LOCK COMMAND...
+# Runs a command while holding the lock named $1.
 locked() {
   (flock -w 90 8 && shift && "$@") 8>"$RUN/$1.lock"
 }

@@ -10,7 +10,7 @@ read_settings() {
   GATE_TRUENAS=$(spaced "$GATE_TRUENAS")
   GATE_PORTS=$(spaced "$GATE_PORTS")
   RESCUE_IGNORE=$(spaced "$RESCUE_IGNORE")
-  # A URL may contain commas, so only those at its end separate.
+  # A URL may contain commas, so only a comma at the end of a URL is treated as a separator.
   GATE_URLS=$(printf '%s ' "$GATE_URLS" | tr '\t\n' '  ' | sed -E 's#[,;]+( |https?://)# \1#g; s/ +/ /g; s/^ | $//g')
 }
 
@@ -19,18 +19,18 @@ settings_text() {
   sed '1s/^\xef\xbb\xbf//; s/\r*$//; s/\r/\n/g' "$SETTINGS"
 }
 
-# LIST. Prints it with single spaces in place of commas, semicolons, tabs and line breaks.
+# Prints the list $1 with single spaces in place of commas, semicolons, tabs and line breaks.
 spaced() {
   printf '%s' "$1" | tr -s ',;\t\n ' ' ' | sed 's/^ //; s/ $//'
 }
 
-# Refuses assignments that the shell would read differently than they look, before any of them runs.
+# Rejects assignments that the shell would interpret in a surprising way, before any of them is evaluated.
 # The messages do not quote values, since a URL may hold a secret.
 check_assignments() {
   settings_text | awk -v file="$SETTINGS" -v single="'" '
     function refuse(problem) { print file ", line " first ": " problem "."; exit 1 }
     function needs_quotes(cause) { refuse("the value of " name " has " cause "; put the whole value in single quotes") }
-    # Follows a value to its end. `quote` and `continued` carry over to the next line.
+    # Scans a value to its end. `quote` and `continued` carry over to the next line.
     function scan(text,    at, char, rest) {
       continued = 0
       for (at = 1; at <= length(text); at++) {
@@ -60,13 +60,13 @@ check_assignments() {
         if (text ~ /^[ \t]*(\+?=|:)/ || (name in shipped && text != "")) refuse("write " name "=VALUE, without spaces around the =")
         return 0
       }
-      # A variable of its own is allowed where the file uses it.
+      # A user-defined variable is allowed if the file refers to it.
       if (!(name in shipped) && whole !~ "[$][{]?" name "[^A-Za-z0-9_]") refuse("there is no setting " name)
       assigned[name]
       scan(substr(text, 2))
       return 1
     }
-    # Of two lines for one setting the later counts. That loses a list, or a line that was added above the shipped one.
+    # If a setting appears twice, the later line wins. That would discard a list, or a line added above the default.
     function check_repeat(line,    key) {
       key = line; sub(/=.*/, "", key)
       if (!(key in shipped)) return
@@ -88,7 +88,7 @@ check_assignments() {
   ' "$LIB/defaults" -
 }
 
-# Prints the first problem and fails. In a subshell, since a syntax error ends the shell that reads it.
+# Prints the first problem and fails. It runs in a subshell, because a syntax error terminates the shell that reads it.
 check_settings() (
   if [ -e "$SETTINGS" ]; then
     if [ ! -f "$SETTINGS" ] || [ ! -r "$SETTINGS" ]; then echo "$SETTINGS cannot be read."; exit 1; fi
@@ -123,7 +123,7 @@ check_settings() (
   done
 )
 
-# NAME VALUE MIN MAX. The shell would read a leading zero as octal.
+# Validates a number, given NAME VALUE MIN MAX. A leading zero is rejected because the shell would read it as octal.
 number() {
   case $2 in
     '' | *[!0-9]* | 0?* | ???????*) ;;

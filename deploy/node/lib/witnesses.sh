@@ -1,9 +1,9 @@
 # shellcheck shell=sh
-# What shows afterwards how a boot ended: a marker on disk, pstore, and netconsole.
+# Records evidence of how a boot ended, using a marker file, pstore and netconsole.
 
-# Holds the id of the boot, and is removed by a clean shutdown.
+# This file holds the boot ID, and is removed during a clean shutdown.
 BOOT_MARKER=$STATE/running
-# A target of our own leaves alone any netconsole that somebody else has set up.
+# A separate target avoids changing any netconsole configuration that already exists.
 NETCONSOLE=/sys/kernel/config/netconsole/$NAME
 
 note_boot() {
@@ -27,15 +27,16 @@ pstore_backend() {
 }
 
 set_up_pstore() {
-  # ramoops loads only where somebody has reserved memory for it.
+  # ramoops loads only if memory has been reserved for it.
   for module in ramoops efi_pstore; do
     pstore_backend >/dev/null || modprobe -q "$module" 2>/dev/null
   done
-  # It moves the records to disk. The firmware has little room for them.
+  # systemd-pstore moves the records to disk, because the firmware has little space for them.
   timeout 20 systemctl start systemd-pstore.service 2>/dev/null
 }
 
-# Into the journal, where `proxmox-watchdog why` finds it. Records older than the marker are of earlier boots.
+# Copies the panic message to the journal, where `proxmox-watchdog why` finds it. Records that are older than the marker
+# belong to earlier boots.
 report_pstore() {
   words=$(find /sys/fs/pstore /var/lib/systemd/pstore -type f -name 'dmesg*' -newer "$BOOT_MARKER" -exec cat {} + 2>/dev/null |
     sed -n -E 's/^<[0-7]>(\[[^]]*\])* ?((Kernel panic - not syncing|softdog: Initiating system reboot).*)/\2/p' | head -n 1)
@@ -46,15 +47,15 @@ wants_netconsole() {
   [ "$WITNESSES" = yes ] && [ -n "$NETCONSOLE_ADDRESS" ]
 }
 
-# Runs with each refresh: the watchdog may have been off at boot, or have another MAC address by now.
+# This runs on every refresh, because the watchdog may have been offline at boot or its MAC address may have changed.
 set_up_netconsole() {
   rm -f "$RUN/netconsole-problem" "$RUN/netconsole-bridge"
   wants_netconsole || { remove_netconsole; return 0; }
   problem=$(point_netconsole) || store "$RUN/netconsole-problem" "$problem"
 }
 
-# DEVICE. Since Linux 6.12 (commit 45160cebd6ac) a bridge that carries netconsole refuses veth ports, which containers
-# and the firewalls of VMs need.
+# Succeeds if netconsole on the device $1 would break guests. Since Linux 6.12 (commit 45160cebd6ac), a bridge that
+# carries netconsole rejects veth ports, which containers and VM firewalls need.
 would_block_guests() {
   case $(uname -r) in [1-5].* | 6.[0-9].* | 6.1[01].*) return 1 ;; esac
   rests_on_bridge "/sys/class/net/$1"
@@ -68,7 +69,7 @@ rests_on_bridge() {
   return 1
 }
 
-# Prints the problem and fails if there is one.
+# Configures the netconsole target. If that fails, it prints the reason.
 point_netconsole() {
   route=$(ip -o route get "$NETCONSOLE_ADDRESS" 2>/dev/null) || { echo "there is no route to $NETCONSOLE_ADDRESS"; return 1; }
   device=$(word_after dev "$route") source=$(word_after src "$route") hop=$(word_after via "$route")
@@ -79,7 +80,7 @@ point_netconsole() {
     return 0
   fi
   hop=${hop:-$NETCONSOLE_ADDRESS}
-  # A dying kernel sends no ARP request, so the next hop is looked up now.
+  # A crashing kernel sends no ARP requests, so the next hop is resolved now.
   ping -c 1 -W 2 -I "$device" "$hop" >/dev/null 2>&1
   mac=$(word_after lladdr "$(ip neigh show to "$hop" dev "$device")")
   [ -n "$mac" ] || { echo "$hop does not answer on $device"; return 1; }
@@ -94,7 +95,8 @@ point_netconsole() {
       { echo "the kernel refused $setting for $device, see dmesg"; return 1; }
   done
   store "$RUN/netconsole" "$wanted"
-  # Shows the watchdog that this node sends. A kernel booted with `quiet` passes on only errors and worse.
+  # This line shows the watchdog that netconsole works. It is logged as an error because `quiet` suppresses lower
+  # levels.
   echo "<3>$NAME: netconsole is set up" >/dev/kmsg
 }
 

@@ -12,28 +12,31 @@ import { REGISTRIES, registered } from '../registry.ts'
 import { labConfiguration } from './lab-configuration.ts'
 import { labPaths } from './lab-directory.ts'
 
-test.for([...STRIP_KINDS])('with --strip %s each node is mapped to its own outlet', async ([, kind], context) => {
-  const directory = mkdtempSync(join(tmpdir(), 'watchdog-strip-'))
-  context.onTestFinished(() => rmSync(directory, { recursive: true }))
-  const lab = await startLab({ ...kind.options, spec: homeLab(), network: await claimNetwork(), ports: FREE_PORTS })
-  context.onTestFinished(() => lab.stop())
-  const paths = labPaths(directory)
-  writeFileSync(paths.password, LAB_CREDENTIALS.password)
-  const loaded = loadConfiguration({ file: 'lab.yaml', text: labConfiguration(lab, paths, 8000, 1), env: {} })
-  if (!loaded.ok) throw new Error(formatProblems(loaded.problems))
-  const { hosts, powerDevices } = loaded.configuration
+test.for([...STRIP_KINDS])(
+  'with --strip %s, the lab configuration maps each node to its own outlet',
+  async ([, kind], context) => {
+    const directory = mkdtempSync(join(tmpdir(), 'watchdog-strip-'))
+    context.onTestFinished(() => rmSync(directory, { recursive: true }))
+    const lab = await startLab({ ...kind.options, spec: homeLab(), network: await claimNetwork(), ports: FREE_PORTS })
+    context.onTestFinished(() => lab.stop())
+    const paths = labPaths(directory)
+    writeFileSync(paths.password, LAB_CREDENTIALS.password)
+    const loaded = loadConfiguration({ file: 'lab.yaml', text: labConfiguration(lab, paths, 8000, 1), env: {} })
+    if (!loaded.ok) throw new Error(formatProblems(loaded.problems))
+    const { hosts, powerDevices } = loaded.configuration
 
-  const aliases = new Map<string, string | undefined>()
-  for (const { name, driver, settings } of powerDevices) {
-    const device = await registered(REGISTRIES.drivers, driver).create(name, {
-      ...(settings as object),
-      timeout: 60_000,
-    })
-    const seen = await device.identify(context.signal).finally(() => device.close())
-    for (const { outlet, alias } of seen.ok ? seen.value.outlets : []) aliases.set(`${name}/${outlet}`, alias)
-  }
-  const mapped = hosts
-    .flatMap(({ levels }) => levels.flat())
-    .map(({ device, outlet }) => aliases.get(`${device}/${outlet}`))
-  expect(mapped).toEqual(['pve1', 'pve2', 'pve3', 'pve4'])
-})
+    const aliases = new Map<string, string | undefined>()
+    for (const { name, driver, settings } of powerDevices) {
+      const device = await registered(REGISTRIES.drivers, driver).create(name, {
+        ...(settings as object),
+        timeout: 60_000,
+      })
+      const seen = await device.identify(context.signal).finally(() => device.close())
+      for (const { outlet, alias } of seen.ok ? seen.value.outlets : []) aliases.set(`${name}/${outlet}`, alias)
+    }
+    const mapped = hosts
+      .flatMap(({ levels }) => levels.flat())
+      .map(({ device, outlet }) => aliases.get(`${device}/${outlet}`))
+    expect(mapped).toEqual(['pve1', 'pve2', 'pve3', 'pve4'])
+  },
+)

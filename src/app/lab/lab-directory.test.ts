@@ -37,14 +37,14 @@ const foreign = () => {
   return found.there ? found.foreign : 'nothing'
 }
 
-describe('the folder of the lab', () => {
-  it('is believed where all of it is ours, and missed where there is none', () => {
+describe('the lab directory', () => {
+  it('a lab directory is trusted if the user owns all of it, and not found if it does not exist', () => {
     expect(foreign()).toBeUndefined()
     rmSync(socket)
     expect(foreign()).toBe('nothing')
   })
 
-  it('is not believed where others can write, or where a link leads elsewhere', () => {
+  it('a lab directory is not trusted if others can write to it or it is a symbolic link', () => {
     chmodSync(paths.directory, 0o777)
     expect(foreign()).toContain('others can write to it')
     chmodSync(paths.directory, 0o700)
@@ -59,7 +59,7 @@ describe('the folder of the lab', () => {
     })
   })
 
-  it.runIf(isRoot)('is not believed where it, or the socket in it, belongs to another user', () => {
+  it.runIf(isRoot)('a lab directory is not trusted if it or its socket belongs to another user', () => {
     for (const path of [socket, paths.state, paths.directory]) {
       chownSync(path, SOMEBODY, SOMEBODY)
       expect(foreign()).toContain(`${path}`)
@@ -68,20 +68,20 @@ describe('the folder of the lab', () => {
     }
   })
 
-  it.runIf(isRoot)('is neither removed nor written to where another user made it', () => {
+  it.runIf(isRoot)('a lab directory that belongs to another user is neither removed nor written to', () => {
     chownSync(paths.directory, SOMEBODY, SOMEBODY)
     expect(prepareLabDirectory(paths, 'secret')).toContain('cannot be trusted')
     expect([existsSync(socket), existsSync(paths.password)]).toEqual([true, false])
   })
 
-  it('is created afresh for this user alone', () => {
+  it('the lab directory is recreated so that only the current user can access it', () => {
     expect(prepareLabDirectory(paths, 'secret')).toBeUndefined()
     expect([existsSync(socket), lstatSync(paths.directory).mode & 0o777]).toEqual([false, 0o700])
   })
 })
 
 describe('commands that find no watchdog', () => {
-  it.runIf(isRoot)('do not ask what another user put in the place of a lab, and say so', async () => {
+  it.runIf(isRoot)('commands warn about a lab socket of another user and do not connect to it', async () => {
     chownSync(paths.directory, SOMEBODY, SOMEBODY)
     for (const args of [['status'], ['lab', 'hang', 'pve2']]) {
       const { code, err, out } = await run(args, { XDG_RUNTIME_DIR: base })
@@ -91,7 +91,7 @@ describe('commands that find no watchdog', () => {
     expect(asked).toBe(0)
   })
 
-  it('take no lab for what the real watchdog left behind', async () => {
+  it('commands do not fall back to a lab if the real watchdog has left its state behind', async () => {
     const { code, out } = await run(['uninstall-check'], { XDG_RUNTIME_DIR: base })
     expect([code, out, asked]).toEqual([69, '', 0])
   })

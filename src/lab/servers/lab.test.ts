@@ -23,7 +23,7 @@ async function start(options: Partial<LabOptions> = {}): Promise<Lab> {
 
 const hostOf = (lab: Lab, name = 'pve1') => lab.state().hosts.find((host) => host.name === name)!
 
-/** What a banner or HTTPS probe hears: the text, `accepted`, `refused` or `silent`. */
+/** Probes a host and returns the response text, `accepted`, `refused` or `silent`. */
 async function ask(kind: 'banner' | 'https', host: LabHostState): Promise<string> {
   const port = kind === 'banner' ? host.bannerPort : host.httpsPort
   const plain = connect({ host: host.address, port })
@@ -51,7 +51,7 @@ async function ask(kind: 'banner' | 'https', host: LabHostState): Promise<string
   return heard
 }
 
-test('hosts answer as Proxmox hosts do, with a certificate that can be trusted', async () => {
+test('lab hosts respond like Proxmox hosts, with a certificate that can be verified', async () => {
   const lab = await start()
   expect(await ask('https', hostOf(lab))).toMatch(/^HTTP\/1\.1 200 OK[\s\S]*pve1 - Proxmox Virtual Environment/)
   expect(await ask('banner', hostOf(lab))).toBe(SSH_BANNER)
@@ -60,7 +60,7 @@ test('hosts answer as Proxmox hosts do, with a certificate that can be trusted',
   expect(hostOf(lab, 'nas').address).toBe(`${NETWORK}.10`)
 })
 
-test('a hung host does not respond on every port while the others answer; healed, it answers', async () => {
+test('a hung host responds on no port until it is healed, while other hosts keep responding', async () => {
   const lab = await start()
   expect(await lab.act({ kind: 'hang', host: 'pve1' })).toMatchObject({ ok: true })
   const heard = await Promise.all([
@@ -77,14 +77,14 @@ test('a hung host does not respond on every port while the others answer; healed
   expect(await ask('banner', hostOf(lab))).toBe(SSH_BANNER)
 })
 
-test('a wedged host accepts and says nothing', async () => {
+test('a wedged host accepts connections but sends nothing', async () => {
   const lab = await start()
   await lab.act({ kind: 'wedge', host: 'pve1' })
   expect(await ask('banner', hostOf(lab))).toBe('accepted')
   expect(await ask('https', hostOf(lab))).toBe('accepted')
 })
 
-test('a keep-alive connection to a host that hangs is not answered any more', async () => {
+test('an open keep-alive connection gets no more responses once its host hangs', async () => {
   const lab = await start()
   const host = hostOf(lab)
   const socket = tlsConnect({ host: host.address, port: host.httpsPort, rejectUnauthorized: false })
@@ -104,7 +104,7 @@ test('a keep-alive connection to a host that hangs is not answered any more', as
   expect(socket.closed).toBe(false)
 })
 
-test('cut network, isolation and a failed gateway give no reply in the same way', async () => {
+test('a cut network, an isolated watchdog and a failed gateway all cause timeouts', async () => {
   const lab = await start()
   const gateway = () => {
     const { address, port } = lab.state().gateway
@@ -128,7 +128,7 @@ test('cut network, isolation and a failed gateway give no reply in the same way'
   expect(await ask('banner', hostOf(lab, 'pve2'))).toBe('silent')
 })
 
-test('time is scaled: a host boots in the time of the lab', async () => {
+test('a host boots in lab time, which runs faster than real time', async () => {
   const lab = await start({ timeScale: 500 })
   await lab.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
   expect(await ask('banner', hostOf(lab))).toBe('silent')
@@ -140,7 +140,7 @@ test('time is scaled: a host boots in the time of the lab', async () => {
   expect(lab.state().cuts).toMatchObject([{ host: 'pve1', by: 'person', byOutlet: 'strip/0', hostWas: 'up' }])
 })
 
-test('what cannot be done is said; until gives up in time', async () => {
+test('the lab reports an impossible action, and `until` times out', async () => {
   const lab = await start()
   expect(await lab.act({ kind: 'hang', host: 'pve9' })).toMatchObject({ ok: false, code: 'no-such-host' })
   expect(await lab.until(() => false, 20)).toBe(false)
@@ -150,7 +150,7 @@ test('what cannot be done is said; until gives up in time', async () => {
   expect(() => lab.strip('other')).toThrow(RangeError)
 })
 
-test('bad options and ports in use are reported, with everything closed again', async () => {
+test('the lab reports invalid options and ports in use, and closes everything', async () => {
   await expect(start({ network: '192.168.1' })).rejects.toMatchObject({ code: 'bad-options' })
   await expect(start({ timeScale: 0 })).rejects.toMatchObject({ code: 'bad-options' })
   await expect(start({ addresses: { pve1: '10.0.0.1' } })).rejects.toMatchObject({ code: 'bad-options' })
@@ -159,7 +159,7 @@ test('bad options and ports in use are reported, with everything closed again', 
   await expect(start({ ports: { ...FREE_PORTS, klap } })).rejects.toMatchObject({ code: 'address-in-use' })
 })
 
-test('a strip that cannot start takes down what had started', async () => {
+test('if a strip cannot start, the lab stops the servers that had started', async () => {
   const spec = homeLab()
   const strips = [...spec.strips, { name: 'second', deviceId: 'B'.repeat(40) }]
   const network = await claimNetwork()
@@ -173,7 +173,7 @@ test('a strip that cannot start takes down what had started', async () => {
   await expect.poll(() => readdirSync('/proc/self/fd').length).toBeLessThanOrEqual(before)
 })
 
-test('stop leaves nothing behind: no socket, no child, and the same ports can be taken again', async () => {
+test('stopping the lab closes all sockets and child processes, so its ports can be reused', async () => {
   const before = readdirSync('/proc/self/fd').length
   const lab = await start({ timeScale: 100 })
   await lab.act({ kind: 'hang', host: 'pve1' })

@@ -17,7 +17,7 @@ afterEach(async () => {
   expect(children()).toEqual([])
 })
 
-/** Pids of the children of this process. */
+/** Returns the PIDs of this process's children. */
 function children(): number[] {
   const mine: number[] = []
   for (const pid of readdirSync('/proc')) {
@@ -37,7 +37,7 @@ async function start(): Promise<Listener> {
   return listener
 }
 
-/** `hello`, `accepted`, `refused`, or `silent` where nothing is heard within `waitMs`. */
+/** Connects and returns `hello`, `accepted` or `refused`, or `silent` if nothing happens within `waitMs`. */
 async function ask(port: number, waitMs = 300): Promise<string> {
   const socket = connect({ host: ADDRESS, port })
   sockets.push(socket)
@@ -59,7 +59,7 @@ async function ask(port: number, waitMs = 300): Promise<string> {
   return heard
 }
 
-test('it answers, accepts, stops responding and closes, in any order', async () => {
+test('a listener can switch between its modes in any order', async () => {
   const listener = await start()
   const { port } = listener
   expect(await ask(port)).toBe('hello')
@@ -80,14 +80,14 @@ test('it answers, accepts, stops responding and closes, in any order', async () 
   expect(listener.port).toBe(port)
 })
 
-test('silence holds for many connects at once', async () => {
+test('a silent listener makes many concurrent connection attempts time out', async () => {
   const listener = await start()
   await listener.set('silent')
   const heard = await Promise.all(Array.from({ length: 12 }, () => ask(listener.port, 1500)))
   expect(new Set(heard)).toEqual(new Set(['silent']))
 })
 
-test('an established connection hangs while it is silent, and is reset when it is back', async () => {
+test('an open connection hangs while the listener is silent, and is reset when it recovers', async () => {
   const listener = await start()
   const socket = connect({ host: ADDRESS, port: listener.port })
   sockets.push(socket)
@@ -105,7 +105,7 @@ test('an established connection hangs while it is silent, and is reset when it i
   expect(events[0]).toBe('ECONNRESET')
 })
 
-test('changes that overtake each other end in the last one wanted', async () => {
+test('after overlapping mode changes, a listener ends up in the last requested mode', async () => {
   const listener = await start()
   void listener.set('silent')
   void listener.set('answering')
@@ -115,7 +115,7 @@ test('changes that overtake each other end in the last one wanted', async () => 
   expect(children()).toHaveLength(1)
 })
 
-test('an address in use is reported as such', async () => {
+test('a listener reports that its address is in use', async () => {
   const other = createServer().listen(0, ADDRESS)
   await once(other, 'listening')
   open.push({ stop: () => new Promise((resolve) => other.close(() => resolve())) })
@@ -123,7 +123,7 @@ test('an address in use is reported as such', async () => {
   await expect(Listener.open(ADDRESS, port, () => {})).rejects.toMatchObject({ code: 'address-in-use' })
 })
 
-test('a lab that is killed leaves no child and no port behind', async () => {
+test('a killed lab leaves no child process or open port behind', async () => {
   const script = `
     const { Listener } = await import(${JSON.stringify(new URL('./listener.ts', import.meta.url).href)})
     const listener = await Listener.open('${ADDRESS}', 0, () => {})

@@ -1,4 +1,4 @@
-"""Has the watchdog protect the current guest, roll it back, or remove its snapshots. Needs no connection to the guest."""
+"""Asks the watchdog to create a restore point for a guest, roll it back or remove its snapshots. It does not connect to the guest."""
 
 from pathlib import Path
 from runpy import run_path
@@ -8,7 +8,7 @@ from ansible.plugins.action import ActionBase
 # Outside a collection, Ansible has no import path for code that plugins share.
 post = run_path(str(Path(__file__).parents[1] / "watchdog_socket.py"))["post"]
 
-# The watchdog gives each Proxmox task half an hour, and a call takes two at most.
+# The watchdog allows each Proxmox task half an hour, and one request runs at most two tasks.
 TIMEOUT_SECONDS = 3900
 
 

@@ -1,4 +1,4 @@
-"""Written against the callback interface of ansible-core 2.14."""
+"""Reports the progress of a run to the watchdog, using the callback interface of ansible-core 2.14."""
 
 import os
 import re
@@ -26,7 +26,7 @@ TIMEOUT_SECONDS = 15
 GUESTS_PER_REPORT = 10
 MAX_LENGTHS = {"name": 255, "step": 200, "error": 600, "wayBack": 600, "skipped": 200}
 REPORTED_FACTS = ("state", "packages", "held", "reboot", "wayBack", "skipped")
-# All of a URL but its scheme and host may be a secret, and reports are shown without a login.
+# Only the scheme and host of a URL are kept, because the rest may be secret and reports are visible without a login.
 URL = re.compile(r"(?<=://)(?:[^/\s]*@)?([^/?#\s]*)\S*")
 
 SSH_ERRORS = {
@@ -37,7 +37,7 @@ SSH_ERRORS = {
 
 
 def one_line(text, max_length):
-    """The watchdog takes no control characters, and counts in UTF-16 units."""
+    """Removes control characters, which the watchdog rejects, and truncates the text to a length in UTF-16 units."""
     words = "".join(each if each.isprintable() else " " for each in text).split()
     return " ".join(words).encode("utf-16-le")[: 2 * max_length].decode("utf-16-le", "ignore")
 
@@ -81,7 +81,7 @@ class CallbackModule(CallbackBase):
         self._send()
 
     def v2_playbook_on_play_start(self, play):
-        """Called for each batch of `serial`, too: the hosts of the previous one are through."""
+        """Finishes the hosts of the previous batch. Ansible also calls this for each `serial` batch."""
         for guest in self._guests.values():
             if guest["state"] == "running" and "error" not in guest:
                 self._finish(guest)
@@ -99,7 +99,7 @@ class CallbackModule(CallbackBase):
         self._guest(result._host.name).update({key: facts[key] for key in REPORTED_FACTS if key in facts})
 
     def v2_runner_on_failed(self, result, ignore_errors=False):
-        """The first failure is the cause. Whether it was rescued is known only at the end."""
+        """Records the first failure as the cause. Whether it was rescued is known only at the end."""
         if not ignore_errors:
             self._guest(result._host.name).setdefault("error", reason_of(result._result))
 
@@ -126,7 +126,7 @@ class CallbackModule(CallbackBase):
         guest.pop("error", None)
 
     def _send(self):
-        """Sends what the watchdog has not confirmed yet, so that one that was restarted catches up."""
+        """Sends all changes that the watchdog has not acknowledged yet, so that it catches up after a restart."""
         news = [dict(guest) for name, guest in self._guests.items() if self._sent.get(name) != guest]
         for start in range(0, len(news), GUESTS_PER_REPORT):
             part = news[start : start + GUESTS_PER_REPORT]

@@ -1,4 +1,5 @@
-# To /etc/grafana/provisioning/dashboards/: Grafana loads the dashboards from the folder below, and again when they change.
+# Copy this file to /etc/grafana/provisioning/dashboards/. Grafana then loads the dashboards from the path below, and
+# reloads them when they change.
 apiVersion: 1
 
 providers:

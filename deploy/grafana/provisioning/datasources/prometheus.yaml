@@ -1,4 +1,4 @@
-# To /etc/grafana/provisioning/datasources/, unless Grafana knows your Prometheus already.
+# Copy this file to /etc/grafana/provisioning/datasources/, unless Grafana already has your Prometheus as a data source.
 apiVersion: 1
 
 datasources:
@@ -7,5 +7,5 @@ datasources:
     access: proxy
     url: http://localhost:9090
     jsonData:
-      # As often as prometheus.yml says: rates are taken over at least four of these.
+      # This must match the scrape interval in prometheus.yml. Rates are computed over at least four intervals.
       timeInterval: 30s

@@ -9,7 +9,7 @@ spec:
     name: replace-me
   target:
     name: proxmox-watchdog-relay
-  # An entry of the store with the fields HOOKS_TOKEN, RELAY_TOKEN and CHANNEL_URL.
+  # The entry in the secret store must have the fields HOOKS_TOKEN, RELAY_TOKEN and CHANNEL_URL.
   dataFrom:
     - extract:
         key: proxmox-watchdog-relay

@@ -1,4 +1,4 @@
-# The relays, with secrets that the External Secrets operator brings.
+# Deploys the relays with secrets from the External Secrets operator.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: proxmox-watchdog

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../../../examples/proxmox-watchdog.schema.json
-# `proxmox-watchdog config check --config config.yaml` says what is wrong or risky with it; docs/configuration.md has all.
+# Validate this file with `proxmox-watchdog config check --config config.yaml`. See docs/configuration.md for all keys.
 mode: dry-run
 powerDevices:
   - name: strip

@@ -1,4 +1,4 @@
-# The watchdog with a configuration file in place of the keys, for all that these cannot say.
+# Deploys the watchdog with a configuration file, which supports more settings than the environment variables do.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: proxmox-watchdog

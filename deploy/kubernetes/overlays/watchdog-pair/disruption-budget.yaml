@@ -3,7 +3,7 @@ kind: PodDisruptionBudget
 metadata:
   name: proxmox-watchdog
 spec:
-  # A leader and a witness.
+  # The leader and one witness must stay available.
   minAvailable: 2
   selector:
     matchLabels:

@@ -1,5 +1,5 @@
-# Three watchdogs on different nodes, of which one acts: docs/kubernetes.md and docs/pair.md.
-# Use it from a folder of your own. Applied directly, it replaces your Secret and your configuration with placeholders.
+# Deploys three watchdogs on different nodes, of which only the leader acts. See docs/kubernetes.md and docs/pair.md.
+# Include this from your own overlay. Applying it directly replaces your Secret and configuration with placeholders.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: proxmox-watchdog

@@ -3,7 +3,7 @@ kind: PersistentVolumeClaim
 metadata:
   name: watchdog-state
 spec:
-  # Storage that every node can reach at any time, also while another one still has it.
+  # Any node must be able to mount the volume at any time, even while another node still has it mounted.
   accessModes: [ReadWriteMany]
   resources:
     requests:

@@ -1,4 +1,4 @@
-# The watchdog with a state that outlives its pod. Which storage is of use here: docs/kubernetes.md.
+# Deploys the watchdog with persistent state. See docs/kubernetes.md for suitable storage.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: proxmox-watchdog

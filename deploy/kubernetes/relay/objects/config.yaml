@@ -1,4 +1,4 @@
-# One file for each relay. They differ in who the other one is, and the second waits for the first.
+# Each relay has its own file, which names the other relay as its peer. The second relay waits for the first.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,4 +1,4 @@
-# All but the secrets.
+# These are all of the relays' resources except the Secret.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: proxmox-watchdog

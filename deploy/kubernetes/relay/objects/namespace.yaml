@@ -3,5 +3,5 @@ kind: Namespace
 metadata:
   name: proxmox-watchdog
   labels:
-    # The network of the node is privileged by these standards.
+    # The Pod Security Standards allow the host network only at the privileged level.
     pod-security.kubernetes.io/enforce: privileged

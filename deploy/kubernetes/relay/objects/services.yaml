@@ -1,10 +1,11 @@
-# A name for each: to Alertmanager they are two webhooks, and to Proxmox two targets, never one that is balanced.
+# Each relay has its own Service, because Alertmanager and Proxmox must send every alert to both, without load
+# balancing.
 apiVersion: v1
 kind: Service
 metadata:
   name: relay-0
 spec:
-  # It takes alerts before it is ready.
+  # A relay accepts alerts before it is ready.
   publishNotReadyAddresses: true
   selector:
     statefulset.kubernetes.io/pod-name: relay-0
@@ -26,7 +27,7 @@ spec:
       port: 8000
       targetPort: http
 ---
-# Both, for Prometheus.
+# Prometheus scrapes both relays through this Service.
 apiVersion: v1
 kind: Service
 metadata:

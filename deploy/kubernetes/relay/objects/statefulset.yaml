@@ -1,4 +1,4 @@
-# Each relay keeps its name, its configuration and its disk, on which lies what is not delivered yet.
+# A StatefulSet lets each relay keep its name, its configuration and the volume that holds its undelivered messages.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -20,7 +20,7 @@ spec:
       priorityClassName: system-cluster-critical
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # On two nodes where there are two: on one they are better than none.
+      # The relays prefer different nodes, but sharing a node is better than not running at all.
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -39,7 +39,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: relay
-          # `images:` of your own folder says where it is, and from which commit.
+          # Set the registry and the commit tag under `images:` in your own kustomization.
           image: proxmox-watchdog:000000000000
           args: [run, --config, /etc/proxmox-watchdog/$(POD_NAME).yaml]
           env:

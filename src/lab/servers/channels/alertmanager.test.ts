@@ -12,11 +12,11 @@ beforeAll(async () => {
 afterAll(() => server.stop())
 
 describe('the emulated Alertmanager', () => {
-  it.each(PUSHES)('answers %s as the real one', async (_, push, status) => {
+  it.each(PUSHES)('the Alertmanager emulator responds like the real server to %s', async (_, push, status) => {
     expect(await pushed(server.url, push)).toBe(status)
   })
 
-  it('takes the good ones beside a bad one, and forgets what is over', async () => {
+  it('the Alertmanager emulator accepts valid alerts sent with an invalid one, and drops expired alerts', async () => {
     manners.alerts.clear()
     await pushed(server.url, { body: [{ labels: { '1': 'x' } }, { labels: { alertname: 'a"b\\c\nd', empty: '' } }] })
     const listed = async (filter = '') => (await fetch(`${server.url}/api/v2/alerts${filter}`)).json()

@@ -27,7 +27,7 @@ const post = (body: unknown, query = '?wait=true') => call(`${manners.path}${que
 const embed = (own: object) => ({ embeds: [{ title: 't', ...own }] })
 const x = (length: number) => 'x'.repeat(length)
 
-describe('the webhook of the lab', () => {
+describe('the Discord emulator', () => {
   it.each([
     [{ content: x(2001) }, 'content', 'BASE_TYPE_MAX_LENGTH'],
     [{ content: 5 }, 'content', 'STRING_TYPE_CONVERT'],
@@ -60,13 +60,13 @@ describe('the webhook of the lab', () => {
       'allowed_mentions.users',
       'SET_TYPE_ALREADY_CONTAINS_VALUE',
     ],
-  ])('refuses %# at %s %s', async (body, at, code) => {
+  ])('Discord rejects invalid body %# (%s) at %s', async (body, at, code) => {
     const answer = await post(body)
     expect(answer).toMatchObject({ status: 400, body: { code: 50_035, errors: { [at]: { _errors: [{ code }] } } } })
     expect(manners.messages).toEqual([])
   })
 
-  it('takes what is exactly as large as the limits', async () => {
+  it('Discord accepts a message that is exactly at the size limits', async () => {
     const fields = Array.from({ length: 25 }, () => ({ name: x(10), value: x(10) }))
     const answer = await post({
       content: ` ${x(2000)} `,
@@ -76,7 +76,7 @@ describe('the webhook of the lab', () => {
     expect(manners.messages).toHaveLength(1)
   })
 
-  it('knows who may post what where', async () => {
+  it('Discord rejects empty, malformed, misaddressed and unauthorised posts', async () => {
     expect(await post({})).toMatchObject({ status: 400, body: { code: 50_006 } })
     expect(await post('{')).toMatchObject({ status: 400, body: { code: 50_109 } })
     expect(await post({ content: 'a' }, '?thread_id=1')).toMatchObject({ status: 400, body: { code: 10_003 } })
@@ -88,7 +88,7 @@ describe('the webhook of the lab', () => {
     expect(typed.status).toBe(400)
   })
 
-  it('answers with the message only where that is waited for', async () => {
+  it('Discord returns the message only if wait=true is set', async () => {
     expect(await post({ content: 'a' }, '')).toMatchObject({ status: 204, body: undefined })
     expect(await post({ content: 'b' }, `?wait=true&thread_id=${THREAD}`)).toMatchObject({
       status: 200,
@@ -96,7 +96,7 @@ describe('the webhook of the lab', () => {
     })
   })
 
-  it('changes, shows and takes away a message in its thread only', async () => {
+  it('Discord edits, returns and deletes a message only within its own thread', async () => {
     const { body } = await post({ content: 'a' }, `?wait=true&thread_id=${THREAD}`)
     const path = `${manners.path}/messages/${body.id}`
     expect(await call(path, 'PATCH', { content: 'b' })).toMatchObject({ status: 404, body: { code: 10_008 } })
@@ -107,7 +107,7 @@ describe('the webhook of the lab', () => {
     expect(await call(`${path}?thread_id=${THREAD}`, 'GET')).toMatchObject({ status: 404 })
   })
 
-  it('counts calls and says so', async () => {
+  it('Discord enforces its rate limit and reports it in headers', async () => {
     const remaining = async () => (await post({ content: 'a' })).headers.get('x-ratelimit-remaining')
     expect([await remaining(), await remaining(), await remaining()]).toEqual(['2', '1', '0'])
     now += 500
@@ -118,7 +118,7 @@ describe('the webhook of the lab', () => {
     expect((await post({ content: 'a' })).status).toBe(200)
   })
 
-  it('pings whoever is named, unless the sender says otherwise', async () => {
+  it('Discord pings every mention unless allowed_mentions restricts it', async () => {
     const content = '@everyone <@&1> <@2>'
     await post({ content })
     await post({ content, allowed_mentions: { parse: [] } })
@@ -126,7 +126,7 @@ describe('the webhook of the lab', () => {
     expect(manners.messages.map(({ pinged }) => pinged)).toEqual([['everyone', 'role:1', 'user:2'], [], ['user:2']])
   })
 
-  it('shows only the first of the embeds with one URL', async () => {
+  it('Discord shows only the first of several embeds with the same URL', async () => {
     const url = 'https://example.org/'
     await post({ embeds: [{ title: 'a', url }, { title: 'b', url }, { title: 'c' }] })
     expect(manners.messages[0]?.embeds.map(({ title }) => title)).toEqual(['a', 'c'])

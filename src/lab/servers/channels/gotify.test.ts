@@ -14,7 +14,7 @@ const list = (token: string, query: string) => request(token, '', { method: 'GET
 const gotify = () => new GotifyManners({ appToken: 'app', clientToken: 'client' })
 
 describe('an application', () => {
-  it('posts a message', () => {
+  it('Gotify stores a message that an application posts', () => {
     const server = gotify()
     const reply = server.reply(request('app', { title: 'T', message: 'M', priority: 8, extras: { 'a::b': {} } }))
     expect(reply.status).toBe(200)
@@ -30,13 +30,13 @@ describe('an application', () => {
     ['a broken priority', { message: 'M', priority: 1.5 }, 400],
     ['extras that are no object', { message: 'M', extras: [] }, 400],
     ['more than the database takes', { message: 'ü'.repeat(32_768) }, 500],
-  ])('is refused with %s', (_, body, status) => {
+  ])('Gotify rejects a post with %s', (_, body, status) => {
     const server = gotify()
     expect(server.reply(request('app', body)).status).toBe(status)
     expect(server.messages).toEqual([])
   })
 
-  it('is refused without its own token, its own address or JSON', () => {
+  it('Gotify rejects a post with the wrong token, path or content type', () => {
     const body = { message: 'M' }
     expect(gotify().reply(request('client', body)).status).toBe(403)
     expect(gotify().reply(request('other', body)).status).toBe(401)
@@ -49,7 +49,7 @@ describe('an application', () => {
 })
 
 describe('a client', () => {
-  it('reads the newest of those before one', () => {
+  it('Gotify lists the newest messages before a given ID', () => {
     const server = gotify()
     for (let count = 0; count < 3; count += 1) server.reply(request('app', { message: 'M' }))
     const ids = (query: string) =>

@@ -21,7 +21,7 @@ const least = { topic: 'alerts', message: 'hello' }
 const ntfy = (options: NtfyOptions = {}) => new NtfyManners({ now: () => 5000, ...options })
 
 describe('publishing', () => {
-  it('answers the message as subscribers see it', () => {
+  it('ntfy returns the published message as subscribers see it', () => {
     const server = ntfy()
     const reply = server.reply(post({ ...least, message: ' hello\n', title: 'T', priority: 5, tags: ['a', 'b'] }))
     expect(reply.status).toBe(200)
@@ -30,7 +30,7 @@ describe('publishing', () => {
     expect(server.messages).toEqual([JSON.parse(reply.body)])
   })
 
-  it('takes a message of 4096 bytes', () => {
+  it('ntfy accepts a message of 4096 bytes', () => {
     expect(ntfy().reply(post({ ...least, message: 'ü'.repeat(2048) })).status).toBe(200)
   })
 
@@ -48,20 +48,20 @@ describe('publishing', () => {
     ['4097 bytes', { ...least, message: `${'ü'.repeat(2048)}x` }, 400, 40_014],
     ['a title over the limit', { ...least, title: 'ü'.repeat(126) }, 400, 40_057],
     ['8193 bytes of JSON', { ...least, message: '"'.repeat(4096) }, 413, 41_303],
-  ])('refuses %s', (_, body, status, expected) => {
+  ])('ntfy rejects %s', (_, body, status, expected) => {
     const server = ntfy({ titleLimit: 250 })
     const reply = server.reply(post(body))
     expect([reply.status, code(reply)]).toEqual([status, expected])
     expect(server.messages).toEqual([])
   })
 
-  it('decodes the words of mail headers in a title', () => {
+  it('ntfy decodes RFC 2047 encoded words in a title', () => {
     const server = ntfy()
     server.reply(post({ ...least, title: 'a =?UTF-8?B?aGlkZGVu?= =?utf-8?q?b_=41?=' }))
     expect(server.messages[0]?.title).toBe('a hidden b A')
   })
 
-  it('shows the newest of a sequence', () => {
+  it('ntfy shows only the newest message of a sequence', () => {
     const server = ntfy()
     for (const message of ['a', 'b']) server.reply(post({ ...least, message, sequence_id: 's' }))
     server.reply(post(least))
@@ -69,8 +69,8 @@ describe('publishing', () => {
   })
 })
 
-describe('who may', () => {
-  it('is who shows the credentials', () => {
+describe('authentication', () => {
+  it('ntfy accepts a message only with the right credentials', () => {
     const server = ntfy({ authorization: 'Bearer tk' })
     expect(code(server.reply(post(least)))).toBe(40_301)
     expect(code(server.reply(post(least, { authorization: 'Bearer other' })))).toBe(40_101)
@@ -81,7 +81,7 @@ describe('who may', () => {
 })
 
 describe('polling', () => {
-  it('gives what came after a message, or from a time on', () => {
+  it('polling ntfy returns the messages after a given message or time', () => {
     let now = 0
     const server = new NtfyManners({ now: () => now })
     for (now of [1000, 2000, 3000]) server.reply(post(least))
@@ -97,8 +97,8 @@ describe('polling', () => {
   })
 })
 
-describe('the limit of requests', () => {
-  it('is a burst, and then one each five seconds', () => {
+describe('rate limiting', () => {
+  it('ntfy allows a burst of requests and then one every five seconds', () => {
     let now = 0
     const server = new NtfyManners({ now: () => now })
     const statuses = (count: number) => Array.from({ length: count }, () => server.reply(post(least)).status)

@@ -16,8 +16,8 @@ const server = () => new PushoverManners()
 const { token, user } = server()
 const least = { token, user, message: 'hello' }
 
-describe('a message', () => {
-  it('is taken, and counted', () => {
+describe('the Pushover emulator', () => {
+  it('Pushover accepts a message and counts it against the quota', () => {
     const pushover = server()
     const reply = pushover.reply(request({ ...least, title: 'T' }))
     expect(reply).toMatchObject({ status: 200, headers: { 'x-limit-app-remaining': '9999' } })
@@ -25,7 +25,7 @@ describe('a message', () => {
     expect(pushover.messages).toEqual([{ ...least, title: 'T' }])
   })
 
-  it('at its limits is taken', () => {
+  it('Pushover accepts a message that is exactly at its limits', () => {
     const full = {
       ...least,
       message: '🔥'.repeat(1024),
@@ -56,7 +56,7 @@ describe('a message', () => {
     ['expire', { priority: '2', retry: '30', expire: '10801' }],
     ['sound', { sound: 'trumpet' }],
     ['device', { device: 'my phone' }],
-  ])('is refused for its %s: %j', (field, own) => {
+  ])('Pushover rejects a message with an invalid %s: %j', (field, own) => {
     const pushover = server()
     const reply = pushover.reply(request({ ...least, ...own }))
     expect(reply.status).toBe(400)
@@ -64,13 +64,13 @@ describe('a message', () => {
     expect(pushover.messages).toEqual([])
   })
 
-  it('is refused in any other form, and elsewhere', () => {
+  it('Pushover rejects a message in another encoding or at another path', () => {
     expect(server().reply(request(least, { headers: {} })).status).toBe(400)
     expect(server().reply(request(least, { method: 'GET' })).status).toBe(404)
     expect(server().reply(request(least, { path: '/' })).status).toBe(404)
   })
 
-  it('is refused once the month is used up', () => {
+  it('Pushover rejects a message once the monthly quota is used up', () => {
     const pushover = new PushoverManners({ monthlyLimit: 1, resetSeconds: 77 })
     expect(pushover.reply(request(least)).status).toBe(200)
     expect(pushover.reply(request(least))).toMatchObject({

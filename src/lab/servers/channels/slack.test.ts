@@ -22,7 +22,7 @@ const x = (length: number) => 'x'.repeat(length)
 const plain = (text: string) => ({ type: 'plain_text', text })
 const section = (text: unknown) => ({ blocks: [{ type: 'section', text }] })
 
-describe('the webhook of the lab', () => {
+describe('the Slack emulator', () => {
   it.each([
     ['{', 'invalid_payload'],
     [[], 'invalid_payload'],
@@ -45,12 +45,12 @@ describe('the webhook of the lab', () => {
     [{ blocks: [{ type: 'context', elements: Array(11).fill(plain('a')) }] }, 'invalid_blocks'],
     [{ blocks: Array(2).fill({ type: 'divider', block_id: 'a' }) }, 'invalid_blocks'],
     [{ blocks: Array(5).fill({ type: 'section', text: plain(x(2900)) }) }, 'msg_blocks_too_long'],
-  ])('refuses %# as %2$s', async (body, word) => {
+  ])('Slack rejects invalid message %# with %2$s', async (body, word) => {
     expect(await post(body)).toMatchObject({ status: 400, word })
     expect(manners.messages).toEqual([])
   })
 
-  it('takes what is in order, as JSON and as a form', async () => {
+  it('Slack accepts a valid message as JSON or as a form', async () => {
     const blocks = [
       { type: 'header', text: plain(x(150)) },
       { type: 'section', text: { type: 'mrkdwn', text: x(3000), verbatim: true } },
@@ -68,7 +68,7 @@ describe('the webhook of the lab', () => {
     expect(await post({ text: 'a' }, undefined, '/services/T0/B0/x')).toMatchObject({ status: 404, word: 'no_service' })
   })
 
-  it('counts posts', async () => {
+  it('Slack enforces its rate limit', async () => {
     for (let nth = 0; nth < 3; nth++) expect((await post({ text: 'a' })).status).toBe(200)
     now += 500
     expect(await post({ text: 'a' })).toEqual({ status: 429, word: 'rate_limited', wait: '4' })

@@ -30,7 +30,7 @@ async function call(method: string, body: unknown, { type = 'application/json', 
 const send = (body: object) => call('sendMessage', { chat_id: -1, ...body })
 const x = (length: number) => 'x'.repeat(length)
 
-describe('the Bot API of the lab', () => {
+describe('the Telegram emulator', () => {
   it.each([
     [{ text: 'a', chat_id: undefined }, 400, 'Bad Request: chat_id is empty'],
     [{ text: 'a', chat_id: -9 }, 400, 'Bad Request: chat not found'],
@@ -43,12 +43,12 @@ describe('the Bot API of the lab', () => {
     [{ text: x(4097) }, 400, 'Bad Request: message is too long'],
     [{ text: `<b>${x(4097)}</b>`, parse_mode: 'HTML' }, 400, 'Bad Request: message is too long'],
     [{ text: 'a', parse_mode: 'BBCode' }, 400, 'Bad Request: unsupported parse_mode'],
-  ])('refuses %j', async (body, status, description) => {
+  ])('Telegram rejects %j', async (body, status, description) => {
     expect(await send(body)).toMatchObject({ status, ok: false, error_code: status, description })
     expect(manners.messages).toEqual([])
   })
 
-  it('knows its bot, its methods and where a group has gone', async () => {
+  it('Telegram rejects unknown tokens and methods, and reports the new ID of a migrated group', async () => {
     expect(await call('sendMessage', {}, { token: '1:x' })).toMatchObject({ status: 401, description: 'Unauthorized' })
     expect(await call('sendMessage', {}, { token: 'x' })).toMatchObject({ status: 404, description: 'Not Found' })
     expect(await call('sendSticker', {})).toMatchObject({ status: 404 })
@@ -65,13 +65,13 @@ describe('the Bot API of the lab', () => {
     expect(manners.messages).toMatchObject([{ text: 'a', silent: true }])
   })
 
-  it('counts after the markup was read', async () => {
+  it('Telegram measures the length of a message after parsing its markup', async () => {
     const text = `<b>${'&amp;'.repeat(4000)}</b> @someone <a href="https://x.y/?a=1&amp;b">l</a>`
     expect((await send({ text, parse_mode: 'HTML' })).status).toBe(200)
     expect(manners.messages).toMatchObject([{ links: ['https://x.y/?a=1&b'], called: ['@someone'] }])
   })
 
-  it('changes and takes away its messages', async () => {
+  it('Telegram lets a bot edit and delete its messages', async () => {
     const id = (await send({ text: 'a', message_thread_id: 7 })).result?.message_id
     const edit = (body: object) => call('editMessageText', { chat_id: -1, message_id: id, ...body })
     expect((await edit({ text: 'a' })).description).toMatch(/^Bad Request: message is not modified: specified new/)
@@ -83,7 +83,7 @@ describe('the Bot API of the lab', () => {
     expect(manners.messages).toEqual([])
   })
 
-  it('counts calls to a chat', async () => {
+  it('Telegram enforces its rate limit for each chat', async () => {
     for (let nth = 0; nth < 3; nth++) expect((await send({ text: 'a' })).status).toBe(200)
     now += 500
     expect(await send({ text: 'a' })).toMatchObject({
@@ -96,12 +96,12 @@ describe('the Bot API of the lab', () => {
   })
 })
 
-describe('its HTML', () => {
+describe("Telegram's HTML parser", () => {
   it.each([
     ['a &lt;b&gt; &amp; &quot;c&quot; &#38; &#x26; &unknown; & x', 'a <b> & "c" & & &unknown; & x'],
     ['<b>a <i>b</i></b> > c', 'a b > c'],
     ['<pre><code class="language-sh">a</code></pre>', 'a'],
-  ])('%s shows %s', (source, text) => {
+  ])('Telegram renders the HTML %s as %s', (source, text) => {
     expect(parseHtml(source)).toMatchObject({ ok: true, text })
   })
 
@@ -112,7 +112,7 @@ describe('its HTML', () => {
     ['<b>a', 'Can\'t find end tag corresponding to start tag "b"'],
     ['a</b>', 'Unexpected end tag at byte offset 1'],
     ['<b>a</i>', 'Unmatched end tag at byte offset 4, expected "</b>", found "</i>"'],
-  ])('%s is refused', (source, words) => {
+  ])('Telegram rejects the HTML %s', (source, words) => {
     expect(parseHtml(source)).toEqual({ ok: false, description: `Bad Request: can't parse entities: ${words}` })
   })
 })

@@ -19,8 +19,8 @@ function request(own: Partial<ChannelRequest> = {}, headers: ChannelRequest['hea
   }
 }
 
-describe('a receiver', () => {
-  it('takes a delivery once, and knows it again', () => {
+describe('the webhook receiver', () => {
+  it('the webhook receiver stores a delivery once and recognises duplicates', () => {
     const receiver = new WebhookManners()
     expect(receiver.reply(request()).status).toBe(202)
     expect(receiver.reply(request()).status).toBe(202)
@@ -37,13 +37,13 @@ describe('a receiver', () => {
     [400, request({ text: JSON.stringify({ ...FORM, version: '2', alerts: [] }) }, { authorization: 'Bearer t' })],
     [400, request({ text: JSON.stringify({ version: '1', alerts: [] }) }, { authorization: 'Bearer t' })],
     [400, request({}, { authorization: 'Bearer t', 'x-watchdog-delivery': 'y' })],
-  ])('refuses with %i', (status, given) => {
+  ])('the webhook receiver rejects an invalid request with %i', (status, given) => {
     const receiver = new WebhookManners({ token: 't', maxBodyBytes: 4000 })
     expect(receiver.reply(given).status).toBe(status)
     expect(receiver.deliveries.size).toBe(0)
   })
 
-  it('believes a fresh signature over just this body', () => {
+  it('the webhook receiver accepts only a recent signature of the exact body', () => {
     const receiver = new WebhookManners({ signingSecret: 'k', now: () => 1_000_000 })
     const signed = (seconds: number, text = body, secret = 'k') =>
       `t=${seconds},v1=${createHmac('sha256', secret).update(`${seconds}.${text}`).digest('hex')}`

@@ -19,7 +19,7 @@ describe('discovery over UDP', () => {
     }
   }
 
-  test('each transport answers its own question', async () => {
+  test('a strip replies only to the discovery request of its current transport', async () => {
     const lab = await start()
     const strip = lab.strip('strip')
     const legacyQuestion = xor(Buffer.from(JSON.stringify(SYSINFO)), true)

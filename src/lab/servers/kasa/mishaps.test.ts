@@ -4,17 +4,17 @@ import { cleanUp, codes, failure, isOn, OK, relay, SYSINFO, shaken, start, xorCl
 
 afterEach(cleanUp)
 
-/** Only a request that is expected to time out gets a short time. */
+/** Only a request that is expected to time out gets a short timeout. */
 const timeoutFor = (outcome: string) => (outcome === 'TIMEOUT' ? 1_000 : undefined)
 
-describe('mishaps', () => {
+describe('injected faults', () => {
   test.each<[string, Mishap, string, boolean]>([
     ['a lost command', { kind: 'lose-command', count: 1 }, 'ECONNRESET', true],
     ['a lost answer', { kind: 'lose-answer', count: 1 }, 'ECONNRESET', false],
     ['a silent loss', { kind: 'lose-answer', count: 1, how: 'silence' }, 'TIMEOUT', false],
     ['an acknowledgement only', { kind: 'ack-without-applying', count: 1 }, 'answered', true],
     ['an error', { kind: 'error-answer', count: 1, errCode: -20, errMsg: 'no' }, 'answered', true],
-  ])('%s', async (_name, mishap, outcome, on) => {
+  ])('a strip simulates this fault: %s', async (_name, mishap, outcome, on) => {
     const lab = await start()
     lab.strip('strip').plan(mishap)
     const client = await shaken(lab)
@@ -26,7 +26,7 @@ describe('mishaps', () => {
     expect(isOn(lab, 1)).toBe(false)
   })
 
-  test('a late command lands when nobody expects it', async () => {
+  test('a late command is applied after the client has seen it fail', async () => {
     let nowMs = 0
     const lab = await start({ realMs: () => nowMs })
     lab.strip('strip').plan({ kind: 'late-command', count: 1, delayMs: 300_000 })
@@ -54,7 +54,7 @@ describe('mishaps', () => {
     ['not-json', 'answered'],
     ['not-an-object', 'answered'],
     ['empty', 'answered'],
-  ])('garbage: %s', async (garbage, outcome) => {
+  ])('a strip can send a malformed response: %s', async (garbage, outcome) => {
     const lab = await start()
     lab.strip('strip').plan({ kind: 'garbage-answer', count: 1, garbage })
     const client = await shaken(lab)
@@ -69,7 +69,7 @@ describe('mishaps', () => {
     else expect(() => client.open(body)).toThrow()
   })
 
-  test('doubled answers come twice over the wire', async () => {
+  test('a strip can send its response twice', async () => {
     const lab = await start({ transport: 'legacy-xor' })
     lab.strip('strip').plan({ kind: 'double-answer', count: 1, of: 'any' })
     const client = xorClientOf(lab)
@@ -79,11 +79,11 @@ describe('mishaps', () => {
     lab.strip('strip').plan({ kind: 'double-answer', count: 1, of: 'any' })
     const klap = await shaken(lab)
     expect((await klap.query(SYSINFO)).system.get_sysinfo.child_num).toBe(6)
-    // The second answer waits in the connection that a careless client would use again.
+    // The duplicate response is still buffered in the connection, where a client that reuses it would read it.
     await expect.poll(() => failure(klap.send(SYSINFO))).toMatch(/answered|HPE_|ECONNRESET|EPIPE/)
   })
 
-  test('fragments, closed connections and slowness are still answers; a slow command lands for nobody', async () => {
+  test('fragmented, closing and slow responses are valid, and a slow command applies after the client gives up', async () => {
     const lab = await start()
     const strip = lab.strip('strip')
     strip.set({ fragmentAnswers: true, closesConnections: true })
@@ -100,7 +100,7 @@ describe('mishaps', () => {
     expect(codes(lab)).toEqual([])
   })
 
-  test('one query at a time: a second one is reset and recorded', async () => {
+  test('a strip resets a concurrent query and records a violation', async () => {
     const lab = await start()
     const one = await shaken(lab)
     const two = await shaken(lab)

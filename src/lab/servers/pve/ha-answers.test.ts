@@ -28,7 +28,7 @@ const wordsOf = async (at: Lab, type: string) => {
     .map(({ status }) => `${status}`.replace(/[A-Z][a-z]{2} [A-Z][^)]*\d{4}/, 'T'))
 }
 
-test('disarmed HA says what a real cluster said, by its master, its fencing and each LRM', async () => {
+test('with HA disarmed, the master, fencing and LRM entries match those of a real cluster', async () => {
   const at = await start()
   const form = { 'resource-mode': 'freeze' }
   await askNode(at, 'pve1', '/cluster/ha/status/disarm-ha', { method: 'POST', form })
@@ -39,7 +39,7 @@ test('disarmed HA says what a real cluster said, by its master, its fencing and 
   )
 })
 
-test('whether HA can be disarmed is not the release: 9.1 may have it', async () => {
+test('support for disarming HA does not depend on the Proxmox version alone, so 9.1 may have it', async () => {
   const form = { 'resource-mode': 'freeze' }
   const ask = async (at: Lab) =>
     (await askNode(at, 'pve1', '/cluster/ha/status/disarm-ha', { method: 'POST', form })).status
@@ -50,7 +50,7 @@ test('whether HA can be disarmed is not the release: 9.1 may have it', async () 
   expect([await wordsOf(updated, 'fencing'), await ask(updated)]).toEqual([['armed (CRM watchdog active)'], 200])
 })
 
-test('a service that is ignored is dropped by the manager, and its LRM stays active', async () => {
+test('the HA manager drops an ignored service, and its LRM stays active', async () => {
   const at = await start({ version: '8.4' })
   const form = { state: 'ignored' }
   const outcome = await askNode(at, 'pve1', '/cluster/ha/resources/vm:100', { method: 'PUT', form })
@@ -61,7 +61,7 @@ test('a service that is ignored is dropped by the manager, and its LRM stays act
   expect((await wordsOf(at, 'lrm'))[0]).toBe('pve1 (active, T)')
 })
 
-test('a locked guest is not shut down, and its task says why at once', async () => {
+test('shutting down a locked guest fails immediately, and the task gives the reason', async () => {
   const at = await start()
   await at.act({ kind: 'guest-lock', guest: '102', lock: 'backup' })
   const form = { timeout: '60', forceStop: '1' }

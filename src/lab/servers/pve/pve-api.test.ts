@@ -38,8 +38,8 @@ const grants = (...privileges: string[]) => ({
   headers: { Authorization: 'PVEAPIToken=few@pve!t=s' },
 })
 
-describe('who may ask', () => {
-  test('without or with a wrong token nobody; the page of the host is for everybody', async () => {
+describe('authentication and permissions', () => {
+  test("the API rejects a missing or wrong token, while the host's web page is public", async () => {
     const lab = await start()
     const none = await askNode(lab, 'pve1', '/version', { headers: {} })
     expect([none.status, none.phrase, none.json]).toEqual([401, 'No ticket', { data: null }])
@@ -49,7 +49,7 @@ describe('who may ask', () => {
     expect((await askNode(lab, 'nas', '/version')).status).toBe(401)
   })
 
-  test('a ticket reads by itself, writes with its CSRF token only, and ends after two hours', async () => {
+  test('a ticket is enough for reads, needs its CSRF token for writes, and expires after two hours', async () => {
     const lab = await start({}, {}, { timeScale: 1 })
     const form = { username: LAB_API_USER.name, password: LAB_API_USER.password }
     const login = await askNode(lab, 'pve1', '/access/ticket', { method: 'POST', form, headers: {} })
@@ -73,7 +73,7 @@ describe('who may ask', () => {
     expect((await askNode(lab, 'pve1', '/version', { headers: old })).phrase).toContain('invalid PVE ticket')
   })
 
-  test('an expired ticket is refused', async () => {
+  test('the API rejects an expired ticket', async () => {
     let realMs = 0
     const lab = await start({}, { wallStartMs: () => 1_795_200_000_000 }, { realMs: () => realMs })
     const form = { username: LAB_API_USER.name, password: LAB_API_USER.password }
@@ -85,7 +85,7 @@ describe('who may ask', () => {
     expect((await askNode(lab, 'pve1', '/version', { headers })).status).toBe(401)
   })
 
-  test('each path needs its privilege, and lists hold what may be seen', async () => {
+  test('each route requires its privilege, and lists contain only what the caller may see', async () => {
     const { tokens, headers } = grants('Sys.Audit')
     const lab = await start({}, { tokens })
     const ask = (path: string) => askNode(lab, 'pve1', path, { headers })
@@ -101,7 +101,7 @@ describe('who may ask', () => {
     expect((await ask('/access/permissions')).data).toEqual({ '/': { 'Sys.Audit': 1 } })
   })
 
-  test('a grant on a path is for what is below it', async () => {
+  test('a grant on a path also applies to the paths below it', async () => {
     const tokens = { 'few@pve!t': { secret: 's', grants: { '/vms/100': ['VM.Audit'] } } }
     const lab = await start({}, { tokens })
     const headers = { Authorization: 'PVEAPIToken=few@pve!t=s' }
@@ -111,8 +111,8 @@ describe('who may ask', () => {
   })
 })
 
-describe('what is asked', () => {
-  test('unknown, missing and mistyped parameters are refused with their names', async () => {
+describe('requests', () => {
+  test('the API rejects unknown, missing and mistyped parameters and names them', async () => {
     const lab = await start()
     const bad = await askNode(lab, 'pve1', '/cluster/resources?type=guest&foo=1')
     expect([bad.status, bad.phrase]).toEqual([400, 'Parameter verification failed.'])
@@ -129,7 +129,7 @@ describe('what is asked', () => {
     expect((await askNode(lab, 'pve1', '/nodes/pve1/qemu/999/config')).status).toBe(500)
   })
 
-  test('a call for another node is passed on; 595 where that cannot be reached', async () => {
+  test('a request for another node is proxied, and fails with 595 if that node is unreachable', async () => {
     const lab = await start()
     expect((await askNode(lab, 'pve1', '/nodes/pve3/status')).status).toBe(200)
     await lab.act({ kind: 'hang', host: 'pve3' })
@@ -137,7 +137,7 @@ describe('what is asked', () => {
     expect([gone.status, gone.phrase, gone.body]).toEqual([595, 'No route to host', ''])
   })
 
-  test('older releases know less', async () => {
+  test('older Proxmox versions have fewer fields and routes', async () => {
     const lab = await start({ version: '8.4' })
     expect((await askNode(lab, 'pve1', '/version')).data).toMatchObject({ release: '8.4' })
     expect((await rows(lab, 'pve1', '/cluster/ha/status/current')).some(({ type }) => type === 'fencing')).toBe(false)
@@ -151,8 +151,8 @@ describe('what is asked', () => {
   })
 })
 
-describe('what a cluster in trouble answers', () => {
-  test('a node that is cut off reports its own view, old rows, and refuses writes', async () => {
+describe('a cluster with failures', () => {
+  test('an isolated node reports its own view and stale resources, and rejects writes', async () => {
     const lab = await start({ qdevice: undefined } as unknown as Partial<ClusterSpec>, {}, { timeScale: TIME_SCALE })
     await lab.act({ kind: 'partition', host: 'pve4' })
     expect(await lab.until((state) => !state.clusters[0]!.nodes[3]!.quorate, 10_000)).toBe(true)
@@ -170,7 +170,7 @@ describe('what a cluster in trouble answers', () => {
     expect((await rows(lab, 'pve1', '/cluster/ha/status/current'))[0]).toMatchObject({ quorate: 1 })
   })
 
-  test('hang pve2: its rows go stale, HA fences, and its guest runs elsewhere', async () => {
+  test('when a node hangs, its resources go stale, HA fences it, and its guest starts elsewhere', async () => {
     const lab = await start({}, {}, { timeScale: TIME_SCALE })
     await lab.act({ kind: 'hang', host: 'pve2' })
     expect(await lab.until((state) => !state.clusters[0]!.nodes[0]!.members.includes('pve2'), 10_000)).toBe(true)
@@ -189,7 +189,7 @@ describe('what a cluster in trouble answers', () => {
     expect(log.join('\n')).toContain("recover service 'vm:101' from fenced node 'pve2'")
   })
 
-  test('with the QDevice lost the cluster still says that it is quorate', async () => {
+  test('the cluster still reports quorum after losing its QDevice', async () => {
     const lab = await start()
     const state = async () => ((await askNode(lab, 'pve1', '/cluster/config/qdevice')).data as Row).State
     expect(await state()).toBe('Connected')
@@ -204,7 +204,7 @@ describe('what a cluster in trouble answers', () => {
     expect((await askNode(bare, 'pve1', '/cluster/config/qdevice')).data).toEqual({})
   })
 
-  test('storage that its host no longer serves is not active, and one that is full says so', async () => {
+  test('storage is inactive while its server is down, and full storage is reported as full', async () => {
     const lab = await start()
     const nas = async () => (await rows(lab, 'pve1', '/nodes/pve1/storage')).find(({ storage }) => storage === 'nas')!
     await lab.act({ kind: 'storage-full', storage: 'nas' })
@@ -214,7 +214,7 @@ describe('what a cluster in trouble answers', () => {
   })
 })
 
-test('what somebody switched off is still reported, or not, as Proxmox does', async () => {
+test('the API lists or omits disabled items in the same way as Proxmox', async () => {
   const lab = await start({
     replications: [{ id: '102-0', target: 'pve3', disabled: true }],
     backupJobs: [{ id: 'old', schedule: '02:00', storage: 'nas', vmids: [100], enabled: false }],
@@ -229,23 +229,26 @@ test('what somebody switched off is still reported, or not, as Proxmox does', as
   expect([...new Set(listed)]).toEqual(['local'])
 })
 
-describe('what is done', () => {
+describe('write operations', () => {
   test.each([
     ['9.2', '/vms/102', 'VM.Replicate'],
     ['8.4', '/storage', 'Datastore.Allocate'],
-  ] as const)('with %s replication runs at once for whoever has on %s %s', async (version, path, privilege) => {
-    const token = (grants: Record<string, string[]>) => ({ secret: 's', grants })
-    const tokens = { 'one@pve!t': token({ [path]: [privilege] }), 'two@pve!t': token({ '/': ['Sys.Audit'] }) }
-    const lab = await start({ version }, { tokens })
-    const ask = (name: string) => {
-      const headers = { Authorization: `PVEAPIToken=${name}@pve!t=s` }
-      return askNode(lab, 'pve2', '/nodes/pve2/replication/102-0/schedule_now', { method: 'POST', form: {}, headers })
-    }
-    expect((await ask('one')).status).toBe(200)
-    expect((await ask('two')).phrase).toBe(`Permission check failed (${path}, ${privilege})`)
-  })
+  ] as const)(
+    'on Proxmox %s, running a replication immediately requires on %s the privilege %s',
+    async (version, path, privilege) => {
+      const token = (grants: Record<string, string[]>) => ({ secret: 's', grants })
+      const tokens = { 'one@pve!t': token({ [path]: [privilege] }), 'two@pve!t': token({ '/': ['Sys.Audit'] }) }
+      const lab = await start({ version }, { tokens })
+      const ask = (name: string) => {
+        const headers = { Authorization: `PVEAPIToken=${name}@pve!t=s` }
+        return askNode(lab, 'pve2', '/nodes/pve2/replication/102-0/schedule_now', { method: 'POST', form: {}, headers })
+      }
+      expect((await ask('one')).status).toBe(200)
+      expect((await ask('two')).phrase).toBe(`Permission check failed (${path}, ${privilege})`)
+    },
+  )
 
-  test('a guest is started by a task that ends', async () => {
+  test('starting a guest creates a task that later finishes', async () => {
     const lab = await start({}, {}, { timeScale: TIME_SCALE })
     const begun = await askNode(lab, 'pve4', '/nodes/pve4/qemu/104/status/start', { method: 'POST', form: {} })
     const upid = begun.data as string
@@ -261,7 +264,7 @@ describe('what is done', () => {
     expect(errors.map((row) => row.upid)).toEqual([again.data])
   })
 
-  test('a backup of several guests is one task, and its log says what came of each', async () => {
+  test('a backup of several guests is one task, whose log has the result for each guest', async () => {
     const lab = await start()
     await lab.act({ kind: 'backup-fail' })
     const tasks = await rows(lab, 'pve1', '/cluster/tasks')
@@ -277,7 +280,7 @@ describe('what is done', () => {
     ])
   })
 
-  test('HA is disarmed and armed; a node reboots, and its journal of the boot before is there', async () => {
+  test('the API can disarm and arm HA and reboot a node, which keeps the journal of its previous boot', async () => {
     const lab = await start({}, {}, { timeScale: TIME_SCALE })
     const form = { 'resource-mode': 'freeze' }
     expect((await askNode(lab, 'pve1', '/cluster/ha/status/disarm-ha', { method: 'POST', form })).data).toBeNull()
@@ -306,7 +309,7 @@ describe('what is done', () => {
     expect(woken.body).toContain("No wake on LAN MAC address defined for 'pve2'!")
   })
 
-  test('round-robin data is the same whenever it is asked', async () => {
+  test('RRD data is the same on every request', async () => {
     const lab = await start({}, { wallStartMs: () => 1_795_200_000_000 }, { realMs: () => 0 })
     const hour = '/nodes/pve1/rrddata?timeframe=hour'
     const [one, two] = [await rows(lab, 'pve1', hour), await rows(lab, 'pve2', hour)]
@@ -318,14 +321,14 @@ describe('what is done', () => {
   })
 })
 
-test('a node whose clock is off reports its own time', async () => {
+test('a node with clock skew reports its own time', async () => {
   const lab = await start({}, { wallStartMs: () => 1_795_200_000_000 }, { realMs: () => 0 })
   await lab.act({ kind: 'clock-skew', host: 'pve2', skewMs: 90_000 })
   const [right, wrong] = [await askNode(lab, 'pve1', '/version'), await askNode(lab, 'pve2', '/version')]
   expect(Date.parse(wrong.headers.date!) - Date.parse(right.headers.date!)).toBe(90_000)
 })
 
-test('an LRM says what its node is being stopped for, while it is still there', async () => {
+test('an LRM reports its shutdown or reboot mode while its node is still up', async () => {
   const lab = await start({}, {}, { realMs: () => 0 })
   await lab.act({ kind: 'reboot', host: 'pve2' })
   await lab.act({ kind: 'node-maintenance', host: 'pve3' })
@@ -335,8 +338,8 @@ test('an LRM says what its node is being stopped for, while it is still there', 
   expect(await status('lrm:pve3')).toMatch(/^pve3 \(maintenance mode, /)
 })
 
-describe('what may be wrong with it', () => {
-  test('pages, cut-off bodies, no JSON, refusals, another release, late answers, long journals', async () => {
+describe('injected API faults', () => {
+  test('the API can return HTML, truncated or invalid JSON, 401, another version, slow responses and long journals', async () => {
     const lab = await start()
     const api = lab.proxmox()
     api.setFaults('pve1', { answers: 'html' })
@@ -359,7 +362,7 @@ describe('what may be wrong with it', () => {
     expect(api.calls().at(-1)).toEqual({ node: 'pve2', verb: 'GET', path: '/version', status: 200 })
   })
 
-  test('an unresponsive or slow node says nothing, and holds nobody up when the lab ends', async () => {
+  test('an unresponsive or slow node sends no response and does not delay stopping the lab', async () => {
     const lab = await start()
     lab.proxmox().setFaults('pve1', { answers: 'silent' })
     lab.proxmox().setFaults('pve2', { slowMs: 20_000 })

@@ -22,7 +22,7 @@ beforeAll(async () => {
 })
 afterAll(() => lab.stop())
 
-/** Recorded name of the answer, what is asked. Recorded errors that only that test machine had are left out. */
+/** Each entry names a recorded response and its request path. Errors specific to the recording machine are omitted. */
 const ANSWERS: readonly (readonly [string, string])[] = [
   ['version', '/version'],
   ['cluster_status', '/cluster/status'],
@@ -62,7 +62,7 @@ const ANSWERS: readonly (readonly [string, string])[] = [
   ['access_permissions', '/access/permissions'],
 ]
 
-test.each(ANSWERS)('%s has every field of the recorded answer, of the same type', async (name, path) => {
+test.each(ANSWERS)('%s has every field of the recorded response, with the same type', async (name, path) => {
   if (name.endsWith('_tasks')) await lab.act({ kind: 'backup-ok' })
   const file = new URL(`${name}.json`, RECORDED)
   if (!existsSync(file)) throw new Error(`${file.pathname} is missing`)
@@ -75,7 +75,7 @@ test.each(ANSWERS)('%s has every field of the recorded answer, of the same type'
   }
 })
 
-/** Where what we answer lacks what was recorded. Rows of a list are compared with those of their type. */
+/** Returns the recorded fields that our response lacks. List entries are compared with entries of the same type. */
 function differences(at: string, recorded: unknown, ours: unknown, name: string): string[] {
   if (kindOf(recorded) !== kindOf(ours)) return [`${at} is ${kindOf(ours)}, recorded ${kindOf(recorded)}`]
   if (Array.isArray(recorded) && Array.isArray(ours)) {
@@ -96,16 +96,16 @@ function differences(at: string, recorded: unknown, ours: unknown, name: string)
   })
 }
 
-/** Objects whose keys are names and not fields. */
+/** Reports whether an object is a map keyed by names, rather than a record with fixed fields. */
 function isTable(at: string, name: string): boolean {
   const tables = ['service_status', 'node_status', 'lrm_status', 'results', 'proxmox-support']
   return (name === 'access_permissions' && at.startsWith('/data')) || tables.some((table) => at.endsWith(`/${table}`))
 }
 
-/** Present in single rows only: after a failure, of a token's task, of a guest with tags. */
+/** These fields appear only in some entries, such as after a failure, for a token's task or for a tagged guest. */
 const ABSENT = new Set(['failed_nodes', 'tokenid', 'tags', 'hastate', 'pid', 'running'])
 
-/** A row has a twin among ours that lacks nothing; else the differences to the nearest. */
+/** Returns the differences between a recorded entry and the closest of ours, or nothing if one matches completely. */
 function rowDifferences(at: string, row: unknown, ours: readonly unknown[], name: string): string[] {
   if (ours.length === 0) return []
   const type = (value: unknown) =>

@@ -12,7 +12,7 @@ afterEach(async () => {
   await lab?.stop()
 })
 
-/** Says lines and reads lines, as anybody with netcat would. */
+/** A minimal line-based client, like netcat. */
 class Client {
   readonly #socket: Socket
   readonly #lines: string[] = []
@@ -79,7 +79,7 @@ async function known(): Promise<Client> {
   return one
 }
 
-test('it lists its UPS, and what that reports', async () => {
+test('upsd lists its UPS and the variables of that UPS', async () => {
   const upsd = await begin()
   expect(await upsd.list('LIST UPS')).toEqual(['BEGIN LIST UPS', 'UPS ups "The UPS of the lab"', 'END LIST UPS'])
   expect(await upsd.ask('GET VAR ups ups.status')).toBe('VAR ups ups.status "OL"')
@@ -101,12 +101,12 @@ test.each([
   ['USERNAME', 'ERR INVALID-ARGUMENT'],
   ['GET VAR "ups', 'ERR UNKNOWN-COMMAND'],
   ['SET VAR ups battery.charge.low "10"', 'ERR READONLY'],
-])('%s is answered %s', async (line, answer) => {
+])('upsd responds to %s with %s', async (line, answer) => {
   const upsd = await begin()
   expect(await upsd.ask(line)).toBe(answer)
 })
 
-test('a wrong password is believed until it is needed', async () => {
+test('upsd accepts a wrong password until a command requires authentication', async () => {
   const upsd = await begin()
   expect(await upsd.ask('USERNAME lab')).toBe('OK')
   expect(await upsd.ask('PASSWORD wrong')).toBe('OK')
@@ -116,7 +116,7 @@ test('a wrong password is believed until it is needed', async () => {
   expect(await upsd.ask('GET NUMLOGINS ups')).toBe('NUMLOGINS ups 0')
 })
 
-test('it counts who is logged in, until they go', async () => {
+test('upsd counts logged-in clients until they disconnect', async () => {
   const watcher = await begin()
   const one = await known()
   expect(await one.ask('LOGIN ups')).toBe('OK')
@@ -128,7 +128,7 @@ test('it counts who is logged in, until they go', async () => {
   while ((await watcher.ask('GET NUMLOGINS ups')) !== 'NUMLOGINS ups 0') {}
 })
 
-test('commands are carried out and followed, and a forced shutdown is a flag', async () => {
+test('upsd runs and tracks instant commands, and a forced shutdown sets a status flag', async () => {
   const watcher = await begin()
   const one = await known()
   expect(await one.list('LIST CMD ups')).toContain('CMD ups test.battery.start.quick')
@@ -142,7 +142,7 @@ test('commands are carried out and followed, and a forced shutdown is a flag', a
   expect(await watcher.ask('GET VAR ups ups.status')).toBe('VAR ups ups.status "FSD OL"')
 })
 
-test('its faults are those of a real one', async () => {
+test('the upsd emulator fails in the same ways as the real one', async () => {
   const upsd = await begin()
   await lab?.act({ kind: 'ups-stale', ups: 'ups' })
   expect(await upsd.ask('GET VAR ups ups.status')).toBe('ERR DATA-STALE')
@@ -152,7 +152,7 @@ test('its faults are those of a real one', async () => {
   expect(await upsd.ask('GET VAR ups ups.status')).toBe('VAR ups ups.status "OL"')
 })
 
-test('it says what the driver of another UPS would, until it is heard again', async () => {
+test('upsd reports overridden variables until the UPS is reset to normal', async () => {
   const upsd = await begin()
   const variables = { 'ups.status': 'ALARM OFF', 'ups.alarm': 'No battery installed!', 'battery.runtime': '0' }
   await lab?.act({ kind: 'ups-says', ups: 'ups', variables })
@@ -162,7 +162,7 @@ test('it says what the driver of another UPS would, until it is heard again', as
   expect(await upsd.ask('GET VAR ups ups.status')).toBe('VAR ups ups.status "OL"')
 })
 
-test('a line without an end is not waited for for ever', async () => {
+test('upsd closes the connection if a line is too long', async () => {
   const upsd = await begin()
   expect(await upsd.ask(`X${'x'.repeat(2_000)}`.replaceAll('\n', ''))).toMatch(/ERR UNKNOWN-COMMAND|closed/)
 })

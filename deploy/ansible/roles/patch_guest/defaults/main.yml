@@ -1,21 +1,21 @@
 ---
-# Reboot a guest when that is due. Otherwise the summary names it.
+# Whether to reboot a guest that needs it. If this is false, the summary lists the guest instead.
 auto_reboot: false
 reboot_timeout_seconds: 600
 
 # `dist-upgrade` also installs updates that need other packages to be removed.
 upgrade_mode: upgrade
-# Remove packages that nothing needs any more, such as old kernels.
+# Whether to remove packages that are no longer needed, such as old kernels.
 autoremove: false
 
-# A shell command, run in the guest as root, that succeeds while its service works.
+# A shell command that runs in the guest as root and must succeed if the guest's service is healthy.
 service_check: ""
 service_check_timeout_seconds: 120
 
-# The absolute path of a file of your own tasks, run after the upgrade.
+# The absolute path of a task file to run after the upgrade.
 after_upgrade_tasks: ""
 
-# For guests that cannot have snapshots.
+# A guest that cannot be snapshotted needs a backup that is at most this old.
 backup_max_age_hours: 26
 
 min_free_mib: 300

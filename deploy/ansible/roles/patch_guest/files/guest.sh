@@ -1,17 +1,17 @@
 #!/bin/sh
-# Runs in the guest, as root. The last line of output is JSON after a success, and a sentence after a failure.
+# This script runs in the guest as root. Its last line of output is JSON on success, and an error message on failure.
 #
-#   survey    refreshes the package lists and says what is due, or why this guest is skipped
-#   prepare   the same; also downloads, and checks that the guest is fit to be upgraded
-#   upgrade   notes what runs, and installs in a unit that outlives the connection; status 3: nothing was changed
-#   check     waits until all of that runs again and SERVICE_CHECK succeeds
+#   survey    refreshes the package lists and reports what is pending, or why the guest is skipped
+#   prepare   does the same, downloads the packages, and checks that the guest is ready for the upgrade
+#   upgrade   records what is running, and installs in a unit that outlives the connection; exits with 3 if it failed before any change
+#   check     waits until the same services are running again and SERVICE_CHECK succeeds
 set -u
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 APT_LISTCHANGES_FRONTEND=none NEEDRESTART_MODE=a
 exec </dev/null
 
 unit=guest-patching
 state=/var/lib/guest-patching
-# Stays until a check has passed: a second run must not take a broken guest as the norm.
+# This list is kept until a check passes, so that a second run does not use a broken guest as its baseline.
 expected=$state/expected
 log=/var/log/guest-patching.log
 
@@ -37,7 +37,7 @@ errors() {
   grep -E '^(E: |dpkg: error)' | head -n 3 | tr '\n' ' '
 }
 
-# fetch ARGUMENT...: apt-get where it may be ended at any moment.
+# Runs apt-get with a timeout. Use it only for commands that are safe to interrupt.
 fetch() {
   said=$(timeout -k 10 "$DEADLINE" apt-get -qy -o Acquire::http::Timeout=30 -o Acquire::Retries=2 \
     -o APT::Update::Error-Mode=any -o DPkg::Lock::Timeout=120 "$@" 2>&1)
@@ -55,8 +55,8 @@ need_space() {
   done
 }
 
-# Debian writes the flag file only where unattended-upgrades is installed. A kernel counts if it came after the boot:
-# comparing versions would reboot a guest with a pinned kernel every week.
+# Prints "due" if a reboot is needed. Debian writes the flag file only if unattended-upgrades is installed, so this also
+# looks for a kernel installed since boot. Comparing versions would reboot a guest with a pinned kernel every week.
 reboot_state() {
   if [ -e /run/reboot-required ]; then
     echo due
@@ -66,7 +66,7 @@ reboot_state() {
   fi
 }
 
-# Only what is meant to come back after a reboot: enabled services, and containers with a restart policy.
+# Lists the running services that should survive a reboot: enabled units, and containers with a restart policy.
 running() {
   systemctl list-units --type=service --state=running --plain --no-legend | awk '{ print $1 }' |
     xargs -r -d '\n' systemctl show --property=Id,UnitFileState -- |
@@ -77,7 +77,7 @@ running() {
     awk '$2 == "running" && $3 ~ /^(always|unless-stopped)$/ && $4 ~ /^(healthy)?$/ { print "container " substr($1, 2) }'
 }
 
-# Prints nothing where it passes.
+# Runs SERVICE_CHECK. Prints an error message if it fails, and nothing otherwise.
 own_check() {
   said=$(timeout -k 5 60 sh -c "$SERVICE_CHECK" 2>&1) ||
     printf 'service_check ended with status %s%s' "$?" "${said:+: $(printf '%s\n' "$said" | tail -n 1)}"
@@ -106,7 +106,7 @@ survey() {
     fetch "$UPGRADE_MODE" ${mode_option:+"$mode_option"} --download-only
     need_space
   fi
-  # After a failed run, this upgrade may be the repair.
+  # The check is skipped after a failed run, because this upgrade may be what repairs the service.
   if [ "$unfinished" = false ]; then
     trouble=$(own_check)
     [ -z "$trouble" ] || die "Before anything was installed, $trouble"
@@ -118,7 +118,7 @@ survey() {
   printf '{"packages": %d, "held": %d, "unfinished": %s, "reboot": "%s"}\n' "$packages" "${held:-0}" "$unfinished" "$reboot"
 }
 
-# A changed configuration file is kept.
+# Runs apt-get without prompts, keeping any locally modified configuration files.
 change() {
   apt-get -qy -o Acquire::http::Timeout=30 -o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0 -o APT::Keep-Downloaded-Packages=false \
     -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
@@ -126,9 +126,9 @@ change() {
 
 install_packages() {
   exec >"$log" 2>&1
-  # A package that still fails here may have a fixed version below.
+  # Errors are ignored here, because the upgrade below may install a fixed version of a failing package.
   dpkg --force-confdef --force-confold --configure -a
-  # apt itself keeps the running kernel and the newest one from autoremove.
+  # apt never autoremoves the running kernel or the newest one.
   change ${mode_option:+"$mode_option"} --fix-broken -o "APT::Get::Remove=$may_remove" "$UPGRADE_MODE" &&
     { [ "$AUTOREMOVE" = false ] || change autoremove; }
   echo $? >"/run/$unit.status"
@@ -160,7 +160,7 @@ upgrade() {
   printf '{"reboot": "%s"}\n' "$(reboot_state)"
 }
 
-# Twice in a row, since a service that crashes at its start runs for a moment.
+# The check must pass twice in a row, because a service that crashes on startup runs for a moment.
 check() {
   end=$(($(date +%s) + DEADLINE))
   passed=false

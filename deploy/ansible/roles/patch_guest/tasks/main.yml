@@ -1,5 +1,5 @@
 ---
-# A guest of another system often has no SSH server either, so it is skipped without a connection.
+# A guest with an unsupported operating system often has no SSH server, so it is skipped without connecting.
 - name: Look for updates
   ansible.builtin.script: guest.sh {{ 'survey' if ansible_check_mode else 'prepare' }}
   environment:

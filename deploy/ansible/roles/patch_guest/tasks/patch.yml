@@ -36,7 +36,7 @@
     - name: Reboot
       ansible.builtin.reboot:
         reboot_timeout: "{{ reboot_timeout_seconds | int }}"
-        # A container may share the boot ID of its host, but not the start time of its first process.
+        # A container may share its host's boot ID, so the start time of PID 1 is compared as well.
         boot_time_command: sh -c "cat /proc/sys/kernel/random/boot_id; cut -d' ' -f22 /proc/1/stat"
       when:
         - (patch_guest_upgrade.stdout_lines | last | from_json).reboot == 'due'
@@ -70,7 +70,7 @@
         - patch_guest_point.rollsBack
         # After a failed run, the new snapshot is not known to be good.
         - not patch_guest_due.unfinished
-        # Status 3: apt has changed nothing.
+        # Exit status 3 means that apt changed nothing.
         - patch_guest_upgrade.rc | default(1) != 3
       ignore_errors: true
       register: patch_guest_rollback

@@ -3,8 +3,8 @@ import { child, cleanUp, codes, DEVICE, isOn, OK, relay, SYSINFO, shaken, start 
 
 afterEach(cleanUp)
 
-describe('the dialect', () => {
-  test('switches one outlet, reads it back and meters it', async () => {
+describe('the HS300 dialect', () => {
+  test('the HS300 switches one outlet and reports its state and power', async () => {
     const lab = await start()
     const client = await shaken(lab)
     const meter = async (outlet: number) =>
@@ -36,7 +36,7 @@ describe('the dialect', () => {
     ).toMatchObject({ child: 0 })
   })
 
-  test('sloppy switching is caught: several children, none, short and doubled ids', async () => {
+  test('the HS300 records a violation for multiple, missing, short or double-prefixed child IDs', async () => {
     const lab = await start()
     const client = await shaken(lab)
     const set = (ids: string[] | undefined, state: unknown = 0) =>
@@ -60,7 +60,7 @@ describe('the dialect', () => {
     expect(lab.state().violations).toHaveLength(4)
   })
 
-  test('two-digit child ids are listed; commands need the full ones', async () => {
+  test('an HS300 that lists two-digit child IDs still requires the full ID in commands', async () => {
     const lab = await start()
     lab.strip('strip').set({ twoDigitChildIds: true })
     const client = await shaken(lab)
@@ -70,7 +70,7 @@ describe('the dialect', () => {
     expect(isOn(lab, 5)).toBe(false)
   })
 
-  test('count-down: one rule an outlet, fires in the time of the lab, may not be there', async () => {
+  test('the HS300 has one countdown rule per outlet, which fires in lab time, unless it has no timers', async () => {
     const lab = await start({ timeScale: 1000 })
     const client = await shaken(lab)
     const count = (method: string, given = {}) => client.query({ ...child(0), count_down: { [method]: given } })
@@ -93,7 +93,7 @@ describe('the dialect', () => {
     expect(await count('add_rule', rule)).toEqual({ count_down: { err_code: -1, err_msg: 'module not support' } })
   })
 
-  test('unknown words are reported as such', async () => {
+  test('the HS300 returns an error for unknown modules and methods', async () => {
     const lab = await start()
     const client = await shaken(lab)
     expect(await client.query({ schedule: { get_rules: {} } })).toEqual({

@@ -44,7 +44,7 @@ const KNOWN: [KlapVersion, Record<string, string | number>][] = [
   ],
 ]
 
-test.each(KNOWN)('%s gives the known answers', (version, known) => {
+test.each(KNOWN)('%s matches the known test vectors', (version, known) => {
   const auth = authHash(version, login)
   const keys = sessionKeys(local, remote, auth)
   const sequence = nextSequence(keys.firstSequence)
@@ -65,7 +65,7 @@ test.each(KNOWN)('%s gives the known answers', (version, known) => {
   expect(unseal(keys, sequence, Buffer.alloc(32))).toBeUndefined()
 })
 
-test('sequence numbers wrap as signed 32-bit numbers do', () => {
+test('KLAP sequence numbers wrap around as signed 32-bit integers', () => {
   expect(nextSequence(2147483647)).toBe(-2147483648)
   expect(nextSequence(-1)).toBe(0)
 })

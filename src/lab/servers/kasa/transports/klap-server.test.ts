@@ -10,7 +10,7 @@ describe('KLAP sessions', () => {
   test.each([
     ['klap-v1', 1],
     ['klap-v2', 2],
-  ] as const)('%s: handshake, request, answer', async (transport, version) => {
+  ] as const)('a %s client can complete the handshake and send a request', async (transport, version) => {
     const lab = await start({ transport })
     const client = await shaken(lab, { version })
     expect(client.setCookie).toMatch(/^TP_SESSIONID=[0-9A-F]{32};TIMEOUT=86400$/)
@@ -24,7 +24,7 @@ describe('KLAP sessions', () => {
     expect(codes(lab)).toEqual([])
   })
 
-  test('the answer is headed as the device heads it', async () => {
+  test('KLAP responses have the same headers as those of a real device', async () => {
     const lab = await start()
     const { base } = clientOf(lab)
     const { headers } = await post(`${base}/app/handshake1`, Buffer.alloc(16))
@@ -33,7 +33,7 @@ describe('KLAP sessions', () => {
     expect(headers.date).toBeUndefined()
   })
 
-  test('wrong credentials, and the credentials of an unbound device', async () => {
+  test('KLAP rejects wrong credentials, and an unbound device accepts the default ones', async () => {
     const lab = await start({ credentials: SETUP_CREDENTIALS })
     expect(await clientOf(lab).handshake()).toBe('wrong-hash')
     expect(await clientOf(lab, SETUP_CREDENTIALS).handshake()).toBe(200)
@@ -41,7 +41,7 @@ describe('KLAP sessions', () => {
     expect(await clientOf(lab, { username: '', password: '' }).handshake()).toBe(200)
   })
 
-  test('a second handshake without the secret is refused', async () => {
+  test('KLAP rejects a second handshake that does not prove the secret', async () => {
     const lab = await start()
     const { base } = clientOf(lab)
     const first = await post(`${base}/app/handshake1`, Buffer.alloc(16))
@@ -53,7 +53,7 @@ describe('KLAP sessions', () => {
     expect(codes(lab)).toEqual(['malformed-request'])
   })
 
-  test('a wrong sequence number or signature ends the session', async () => {
+  test('a wrong sequence number or signature ends a KLAP session', async () => {
     const lab = await start()
     const skipping = await shaken(lab)
     skipping.sequence += 1
@@ -70,7 +70,7 @@ describe('KLAP sessions', () => {
     expect(codes(lab)).toEqual(['bad-sequence', 'bad-signature', 'malformed-request'])
   })
 
-  test('a session replayed is refused', async () => {
+  test('KLAP rejects a replayed request', async () => {
     const lab = await start()
     const client = await shaken(lab)
     await client.query(relay(3, 0))
@@ -78,7 +78,7 @@ describe('KLAP sessions', () => {
     expect((await client.send(relay(3, 0))).status).toBe(403)
   })
 
-  test('ordinary HTTP clients and full cookies get 400', async () => {
+  test('KLAP returns 400 for unusual HTTP headers and for cookies with attributes', async () => {
     const lab = await start()
     const client = await shaken(lab)
     expect((await client.send(SYSINFO, { 'Accept-Language': '*' })).status).toBe(400)
@@ -92,7 +92,7 @@ describe('KLAP sessions', () => {
     expect(codes(lab).toSorted()).toEqual(['cookie-with-attributes', ...Array(6).fill('unusual-http')])
   })
 
-  test('sessions die: after one request, at will, by age, with a restart, with a swap', async () => {
+  test('a KLAP session can end after one request, on demand, by timeout, on restart or when the device is replaced', async () => {
     const lab = await start({ timeScale: 1000 })
     const strip = lab.strip('strip')
     strip.set({ sessionDiesAfterOneRequest: true })
@@ -123,7 +123,7 @@ describe('KLAP sessions', () => {
     }
   })
 
-  test('throttled handshakes look like a wrong password until one waits', async () => {
+  test('a throttled KLAP handshake fails like a wrong password until the client waits', async () => {
     const lab = await start()
     lab.strip('strip').set({ throttledHandshakeMs: 300 })
     expect(await clientOf(lab).handshake()).toBe(200)

@@ -20,7 +20,7 @@ import { post } from '../test-client.ts'
 afterEach(cleanUp)
 
 describe('transports', () => {
-  test('legacy: framed in pieces, several requests on one connection, and KLAP is refused', async () => {
+  test('a legacy strip handles fragmented and consecutive requests on one connection, and refuses KLAP', async () => {
     const lab = await start({ transport: 'legacy-xor' })
     lab.strip('strip').set({ fragmentAnswers: true })
     const client = xorClientOf(lab)
@@ -31,7 +31,7 @@ describe('transports', () => {
     expect(codes(lab)).toEqual([])
   })
 
-  test('the transport flips at run time, and a restart flips it back', async () => {
+  test("a strip's transport can change at run time, and a restart changes it back", async () => {
     const lab = await start({ timeScale: 1000 })
     const strip = lab.strip('strip')
     const { klap, legacy } = strip.ports
@@ -54,7 +54,7 @@ describe('transports', () => {
     ['not-json', '{"system":{"get_sysinfo":'],
     ['empty', ''],
     ['truncated', 'closed'],
-  ])('legacy garbage: %s', async (garbage, heard) => {
+  ])('a legacy strip can send a malformed response: %s', async (garbage, heard) => {
     const lab = await start({ transport: 'legacy-xor' })
     lab.strip('strip').plan({ kind: 'garbage-answer', count: 1, garbage })
     const client = xorClientOf(lab)
@@ -65,7 +65,7 @@ describe('transports', () => {
     expect(isOn(lab, 0)).toBe(false)
   })
 
-  test('legacy: losses, an absurd length, and two requests at once', async () => {
+  test('a legacy strip can lose messages, and rejects oversized frames and concurrent requests', async () => {
     const lab = await start({ transport: 'legacy-xor' })
     lab.strip('strip').plan({ kind: 'lose-answer', count: 1 })
     const lost = xorClientOf(lab)
@@ -85,7 +85,7 @@ describe('transports', () => {
     expect(codes(lab)).toEqual(['malformed-request', 'concurrent-query'])
   })
 
-  test('offline: connects time out while the relays stay; online again it answers', async () => {
+  test('connections to an offline strip time out, its relays keep their state, and it responds again when online', async () => {
     const lab = await start()
     const client = await shaken(lab)
     await lab.act({ kind: 'strip-offline', strip: 'strip' })
