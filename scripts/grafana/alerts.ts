@@ -4,7 +4,7 @@ import { dashboard } from './dashboard.ts'
 import { lines, type Size, type States, stat, table, timeline } from './panels.ts'
 import { count, stateOf } from './promql.ts'
 
-/** The alerts that Prometheus raises by the rules that come with the watchdog. */
+/** The names of the alerts in the Prometheus rules that ship with the watchdog. */
 const RULES = ['rules.yml', 'rules-power.yml', 'rules-proxmox.yml'].flatMap((file) => {
   const text = readFileSync(new URL(`../../deploy/prometheus/${file}`, import.meta.url), 'utf8')
   return [...text.matchAll(/^\s*- alert: (\w+)$/gm)].map(([, name = '']) => name)
@@ -14,7 +14,7 @@ const NUMBER: Size = { width: 6, height: 4 }
 const HALF: Size = { width: 12, height: 8 }
 const THIRD: Size = { width: 8, height: 7 }
 
-/** Relays may be a job of their own. */
+/** The pattern also matches relays, which may be scraped as a separate job. */
 const OWN_JOB = '{job=~"proxmox-watchdog.*"}'
 const byChannel = (metric: string) => ({ expr: `max by (channel) (${metric})`, legend: '{{channel}}' })
 const firing = (severity: string) => `sum(max by (severity) (proxmox_watchdog_alerts_firing{severity=~"${severity}"}))`
@@ -34,7 +34,7 @@ const heartbeat = stateOf<HeartbeatInStatus['state']>(
   },
 )
 
-/** What an alert is about, by the labels that its rules give it. */
+/** The labels that identify the subject of an alert. */
 const ABOUT = ['host', 'node', 'guest', 'service', 'storage', 'ups', 'device', 'outlet', 'channel', 'heartbeat']
 
 export const alertsDashboard = dashboard({
@@ -182,10 +182,10 @@ export const alertsDashboard = dashboard({
 
 function firingRules(size: Size) {
   const families = [...new Set(RULES.map((name) => /^[A-Z][a-z]+/.exec(name)?.[0]))].join('|')
-  // Not the alert `Watchdog` itself, which many have: it always fires.
+  // This excludes the common alert named just `Watchdog`, which always fires.
   const alerts = `ALERTS{alertstate="firing",alertname=~"(${families})[A-Z].*"}`
   const about = `label_join(${alerts}, "about", " ", ${ABOUT.map((label) => `"${label}"`).join(', ')})`
-  // A heading of the runbook is found by its name in small letters, which PromQL cannot make.
+  // Runbook anchors are lower-case alert names. PromQL cannot change case, so a value mapping does it.
   const sections: States = Object.fromEntries(RULES.map((name) => [name, [name.toLowerCase(), 'blue']]))
   return table('Alerts of Prometheus', size, {
     about: 'Those of the rules that come with the watchdog, as they were at the end of the time range.',

@@ -5,8 +5,8 @@ const OF_CLUSTER = '{cluster="$cluster"}'
 const OF_NODES = '{cluster="$cluster",node=~"$node"}'
 
 /**
- * What `/pve` reports about the chosen nodes or their guests. Where its target is the cluster, that alone counts, since two
- * clusters may have nodes of the same name; where each node is a target, any target that reports them.
+ * Selects a `/pve` metric for the chosen nodes or their guests. It prefers the target named after the cluster, because
+ * two clusters may have nodes with the same name. If each node is its own target, any target is used.
  */
 const pve = (metric: string, which: string) =>
   `(pve_${metric}{instance="$cluster",${which}} or on (id) pve_${metric}{${which}})`
@@ -19,7 +19,7 @@ const CPU = ofNode('cpu_usage_ratio')
 const MEMORY_USED = ofNode('memory_usage_bytes')
 const MEMORY = ofNode('memory_size_bytes')
 
-/** Each guest by its name, with the nodes that were chosen. */
+/** Adds the guest's name to each series, and keeps only the guests on the chosen nodes. */
 const ofGuest = (value: string) =>
   `max by (id, name) (${value} * on (instance, id) group_left (name) ${pve('guest_info', 'node=~"$node"')})`
 

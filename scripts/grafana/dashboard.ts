@@ -1,7 +1,7 @@
 import { DATA_SOURCE, link, type Unplaced } from './panels.ts'
 import type { Dashboard, Panel, Variable } from './schema.ts'
 
-/** Grafana 10.3. Later ones bring it up to date when they load it; an export of a later one would not load in this. */
+/** This is the schema of Grafana 10.3. Later versions migrate it on load, whereas 10.3 cannot load a newer schema. */
 const SCHEMA_VERSION = 39
 const COLUMNS = 24
 const TAG = 'proxmox-watchdog'
@@ -16,7 +16,10 @@ export type Declaration = {
   readonly sections: readonly Section[]
 }
 
-/** A dashboard as Grafana imports it: everything has a place, and all of them share links, annotations and variables. */
+/**
+ * Builds an importable dashboard. It lays out the panels and adds the links, annotations and variables that all
+ * dashboards share.
+ */
 export function dashboard({ uid, title, about, variables, sections }: Declaration): Dashboard {
   return {
     uid,
@@ -35,7 +38,7 @@ export function dashboard({ uid, title, about, variables, sections }: Declaratio
   }
 }
 
-/** From left to right, and on to the next line where a panel has no room. */
+/** Lays out panels from left to right, and starts a new row when a panel does not fit. */
 function place(sections: readonly Section[]): Panel[] {
   const placed: Panel[] = []
   let top = 0
@@ -71,7 +74,7 @@ const DATA_SOURCE_VARIABLE: Variable = {
   refresh: 1,
 }
 
-/** The same path as in `runbook_url` of the alert rules, so that one replacement fixes both. */
+/** The path matches `runbook_url` in the alert rules, so that one search and replace updates both. */
 const RUNBOOK: Variable = {
   name: 'runbook',
   description: 'Where you read the runbook',
@@ -84,13 +87,16 @@ const RUNBOOK: Variable = {
 type Choice = {
   readonly name: string
   readonly label: string
-  /** Those of a label: `metric{...}, label`. */
+  /** The argument of `label_values`, in the form `metric{...}, label`. */
   readonly values: string
-  /** Several at once; all of them stand for each of the values, or for whatever there is, also without the label. */
+  /**
+   * Allows multiple selection. "All" either expands to each value, or matches everything, including series without the
+   * label.
+   */
   readonly many?: 'each' | 'matches all'
 }
 
-/** A variable to choose what is shown. */
+/** Builds a dashboard variable that filters the panels. */
 export function choice({ name, label, values, many }: Choice): Variable {
   const query = `label_values(${values})`
   return {
@@ -99,7 +105,7 @@ export function choice({ name, label, values, many }: Choice): Variable {
     type: 'query',
     datasource: DATA_SOURCE,
     query: { query, refId: 'StandardVariableQuery' },
-    // Also what was there in a time long past.
+    // Refresh when the time range changes, so that values from the past are offered too.
     refresh: 2,
     sort: 7,
     multi: many !== undefined,
@@ -109,7 +115,7 @@ export function choice({ name, label, values, many }: Choice): Variable {
   }
 }
 
-/** Steps of a minute, and on long ranges as long as they have to be: the window grows with them. */
+/** The step is at least one minute. Grafana increases it for long time ranges, and the rate window grows with it. */
 const ANNOTATIONS = [
   {
     name: 'Power cycles',

@@ -1,14 +1,14 @@
 import type { FieldConfig, Kinds, Link, Panel, Transformation } from './schema.ts'
 
-/** One query. Its legend names the series by its labels, such as `{{host}}`. */
+/** A PromQL query. Its legend names each series by its labels, such as `{{host}}`. */
 export type Query = { readonly expr: string; readonly legend?: string }
 
-/** What a value means: from each number on (the first without one) its colour. */
+/** Colour thresholds: the base colour, followed by pairs of a lower bound and a colour. */
 export type Steps = readonly [string, ...(readonly [number, string])[]]
-/** Numbers that stand for a state, with their words and colours. */
+/** Maps numeric state values to their text and colour. */
 export type States = Readonly<Record<string, readonly [text: string, colour: string]>>
 
-/** Of the 24 columns of the grid, and in lines of 38 pixels. */
+/** The width is in columns of the 24-column grid, and the height in rows of 38 pixels. */
 export type Size = { readonly width: number; readonly height: number }
 
 export type Look = {
@@ -16,29 +16,29 @@ export type Look = {
   readonly decimals?: number
   readonly min?: number
   readonly max?: number
-  /** What stands there instead of "No data". */
+  /** The text to show instead of "No data". */
   readonly nothing?: string
   readonly steps?: Steps
   readonly states?: States
-  /** Colours of single series, by their legend. */
+  /** Fixed colours for individual series, keyed by legend. */
   readonly colours?: Readonly<Record<string, string>>
 }
 
 export type Spec = Look & {
-  /** A sentence behind the ⓘ of the panel. */
+  /** The description that the panel's ⓘ icon shows. */
   readonly about: string
   readonly queries: readonly Query[]
-  /** Alerts about the same, whose sections of the runbook the panel links to. */
+  /** Related alerts. The panel links to their sections in the runbook. */
   readonly runbook?: readonly string[]
 }
 
-/** A panel that has no place yet. */
+/** A panel that has not been positioned on the grid yet. */
 export type Unplaced = Size & { readonly panel: Panel }
 
 export const DATA_SOURCE = { type: 'prometheus', uid: `\${datasource}` } as const
 const CALM = 'text'
 
-/** One number, or one for each series, as it was at the end of the time range. */
+/** Builds a stat panel, which shows the value of each series at the end of the time range. */
 export function stat(title: string, size: Size, spec: Spec): Unplaced {
   const options: Kinds['stat']['options'] = {
     reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
@@ -56,7 +56,7 @@ export function stat(title: string, size: Size, spec: Spec): Unplaced {
 
 type Lines = { readonly stacked?: boolean; readonly bars?: boolean; readonly steps?: boolean }
 
-/** Lines over time; the legend has what people ask for: the mean, the highest and the last value. */
+/** Builds a time series panel whose legend shows the mean, maximum and last value. */
 export function lines(title: string, size: Size, spec: Spec, { stacked, bars, steps }: Lines = {}): Unplaced {
   const options: Kinds['timeseries']['options'] = {
     legend: { calcs: ['mean', 'max', 'lastNotNull'], displayMode: 'table', placement: 'bottom', showLegend: true },
@@ -75,7 +75,7 @@ export function lines(title: string, size: Size, spec: Spec, { stacked, bars, st
   return build('timeseries', title, size, spec, options, style, 'range')
 }
 
-/** A band for each series, coloured by its state. */
+/** Builds a state timeline, which shows each series as a band coloured by its state. */
 export function timeline(title: string, size: Size, spec: Spec & { readonly states: States }): Unplaced {
   const options: Kinds['state-timeline']['options'] = {
     mergeValues: true,
@@ -88,7 +88,7 @@ export function timeline(title: string, size: Size, spec: Spec & { readonly stat
   return build('state-timeline', title, size, spec, options, { fillOpacity: 80, lineWidth: 0 }, 'range')
 }
 
-/** A bar for each series, as it was at the end of the time range. */
+/** Builds a bar gauge, which shows the value of each series at the end of the time range. */
 export function bars(title: string, size: Size, spec: Spec): Unplaced {
   const options: Kinds['bargauge']['options'] = {
     reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
@@ -109,8 +109,8 @@ export function bars(title: string, size: Size, spec: Spec): Unplaced {
 export type Column = Look & { readonly name: string; readonly link?: { readonly title: string; readonly url: string } }
 
 /**
- * A line for each thing. `columns` are by the name of the field: a label, or `Value #A` for the first query and so on; they
- * stand in this order, and fields that are not among them are left out.
+ * Builds a table. `columns` is keyed by field name, which is a label or `Value #A` for the first query and so on.
+ * Columns appear in that order, and all other fields are hidden.
  */
 export function table(
   title: string,
@@ -148,7 +148,7 @@ export function table(
 
 type Form = 'instant' | 'range' | 'table'
 
-/** Lines differ from each other; everything else is coloured by what its value means. */
+/** Time series get one colour per series. All other panels are coloured by their thresholds. */
 const COLOURED_BY = {
   timeseries: 'palette-classic',
   stat: 'thresholds',
@@ -219,12 +219,14 @@ function mapping(states: States) {
   return Object.fromEntries(options)
 }
 
-/** The section of an alert in the runbook, whose address is a variable of each dashboard. */
+/** Returns a link to an alert's section in the runbook. The runbook's URL is a dashboard variable. */
 function runbookLink(alert: string): Link {
   return link({ title: `Runbook: ${alert}`, url: `\${runbook:raw}#${alert.toLowerCase()}`, targetBlank: true })
 }
 
-/** Grafana asks for every property, also for those that mean nothing for this type of link. */
+/**
+ * Fills in the defaults of a link. Grafana requires every property, even those that do not apply to the link's type.
+ */
 export function link(some: Pick<Link, 'title'> & Partial<Link>): Link {
   const rest = { icon: 'external link', tooltip: '', tags: [], asDropdown: false, includeVars: false, keepTime: false }
   return { type: 'link', ...rest, targetBlank: false, ...some }

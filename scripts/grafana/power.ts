@@ -5,7 +5,7 @@ import { count, orNone, stateOf, timesInRange } from './promql.ts'
 
 const CHOSEN = 'cluster=~"$cluster",host=~"$host"'
 const OUTLET = 'device, outlet, label, host'
-/** An outlet has the name of its host, or the label of whatever else it powers. */
+/** An outlet is named after its host, or after its label if it powers something else. */
 const OUTLET_NAME = '{{host}}{{label}} ({{device}}/{{outlet}})'
 
 const CYCLES = `round(increase(proxmox_watchdog_host_power_cycles_total{${CHOSEN}}[$__range]))`

@@ -1,8 +1,8 @@
 import type { States } from './panels.ts'
 
 /**
- * One number for the state that holds, of a metric that is 1 for it and 0 for the others; and what the numbers stand for.
- * `by` is what there is one state of.
+ * Converts a metric that is 1 for the current state and 0 for all others into one number per `by` label. Returns the
+ * expression and the mapping from numbers to states.
  */
 export function stateOf<Name extends string>(
   metric: { readonly name: string; readonly label: string; readonly where?: string; readonly by: string },
@@ -18,15 +18,15 @@ export function stateOf<Name extends string>(
 }
 
 /**
- * How often a counter counted in the time range. `increase` misses the first time of a series that only appears with it, as
- * those do that have a label for what went wrong: all that such a young one has counted is of this time.
+ * Returns an expression for a counter's increase in the time range. `increase` misses the first increment of a series
+ * that is created by it, such as one with an error label, so a new series counts with its full value.
  */
 export const timesInRange = (counter: string) =>
   `((${counter} unless ${counter} offset $__range) or round(increase(${counter}[$__range])))`
 
-/** How many there are for which something holds; 0 where it holds for none. */
+/** Returns an expression that counts the series that match a condition, or is 0 if none does. */
 export const count = (condition: string) => `count(${condition}) or vector(0)`
 
-/** Stands there under the name "none" while there is nothing else. */
+/** Adds a placeholder series named "none" that appears while the expression returns nothing. */
 export const orNone = (expr: string, label: string) =>
   `${expr} or on () label_replace(vector(0), "${label}", "none", "", "")`

@@ -1,4 +1,4 @@
-// Grafana's own types, so that the type checker refuses an option that Grafana does not know.
+// These types come from Grafana, so that the type checker rejects unknown options.
 import type * as grafana from '@grafana/schema'
 import type { Options as BarGaugeOptions } from '@grafana/schema/dist/esm/raw/composable/bargauge/panelcfg/x/BarGaugePanelCfg_types.gen'
 import type { Options as StatOptions } from '@grafana/schema/dist/esm/raw/composable/stat/panelcfg/x/StatPanelCfg_types.gen'
@@ -15,7 +15,7 @@ import type {
   FieldConfig as TimeSeriesStyle,
 } from '@grafana/schema/dist/esm/raw/composable/timeseries/panelcfg/x/TimeSeriesPanelCfg_types.gen'
 
-/** As it stands in JSON: the values of enums instead of the enums. */
+/** The JSON form of a type, in which enums are replaced by their values. */
 type Json<T> = T extends string
   ? `${T}`
   : T extends number | boolean | null | undefined
@@ -35,7 +35,7 @@ export type Transformation = Json<grafana.DataTransformerConfig>
 
 type Kind<Options, Style = object> = { readonly options: Json<Options>; readonly style: Partial<Json<Style>> }
 
-/** The kinds of panels that are used, by Grafana's name for them. */
+/** The panel types in use, keyed by Grafana's name for them. */
 export type Kinds = {
   readonly stat: Kind<StatOptions>
   readonly timeseries: Kind<TimeSeriesOptions, TimeSeriesStyle>

@@ -91,7 +91,7 @@ describe('commands that find no watchdog', () => {
     expect(asked).toBe(0)
   })
 
-  it('commands do not fall back to a lab if the real watchdog has left its state behind', async () => {
+  it('uninstall-check does not mistake a running lab for the real watchdog', async () => {
     const { code, out } = await run(['uninstall-check'], { XDG_RUNTIME_DIR: base })
     expect([code, out, asked]).toEqual([69, '', 0])
   })

@@ -234,7 +234,7 @@ describe('write operations', () => {
     ['9.2', '/vms/102', 'VM.Replicate'],
     ['8.4', '/storage', 'Datastore.Allocate'],
   ] as const)(
-    'on Proxmox %s, running a replication immediately requires on %s the privilege %s',
+    'on Proxmox %s, running a replication immediately requires a grant on %s of %s',
     async (version, path, privilege) => {
       const token = (grants: Record<string, string[]>) => ({ secret: 's', grants })
       const tokens = { 'one@pve!t': token({ [path]: [privilege] }), 'two@pve!t': token({ '/': ['Sys.Audit'] }) }
