@@ -10,24 +10,24 @@ usage() {
   cat <<'END'
 Usage: install.sh [options]
 
-Makes a container for proxmox-watchdog on this Proxmox VE node and installs it
-there. Run again, it upgrades that container. It asks for what is not given.
+Creates a container on this Proxmox VE node and installs proxmox-watchdog in it.
+Run it again to upgrade that container. It prompts for missing options.
 
-  --package FILE     the .deb, or its https address (default: the newest one
-                     beside this script)
-  --node NAME        the node that is to carry the container
-  --id ID            of the container (default: the next free one)
-  --name NAME        its host name (default: proxmox-watchdog)
-  --storage NAME     of its disk (default: the first that is local to the node)
-  --bridge NAME      of its network (default: that of the default route)
-  --vlan TAG         of its network (default: none)
+  --package FILE     the .deb file or its HTTPS URL (default: the newest one
+                     next to this script)
+  --node NAME        the node that will host the container
+  --id ID            the container ID (default: the next free one)
+  --name NAME        the container's host name (default: proxmox-watchdog)
+  --storage NAME     the storage for its disk (default: the first local one)
+  --bridge NAME      the network bridge (default: that of the default route)
+  --vlan TAG         the VLAN tag (default: none)
   --address IP/LEN   IPv4 address with prefix length, or dhcp (default: dhcp)
-  --gateway IP       (default: that of the node)
-  --memory MIB       (default: 512)
-  --disk GIB         (default: 4)
-  --yes              asks nothing and takes the defaults for what is not given
-  --dry-run          changes nothing and prints the commands that would
-  --help             this text
+  --gateway IP       the gateway (default: the node's gateway)
+  --memory MIB       the memory size (default: 512)
+  --disk GIB         the disk size (default: 4)
+  --yes              use the defaults instead of prompting
+  --dry-run          print the commands instead of running them
+  --help             show this help
 
 Example:
   install.sh --yes --storage local-lvm --address 192.168.1.50/24
@@ -85,7 +85,7 @@ ask() {
 
 confirm() {
   local answer=''
-  [[ $yes ]] || read -r -p 'Go on? [Y/n] ' answer || answer=n
+  [[ $yes ]] || read -r -p 'Continue? [Y/n] ' answer || answer=n
   [[ ${answer:-y} == [Yy]* ]] || die 'Nothing was changed.'
 }
 
@@ -98,27 +98,27 @@ among() { [[ $'\n'$2$'\n' == *$'\n'"$1"$'\n'* ]]; }
 # --- Check the prerequisites ---
 
 command -v pveversion >/dev/null ||
-  die 'This is not a Proxmox VE node. Run it on the node that is to carry the container.'
-[[ $(id -u) == 0 ]] || die 'Only root can make containers. Run it as root.'
-[[ $yes || -t 0 ]] || die 'There is no terminal to ask on. Save the script and run it in one, or give --yes.'
+  die 'This is not a Proxmox VE node. Run it on the node that will host the container.'
+[[ $(id -u) == 0 ]] || die 'Only root can create containers. Run this script as root.'
+[[ $yes || -t 0 ]] || die 'Cannot prompt without a terminal. Save the script and run it in a terminal, or pass --yes.'
 
 node=$(uname -n)
 node=${node%%.*}
 arch=$(dpkg --print-architecture)
 nodes=$(api /nodes | field node | sort) ||
-  die 'Proxmox does not say which nodes there are. Look at:
+  die 'Cannot get the list of nodes from Proxmox. Check:
   systemctl status pve-cluster'
 
 # --- Find and verify the package ---
 
-scratch=$(mktemp -d) || die 'No temporary folder can be made.'
+scratch=$(mktemp -d) || die 'Cannot create a temporary directory.'
 trap 'rm -rf "$scratch"' EXIT
 
 beside=$(cd "$(dirname "$0")" && printf '%s\n' "$PWD"/proxmox-watchdog_*_"$arch".deb | sort -V | tail -n 1)
 [[ -f $beside ]] || beside=$PACKAGE_URL
 package=${package:-$beside}
 [[ $package ]] ||
-  die "There is no proxmox-watchdog_*_$arch.deb beside this script. Give one with --package. A clone of the project makes it:
+  die "There is no proxmox-watchdog_*_$arch.deb next to this script. Pass one with --package, or build it in a clone of the project:
   npm run package:deb"
 if [[ $package == https://* ]]; then
   wget -nv -P "$scratch" "$package" "${package%/*}/SHA256SUMS" || die "$package or its SHA256SUMS cannot be downloaded."
@@ -131,12 +131,12 @@ sums=$(dirname "$package")/SHA256SUMS
 if [[ -f $sums ]]; then
   expected=$(awk -v file="${package##*/}" '{ sub(/^[*]?(\.\/)?/, "", $2) } $2 == file { print $1 }' "$sums")
   [[ $(sha256sum <"$package") == "$expected  -" ]] ||
-    die "$package is not the one that $sums names: it is damaged, or of another version. Download both again."
+    die "$package does not match its checksum in $sums. It is damaged or a different version. Download both files again."
 fi
 # shellcheck disable=SC2016
 read -r is version made_for < <(dpkg-deb --show --showformat '${Package} ${Version} ${Architecture}\n' "$package")
 [[ ${is:-} == proxmox-watchdog ]] || die "$package is not a package of proxmox-watchdog."
-[[ $made_for == "$arch" ]] || die "$package is for $made_for, and this node is $arch. Take the package for $arch."
+[[ $made_for == "$arch" ]] || die "$package is for $made_for, and this node is $arch. Use the package for $arch."
 
 # Runs a command in the container, non-interactively and with a locale that every Debian system has.
 inside() { run pct exec "$id" -- env LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive "$@" </dev/null; }
@@ -150,7 +150,7 @@ install_package() {
   inside apt-get install -q -y --reinstall -o Dpkg::Options::=--force-confold /var/tmp/proxmox-watchdog.deb || return
   inside rm /var/tmp/proxmox-watchdog.deb
   inside test -x /usr/bin/fping >/dev/null ||
-    say "fping is missing. ping serves, but not for many hosts. Later:
+    say "fping is missing. ping is used instead, but is not suitable for many hosts. Install fping later with:
   pct exec $id -- apt-get install fping"
 }
 
@@ -163,17 +163,17 @@ found=$(api /cluster/resources --type vm | grep '"type":"lxc"' |
 if [[ $found ]]; then
   id=$(field vmid <<<"$found")
   where=$(field node <<<"$found")
-  [[ $id != *$'\n'* ]] || die "proxmox-watchdog is in the containers ${id//$'\n'/, }. Say with --id which one to upgrade."
+  [[ $id != *$'\n'* ]] || die "proxmox-watchdog is in the containers ${id//$'\n'/, }. Use --id to choose which one to upgrade."
   [[ $where == "$node" ]] ||
-    die "Container $id on $where has proxmox-watchdog already. Run this on $where to upgrade it, or give an --id that is free to make a second one here."
+    die "Container $id on $where has proxmox-watchdog already. Run this on $where to upgrade it, or pass a free --id to create a second one here."
   [[ $(pct status "$id") == 'status: running' ]] ||
-    die "Container $id has proxmox-watchdog already, but does not run. Start it to upgrade it:
+    die "Container $id has proxmox-watchdog already, but is not running. Start it to upgrade it:
   pct start $id"
-  say "Container $id has proxmox-watchdog already. It gets version $version, and keeps its configuration and state."
+  say "Container $id has proxmox-watchdog already. It will be upgraded to version $version and keep its configuration and state."
   confirm
   trap 'die "Interrupted. Run this again to finish it."' INT TERM HUP
   install_package || die "Version $version was not installed, for the reason above. Container $id is still there: run this again."
-  say "Container $id has version $version. How it does:
+  say "Container $id has version $version. Check its status with:
   pct exec $id -- proxmox-watchdog status"
   exit
 fi
@@ -181,21 +181,21 @@ fi
 # --- Choose the node ---
 
 cat <<'END'
-A watchdog in a container cannot cut the power of the node that carries it, and
-it dies with that node. Best is a machine outside the cluster, else the node
-that you can do without the longest.
+A watchdog in a container cannot power-cycle the node that hosts it, and it goes
+down with that node. A machine outside the cluster is best. Otherwise, choose
+the node that you need least.
 END
 wrong_node() { among "$1" "$nodes" || echo "There is no node $1 here, only ${nodes//$'\n'/, }."; }
 [[ $nodes == *$'\n'* ]] || carrier=${carrier:-$node}
-ask carrier "Node to carry it (${nodes//$'\n'/, })" "$node" wrong_node
+ask carrier "Node to host it (${nodes//$'\n'/, })" "$node" wrong_node
 [[ $carrier == "$node" ]] ||
-  die "This is $node, and a container can only be made on the node where this runs. Copy this script and the package to $carrier and run it there."
+  die "This is $node, and the script can only create a container on the node where it runs. Copy this script and the package to $carrier and run it there."
 
 # --- Choose the container's settings ---
 
 wrong_id() {
   if [[ ! $1 =~ ^[1-9][0-9]{2,8}$ ]]; then
-    echo "$1 is not an ID of a container: that is a number from 100 on."
+    echo "$1 is not a valid container ID. Use a number of 100 or more."
   elif ! pvesh get /cluster/nextid --vmid "$1" &>/dev/null; then
     echo "The ID $1 is taken by another guest."
   fi
@@ -203,21 +203,21 @@ wrong_id() {
 ask id 'ID of the container' "$(pvesh get /cluster/nextid)" wrong_id
 
 wrong_name() {
-  [[ $1 =~ ^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$ ]] || echo "$1 is not a host name: letters, digits and hyphens."
+  [[ $1 =~ ^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$ ]] || echo "$1 is not a valid host name. Use only letters, digits and hyphens."
 }
 ask name 'Host name' proxmox-watchdog wrong_name
 
 # Network and cluster storage is listed last, because the watchdog would hang whenever that storage does.
 storages=$(pvesm status --content rootdir --enabled 1 | awk 'NR > 1 && $3 == "active" {
   print ($2 ~ /^(nfs|cifs|glusterfs|rbd|cephfs)$/), $1 }' | sort | cut -d ' ' -f 2)
-[[ $storages ]] || die "No storage of $node holds containers. Allow it for one: Datacenter, Storage, Edit, Content, Container."
+[[ $storages ]] || die "No storage on $node allows containers. Enable them under Datacenter, Storage, Edit, Content, Container."
 wrong_storage() {
-  among "$1" "$storages" || echo "$1 holds no containers on $node. These do: ${storages//$'\n'/, }."
+  among "$1" "$storages" || echo "$1 cannot store containers on $node. Choose one of: ${storages//$'\n'/, }."
 }
-ask storage "Storage, best one local to the node (${storages//$'\n'/, })" "${storages%%$'\n'*}" wrong_storage
+ask storage "Storage, preferably local to the node (${storages//$'\n'/, })" "${storages%%$'\n'*}" wrong_storage
 
 bridges=$(api "/nodes/$node/network" --type any_bridge | field iface | sort)
-[[ $bridges ]] || die "$node has no bridge to join."
+[[ $bridges ]] || die "$node has no network bridge."
 read -r _ _ router _ bridge_there _ < <(ip -4 route show default)
 wrong_bridge() { among "$1" "$bridges" || echo "$node has no bridge $1, only ${bridges//$'\n'/, }."; }
 among "${bridge_there:-}" "$bridges" || bridge_there=${bridges%%$'\n'*}
@@ -235,29 +235,29 @@ wrong_address() {
   if ! read_ip "$ip"; then
     echo "$1 is neither an IPv4 address, such as 192.168.1.50/24, nor dhcp."
   elif [[ $1 != */* || ! $length =~ ^([89]|[12][0-9]|30)$ ]]; then
-    echo "$1 lacks the prefix length of its net, 8 to 30, such as $ip/24."
+    echo "$1 needs a prefix length from 8 to 30, such as $ip/24."
   else
     rest=$((0xffffffff >> length))
     if (((number & rest) == 0 || (number & rest) == rest)); then
-      echo "$1 is the address of a net, not of a machine in it."
+      echo "$1 is a network or broadcast address, not a host address."
     elif ping -c 1 -W 1 "$ip" &>/dev/null; then
-      echo "$ip answers already: another machine has it."
+      echo "$ip is already in use by another machine."
     fi
   fi
 }
-ask address 'IPv4 address: a fixed one is best, such as 192.168.1.50/24, or dhcp' dhcp wrong_address
+ask address 'IPv4 address, preferably a static one such as 192.168.1.50/24, or dhcp' dhcp wrong_address
 
 wrong_gateway() {
   local number own shift=$((32 - ${address#*/}))
   read_ip "${address%/*}" && own=$number
   if ! read_ip "$1"; then
-    echo "${1:-Nothing} is not an IPv4 address of a gateway."
+    echo "The gateway must be an IPv4 address${1:+, not $1}."
   elif ((number >> shift != own >> shift || number == own)); then
-    echo "The gateway $1 is not another machine in the net of $address."
+    echo "The gateway $1 must be a different address in the subnet of $address."
   fi
 }
 if [[ $address == dhcp ]]; then
-  [[ ! $gateway ]] || die 'With dhcp the gateway comes from the DHCP server: leave --gateway out, or give an --address.'
+  [[ ! $gateway ]] || die 'With dhcp the gateway comes from the DHCP server: omit --gateway, or pass --address.'
 else
   [[ ! $(wrong_gateway "${router:-}") ]] || router=''
   ask gateway Gateway "$router" wrong_gateway
@@ -266,12 +266,12 @@ fi
 wrong_size() { [[ $1 =~ ^[1-9][0-9]{0,6}$ ]] || echo "$1 is not a size: give a number without a unit."; }
 wrong_memory() {
   wrong_size "$1"
-  [[ ! $1 =~ ^[0-9]{1,2}$|^1[0-9][0-9]$ ]] || echo "$1 MiB are too few: at least 200."
+  [[ ! $1 =~ ^[0-9]{1,2}$|^1[0-9][0-9]$ ]] || echo "$1 MiB is too little memory. Use at least 200."
 }
 ask memory 'Memory in MiB' 512 wrong_memory
 disk=${disk:-4}
 [[ ! $(wrong_size "$disk") ]] || die "$(wrong_size "$disk")"
-[[ ! $vlan || $vlan =~ ^[1-9][0-9]{0,3}$ && $vlan -le 4094 ]] || die "$vlan is not a VLAN tag: that is a number from 1 to 4094."
+[[ ! $vlan || $vlan =~ ^[1-9][0-9]{0,3}$ && $vlan -le 4094 ]] || die "$vlan is not a valid VLAN tag. Use a number from 1 to 4094."
 
 say "Container $id ($name) on $node: $disk GiB on $storage, $memory MiB, $address on $bridge, proxmox-watchdog $version."
 confirm
@@ -282,7 +282,7 @@ confirm
 [[ $(pveversion) == pve-manager/[78].* ]] && releases=12 || releases='12|13'
 file="debian-($releases)-standard_[^ ]+_$arch\.[^ ]+"
 stores=$(pvesm status --content vztmpl --enabled 1 | awk 'NR > 1 && $3 == "active" { print $1 }')
-[[ $stores ]] || die "No storage of $node holds templates. Allow it for one: Datacenter, Storage, Edit, Content, Container template."
+[[ $stores ]] || die "No storage on $node allows templates. Enable them under Datacenter, Storage, Edit, Content, Container template."
 find_template() {
   for store in $stores; do pveam list "$store"; done | grep -oE "^[^ ]+:vztmpl/$file" | sort -V -t / -k 2 | tail -n 1
 }
@@ -290,7 +290,7 @@ template=$(find_template)
 if [[ ! $template ]]; then
   run pveam update
   offered=$(pveam available --section system | grep -oE "$file" | sort -V | tail -n 1)
-  [[ $offered || $dry_run ]] || die "Proxmox offers no template of Debian. Can $node reach download.proxmox.com? See /var/log/pveam.log."
+  [[ $offered || $dry_run ]] || die "No Debian template is available. Can $node reach download.proxmox.com? See /var/log/pveam.log."
   store=${stores%%$'\n'*}
   run pveam download "$store" "${offered:=debian-12-standard}"
   # pveam exits with 0 even if the download failed, so check that the template exists.
@@ -305,9 +305,9 @@ undo() {
   trap '' INT TERM HUP
   rm -rf "$scratch"
   if [[ $unfinished ]]; then
-    say "install.sh: Container $id is removed again." >&2
+    say "install.sh: Removing the unfinished container $id." >&2
     pct destroy "$id" --force 1 --purge 1 ||
-      say "install.sh: That failed. It is still there; look at:
+      say "install.sh: The container could not be removed. Check:
   pct config $id" >&2
   fi
   exit "$code"
@@ -322,13 +322,13 @@ trap 'interrupted=1' INT TERM HUP
 run pct create "$id" "$template" --unprivileged 1 --features nesting=1 --arch "$arch" --hostname "$name" \
   --rootfs "$storage:$disk" --memory "$memory" --timezone host --onboot 1 --startup order=1 --tags proxmox-watchdog \
   --net0 "name=eth0,bridge=$bridge,ip=$address${gateway:+,gw=$gateway}${vlan:+,tag=$vlan}" ||
-  die "Proxmox did not make container $id, for the reason above."
+  die "Proxmox could not create container $id, for the reason above."
 [[ $dry_run ]] || unfinished=1
 trap undo EXIT
 trap 'exit 130' INT TERM HUP
 [[ ! $interrupted ]] || exit 130
 
-run pct start "$id" || die "Container $id does not start, for the reason above."
+run pct start "$id" || die "Container $id failed to start, for the reason above."
 ip=''
 for _ in {1..10}; do
   [[ ! $dry_run ]] || break
@@ -336,7 +336,7 @@ for _ in {1..10}; do
   sleep 3
 done
 [[ $ip || $dry_run ]] ||
-  die "The container has no IPv4 address after 30 s. Does a DHCP server answer on $bridge? Else give an --address."
+  die "The container has no IPv4 address after 30 s. Check that there is a DHCP server on $bridge, or pass --address."
 install_package || die "The package was not installed, for the reason above."
 unfinished=''
 [[ ! $dry_run ]] || exit 0
@@ -345,14 +345,14 @@ unfinished=''
 
 cat <<END
 
-Container $id ($name) runs, at $ip. Next, in it:
+Container $id ($name) is running at $ip. Next, run:
 
   pct enter $id
   proxmox-watchdog discover
   proxmox-watchdog init ADDRESS-OF-THE-STRIP --username YOU@EXAMPLE.COM \\
     --output /etc/proxmox-watchdog/config.yaml
 
-If $node is among the hosts there, give it the line "runsHere: true": its power
-must not be cut, or nobody is left to turn it on. How to go on from there:
+If $node is one of the configured hosts, set "runsHere: true" for it. Otherwise
+the watchdog could cut its own power and never turn it back on. For more, see:
 /usr/share/doc/proxmox-watchdog/docs/install.md
 END

@@ -5,7 +5,7 @@ rule_files:
 evaluation_interval: 10s
 
 tests:
-  - name: a UPS on battery is reported after half a minute, a blip is not
+  - name: a UPS on battery fires after half a minute, but a short outage does not
     interval: 10s
     input_series:
       - series: 'proxmox_watchdog_ups_on_battery{instance="home",ups="rack"}'
@@ -43,7 +43,7 @@ tests:
                 Everything on the UPS rack is being shut down now, in order.
               runbook_url: docs/runbook.md#upslowbattery
 
-  - name: one that is not responding, or refuses the login, is reported after a minute
+  - name: a UPS that is not responding or rejects the login fires after a minute
     interval: 10s
     input_series:
       - series: 'proxmox_watchdog_ups_heard{instance="home",ups="rack"}'
@@ -75,10 +75,11 @@ tests:
             exp_annotations:
               summary: 'UPS rack would not wait for the hosts to shut down'
               description: >-
-                The upsd of rack refuses the watchdog’s LOGIN: its primary may cut the power while hosts shut down.
+                The upsd of rack rejects the watchdog’s login, so the NUT primary may cut the power while hosts are
+                still shutting down.
               runbook_url: docs/runbook.md#upsloginrefused
 
-  - name: what the UPS says of its battery and of its load
+  - name: a worn battery and an overload each fire their alert
     interval: 10s
     input_series:
       - series: 'network_ups_tools_ups_status{instance="home",ups="rack",flag="RB"}'
@@ -110,10 +111,10 @@ tests:
             exp_annotations:
               summary: 'UPS rack is overloaded'
               description: >-
-                The UPS rack may drop everything at once. Move some of the load elsewhere.
+                The UPS rack may cut power to all devices at any moment. Move some of the load elsewhere.
               runbook_url: docs/runbook.md#upsoverload
 
-  - name: a UPS on bypass, off, with an alarm or a failed test is reported, and on battery only what is new by that
+  - name: bypass, off, an alarm and a failed self-test fire, except that bypass and off do not fire on battery
     interval: 10s
     input_series:
       - series: 'network_ups_tools_ups_status{instance="home",ups="rack",flag="BYPASS"}'
@@ -145,7 +146,7 @@ tests:
             exp_annotations:
               summary: 'UPS rack is on bypass and gives no protection'
               description: >-
-                Mains passes through the UPS rack: a power failure would cut its hosts at once.
+                The UPS rack is passing mains power straight through, so its hosts would lose power immediately in an outage.
               runbook_url: docs/runbook.md#upsbypass
       - eval_time: 40s
         alertname: UpsOff
@@ -163,7 +164,7 @@ tests:
             exp_annotations:
               summary: 'UPS rack reports an alarm'
               description: >-
-                The UPS rack has an alarm: its variable ups.alarm says which.
+                The UPS rack has raised an alarm. See its ups.alarm variable for details.
               runbook_url: docs/runbook.md#upsalarm
       - eval_time: 30s
         alertname: UpsTestFailed
@@ -175,10 +176,10 @@ tests:
             exp_annotations:
               summary: 'UPS rack did not pass its self-test'
               description: >-
-                The last self-test of the UPS rack did not pass: ups.test.result says how.
+                The last self-test of the UPS rack did not pass. See its ups.test.result variable for details.
               runbook_url: docs/runbook.md#upstestfailed
 
-  - name: a battery that is too small is reported on mains alone
+  - name: a battery that is too small fires only while the UPS is on mains
     interval: 10s
     input_series:
       - series: 'proxmox_watchdog_ups_budget_margin_seconds{instance="home",ups="rack"}'
@@ -215,10 +216,10 @@ tests:
             exp_annotations:
               summary: 'The power failure plan cannot be carried out as configured'
               description: >-
-                Something blocks the plan: proxmox-watchdog ups plan says what.
+                The plan would not work in a power failure. Run `proxmox-watchdog ups plan` to see why.
               runbook_url: docs/runbook.md#powerplanimpossible
 
-  - name: what the plan does is reported at once, and ends
+  - name: alerts about the power failure plan fire immediately and then resolve
     interval: 10s
     input_series:
       - series: 'proxmox_watchdog_power_failure_stage_begun{instance="home",stage="secondaries"}'
@@ -244,8 +245,8 @@ tests:
             exp_annotations:
               summary: 'The cluster has not fully recovered after the power failure'
               description: >-
-                Hosts, HA, guests or replication are missing long after mains is back: proxmox-watchdog ups status says
-                what.
+                Mains power is back, but hosts, HA, guests or replication have still not recovered. Run
+                `proxmox-watchdog ups status` for details.
               runbook_url: docs/runbook.md#powerreturnstuck
       - eval_time: 50s
         alertname: PowerStageBegun
@@ -269,7 +270,8 @@ tests:
             exp_annotations:
               summary: 'pve2 did not shut down in time'
               description: >-
-                pve2 of lab was asked to shut down in a power failure and is not off: it may lose its power while it runs.
+                pve2 of lab was asked to shut down because of a power failure, but is still on. It may lose power while
+                running.
               runbook_url: docs/runbook.md#powernodenotoff
       - eval_time: 4m
         alertname: PowerNodeNotOff
@@ -284,5 +286,5 @@ tests:
             exp_annotations:
               summary: 'pve3 has not come back after the power failure'
               description: >-
-                Every way to start pve3 of lab was tried without success. Go there.
+                All attempts to start pve3 of lab have failed. Check the machine on site.
               runbook_url: docs/runbook.md#powerhostnotback

@@ -46,7 +46,8 @@ groups:
         annotations:
           summary: 'UPS {{ $labels.ups }} would not wait for the hosts to shut down'
           description: >-
-            The upsd of {{ $labels.ups }} refuses the watchdog’s LOGIN: its primary may cut the power while hosts shut down.
+            The upsd of {{ $labels.ups }} rejects the watchdog’s login, so the NUT primary may cut the power while hosts
+            are still shutting down.
           runbook_url: docs/runbook.md#upsloginrefused
 
       - alert: UpsReplaceBattery
@@ -68,7 +69,7 @@ groups:
         annotations:
           summary: 'UPS {{ $labels.ups }} is overloaded'
           description: >-
-            The UPS {{ $labels.ups }} may drop everything at once. Move some of the load elsewhere.
+            The UPS {{ $labels.ups }} may cut power to all devices at any moment. Move some of the load elsewhere.
           runbook_url: docs/runbook.md#upsoverload
 
       - alert: UpsBypass
@@ -81,7 +82,8 @@ groups:
         annotations:
           summary: 'UPS {{ $labels.ups }} is on bypass and gives no protection'
           description: >-
-            Mains passes through the UPS {{ $labels.ups }}: a power failure would cut its hosts at once.
+            The UPS {{ $labels.ups }} is passing mains power straight through, so its hosts would lose power immediately
+            in an outage.
           runbook_url: docs/runbook.md#upsbypass
 
       - alert: UpsOff
@@ -105,7 +107,7 @@ groups:
         annotations:
           summary: 'UPS {{ $labels.ups }} reports an alarm'
           description: >-
-            The UPS {{ $labels.ups }} has an alarm: its variable ups.alarm says which.
+            The UPS {{ $labels.ups }} has raised an alarm. See its ups.alarm variable for details.
           runbook_url: docs/runbook.md#upsalarm
 
       - alert: UpsTestFailed
@@ -115,7 +117,7 @@ groups:
         annotations:
           summary: 'UPS {{ $labels.ups }} did not pass its self-test'
           description: >-
-            The last self-test of the UPS {{ $labels.ups }} did not pass: ups.test.result says how.
+            The last self-test of the UPS {{ $labels.ups }} did not pass. See its ups.test.result variable for details.
           runbook_url: docs/runbook.md#upstestfailed
 
       - alert: UpsBudgetTooSmall
@@ -148,8 +150,8 @@ groups:
         annotations:
           summary: '{{ $labels.host }} did not shut down in time'
           description: >-
-            {{ $labels.host }} of {{ $labels.cluster }} was asked to shut down in a power failure and is not off: it may
-            lose its power while it runs.
+            {{ $labels.host }} of {{ $labels.cluster }} was asked to shut down because of a power failure, but is still
+            on. It may lose power while running.
           runbook_url: docs/runbook.md#powernodenotoff
 
       - alert: PowerHostNotBack
@@ -159,7 +161,7 @@ groups:
         annotations:
           summary: '{{ $labels.host }} has not come back after the power failure'
           description: >-
-            Every way to start {{ $labels.host }} of {{ $labels.cluster }} was tried without success. Go there.
+            All attempts to start {{ $labels.host }} of {{ $labels.cluster }} have failed. Check the machine on site.
           runbook_url: docs/runbook.md#powerhostnotback
 
       - alert: PowerReturnStuck
@@ -169,7 +171,8 @@ groups:
         annotations:
           summary: 'The cluster has not fully recovered after the power failure'
           description: >-
-            Hosts, HA, guests or replication are missing long after mains is back: proxmox-watchdog ups status says what.
+            Mains power is back, but hosts, HA, guests or replication have still not recovered. Run `proxmox-watchdog
+            ups status` for details.
           runbook_url: docs/runbook.md#powerreturnstuck
 
       - alert: PowerPlanImpossible
@@ -180,5 +183,5 @@ groups:
         annotations:
           summary: 'The power failure plan cannot be carried out as configured'
           description: >-
-            Something blocks the plan: proxmox-watchdog ups plan says what.
+            The plan would not work in a power failure. Run `proxmox-watchdog ups plan` to see why.
           runbook_url: docs/runbook.md#powerplanimpossible

@@ -2,7 +2,7 @@ rule_files: [rules-proxmox.yml]
 evaluation_interval: 30s
 
 tests:
-  - name: a node that is away is reported after two minutes, and one in maintenance is not
+  - name: an offline node fires after two minutes, unless it is in maintenance
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_cluster_node_online{instance="w",cluster="home",node="pve1"}'
@@ -26,7 +26,7 @@ tests:
               description: 'According to the quorate nodes, pve2 has been offline for 2 minutes.'
               runbook_url: docs/runbook.md#pvenodeoffline
 
-  - name: quorum that is lost is reported, and an instant is not
+  - name: a loss of quorum fires, unless it is brief
     interval: 15s
     input_series:
       - series: 'proxmox_watchdog_cluster_quorate{cluster="home"}'
@@ -42,11 +42,11 @@ tests:
             exp_annotations:
               summary: 'home has lost quorum'
               description: >-
-                No node of home that answers has quorum. Nothing can be changed or started, and where HA is active the
-                nodes reset themselves.
+                No reachable node of home has quorum. Nothing can be changed or started, and nodes with active HA will
+                reset themselves.
               runbook_url: docs/runbook.md#pvequorumlost
 
-  - name: the margin, the QDevice and the votes are reported each by itself
+  - name: a zero margin, a lost QDevice and missing votes each fire their own alert
     interval: 1m
     input_series:
       - series: 'proxmox_watchdog_cluster_quorate{cluster="home"}'
@@ -93,8 +93,7 @@ tests:
             exp_annotations:
               summary: 'The QDevice of home is not voting'
               description: >-
-                The QDevice of home has been offline for 2 minutes. The cluster still says that it is quorate; its margin
-                is smaller.
+                The QDevice of home has been offline for 2 minutes. The cluster can tolerate fewer node failures without it.
               runbook_url: docs/runbook.md#pveqdevicedown
       - eval_time: 14m
         alertname: PveVotesMissing
@@ -104,11 +103,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: home }
             exp_annotations:
-              summary: 'Votes of the cluster home are missing'
+              summary: 'The cluster home is missing votes'
               description: 'Only 2 of the expected votes of home have been present for 15 minutes.'
               runbook_url: docs/runbook.md#pvevotesmissing
 
-  - name: views that differ, and one that is old unless its node is away
+  - name: conflicting views fire, and so does a stale view unless its node is offline
     interval: 1m
     input_series:
       - series: 'proxmox_watchdog_cluster_views_agree{cluster="home"}'
@@ -129,8 +128,8 @@ tests:
             exp_annotations:
               summary: 'The nodes of home disagree about its state'
               description: >-
-                The nodes of home differ on who is a member or who has quorum. `proxmox-watchdog cluster` names who
-                disagrees with whom.
+                The nodes of home disagree about membership or quorum. Run `proxmox-watchdog cluster` to see which nodes
+                disagree.
               runbook_url: docs/runbook.md#pveviewsdisagree
       - eval_time: 3m
         alertname: PveViewStale
@@ -144,7 +143,7 @@ tests:
               description: 'The API of pve2 has not reported its view for 5m 10s.'
               runbook_url: docs/runbook.md#pveviewstale
 
-  - name: storages
+  - name: full storage and inactive storage each fire their alert
     interval: 1m
     input_series:
       - series: 'proxmox_watchdog_cluster_storage_used_ratio{cluster="home",node="pve1",storage="local"}'
@@ -171,7 +170,7 @@ tests:
               description: 'nfs has not been active on pve1 of home for 5 minutes.'
               runbook_url: docs/runbook.md#pvestorageinactive
 
-  - name: backups and replication
+  - name: missing or old backups and failing or overdue replication fire their alerts
     interval: 5m
     input_series:
       - series: 'proxmox_watchdog_cluster_backup_age_seconds{cluster="home",guest="qemu/100"}'
@@ -213,7 +212,7 @@ tests:
           - exp_labels: { severity: warning, cluster: home, guest: qemu/101 }
             exp_annotations:
               summary: 'qemu/101 of home is not backed up'
-              description: 'qemu/101 of home is in no backup job that is enabled.'
+              description: 'qemu/101 of home is not covered by any enabled backup job.'
               runbook_url: docs/runbook.md#pveguestnotbackedup
       - eval_time: 15m
         alertname: PveReplicationFailed
@@ -232,7 +231,7 @@ tests:
               description: 'The last good replication is 1d 3h 0m 1s old.'
               runbook_url: docs/runbook.md#pvereplicationstale
 
-  - name: HA in error, and a fence
+  - name: an HA service in the error or fence state fires an alert
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_cluster_ha_service_state{cluster="home",service="vm:100",node="pve1",state="error"}'
@@ -248,7 +247,7 @@ tests:
           - exp_labels: { severity: critical, cluster: home, service: 'vm:100', node: pve1, state: error }
             exp_annotations:
               summary: 'HA has given up on vm:100 of home'
-              description: 'vm:100 on pve1 is in error: HA will not touch it until somebody does.'
+              description: 'vm:100 on pve1 is in the error state. HA will not manage it until you clear the error.'
               runbook_url: docs/runbook.md#pvehaerror
       - eval_time: 30s
         alertname: PveHaFence
@@ -256,10 +255,10 @@ tests:
           - exp_labels: { severity: critical, cluster: home, service: 'vm:101', node: pve3, state: fence }
             exp_annotations:
               summary: 'HA is fencing pve3 of home'
-              description: 'vm:101 waits for pve3 to be fenced.'
+              description: 'vm:101 is waiting for pve3 to be fenced.'
               runbook_url: docs/runbook.md#pvehafence
 
-  - name: what a node needs
+  - name: a pending reboot, updates, clock skew, an expiring certificate and API errors fire their alerts
     interval: 5m
     input_series:
       - series: 'node_reboot_required{cluster="home",node="pve1"}'
@@ -289,7 +288,7 @@ tests:
           - exp_labels: { severity: info, cluster: home, node: pve1 }
             exp_annotations:
               summary: 'pve1 of home needs a reboot for its new kernel'
-              description: 'A newer kernel is installed on pve1 than the running one.'
+              description: 'pve1 has a newer kernel installed than the one it is running.'
               runbook_url: docs/runbook.md#pverebootrequired
       - eval_time: 1h
         alertname: PveUpdatesPending
@@ -322,10 +321,11 @@ tests:
             exp_annotations:
               summary: 'The API of https://pve1:8006 cannot be read in full'
               description: >-
-                https://pve1:8006 of home answers forbidden. `proxmox-watchdog proxmox check` says what is missing.
+                Requests to https://pve1:8006 of home are failing with the error forbidden. Run `proxmox-watchdog
+                proxmox check` to find the cause.
               runbook_url: docs/runbook.md#pveapiunreadable
 
-  - name: what journals and questions show of a node is reported as long as the watchdog says so
+  - name: alerts about a node's boot and fencing fire for as long as the watchdog's metrics are set
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_node_guests_not_started{instance="w",cluster="home",node="pve1"}'
@@ -345,7 +345,8 @@ tests:
             exp_annotations:
               summary: 'Guests of pve1 have not started since it booted'
               description: >-
-                Guests that are set to start with pve1 do not run. `proxmox-watchdog guests --down` names them.
+                Some guests that should start when pve1 boots are not running. Run `proxmox-watchdog guests --down` to
+                list them.
               runbook_url: docs/runbook.md#pveguestnotstarted
       - eval_time: 3m
         alertname: PveGuestNotStarted
@@ -357,8 +358,8 @@ tests:
             exp_annotations:
               summary: 'pve2 is about to be reset by its watchdog'
               description: >-
-                According to its journal, pve2 of home counts down to its own reset: its LRM has lost its lock or does not feed the
-                watchdog.
+                According to its journal, pve2 of home is about to reset itself, because its HA agent (LRM) has lost its
+                lock or has stopped feeding the watchdog.
               runbook_url: docs/runbook.md#pvefencecountdown
       - eval_time: 2m30s
         alertname: PveFenceCountdown
@@ -373,13 +374,13 @@ tests:
             exp_annotations:
               summary: 'pve3 has rebooted unexpectedly'
               description: >-
-                `proxmox-watchdog why pve3` says why, as far as the journals show.
+                Run `proxmox-watchdog why pve3` to look for the cause in the journals.
               runbook_url: docs/runbook.md#pvenoderebooted
       - eval_time: 4m
         alertname: PveNodeRebooted
         exp_alerts: []
 
-  - name: a guest that is meant to run is reported, whoever keeps it, and whoever is silenced is not
+  - name: a stopped guest fires if onboot or HA should run it, unless it is silenced
     interval: 1m
     input_series:
       # This guest should run because onboot is set.
@@ -456,18 +457,18 @@ tests:
             exp_annotations:
               summary: 'web (qemu/100) is down but should be running'
               description: >-
-                web on pve1 has been stopped for 5 minutes, and is meant to run. The tags no-alert and maintenance
-                silence this.
+                web on pve1 has been stopped for 5 minutes, but should be running. Tag it no-alert or maintenance to
+                silence this alert.
               runbook_url: docs/runbook.md#pveguestdown
           - exp_labels: { severity: critical, instance: home, id: lxc/101, node: pve1, name: db }
             exp_annotations:
               summary: 'db (lxc/101) is down but should be running'
               description: >-
-                db on pve1 has been stopped for 5 minutes, and is meant to run. The tags no-alert and maintenance
-                silence this.
+                db on pve1 has been stopped for 5 minutes, but should be running. Tag it no-alert or maintenance to
+                silence this alert.
               runbook_url: docs/runbook.md#pveguestdown
 
-  - name: a tag that stays for a day is reported, though the guest moves, and a lock after three hours
+  - name: a maintenance tag fires after a day even if the guest migrates, and a lock fires after three hours
     interval: 5m
     input_series:
       - series: 'pve_guest_info{instance="home",id="qemu/100",node="pve1",name="web",type="qemu",template="0",tags="maintenance"}'
@@ -490,7 +491,7 @@ tests:
           - exp_labels: { severity: warning, instance: home, id: qemu/100, name: web }
             exp_annotations:
               summary: 'web (qemu/100) has been tagged maintenance for a day'
-              description: 'Nobody is notified while web is down. Remove the tag when you are done.'
+              description: 'While the tag is set, you will not be alerted if web goes down. Remove the tag when you are done.'
               runbook_url: docs/runbook.md#pveguestmaintenancetagstale
       - eval_time: 3h
         alertname: PveGuestLockStuck

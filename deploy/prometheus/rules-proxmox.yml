@@ -29,8 +29,8 @@ groups:
         annotations:
           summary: '{{ $labels.cluster }} has lost quorum'
           description: >-
-            No node of {{ $labels.cluster }} that answers has quorum. Nothing can be changed or started, and where HA is
-            active the nodes reset themselves.
+            No reachable node of {{ $labels.cluster }} has quorum. Nothing can be changed or started, and nodes with
+            active HA will reset themselves.
           runbook_url: docs/runbook.md#pvequorumlost
 
       - alert: PveMarginZero
@@ -58,8 +58,8 @@ groups:
         annotations:
           summary: 'The QDevice of {{ $labels.cluster }} is not voting'
           description: >-
-            The QDevice of {{ $labels.cluster }} has been offline for 2 minutes. The cluster still says that it is quorate;
-            its margin is smaller.
+            The QDevice of {{ $labels.cluster }} has been offline for 2 minutes. The cluster can tolerate fewer node
+            failures without it.
           runbook_url: docs/runbook.md#pveqdevicedown
 
       - alert: PveVotesMissing
@@ -68,7 +68,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Votes of the cluster {{ $labels.cluster }} are missing'
+          summary: 'The cluster {{ $labels.cluster }} is missing votes'
           description: >-
             Only {{ $value }} of the expected votes of {{ $labels.cluster }} have been present for 15 minutes.
           runbook_url: docs/runbook.md#pvevotesmissing
@@ -81,8 +81,8 @@ groups:
         annotations:
           summary: 'The nodes of {{ $labels.cluster }} disagree about its state'
           description: >-
-            The nodes of {{ $labels.cluster }} differ on who is a member or who has quorum. `proxmox-watchdog cluster`
-            names who disagrees with whom.
+            The nodes of {{ $labels.cluster }} disagree about membership or quorum. Run `proxmox-watchdog cluster` to
+            see which nodes disagree.
           runbook_url: docs/runbook.md#pveviewsdisagree
 
       - alert: PveViewStale
@@ -144,7 +144,7 @@ groups:
         annotations:
           summary: '{{ $labels.guest }} of {{ $labels.cluster }} is not backed up'
           description: >-
-            {{ $labels.guest }} of {{ $labels.cluster }} is in no backup job that is enabled.
+            {{ $labels.guest }} of {{ $labels.cluster }} is not covered by any enabled backup job.
           runbook_url: docs/runbook.md#pveguestnotbackedup
 
       - alert: PveReplicationFailed
@@ -184,7 +184,8 @@ groups:
         annotations:
           summary: 'HA has given up on {{ $labels.service }} of {{ $labels.cluster }}'
           description: >-
-            {{ $labels.service }} on {{ $labels.node }} is in error: HA will not touch it until somebody does.
+            {{ $labels.service }} on {{ $labels.node }} is in the error state. HA will not manage it until you clear the
+            error.
           runbook_url: docs/runbook.md#pvehaerror
 
       - alert: PveHaFence
@@ -194,7 +195,7 @@ groups:
         annotations:
           summary: 'HA is fencing {{ $labels.node }} of {{ $labels.cluster }}'
           description: >-
-            {{ $labels.service }} waits for {{ $labels.node }} to be fenced.
+            {{ $labels.service }} is waiting for {{ $labels.node }} to be fenced.
           runbook_url: docs/runbook.md#pvehafence
 
       - alert: PveRebootRequired
@@ -205,7 +206,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} needs a reboot for its new kernel'
           description: >-
-            A newer kernel is installed on {{ $labels.node }} than the running one.
+            {{ $labels.node }} has a newer kernel installed than the one it is running.
           runbook_url: docs/runbook.md#pverebootrequired
 
       - alert: PveUpdatesPending
@@ -264,8 +265,8 @@ groups:
         annotations:
           summary: 'The API of {{ $labels.endpoint }} cannot be read in full'
           description: >-
-            {{ $labels.endpoint }} of {{ $labels.cluster }} answers {{ $labels.code }}. `proxmox-watchdog proxmox check`
-            says what is missing.
+            Requests to {{ $labels.endpoint }} of {{ $labels.cluster }} are failing with the error {{ $labels.code }}.
+            Run `proxmox-watchdog proxmox check` to find the cause.
           runbook_url: docs/runbook.md#pveapiunreadable
 
       - alert: PveGuestNotStarted
@@ -276,7 +277,8 @@ groups:
         annotations:
           summary: 'Guests of {{ $labels.node }} have not started since it booted'
           description: >-
-            Guests that are set to start with {{ $labels.node }} do not run. `proxmox-watchdog guests --down` names them.
+            Some guests that should start when {{ $labels.node }} boots are not running. Run `proxmox-watchdog guests
+            --down` to list them.
           runbook_url: docs/runbook.md#pveguestnotstarted
 
       - alert: PveFenceCountdown
@@ -286,8 +288,8 @@ groups:
         annotations:
           summary: '{{ $labels.node }} is about to be reset by its watchdog'
           description: >-
-            According to its journal, {{ $labels.node }} of {{ $labels.cluster }} counts down to its own reset: its LRM has lost its
-            lock or does not feed the watchdog.
+            According to its journal, {{ $labels.node }} of {{ $labels.cluster }} is about to reset itself, because its
+            HA agent (LRM) has lost its lock or has stopped feeding the watchdog.
           runbook_url: docs/runbook.md#pvefencecountdown
 
       - alert: PveNodeRebooted
@@ -297,7 +299,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} has rebooted unexpectedly'
           description: >-
-            `proxmox-watchdog why {{ $labels.node }}` says why, as far as the journals show.
+            Run `proxmox-watchdog why {{ $labels.node }}` to look for the cause in the journals.
           runbook_url: docs/runbook.md#pvenoderebooted
 
   - name: proxmox-guests
@@ -325,8 +327,8 @@ groups:
         annotations:
           summary: '{{ $labels.name }} ({{ $labels.id }}) is down but should be running'
           description: >-
-            {{ $labels.name }} on {{ $labels.node }} has been stopped for 5 minutes, and is meant to run. The tags
-            no-alert and maintenance silence this.
+            {{ $labels.name }} on {{ $labels.node }} has been stopped for 5 minutes, but should be running. Tag it
+            no-alert or maintenance to silence this alert.
           runbook_url: docs/runbook.md#pveguestdown
 
       - alert: PveGuestMaintenanceTagStale
@@ -338,7 +340,7 @@ groups:
         annotations:
           summary: '{{ $labels.name }} ({{ $labels.id }}) has been tagged maintenance for a day'
           description: >-
-            Nobody is notified while {{ $labels.name }} is down. Remove the tag when you are done.
+            While the tag is set, you will not be alerted if {{ $labels.name }} goes down. Remove the tag when you are done.
           runbook_url: docs/runbook.md#pveguestmaintenancetagstale
 
       - alert: PveGuestLockStuck

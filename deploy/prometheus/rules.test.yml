@@ -22,8 +22,8 @@ tests:
             exp_annotations:
               summary: 'Proxmox host pve2 is unreachable'
               description: >-
-                pve2 of cluster home has not been up for 5 minutes, according to its probes.
-                `proxmox-watchdog explain pve2` says what is being done about it, or what holds that back.
+                pve2 of cluster home has been failing its probes for 5 minutes. Run `proxmox-watchdog explain pve2` to
+                see what the watchdog is doing about it.
               runbook_url: docs/runbook.md#proxmoxhostdown
       - eval_time: 12m
         alertname: ProxmoxHostDown
@@ -39,7 +39,7 @@ tests:
         alertname: ProxmoxHostDown
         exp_alerts: []
 
-  - name: a host in maintenance is not reported until that ends
+  - name: a host in maintenance is not reported until the maintenance ends
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_host_up{instance="w",host="pve2",cluster="home"}'
@@ -57,11 +57,11 @@ tests:
             exp_annotations:
               summary: 'Proxmox host pve2 is unreachable'
               description: >-
-                pve2 of cluster home has not been up for 5 minutes, according to its probes.
-                `proxmox-watchdog explain pve2` says what is being done about it, or what holds that back.
+                pve2 of cluster home has been failing its probes for 5 minutes. Run `proxmox-watchdog explain pve2` to
+                see what the watchdog is doing about it.
               runbook_url: docs/runbook.md#proxmoxhostdown
 
-  - name: a lockout is reported at once, and so is the last cycle that did not help
+  - name: a lockout fires immediately, and so does a host that is still down after its last power cycle
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_host_lockout{host="pve3",cluster="home"}'
@@ -83,30 +83,30 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, host: pve3, cluster: home }
             exp_annotations:
-              summary: 'Power cycles do not help pve3: the watchdog has stopped trying'
+              summary: 'Power cycles did not recover pve3, and the watchdog has stopped trying'
               description: >-
-                pve3 of cluster home has reached its limit of power cycles. It needs a person.
-                Afterwards: `proxmox-watchdog lockout clear pve3`.
+                pve3 of cluster home has reached its limit of power cycles. Fix it manually, then run `proxmox-watchdog
+                lockout clear pve3`.
               runbook_url: docs/runbook.md#proxmoxmaxpowercycles
           - exp_labels: { severity: critical, host: pve2, cluster: home }
             exp_annotations:
-              summary: 'Power cycles do not help pve2: the watchdog has stopped trying'
+              summary: 'Power cycles did not recover pve2, and the watchdog has stopped trying'
               description: >-
-                pve2 of cluster home has reached its limit of power cycles. It needs a person.
-                Afterwards: `proxmox-watchdog lockout clear pve2`.
+                pve2 of cluster home has reached its limit of power cycles. Fix it manually, then run `proxmox-watchdog
+                lockout clear pve2`.
               runbook_url: docs/runbook.md#proxmoxmaxpowercycles
       - eval_time: 5m
         alertname: ProxmoxMaxPowerCycles
         exp_alerts:
           - exp_labels: { severity: critical, host: pve3, cluster: home }
             exp_annotations:
-              summary: 'Power cycles do not help pve3: the watchdog has stopped trying'
+              summary: 'Power cycles did not recover pve3, and the watchdog has stopped trying'
               description: >-
-                pve3 of cluster home has reached its limit of power cycles. It needs a person.
-                Afterwards: `proxmox-watchdog lockout clear pve3`.
+                pve3 of cluster home has reached its limit of power cycles. Fix it manually, then run `proxmox-watchdog
+                lockout clear pve3`.
               runbook_url: docs/runbook.md#proxmoxmaxpowercycles
 
-  - name: a watchdog that does not answer is reported after 5 minutes
+  - name: a watchdog that is not responding is reported after 5 minutes
     interval: 30s
     input_series:
       - series: 'up{instance="w:8000",job="proxmox-watchdog"}'
@@ -122,11 +122,11 @@ tests:
             exp_annotations:
               summary: 'The Proxmox watchdog is down'
               description: >-
-                Prometheus has had no reply from the watchdog w:8000 for 5 minutes, or does not know it at
-                all. The hosts are not being watched.
+                Prometheus has had no reply from the watchdog w:8000 for 5 minutes, or has no scrape target for it. The
+                hosts may not be monitored.
               runbook_url: docs/runbook.md#proxmoxwatchdogdown
 
-  - name: so is one that Prometheus does not know
+  - name: a watchdog without a scrape target is reported
     interval: 30s
     input_series:
       - series: 'up{instance="other",job="node"}'
@@ -142,11 +142,11 @@ tests:
             exp_annotations:
               summary: 'The Proxmox watchdog is down'
               description: >-
-                Prometheus has had no reply from the watchdog  for 5 minutes, or does not know it at
-                all. The hosts are not being watched.
+                Prometheus has had no reply from the watchdog  for 5 minutes, or has no scrape target for it. The hosts
+                may not be monitored.
               runbook_url: docs/runbook.md#proxmoxwatchdogdown
 
-  - name: an outlet is reported by its own limit
+  - name: an outlet fires when it exceeds its own power limit
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_outlet_power_watts{device="strip",outlet="0",label="pve1",host="pve1",cluster="home"}'
@@ -176,7 +176,7 @@ tests:
         alertname: KasaOutletHighPower
         exp_alerts: []
 
-  - name: a channel that takes nothing is reported after a quarter of an hour, and its dead letters at once
+  - name: a failing channel fires after 15 minutes, and dead letters fire immediately
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_channel_up{channel="chat",type="discord"}'
@@ -197,7 +197,7 @@ tests:
               summary: 'Alerts cannot be delivered by chat'
               description: >-
                 The channel chat (discord) of the watchdog has accepted no messages for 15 minutes.
-                Messages for it wait, and go by the next channel of their receiver where there is one.
+                Its messages are queued, and are sent through the next channel of their receiver if there is one.
               runbook_url: docs/runbook.md#watchdogchannelfailing
       - eval_time: 23m
         alertname: WatchdogChannelFailing
@@ -236,8 +236,7 @@ tests:
             exp_annotations:
               summary: 'Delivery of the watchdog''s alerts has not been verified'
               description: >-
-                The last drill of failed failed, or none has run when it was due. The next real alert may
-                reach nobody.
+                The last drill of failed failed, or a drill is overdue. Real alerts may not be delivered.
               runbook_url: docs/runbook.md#watchdogdrillstale
       - eval_time: 75m
         alertname: WatchdogDrillStale
@@ -249,11 +248,10 @@ tests:
             exp_annotations:
               summary: 'Delivery of the watchdog''s alerts has not been verified'
               description: >-
-                The last drill of late failed, or none has run when it was due. The next real alert may
-                reach nobody.
+                The last drill of late failed, or a drill is overdue. Real alerts may not be delivered.
               runbook_url: docs/runbook.md#watchdogdrillstale
 
-  - name: a heartbeat that is missing or says that it is ill is reported, one that is waited for is not
+  - name: a missing or unhealthy heartbeat fires, but one that has not arrived yet does not
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_heartbeat_in_state{heartbeat="home",state="missing"}'
@@ -279,7 +277,7 @@ tests:
         alertname: WatchdogHeartbeatMissing
         exp_alerts: []
 
-  - name: an inbox that is never empty is reported, one that is busy is not
+  - name: an inbox that is never empty fires, but one that is only busy does not
     interval: 30s
     input_series:
       - series: 'proxmox_watchdog_alert_inbox_size{instance="stuck"}'

@@ -21,8 +21,8 @@ groups:
         annotations:
           summary: 'Proxmox host {{ $labels.host }} is unreachable'
           description: >-
-            {{ $labels.host }} of cluster {{ $labels.cluster }} has not been up for 5 minutes, according to its probes.
-            `proxmox-watchdog explain {{ $labels.host }}` says what is being done about it, or what holds that back.
+            {{ $labels.host }} of cluster {{ $labels.cluster }} has been failing its probes for 5 minutes. Run
+            `proxmox-watchdog explain {{ $labels.host }}` to see what the watchdog is doing about it.
           runbook_url: docs/runbook.md#proxmoxhostdown
 
       - alert: ProxmoxMaxPowerCycles
@@ -36,10 +36,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Power cycles do not help {{ $labels.host }}: the watchdog has stopped trying'
+          summary: 'Power cycles did not recover {{ $labels.host }}, and the watchdog has stopped trying'
           description: >-
-            {{ $labels.host }} of cluster {{ $labels.cluster }} has reached its limit of power cycles. It needs a person.
-            Afterwards: `proxmox-watchdog lockout clear {{ $labels.host }}`.
+            {{ $labels.host }} of cluster {{ $labels.cluster }} has reached its limit of power cycles. Fix it manually,
+            then run `proxmox-watchdog lockout clear {{ $labels.host }}`.
           runbook_url: docs/runbook.md#proxmoxmaxpowercycles
 
       - alert: ProxmoxWatchdogDown
@@ -52,8 +52,8 @@ groups:
         annotations:
           summary: 'The Proxmox watchdog is down'
           description: >-
-            Prometheus has had no reply from the watchdog {{ $labels.instance }} for 5 minutes, or does not know it at
-            all. The hosts are not being watched.
+            Prometheus has had no reply from the watchdog {{ $labels.instance }} for 5 minutes, or has no scrape target
+            for it. The hosts may not be monitored.
           runbook_url: docs/runbook.md#proxmoxwatchdogdown
 
       - alert: KasaOutletHighPower
@@ -78,7 +78,7 @@ groups:
           summary: 'Alerts cannot be delivered by {{ $labels.channel }}'
           description: >-
             The channel {{ $labels.channel }} ({{ $labels.type }}) of the watchdog has accepted no messages for 15 minutes.
-            Messages for it wait, and go by the next channel of their receiver where there is one.
+            Its messages are queued, and are sent through the next channel of their receiver if there is one.
           runbook_url: docs/runbook.md#watchdogchannelfailing
 
       - alert: WatchdogDeadLetters
@@ -88,8 +88,8 @@ groups:
         annotations:
           summary: '{{ $value }} alerts were never delivered by {{ $labels.channel }}'
           description: >-
-            The channel {{ $labels.channel }} ({{ $labels.type }}) refused {{ $value }} messages permanently, or did not accept
-            them before they expired. `proxmox-watchdog alerts dead` shows them.
+            The channel {{ $labels.channel }} ({{ $labels.type }}) refused {{ $value }} messages permanently, or did not
+            accept them before they expired. `proxmox-watchdog alerts dead` shows them.
           runbook_url: docs/runbook.md#watchdogdeadletters
 
       - alert: WatchdogDrillStale
@@ -103,8 +103,7 @@ groups:
         annotations:
           summary: 'Delivery of the watchdog''s alerts has not been verified'
           description: >-
-            The last drill of {{ $labels.instance }} failed, or none has run when it was due. The next real alert may
-            reach nobody.
+            The last drill of {{ $labels.instance }} failed, or a drill is overdue. Real alerts may not be delivered.
           runbook_url: docs/runbook.md#watchdogdrillstale
 
       - alert: WatchdogHeartbeatMissing

@@ -40,30 +40,30 @@ const ABOUT = ['host', 'node', 'guest', 'service', 'storage', 'ups', 'device', '
 export const alertsDashboard = dashboard({
   uid: 'proxmox-watchdog-alerts',
   title: 'Proxmox alerts and channels',
-  about: 'What fires, whether it reaches anybody, and whether the watchdog is healthy.',
+  about: 'Firing alerts, the delivery of notifications, and the health of the watchdog.',
   variables: [],
   sections: [
     {
       panels: [
         stat('Critical', NUMBER, {
-          about: 'Alerts of the watchdog that fire now.',
+          about: 'The number of watchdog alerts of this severity that are firing.',
           queries: [{ expr: firing('critical|emergency') }],
           steps: ['green', [1, 'red']],
         }),
         stat('Warnings', NUMBER, {
-          about: 'Alerts of the watchdog that fire now.',
+          about: 'The number of watchdog alerts of this severity that are firing.',
           queries: [{ expr: firing('warning') }],
           steps: ['green', [1, 'orange']],
         }),
         stat('Watchdog', NUMBER, {
-          about: 'Whether Prometheus has an answer from every watchdog that it knows.',
+          about: 'Whether Prometheus can scrape every configured watchdog.',
           queries: [{ expr: `min(up${OWN_JOB})` }],
           states: { 1: ['up', 'green'], 0: ['not responding', 'red'] },
           nothing: 'not scraped',
           runbook: ['ProxmoxWatchdogDown'],
         }),
-        stat('Alerts last proved to arrive', NUMBER, {
-          about: 'How long ago a drill went through every channel.',
+        stat('Last successful drill', NUMBER, {
+          about: 'The time since a test alert was last delivered through every channel.',
           queries: [{ expr: 'max(proxmox_watchdog_drill_last_success_age_seconds) or vector(-1)' }],
           unit: 's',
           decimals: 0,
@@ -72,13 +72,13 @@ export const alertsDashboard = dashboard({
           runbook: ['WatchdogDrillStale', 'WatchdogDrillFailed'],
         }),
         stat('Queued messages', NUMBER, {
-          about: 'Waiting for a channel to accept them.',
+          about: 'Messages that are waiting for a channel to accept them.',
           queries: [{ expr: 'sum(proxmox_watchdog_channel_queue_length) or vector(0)' }],
           steps: ['green', [1, 'orange']],
           runbook: ['WatchdogChannelFailing'],
         }),
         stat('Messages never delivered', NUMBER, {
-          about: 'Rejected permanently, or expired. `proxmox-watchdog alerts dead` shows them.',
+          about: 'Messages that expired or were rejected permanently. `proxmox-watchdog alerts dead` shows them.',
           queries: [{ expr: 'sum(proxmox_watchdog_channel_dead_letters) or vector(0)' }],
           steps: ['green', [1, 'red']],
           runbook: ['WatchdogDeadLetters'],
@@ -89,10 +89,10 @@ export const alertsDashboard = dashboard({
           steps: ['green', [1, 'red']],
           runbook: ['WatchdogHeartbeatMissing'],
         }),
-        stat('State', NUMBER, {
-          about: 'What the watchdog must remember before it may switch anything.',
+        stat('State store', NUMBER, {
+          about: 'Whether the watchdog can save its state, which it must do before it switches power.',
           queries: [{ expr: 'min(proxmox_watchdog_store_writable)' }],
-          states: { 1: ['can be written', 'green'], 0: ['cannot be written', 'red'] },
+          states: { 1: ['writable', 'green'], 0: ['not writable', 'red'] },
           runbook: ['WatchdogStateStore'],
         }),
       ],
@@ -102,10 +102,10 @@ export const alertsDashboard = dashboard({
       panels: [
         firingRules(HALF),
         lines(
-          'Alerts of the watchdog',
+          'Watchdog alerts',
           HALF,
           {
-            about: 'How many fired at once, by severity.',
+            about: 'The number of firing alerts, by severity.',
             queries: [{ expr: 'max by (severity) (proxmox_watchdog_alerts_firing)', legend: '{{severity}}' }],
             decimals: 0,
             min: 0,
@@ -121,7 +121,7 @@ export const alertsDashboard = dashboard({
         timeline('Channels', HALF, {
           about: 'Whether each channel accepted its last message.',
           queries: [byChannel('proxmox_watchdog_channel_up')],
-          states: { 1: ['delivers', 'green'], 0: ['fails', 'red'] },
+          states: { 1: ['ok', 'green'], 0: ['failing', 'red'] },
           nothing: 'No channel is configured',
           runbook: ['WatchdogChannelFailing'],
         }),
@@ -137,8 +137,8 @@ export const alertsDashboard = dashboard({
           },
           { bars: true },
         ),
-        lines('Longest wait for a channel', HALF, {
-          about: 'How long the oldest message had waited.',
+        lines('Oldest queued message', HALF, {
+          about: 'The age of the oldest message in the queue of each channel.',
           queries: [byChannel('proxmox_watchdog_channel_oldest_queued_age_seconds')],
           unit: 's',
           min: 0,
@@ -148,7 +148,7 @@ export const alertsDashboard = dashboard({
           about: 'The state of each expected sender.',
           queries: [{ expr: heartbeat.expr, legend: '{{heartbeat}}' }],
           states: heartbeat.states,
-          nothing: 'None is expected',
+          nothing: 'No heartbeat is configured',
           runbook: ['WatchdogHeartbeatMissing'],
         }),
       ],
@@ -156,7 +156,7 @@ export const alertsDashboard = dashboard({
     {
       title: 'The watchdog itself',
       panels: [
-        lines('Delay of rounds', THIRD, {
+        lines('Probe round delay', THIRD, {
           about: 'How late the last round of probes started.',
           queries: [{ expr: 'max by (instance) (proxmox_watchdog_loop_lag_seconds)', legend: '{{instance}}' }],
           unit: 's',
@@ -170,7 +170,7 @@ export const alertsDashboard = dashboard({
           min: 0,
         }),
         lines('CPU', THIRD, {
-          about: 'Of one core.',
+          about: 'CPU usage of the process, relative to one core.',
           queries: [{ expr: `rate(process_cpu_seconds_total${OWN_JOB}[$__rate_interval])`, legend: '{{instance}}' }],
           unit: 'percentunit',
           min: 0,
@@ -187,8 +187,8 @@ function firingRules(size: Size) {
   const about = `label_join(${alerts}, "about", " ", ${ABOUT.map((label) => `"${label}"`).join(', ')})`
   // Runbook anchors are lower-case alert names. PromQL cannot change case, so a value mapping does it.
   const sections: States = Object.fromEntries(RULES.map((name) => [name, [name.toLowerCase(), 'blue']]))
-  return table('Alerts of Prometheus', size, {
-    about: 'Those of the rules that come with the watchdog, as they were at the end of the time range.',
+  return table('Prometheus alerts', size, {
+    about: 'Alerts from the bundled rules that were firing at the end of the time range.',
     queries: [
       {
         expr: `max by (alertname, severity, cluster, about, runbook) (label_replace(${about}, "runbook", "$1", "alertname", "(.+)"))`,

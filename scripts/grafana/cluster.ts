@@ -32,7 +32,7 @@ const LOAD = ['green', [0.8, 'orange'], [0.95, 'red']] as const
 export const clusterDashboard = dashboard({
   uid: 'proxmox-watchdog-cluster',
   title: 'Proxmox cluster',
-  about: 'How much more the cluster can lose, and what its nodes, guests and storages do or did.',
+  about: 'The quorum margin of the cluster, and the state and load of its nodes, guests and storage.',
   variables: [
     choice({ name: 'cluster', label: 'Cluster', values: 'proxmox_watchdog_cluster_quorum_margin, cluster' }),
     choice({
@@ -45,8 +45,8 @@ export const clusterDashboard = dashboard({
   sections: [
     {
       panels: [
-        stat('Nodes that may still fail', NUMBER, {
-          about: 'How many more nodes may fail, whichever they are, without the cluster losing quorum.',
+        stat('Tolerated node failures', NUMBER, {
+          about: 'How many more nodes can fail in the worst case without the cluster losing quorum.',
           queries: [{ expr: `min(proxmox_watchdog_cluster_quorum_margin${OF_CLUSTER})` }],
           steps: ['red', [1, 'green']],
           runbook: ['PveMarginZero'],
@@ -71,21 +71,21 @@ export const clusterDashboard = dashboard({
           runbook: ['PveGuestDown'],
         }),
         stat('CPU', NUMBER, {
-          about: 'Of all cores of the chosen nodes together.',
+          about: 'CPU usage across all cores of the selected nodes.',
           queries: [{ expr: `sum(${CPU} * ${CORES}) / sum(${CORES})` }],
           unit: 'percentunit',
           decimals: 0,
           steps: LOAD,
         }),
         stat('Memory', NUMBER, {
-          about: 'Of all memory of the chosen nodes together.',
+          about: 'Memory usage across the selected nodes.',
           queries: [{ expr: `sum(${MEMORY_USED}) / sum(${MEMORY})` }],
           unit: 'percentunit',
           decimals: 0,
           steps: LOAD,
         }),
         stat('Fullest storage', NUMBER, {
-          about: 'The highest used part of a storage.',
+          about: 'The usage of the fullest storage.',
           queries: [{ expr: `max(proxmox_watchdog_cluster_storage_used_ratio${OF_NODES})` }],
           unit: 'percentunit',
           decimals: 0,
@@ -109,7 +109,7 @@ export const clusterDashboard = dashboard({
           'CPU',
           { width: 24, height: 10 },
           {
-            about: 'The cluster as a whole, weighted by cores, and each node.',
+            about: 'CPU usage of each node, and of the whole cluster weighted by cores.',
             queries: [
               { expr: `sum(${CPU} * ${CORES}) / sum(${CORES})`, legend: 'cluster' },
               { expr: CPU, legend: '{{node}}' },
@@ -120,14 +120,14 @@ export const clusterDashboard = dashboard({
           },
         ),
         lines('Memory', HALF, {
-          about: 'Used part of the memory of each node.',
+          about: 'Memory usage of each node.',
           queries: [{ expr: `${MEMORY_USED} / ${MEMORY}`, legend: '{{node}}' }],
           unit: 'percentunit',
           min: 0,
           max: 1,
         }),
         bars('Busiest guests', HALF, {
-          about: 'CPU of the ten guests that used most at the end of the time range, of the cores that each one has.',
+          about: 'The ten guests with the highest CPU usage at the end of the time range, relative to their cores.',
           queries: [{ expr: `topk(10, ${ofGuest('pve_cpu_usage_ratio')})`, legend: '{{name}}' }],
           unit: 'percentunit',
           decimals: 0,
@@ -135,8 +135,8 @@ export const clusterDashboard = dashboard({
           max: 1,
           steps: LOAD,
         }),
-        lines('Network of the guests', HALF, {
-          about: 'Of all guests together.',
+        lines('Guest network traffic', HALF, {
+          about: 'The total network traffic of all guests.',
           queries: [
             { expr: flow('network_receive_bytes'), legend: 'received' },
             { expr: flow('network_transmit_bytes'), legend: 'sent' },
@@ -144,8 +144,8 @@ export const clusterDashboard = dashboard({
           unit: 'Bps',
           min: 0,
         }),
-        lines('Disks of the guests', HALF, {
-          about: 'Of all guests together.',
+        lines('Guest disk I/O', HALF, {
+          about: 'The total disk throughput of all guests.',
           queries: [
             { expr: flow('disk_read_bytes'), legend: 'read' },
             { expr: flow('disk_written_bytes'), legend: 'written' },
@@ -181,7 +181,7 @@ export const clusterDashboard = dashboard({
           runbook: ['PveNodeOffline'],
         }),
         lines('Storage', HALF, {
-          about: 'Used part of each storage; of one that each node has for itself, the fullest.',
+          about: 'Usage of each storage. For local storage, the fullest node is shown.',
           queries: [
             {
               expr: `max by (storage) (proxmox_watchdog_cluster_storage_used_ratio${OF_NODES})`,
@@ -204,7 +204,7 @@ function nodes(size: Size) {
   const yes = { 1: ['yes', 'orange'], 0: ['no', 'text'] } as const
   const own = (metric: string) => ({ expr: `max by (node) (${metric}${OF_NODES})` })
   return table('Nodes', size, {
-    about: 'As they were at the end of the time range.',
+    about: 'The state of each node at the end of the time range.',
     queries: [
       own('proxmox_watchdog_cluster_node_online'),
       own('proxmox_watchdog_cluster_losing_costs_quorum'),
@@ -215,8 +215,8 @@ function nodes(size: Size) {
     columns: {
       node: { name: 'Node' },
       'Value #A': { name: 'Member', states: { 1: ['yes', 'green'], 0: ['no', 'red'] } },
-      'Value #B': { name: 'Its loss costs quorum', states: yes },
-      'Value #C': { name: 'Up for', unit: 's', decimals: 0 },
+      'Value #B': { name: 'Needed for quorum', states: yes },
+      'Value #C': { name: 'Uptime', unit: 's', decimals: 0 },
       'Value #D': { name: 'Updates', decimals: 0 },
       'Value #E': { name: 'Reboot needed', states: yes },
     },

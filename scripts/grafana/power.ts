@@ -22,7 +22,7 @@ const verdict = stateOf<Verdict>(
 export const powerDashboard = dashboard({
   uid: 'proxmox-watchdog-power',
   title: 'Proxmox hosts and power',
-  about: 'Which hosts answer, what they draw, when their power was cycled, and what held that back.',
+  about: 'The state and power draw of each host, its power cycles, and the guards that blocked them.',
   variables: [
     choice({ name: 'cluster', label: 'Cluster', values: 'proxmox_watchdog_host_up, cluster', many: 'matches all' }),
     choice({
@@ -36,7 +36,7 @@ export const powerDashboard = dashboard({
     {
       panels: [
         stat('Hosts that are not up', NUMBER, {
-          about: 'By their probes. Those in maintenance, or off on purpose, do not count.',
+          about: 'Hosts that fail their probes, excluding those in maintenance or turned off on purpose.',
           queries: [
             {
               expr: count(
@@ -48,14 +48,14 @@ export const powerDashboard = dashboard({
           runbook: ['ProxmoxHostDown', 'ProxmoxHostWedged'],
         }),
         stat('Power cycles', NUMBER, {
-          about: 'In the time range.',
+          about: 'The number of power cycles in the time range.',
           queries: [{ expr: `sum(${CYCLES})` }],
           decimals: 0,
           steps: ['green', [1, 'orange']],
           runbook: ['ProxmoxPowerCycle'],
         }),
-        stat('Hosts that wait for a person', NUMBER, {
-          about: 'Their power cycles did not help, or what was seen contradicts the configured outlet.',
+        stat('Hosts that need attention', NUMBER, {
+          about: 'Hosts that power cycles did not recover, or whose configured outlet appears to be wrong.',
           queries: [
             {
               expr: count(
@@ -67,27 +67,26 @@ export const powerDashboard = dashboard({
           runbook: ['ProxmoxMaxPowerCycles', 'OutletMappingSuspect'],
         }),
         stat('Power draw', NUMBER, {
-          about: 'Of all outlets that can measure it.',
+          about: 'The total power draw of all metered outlets.',
           queries: [{ expr: `sum(max by (${OUTLET}) (proxmox_watchdog_outlet_power_watts{${CHOSEN}}))` }],
           unit: 'watt',
           decimals: 0,
           nothing: 'not measured',
         }),
         stat('Mode', NUMBER, {
-          about: 'In dry-run the watchdog says what it would do, and switches nothing.',
+          about: 'In dry-run mode, the watchdog only reports what it would do.',
           queries: [{ expr: 'max(proxmox_watchdog_mode_info{mode="act"})' }],
-          states: { 1: ['acts', 'green'], 0: ['dry-run', 'orange'] },
+          states: { 1: ['act', 'green'], 0: ['dry-run', 'orange'] },
           runbook: ['WatchdogDryRunForced'],
         }),
         stat('Refused power cycles', NUMBER, {
-          about: 'How often a guard held one back in the time range.',
+          about: 'How often a guard blocked a power cycle in the time range.',
           queries: [{ expr: `sum(${REFUSALS}) or vector(0)` }],
           decimals: 0,
           runbook: ['ProxmoxRecoveryHeld'],
         }),
         stat('Overdue ON', NUMBER, {
-          about:
-            'How long an outlet that the watchdog turned off has been off past its time. Anything but 0 needs attention.',
+          about: 'How late the watchdog is in turning an outlet back on. Any value above 0 needs attention.',
           queries: [{ expr: 'max(proxmox_watchdog_power_operation_on_overdue_seconds)' }],
           unit: 's',
           decimals: 0,
@@ -95,7 +94,7 @@ export const powerDashboard = dashboard({
           runbook: ['ProxmoxOutletNotOn'],
         }),
         stat('Power devices not responding', NUMBER, {
-          about: 'Without its device a host cannot be power-cycled.',
+          about: 'A host cannot be power-cycled while its power device is not responding.',
           queries: [{ expr: count('max by (device) (proxmox_watchdog_power_device_up) == 0') }],
           steps: ['green', [1, 'red']],
           runbook: ['PowerDeviceUnreachable'],
@@ -106,7 +105,7 @@ export const powerDashboard = dashboard({
       title: 'Over time',
       panels: [
         timeline('Hosts', HALF, {
-          about: 'Wedged: the kernel answers, and nothing else does.',
+          about: 'The state of each host. "Wedged" means that its kernel responds but its services do not.',
           queries: [{ expr: verdict.expr, legend: '{{host}}' }],
           states: verdict.states,
           runbook: ['ProxmoxHostDown'],
@@ -115,20 +114,20 @@ export const powerDashboard = dashboard({
           about: 'Whether each outlet was on.',
           queries: [{ expr: `max by (${OUTLET}) (proxmox_watchdog_outlet_on{${CHOSEN}})`, legend: OUTLET_NAME }],
           states: { 1: ['on', 'green'], 0: ['off', 'red'] },
-          nothing: 'No power device reports it',
+          nothing: 'No outlet data',
           runbook: ['OutletSwitchedByPerson'],
         }),
         lines(
           'Power',
           { width: 24, height: 9 },
           {
-            about: 'What each outlet draws, one above the other: the upper edge is all of them.',
+            about: 'The power draw of each outlet, stacked so that the top line is the total.',
             queries: [
               { expr: `max by (${OUTLET}) (proxmox_watchdog_outlet_power_watts{${CHOSEN}})`, legend: OUTLET_NAME },
             ],
             unit: 'watt',
             min: 0,
-            nothing: 'No power device measures',
+            nothing: 'No metered outlets',
             runbook: ['KasaOutletHighPower'],
           },
           { stacked: true },
@@ -136,10 +135,10 @@ export const powerDashboard = dashboard({
       ],
     },
     {
-      title: 'Power cycles, and what held them back',
+      title: 'Power cycles and guards',
       panels: [
         bars('Power cycles by host', HALF, {
-          about: 'In the time range.',
+          about: 'The number of power cycles in the time range.',
           queries: [{ expr: `sum by (host) (${CYCLES})`, legend: '{{host}}' }],
           decimals: 0,
           min: 0,
@@ -147,22 +146,22 @@ export const powerDashboard = dashboard({
           runbook: ['ProxmoxMaxPowerCycles'],
         }),
         bars('Refusals by guard', HALF, {
-          about: 'In the time range. `proxmox-watchdog explain HOST` says each in a sentence.',
+          about: 'Refused power cycles in the time range. Run `proxmox-watchdog explain HOST` for details.',
           queries: [{ expr: orNone(`sum by (guard) (${REFUSALS})`, 'guard'), legend: '{{guard}}' }],
           decimals: 0,
           min: 0,
           steps: ['text', [1, 'blue']],
           runbook: ['ProxmoxRecoveryHeld'],
         }),
-        timeline('Guards that hold', HALF, {
-          about: 'When which guard held back a power cycle of which host.',
+        timeline('Blocking guards', HALF, {
+          about: 'When each guard was blocking a power cycle, by host.',
           queries: [
             {
               expr: orNone(`max by (host, guard) (proxmox_watchdog_guard_holding{${CHOSEN}})`, 'guard'),
               legend: '{{host}} {{guard}}',
             },
           ],
-          states: { 1: ['holds', 'blue'], 0: ['nothing to hold', 'transparent'] },
+          states: { 1: ['blocking', 'blue'], 0: ['not blocking', 'transparent'] },
           runbook: ['ProxmoxRecoveryHeld'],
         }),
         lines('Probe duration', HALF, {

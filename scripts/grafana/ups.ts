@@ -13,14 +13,14 @@ const HALF: Size = { width: 12, height: 8 }
 const step = stateOf<HostStep>(
   { name: 'proxmox_watchdog_power_failure_host_step', label: 'step', by: 'host' },
   {
-    running: ['runs', 'green'],
-    preparing: ['prepares', 'yellow'],
-    'stopping-guests': ['stops its guests', 'orange'],
-    'shutting-down': ['shuts down', 'dark-orange'],
+    running: ['running', 'green'],
+    preparing: ['preparing', 'yellow'],
+    'stopping-guests': ['stopping guests', 'orange'],
+    'shutting-down': ['shutting down', 'dark-orange'],
     off: ['off', 'blue'],
-    'not-off': ['did not go off', 'red'],
-    starting: ['starts', 'light-blue'],
-    on: ['back', 'light-green'],
+    'not-off': ['failed to shut down', 'red'],
+    starting: ['starting', 'light-blue'],
+    on: ['back on', 'light-green'],
   },
 )
 
@@ -32,7 +32,7 @@ export const upsDashboard = dashboard({
   sections: [
     {
       panels: [
-        stat('Power from', NUMBER, {
+        stat('Power source', NUMBER, {
           about: 'A UPS that stops responding on battery still counts as on battery.',
           queries: [byUps('proxmox_watchdog_ups_on_battery')],
           states: { 0: ['mains', 'green'], 1: ['battery', 'red'] },
@@ -40,22 +40,22 @@ export const upsDashboard = dashboard({
           runbook: ['UpsOnBattery', 'UpsNotHeard'],
         }),
         stat('Charge', NUMBER, {
-          about: 'Of the battery.',
+          about: 'The charge level of the battery.',
           queries: [byUps('network_ups_tools_battery_charge')],
           unit: 'percent',
           decimals: 0,
           steps: ['red', [30, 'orange'], [70, 'green']],
           runbook: ['UpsLowBattery'],
         }),
-        stat('Lasts for', NUMBER, {
-          about: 'As the UPS estimates it at its current load.',
+        stat('Battery runtime', NUMBER, {
+          about: 'The remaining runtime that the UPS estimates at its current load.',
           queries: [byUps('network_ups_tools_battery_runtime')],
           unit: 's',
           decimals: 0,
           steps: ['red', [300, 'orange'], [600, 'green']],
         }),
-        stat('To spare after the shutdown', NUMBER, {
-          about: 'What the battery lasts beyond shutting down everything that it powers. Below 0 it is too small.',
+        stat('Runtime margin', NUMBER, {
+          about: 'The runtime left after a full shutdown. A negative value means that the battery is too small.',
           queries: [byUps('proxmox_watchdog_ups_budget_margin_seconds')],
           unit: 's',
           decimals: 0,
@@ -69,16 +69,16 @@ export const upsDashboard = dashboard({
       title: 'Battery and load',
       panels: [
         lines('Charge', HALF, {
-          about: 'Of the battery.',
+          about: 'The charge level of the battery.',
           queries: [byUps('network_ups_tools_battery_charge')],
           unit: 'percent',
           min: 0,
           max: 100,
         }),
-        lines('Runtime and need', HALF, {
+        lines('Runtime and shutdown time', HALF, {
           about: 'How long the battery lasts, and how long it takes to shut down everything that it powers.',
           queries: [
-            named('network_ups_tools_battery_runtime', 'lasts'),
+            named('network_ups_tools_battery_runtime', 'runtime'),
             named('proxmox_watchdog_ups_budget_need_seconds', 'needed'),
           ],
           unit: 's',
@@ -86,7 +86,7 @@ export const upsDashboard = dashboard({
           runbook: ['UpsBudgetTooSmall'],
         }),
         lines('Load', HALF, {
-          about: 'Of what the UPS can carry.',
+          about: 'The load as a percentage of the UPS capacity.',
           queries: [byUps('network_ups_tools_ups_load')],
           unit: 'percent',
           min: 0,
@@ -111,7 +111,7 @@ export const upsDashboard = dashboard({
           runbook: ['PowerFailure'],
         }),
         timeline('Hosts', HALF, {
-          about: 'How far each host was in the plan for power failures.',
+          about: 'The progress of each host through the power failure plan.',
           queries: [{ expr: step.expr, legend: '{{host}}' }],
           states: step.states,
           runbook: ['PowerFailureHost', 'PowerHostNotBack'],

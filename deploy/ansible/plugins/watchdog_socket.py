@@ -19,7 +19,7 @@ def post(socket_path, route, body, timeout_seconds):
         connection.request("POST", f"/api/v1/patching/{route}", text, {"Content-Type": "application/json"})
         answer = json.load(connection.getresponse())
     except (OSError, ValueError, http.client.HTTPException) as error:
-        return {"ok": False, "sentence": f"The watchdog did not answer on {path}: {error}."}
+        return {"ok": False, "sentence": f"The watchdog did not respond on {path}: {error}."}
     finally:
         connection.close()
     return {"ok": False, "sentence": answer["error"]["sentence"]} if "error" in answer else answer

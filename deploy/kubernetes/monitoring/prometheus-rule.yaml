@@ -16,7 +16,7 @@ spec:
             severity: critical
           annotations:
             summary: Proxmox host {{ $labels.host }} is unreachable
-            description: "{{ $labels.host }} of cluster {{ $labels.cluster }} has not been up for 5 minutes, according to its probes. `proxmox-watchdog explain {{ $labels.host }}` says what is being done about it, or what holds that back."
+            description: "{{ $labels.host }} of cluster {{ $labels.cluster }} has been failing its probes for 5 minutes. Run `proxmox-watchdog explain {{ $labels.host }}` to see what the watchdog is doing about it."
             runbook_url: docs/runbook.md#proxmoxhostdown
         - alert: ProxmoxMaxPowerCycles
           expr: |
@@ -28,8 +28,8 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "Power cycles do not help {{ $labels.host }}: the watchdog has stopped trying"
-            description: "{{ $labels.host }} of cluster {{ $labels.cluster }} has reached its limit of power cycles. It needs a person. Afterwards: `proxmox-watchdog lockout clear {{ $labels.host }}`."
+            summary: Power cycles did not recover {{ $labels.host }}, and the watchdog has stopped trying
+            description: "{{ $labels.host }} of cluster {{ $labels.cluster }} has reached its limit of power cycles. Fix it manually, then run `proxmox-watchdog lockout clear {{ $labels.host }}`."
             runbook_url: docs/runbook.md#proxmoxmaxpowercycles
         - alert: ProxmoxWatchdogDown
           expr: |
@@ -40,7 +40,7 @@ spec:
             severity: warning
           annotations:
             summary: The Proxmox watchdog is down
-            description: Prometheus has had no reply from the watchdog {{ $labels.instance }} for 5 minutes, or does not know it at all. The hosts are not being watched.
+            description: Prometheus has had no reply from the watchdog {{ $labels.instance }} for 5 minutes, or has no scrape target for it. The hosts may not be monitored.
             runbook_url: docs/runbook.md#proxmoxwatchdogdown
         - alert: KasaOutletHighPower
           expr: proxmox_watchdog_outlet_power_watts > proxmox_watchdog_outlet_power_limit_watts
@@ -58,7 +58,7 @@ spec:
             severity: warning
           annotations:
             summary: Alerts cannot be delivered by {{ $labels.channel }}
-            description: The channel {{ $labels.channel }} ({{ $labels.type }}) of the watchdog has accepted no messages for 15 minutes. Messages for it wait, and go by the next channel of their receiver where there is one.
+            description: The channel {{ $labels.channel }} ({{ $labels.type }}) of the watchdog has accepted no messages for 15 minutes. Its messages are queued, and are sent through the next channel of their receiver if there is one.
             runbook_url: docs/runbook.md#watchdogchannelfailing
         - alert: WatchdogDeadLetters
           expr: proxmox_watchdog_channel_dead_letters > 0
@@ -77,7 +77,7 @@ spec:
             severity: warning
           annotations:
             summary: Delivery of the watchdog's alerts has not been verified
-            description: The last drill of {{ $labels.instance }} failed, or none has run when it was due. The next real alert may reach nobody.
+            description: The last drill of {{ $labels.instance }} failed, or a drill is overdue. Real alerts may not be delivered.
             runbook_url: docs/runbook.md#watchdogdrillstale
         - alert: WatchdogHeartbeatMissing
           expr: proxmox_watchdog_heartbeat_in_state{state=~"missing|ill"} == 1
@@ -118,7 +118,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.cluster }} has lost quorum"
-            description: No node of {{ $labels.cluster }} that answers has quorum. Nothing can be changed or started, and where HA is active the nodes reset themselves.
+            description: No reachable node of {{ $labels.cluster }} has quorum. Nothing can be changed or started, and nodes with active HA will reset themselves.
             runbook_url: docs/runbook.md#pvequorumlost
         - alert: PveMarginZero
           expr: |
@@ -141,7 +141,7 @@ spec:
             severity: warning
           annotations:
             summary: The QDevice of {{ $labels.cluster }} is not voting
-            description: The QDevice of {{ $labels.cluster }} has been offline for 2 minutes. The cluster still says that it is quorate; its margin is smaller.
+            description: The QDevice of {{ $labels.cluster }} has been offline for 2 minutes. The cluster can tolerate fewer node failures without it.
             runbook_url: docs/runbook.md#pveqdevicedown
         - alert: PveVotesMissing
           expr: proxmox_watchdog_cluster_votes_present < proxmox_watchdog_cluster_votes_expected
@@ -149,7 +149,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Votes of the cluster {{ $labels.cluster }} are missing
+            summary: The cluster {{ $labels.cluster }} is missing votes
             description: Only {{ $value }} of the expected votes of {{ $labels.cluster }} have been present for 15 minutes.
             runbook_url: docs/runbook.md#pvevotesmissing
         - alert: PveViewsDisagree
@@ -159,7 +159,7 @@ spec:
             severity: warning
           annotations:
             summary: The nodes of {{ $labels.cluster }} disagree about its state
-            description: The nodes of {{ $labels.cluster }} differ on who is a member or who has quorum. `proxmox-watchdog cluster` names who disagrees with whom.
+            description: The nodes of {{ $labels.cluster }} disagree about membership or quorum. Run `proxmox-watchdog cluster` to see which nodes disagree.
             runbook_url: docs/runbook.md#pveviewsdisagree
         - alert: PveViewStale
           expr: |
@@ -208,7 +208,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $labels.guest }} of {{ $labels.cluster }} is not backed up"
-            description: "{{ $labels.guest }} of {{ $labels.cluster }} is in no backup job that is enabled."
+            description: "{{ $labels.guest }} of {{ $labels.cluster }} is not covered by any enabled backup job."
             runbook_url: docs/runbook.md#pveguestnotbackedup
         - alert: PveReplicationFailed
           expr: |
@@ -239,7 +239,7 @@ spec:
             severity: critical
           annotations:
             summary: HA has given up on {{ $labels.service }} of {{ $labels.cluster }}
-            description: "{{ $labels.service }} on {{ $labels.node }} is in error: HA will not touch it until somebody does."
+            description: "{{ $labels.service }} on {{ $labels.node }} is in the error state. HA will not manage it until you clear the error."
             runbook_url: docs/runbook.md#pvehaerror
         - alert: PveHaFence
           expr: proxmox_watchdog_cluster_ha_service_state{state="fence"} == 1
@@ -247,7 +247,7 @@ spec:
             severity: critical
           annotations:
             summary: HA is fencing {{ $labels.node }} of {{ $labels.cluster }}
-            description: "{{ $labels.service }} waits for {{ $labels.node }} to be fenced."
+            description: "{{ $labels.service }} is waiting for {{ $labels.node }} to be fenced."
             runbook_url: docs/runbook.md#pvehafence
         - alert: PveRebootRequired
           expr: node_reboot_required == 1
@@ -256,7 +256,7 @@ spec:
             severity: info
           annotations:
             summary: "{{ $labels.node }} of {{ $labels.cluster }} needs a reboot for its new kernel"
-            description: A newer kernel is installed on {{ $labels.node }} than the running one.
+            description: "{{ $labels.node }} has a newer kernel installed than the one it is running."
             runbook_url: docs/runbook.md#pverebootrequired
         - alert: PveUpdatesPending
           expr: proxmox_watchdog_cluster_updates_pending > 0
@@ -305,7 +305,7 @@ spec:
             severity: warning
           annotations:
             summary: The API of {{ $labels.endpoint }} cannot be read in full
-            description: "{{ $labels.endpoint }} of {{ $labels.cluster }} answers {{ $labels.code }}. `proxmox-watchdog proxmox check` says what is missing."
+            description: Requests to {{ $labels.endpoint }} of {{ $labels.cluster }} are failing with the error {{ $labels.code }}. Run `proxmox-watchdog proxmox check` to find the cause.
             runbook_url: docs/runbook.md#pveapiunreadable
         - alert: PveGuestNotStarted
           expr: proxmox_watchdog_node_guests_not_started == 1
@@ -314,7 +314,7 @@ spec:
             severity: critical
           annotations:
             summary: Guests of {{ $labels.node }} have not started since it booted
-            description: Guests that are set to start with {{ $labels.node }} do not run. `proxmox-watchdog guests --down` names them.
+            description: Some guests that should start when {{ $labels.node }} boots are not running. Run `proxmox-watchdog guests --down` to list them.
             runbook_url: docs/runbook.md#pveguestnotstarted
         - alert: PveFenceCountdown
           expr: proxmox_watchdog_node_fence_countdown == 1
@@ -322,7 +322,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.node }} is about to be reset by its watchdog"
-            description: "According to its journal, {{ $labels.node }} of {{ $labels.cluster }} counts down to its own reset: its LRM has lost its lock or does not feed the watchdog."
+            description: According to its journal, {{ $labels.node }} of {{ $labels.cluster }} is about to reset itself, because its HA agent (LRM) has lost its lock or has stopped feeding the watchdog.
             runbook_url: docs/runbook.md#pvefencecountdown
         - alert: PveNodeRebooted
           expr: proxmox_watchdog_node_rebooted_unexpectedly == 1
@@ -330,7 +330,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.node }} has rebooted unexpectedly"
-            description: "`proxmox-watchdog why {{ $labels.node }}` says why, as far as the journals show."
+            description: Run `proxmox-watchdog why {{ $labels.node }}` to look for the cause in the journals.
             runbook_url: docs/runbook.md#pvenoderebooted
     - name: proxmox-guests
       rules:
@@ -354,7 +354,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.name }} ({{ $labels.id }}) is down but should be running"
-            description: "{{ $labels.name }} on {{ $labels.node }} has been stopped for 5 minutes, and is meant to run. The tags no-alert and maintenance silence this."
+            description: "{{ $labels.name }} on {{ $labels.node }} has been stopped for 5 minutes, but should be running. Tag it no-alert or maintenance to silence this alert."
             runbook_url: docs/runbook.md#pveguestdown
         - alert: PveGuestMaintenanceTagStale
           expr: max by (job, instance, id, name) (pve_guest_info{template!="1", tags=~"(.*;)?maintenance(;.*)?"}) == 1
@@ -363,7 +363,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $labels.name }} ({{ $labels.id }}) has been tagged maintenance for a day"
-            description: Nobody is notified while {{ $labels.name }} is down. Remove the tag when you are done.
+            description: While the tag is set, you will not be alerted if {{ $labels.name }} goes down. Remove the tag when you are done.
             runbook_url: docs/runbook.md#pveguestmaintenancetagstale
         - alert: PveGuestLockStuck
           expr: pve_lock_state{state!="suspended"} == 1
@@ -409,7 +409,7 @@ spec:
             severity: warning
           annotations:
             summary: UPS {{ $labels.ups }} would not wait for the hosts to shut down
-            description: "The upsd of {{ $labels.ups }} refuses the watchdog’s LOGIN: its primary may cut the power while hosts shut down."
+            description: The upsd of {{ $labels.ups }} rejects the watchdog’s login, so the NUT primary may cut the power while hosts are still shutting down.
             runbook_url: docs/runbook.md#upsloginrefused
         - alert: UpsReplaceBattery
           expr: network_ups_tools_ups_status{flag="RB"} == 1
@@ -427,7 +427,7 @@ spec:
             severity: critical
           annotations:
             summary: UPS {{ $labels.ups }} is overloaded
-            description: The UPS {{ $labels.ups }} may drop everything at once. Move some of the load elsewhere.
+            description: The UPS {{ $labels.ups }} may cut power to all devices at any moment. Move some of the load elsewhere.
             runbook_url: docs/runbook.md#upsoverload
         - alert: UpsBypass
           expr: |
@@ -438,7 +438,7 @@ spec:
             severity: warning
           annotations:
             summary: UPS {{ $labels.ups }} is on bypass and gives no protection
-            description: "Mains passes through the UPS {{ $labels.ups }}: a power failure would cut its hosts at once."
+            description: The UPS {{ $labels.ups }} is passing mains power straight through, so its hosts would lose power immediately in an outage.
             runbook_url: docs/runbook.md#upsbypass
         - alert: UpsOff
           expr: |
@@ -458,7 +458,7 @@ spec:
             severity: warning
           annotations:
             summary: UPS {{ $labels.ups }} reports an alarm
-            description: "The UPS {{ $labels.ups }} has an alarm: its variable ups.alarm says which."
+            description: The UPS {{ $labels.ups }} has raised an alarm. See its ups.alarm variable for details.
             runbook_url: docs/runbook.md#upsalarm
         - alert: UpsTestFailed
           expr: proxmox_watchdog_ups_test_failed == 1
@@ -466,7 +466,7 @@ spec:
             severity: warning
           annotations:
             summary: UPS {{ $labels.ups }} did not pass its self-test
-            description: "The last self-test of the UPS {{ $labels.ups }} did not pass: ups.test.result says how."
+            description: The last self-test of the UPS {{ $labels.ups }} did not pass. See its ups.test.result variable for details.
             runbook_url: docs/runbook.md#upstestfailed
         - alert: UpsBudgetTooSmall
           expr: |
@@ -493,7 +493,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.host }} did not shut down in time"
-            description: "{{ $labels.host }} of {{ $labels.cluster }} was asked to shut down in a power failure and is not off: it may lose its power while it runs."
+            description: "{{ $labels.host }} of {{ $labels.cluster }} was asked to shut down because of a power failure, but is still on. It may lose power while running."
             runbook_url: docs/runbook.md#powernodenotoff
         - alert: PowerHostNotBack
           expr: proxmox_watchdog_power_failure_host_not_back == 1
@@ -501,7 +501,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.host }} has not come back after the power failure"
-            description: Every way to start {{ $labels.host }} of {{ $labels.cluster }} was tried without success. Go there.
+            description: All attempts to start {{ $labels.host }} of {{ $labels.cluster }} have failed. Check the machine on site.
             runbook_url: docs/runbook.md#powerhostnotback
         - alert: PowerReturnStuck
           expr: proxmox_watchdog_power_failure_return_stuck == 1
@@ -509,7 +509,7 @@ spec:
             severity: critical
           annotations:
             summary: The cluster has not fully recovered after the power failure
-            description: "Hosts, HA, guests or replication are missing long after mains is back: proxmox-watchdog ups status says what."
+            description: Mains power is back, but hosts, HA, guests or replication have still not recovered. Run `proxmox-watchdog ups status` for details.
             runbook_url: docs/runbook.md#powerreturnstuck
         - alert: PowerPlanImpossible
           expr: proxmox_watchdog_power_plan_obstacles > 0
@@ -518,5 +518,5 @@ spec:
             severity: warning
           annotations:
             summary: The power failure plan cannot be carried out as configured
-            description: "Something blocks the plan: proxmox-watchdog ups plan says what."
+            description: The plan would not work in a power failure. Run `proxmox-watchdog ups plan` to see why.
             runbook_url: docs/runbook.md#powerplanimpossible

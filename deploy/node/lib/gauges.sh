@@ -72,8 +72,8 @@ own_gauges() {
   done
   guest_counter guest_watchdog_expiries_total 3 'Times that the watchdog of a VM expired, whatever its action.'
   guest_counter guest_watchdog_resets_total 4 'Times that a VM was reset by its watchdog.'
-  metric unclean_boots_total counter 'Boots that followed no clean shutdown.' "$(counted "$STATE/unclean-boots")"
-  metric boot_unclean gauge 'Whether this boot followed no clean shutdown.' "$(truth test -e "$RUN/unclean")"
+  metric unclean_boots_total counter 'Boots that followed an unclean shutdown.' "$(counted "$STATE/unclean-boots")"
+  metric boot_unclean gauge 'Whether this boot followed an unclean shutdown.' "$(truth test -e "$RUN/unclean")"
   metric refresh_timestamp_seconds gauge 'When this file was written.' "$(date +%s)"
 }
 

@@ -52,11 +52,11 @@ count_guest_resets() {
 guests_status() {
   if qmeventd_is_verbose; then
     resets=$(awk '$1 == "vm" { sum += $4 } END { print sum + 0 }' "$GUEST_COUNTS" 2>/dev/null)
-    show ok guest-watchdogs "qmeventd logs their events; resets so far: ${resets:-0}"
+    show ok guest-watchdogs "qmeventd logs watchdog events; resets so far: ${resets:-0}"
   elif ! systemctl --quiet is-active qmeventd.service; then
     show warning guest-watchdogs 'qmeventd is not running'
   elif qmeventd_will_be_verbose; then
-    show warning guest-watchdogs 'qmeventd logs their events after its restart, which waits until no backup runs'
+    show warning guest-watchdogs 'qmeventd will log watchdog events after a restart, which waits for any running backup'
   else
     show off guest-watchdogs 'another drop-in starts qmeventd without -v'
   fi

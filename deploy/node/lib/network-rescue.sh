@@ -9,7 +9,7 @@ MAX_RELOADS=3
 rescue() {
   [ "$NETWORK_RESCUE" != no ] || return 0
   exec 9>"$RUN/rescue.lock"
-  flock -n 9 || { log notice 'network rescue: another one is running'; return 0; }
+  flock -n 9 || { log notice 'network rescue: another rescue is already running'; return 0; }
   lost=$(lost_addresses)
   if [ -z "$lost" ]; then
     rm -f "$RUN/lost-since" "$RUN/rescue-failures"
@@ -142,7 +142,7 @@ reason_not_to_reload() {
   elif [ "$(counted "$RUN/rescue-failures")" -ge "$MAX_RELOADS" ]; then
     echo "ifreload -a is not run again after $MAX_RELOADS failures"
   elif interfaces_files | xargs -r -d '\n' -I FILE find -H FILE -newer "$IFUPDOWN_LOCK" 2>/dev/null | grep -q .; then
-    echo 'ifreload -a would also apply edits of /etc/network/interfaces that nobody has applied yet'
+    echo 'ifreload -a would also apply pending edits of /etc/network/interfaces'
   elif reload_drops_guests; then
     echo "ifreload -a would disconnect guests, since this ifupdown2 is not Proxmox's"
   fi

@@ -4,8 +4,8 @@ import { DiscordManners } from '../../lab/servers/channels/discord.ts'
 
 /** The commands for the lab's channel, each with the server mode that it sets and the message that confirms it. */
 export const CHANNEL_ORDERS = {
-  'discord-down': ['reset', 'Discord is down: every message to it is lost on the way.'],
-  'discord-ratelimit': ['ratelimit', 'Discord takes nothing for now: it asks everybody to come back later.'],
+  'discord-down': ['reset', 'Discord is down: it resets every connection.'],
+  'discord-ratelimit': ['ratelimit', 'Discord now rejects every message with a rate limit error.'],
   'discord-up': ['up', 'Discord is up again.'],
 } as const
 export type ChannelOrder = keyof typeof CHANNEL_ORDERS

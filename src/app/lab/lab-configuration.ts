@@ -22,7 +22,7 @@ export function labConfiguration(
   const { hosts, gateway } = lab.state()
   const power = powerDevices(lab, paths.password, `${timeoutAt(pace, STRIP_TIMEOUT_MS)}ms`)
   const lines = [
-    '# The lab of `proxmox-watchdog lab`, rewritten at each start. Ports are unusual so that no root is needed.',
+    '# `proxmox-watchdog lab` rewrites this file at each start. It uses high ports so that it does not need root.',
     'mode: act',
     `stateDirectory: ${paths.state}`,
     `http: { listen: 127.0.0.1, port: ${httpPort}, url: "http://127.0.0.1:${httpPort}" }`,

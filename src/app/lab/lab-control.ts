@@ -67,11 +67,11 @@ async function take(
     let bytes = 0
     for await (const chunk of incoming as AsyncIterable<Buffer>) {
       bytes += chunk.length
-      if (bytes > MAX_BYTES) return answer(413, false, 'That is too much for an order to the lab.')
+      if (bytes > MAX_BYTES) return answer(413, false, 'The lab command is too large.')
       chunks.push(chunk)
     }
     const order = ACTION.safeParse(JSON.parse(Buffer.concat(chunks).toString('utf8')))
-    if (!order.success) return answer(400, false, 'The lab does not know that order.')
+    if (!order.success) return answer(400, false, 'The lab does not know that command.')
     const result = await carryOut(order.data as LabOrder)
     answer(200, result.ok, result.sentence)
   } catch (error) {
@@ -84,5 +84,5 @@ export async function orderFromLab(socket: string, order: LabOrder): Promise<Ans
   const open = () => request({ socketPath: socket, method: 'POST', path: '/act' })
   const end = await exchange(open, { body: JSON.stringify(order), maxBytes: Number.POSITIVE_INFINITY })
   if (!end.ok) return 'unavailable'
-  return ANSWER.safeParse(parseJson(end.text)).data ?? { ok: false, sentence: 'The lab answered something odd.' }
+  return ANSWER.safeParse(parseJson(end.text)).data ?? { ok: false, sentence: 'The lab sent an invalid response.' }
 }

@@ -49,7 +49,7 @@ describe('the lab directory', () => {
     expect(foreign()).toContain('others can write to it')
     chmodSync(paths.directory, 0o700)
     chmodSync(base, 0o777)
-    expect(foreign()).toContain(`anybody can write to ${base}`)
+    expect(foreign()).toContain(`any user can write to ${base}`)
     chmodSync(base, 0o1777)
     expect(foreign()).toBeUndefined()
     const linked = labPaths(join(base, 'linked'))

@@ -101,7 +101,7 @@ export function lookForLab({ directory }: LabPaths, socket: string): LabFound {
     const found = look(path)
     if (found === undefined) return { there: false }
     const isLast = index === steps.length
-    const trouble = open ? `anybody can write to ${dirname(directory)}` : strangeness(found, isLast)
+    const trouble = open ? `any user can write to ${dirname(directory)}` : strangeness(found, isLast)
     if (trouble !== undefined) return { there: true, foreign: foreignSentence(directory, path, trouble) }
   }
   return { there: true }
@@ -130,7 +130,7 @@ function strangeness(found: Stats, isSocket: boolean): string | undefined {
 }
 
 function foreignSentence(directory: string, path: string, trouble: string): string {
-  const where = path === directory ? directory : `${path}, in the folder of the lab,`
+  const where = path === directory ? directory : `${path} in the lab's folder`
   return `${where} cannot be trusted: ${trouble}. It is ignored.`
 }
 
@@ -138,7 +138,7 @@ function foreignSentence(directory: string, path: string, trouble: string): stri
 export function inTheWay({ directory }: LabPaths): string | undefined {
   const found = look(directory)
   if (found === undefined || (!found.isSymbolicLink() && found.uid === self())) return undefined
-  return `${directory} is in the way: ${strangeness(found, false)}.`
+  return `${directory} cannot be used: ${strangeness(found, false)}.`
 }
 
 /**
@@ -154,14 +154,14 @@ export function prepareLabDirectory(paths: LabPaths, password: string): string |
     removeLabDirectory(paths)
   }
   const above = dirname(paths.directory)
-  if (isOpen(above)) return `anybody can write to ${above}. Set XDG_RUNTIME_DIR to a folder of yours.`
+  if (isOpen(above)) return `any user can write to ${above}. Set XDG_RUNTIME_DIR to a folder that you own.`
   try {
     mkdirSync(above, { recursive: true, mode: 0o700 })
     // A recursive mkdir would accept a directory that another user has created since the check.
     mkdirSync(paths.directory, { mode: 0o700 })
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    return `${paths.directory} cannot be made (${code}). Set XDG_RUNTIME_DIR to a folder of yours, or unset it.`
+    return `${paths.directory} cannot be created (${code}). Set XDG_RUNTIME_DIR to a folder that you own, or unset it.`
   }
   writeFileSync(paths.password, `${password}\n`, { mode: 0o600 })
   return undefined

@@ -52,7 +52,7 @@ export async function runLab(options: LabRunOptions): Promise<LabRunEnd> {
   const interrupted = new AbortController()
   const stopListening = onStopSignals(
     () => {
-      options.write('\nThe lab ends.\n')
+      options.write('\nStopping the lab.\n')
       interrupted.abort()
     },
     () => process.exit(130),
@@ -108,7 +108,7 @@ async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock):
     const paths = labPaths(labDirectory(env, number))
     const trouble = inTheWay(paths)
     if (trouble !== undefined) {
-      write(`${trouble} This lab takes another folder.\n`)
+      write(`${trouble} The lab will use another folder.\n`)
       continue
     }
     try {
@@ -126,7 +126,7 @@ async function openLab({ env, write, strip }: LabRunOptions, clock: PacedClock):
       taken = error.message
     }
   }
-  const sentence = `there is room for ${MAX_LABS} labs at once, and every place is taken${taken === '' ? '' : ` (${taken})`}`
+  const sentence = `at most ${MAX_LABS} labs can run at once, and all slots are in use${taken === '' ? '' : ` (${taken})`}`
   throw new LabFault('address-in-use', sentence)
 }
 
@@ -186,7 +186,7 @@ async function runIn(
   started.daemon.subscribe((event: Event) => narrator.narrate(event))
   try {
     const end = await play(site, started, narrator, options, interrupted.signal)
-    if (end === 'failed') return { ok: false, code: 'tour-failed', sentence: 'The tour did not end as it should.' }
+    if (end === 'failed') return { ok: false, code: 'tour-failed', sentence: 'The tour did not finish as expected.' }
     return { ok: true }
   } finally {
     control.close()
@@ -206,7 +206,7 @@ async function play(
   const end = options.tour ? await tour({ lab, daemon: started.daemon, narrator, clock, signal }) : 'done'
   if (!options.stay || signal.aborted) return end
   if (options.tour) showPage(site, started, narrator)
-  narrator.heading('The lab goes on until Ctrl-C. From another terminal:')
+  narrator.heading('The lab keeps running until you press Ctrl-C. From another terminal, try:')
   const which = number === 1 ? '' : ` --lab ${number}`
   narrator.pairs(HINTS.map(([command, words]) => [`bin/proxmox-watchdog${which} ${command}`, words]))
   await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
@@ -214,16 +214,16 @@ async function play(
 }
 
 const HINTS = [
-  ['status --watch', 'what the watchdog sees'],
-  ['explain pve2', 'why it acts, or does not'],
-  ['lab hang pve2', 'or: wedge, cut-net, heal'],
-  ['lab strip offline', 'and online again'],
-  ['cluster', 'nodes, quorum, HA, guests; lab partition pve1 to see it change'],
-  ['lab guest app3 stop', 'or: lab storage nas full, lab qdevice down, lab backup fail'],
-  ['lab mains off', 'the UPS carries them; ups status, ups plan; lab mains on'],
-  ['updates run', 'updates the nodes one by one; try updates plan or lab hang-reboot pve2 first'],
-  ['lab discord down', 'or: ratelimit, up: alerts wait, and none is lost'],
-  ['alerts list', 'what is firing, and who was notified'],
+  ['status --watch', 'show the live status'],
+  ['explain pve2', 'show why the watchdog does or does not act'],
+  ['lab hang pve2', 'hang a host; also try wedge, cut-net and heal'],
+  ['lab strip offline', 'disconnect the power strip; undo with lab strip online'],
+  ['cluster', 'show nodes, quorum, HA and guests; then try lab partition pve1'],
+  ['lab guest app3 stop', 'stop a guest; also try lab storage nas full, lab qdevice down, lab backup fail'],
+  ['lab mains off', 'start a power failure; see ups status and ups plan; end it with lab mains on'],
+  ['updates run', 'update the nodes one by one; try updates plan or lab hang-reboot pve2 first'],
+  ['lab discord down', 'break Discord; alerts are queued until lab discord up'],
+  ['alerts list', 'show alerts and who was notified'],
 ] as const
 
 function showPage({ password }: Site, started: Started, narrator: Narrator): void {
@@ -232,7 +232,7 @@ function showPage({ password }: Site, started: Started, narrator: Narrator): voi
   narrator.heading('Watch it in a browser')
   narrator.pairs([
     ['page', `http://127.0.0.1:${tcp.port}/`],
-    ['login', `${PAGE_USER}, password ${password} (to act; for this run only)`],
+    ['login', `${PAGE_USER}, password ${password} (needed to make changes; valid for this run only)`],
   ])
 }
 
@@ -241,7 +241,7 @@ function introduce(site: Site, started: Started, narrator: Narrator, strip: Stri
   const { hosts, gateway, upses, upsd } = lab.state()
   const tcp = started.http.tcp()
   narrator.greet(hosts.map(({ name }) => name))
-  narrator.heading('A simulated lab on real sockets, and the real watchdog on it')
+  narrator.heading('The real watchdog is running against a simulated lab')
   narrator.plain(`  Nothing outside this machine is touched. A second here is ${spell(clock.pace * 1000)} in the lab.`)
   narrator.pairs([
     ...hosts.map(({ name, address, httpsPort }): Pair => {
@@ -263,5 +263,5 @@ function introduce(site: Site, started: Started, narrator: Narrator, strip: Stri
     ['metrics', tcp.ok ? `http://127.0.0.1:${tcp.port}/metrics` : `none: ${tcp.sentence}`],
   ])
   showPage(site, started, narrator)
-  narrator.heading('What happens (minutes and seconds of the lab)')
+  narrator.heading('What happens (in minutes and seconds of lab time)')
 }

@@ -33,7 +33,7 @@ export async function tour(tour: Tour): Promise<TourEnd> {
     await tour.lab.act({ kind: 'hang', host: VICTIM })
     tour.narrator.stage(
       tour.clock.now().monoMs,
-      `${VICTIM} hangs: its kernel is dead, it draws power and does not respond.`,
+      `${VICTIM} hangs: it still draws power, but its kernel no longer responds.`,
     )
     const hungAt = tour.clock.now().monoMs
     for (const code of ['host-down', 'cycle-begun', 'outlets-off', 'cycle-done', 'host-recovered'] as const) {
@@ -49,7 +49,9 @@ export async function tour(tour: Tour): Promise<TourEnd> {
 
 function ended({ signal, narrator }: Tour): TourEnd {
   if (signal.aborted) return 'interrupted'
-  narrator.plain('  The next step did not come. This is an internal error; please report it with the lines above.')
+  narrator.plain(
+    '  The tour timed out waiting for its next step. This is an internal error; please report it with the lines above.',
+  )
   return 'failed'
 }
 
@@ -96,11 +98,11 @@ function summarise({ narrator, daemon, lab, clock }: Tour, seen: readonly Event[
     `  From hang to reply: ${spell(at('host-recovered') - hungAt)} in the lab, ${spell((at('host-recovered') - hungAt) / clock.pace)} here.`,
   )
   narrator.plain(
-    `  Power was cut ${cuts.length === 1 ? 'once' : `${cuts.length} times`} (${[...new Set(cuts)].join(', ')}); no other host lost anything.`,
+    `  Power was cut ${cuts.length === 1 ? 'once' : `${cuts.length} times`} (${[...new Set(cuts)].join(', ')}); no other host was affected.`,
   )
   if (violations > 0)
-    narrator.plain(`  The strip noted ${violations} violations of its protocol. This is an internal error.`)
+    narrator.plain(`  The strip recorded ${violations} protocol violations. This is an internal error.`)
   narrator.plain(
-    `  The counter of ${VICTIM} stays at 1 of ${state.policy.maxCyclesPerOutage} until it has been healthy for ${spell(state.policy.clearAfterHealthyMs)}.`,
+    `  The cycle count of ${VICTIM} stays at 1 of ${state.policy.maxCyclesPerOutage} until it has been healthy for ${spell(state.policy.clearAfterHealthyMs)}.`,
   )
 }

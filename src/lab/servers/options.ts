@@ -63,10 +63,10 @@ const FIRST = { gateway: 1, nas: 10, host: 105, strip: 205, upsd: 251 }
 export function assignAddresses(options: Pick<LabOptions, 'spec' | 'network' | 'addresses'>): Record<string, string> {
   const { spec, network = '127.77.0', addresses: given = {} } = options
   if (!/^127\.\d{1,3}\.\d{1,3}$/.test(network)) {
-    throw new LabFault('bad-options', `the lab stays on loopback: ${network} is not like 127.77.0`)
+    throw new LabFault('bad-options', `the lab's network must be a loopback prefix such as 127.77.0, not ${network}`)
   }
   if (spec.hosts.length > 90 || spec.strips.length > 45) {
-    throw new LabFault('bad-options', 'the lab has addresses for 90 hosts and 45 strips')
+    throw new LabFault('bad-options', 'the lab supports at most 90 hosts and 45 strips')
   }
   const addresses: Record<string, string> = { gateway: `${network}.${FIRST.gateway}` }
   let host = FIRST.host
@@ -77,7 +77,8 @@ export function assignAddresses(options: Pick<LabOptions, 'spec' | 'network' | '
   if ((spec.upses ?? []).length > 0) addresses.upsd = `${network}.${FIRST.upsd}`
   Object.assign(addresses, given)
   for (const address of Object.values(addresses)) {
-    if (!address.startsWith('127.')) throw new LabFault('bad-options', `the lab stays on loopback: ${address} is not`)
+    if (!address.startsWith('127.'))
+      throw new LabFault('bad-options', `the lab uses only loopback addresses, not ${address}`)
   }
   return addresses
 }

@@ -38,7 +38,10 @@ export async function silence(server: Server, address: string, port: number): Pr
   }
   if (full) return { end }
   await end()
-  throw new LabFault('cannot-hang', `the queue of ${address}:${port} does not fill, so it cannot be silenced here`)
+  throw new LabFault(
+    'cannot-hang',
+    `cannot simulate a hang on ${address}:${port} because its accept queue does not fill`,
+  )
 }
 
 async function connectsSoon(filler: Socket): Promise<boolean> {
@@ -55,7 +58,7 @@ async function holdSocket(server: Server): Promise<ChildProcess> {
   // Node has no public API for the file descriptor of a listening socket.
   const handle = (server as unknown as { _handle?: { fd?: number } })._handle
   const fd = handle?.fd
-  if (fd === undefined || fd < 0) throw new LabFault('cannot-hang', 'a listening socket without a descriptor')
+  if (fd === undefined || fd < 0) throw new LabFault('cannot-hang', 'the listening socket has no file descriptor')
   // The child is detached so that Ctrl-C in the terminal does not kill it before the lab does.
   const child = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore', fd], detached: true })
   await new Promise<void>((resolve, reject) => {

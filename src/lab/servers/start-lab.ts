@@ -19,7 +19,7 @@ import { UpsdServer } from './upsd/upsd-server.ts'
 export async function startLab(options: LabOptions): Promise<Lab> {
   const { timeScale = 1, realMs = () => performance.now() } = options
   if (!(timeScale > 0 && timeScale <= 10_000)) {
-    throw new LabFault('bad-options', `a time scale from above 0 to 10000 is expected, not ${timeScale}`)
+    throw new LabFault('bad-options', `the time scale must be above 0 and at most 10000, not ${timeScale}`)
   }
   const world = createWorld(options.spec)
   const addresses = assignAddresses(options)

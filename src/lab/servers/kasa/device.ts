@@ -53,7 +53,7 @@ export class Device {
   }
 
   plan(mishap: Mishap): void {
-    if (this.#mishaps.length >= MISHAP_LIMIT) throw new RangeError('too many mishaps are planned')
+    if (this.#mishaps.length >= MISHAP_LIMIT) throw new RangeError('too many faults are scheduled')
     this.#mishaps.push({ left: mishap.count, mishap })
   }
 

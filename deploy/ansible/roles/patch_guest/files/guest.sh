@@ -43,7 +43,7 @@ fetch() {
     -o APT::Update::Error-Mode=any -o DPkg::Lock::Timeout=120 "$@" 2>&1)
   case $? in
     0) ;;
-    124 | 137) die "The package mirror did not deliver within $DEADLINE s. Nothing was installed." ;;
+    124 | 137) die "The download from the package mirror did not finish within $DEADLINE s. Nothing was installed." ;;
     *) die "apt-get $1 failed, and nothing was installed: $(printf '%s\n' "$said" | errors)" ;;
   esac
 }
@@ -113,8 +113,8 @@ survey() {
   fi
   [ -z "$changes" ] || printf '%s\n' "$changes"
   [ -z "$half_done" ] || echo "Half installed:$half_done"
-  [ ! -e "$expected" ] || echo 'The check of an earlier run.'
-  [ -z "$reboot" ] || echo 'A reboot.'
+  [ ! -e "$expected" ] || echo 'The service check of an earlier run has not passed yet.'
+  [ -z "$reboot" ] || echo 'A reboot is required.'
   printf '{"packages": %d, "held": %d, "unfinished": %s, "reboot": "%s"}\n' "$packages" "${held:-0}" "$unfinished" "$reboot"
 }
 
@@ -149,7 +149,7 @@ upgrade() {
   end=$(($(date +%s) + DEADLINE))
   until [ -s "/run/$unit.status" ]; do
     # dpkg is left running: killing it does more harm than waiting.
-    [ "$(date +%s)" -le "$end" ] || die "The upgrade has not ended after $DEADLINE s: see $unit.service and $log."
+    [ "$(date +%s)" -le "$end" ] || die "The upgrade has not finished after $DEADLINE s: see $unit.service and $log."
     sleep 1
   done
   if [ "$(cat "/run/$unit.status")" != 0 ]; then

@@ -95,10 +95,10 @@ export class KlapSessions {
     if (!session.open) return this.#refuse(id, 'malformed-request', 'a request before the second handshake')
     const expected = nextSequence(session.sequence)
     if (sequence !== expected) {
-      return this.#refuse(id, 'bad-sequence', `sequence ${sequence} where ${expected} was due`)
+      return this.#refuse(id, 'bad-sequence', `expected sequence number ${expected}, got ${sequence}`)
     }
     const text = unseal(session.keys, sequence, body)
-    if (text === undefined) return this.#refuse(id, 'bad-signature', 'a body whose signature does not fit')
+    if (text === undefined) return this.#refuse(id, 'bad-signature', 'a body with an invalid signature')
     session.sequence = sequence
     return { ok: true, text, seal: (answer) => seal(session.keys, sequence, answer) }
   }
