@@ -66,7 +66,7 @@ describe.skipIf(reason)('the Debian package', () => {
 
     const installed = await install('1.0')
     expect(installed).toMatchObject({ code: 0 })
-    expect(installed.output).toContain('The service that ran /opt/proxmox-watchdog/bin/proxmox-watchdog is taken over')
+    expect(installed.output).toContain('Taking over the service that ran /opt/proxmox-watchdog/bin/proxmox-watchdog')
     expect(installed.output).toContain(`/etc/systemd/system/${UNIT}.before-package`)
     const after = await debian.root(`${FAILS}; hash -r; command -v proxmox-watchdog; systemctl is-enabled ${UNIT}
       fails kill -0 ${pid}
@@ -145,7 +145,7 @@ describe.skipIf(reason)('the Debian package', () => {
   test('on a new machine it waits for its configuration, and runs after the commands of docs/install.md', async () => {
     await debian.root(`rm -r /etc/systemd/system/${UNIT}.*`)
     const installed = await install('1.1')
-    expect(installed).toMatchObject({ code: 0, output: expect.stringContaining('no configuration yet. Write /etc/') })
+    expect(installed).toMatchObject({ code: 0, output: expect.stringContaining('no configuration yet. Create /etc/') })
     expect(await property('ActiveState')).toBe('inactive')
     const started = await debian.root(`systemctl start ${UNIT}`)
     expect(started).toMatchObject({ code: 1, output: expect.stringContaining('Assertion failed') })

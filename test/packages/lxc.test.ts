@@ -104,7 +104,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
   test('with --yes makes a container, installs the package and says what comes next; again, it upgrades it', () => {
     const made = install(['--yes', '--package', file, '--address', '192.168.1.50/24', '--vlan', '20'])
     expect(made).toMatchObject({ status: 0, err: '' })
-    expect(made.out).toMatch(/cannot cut the power of the node that carries it.* at 192\.168\.1\.50\..* pct enter 100 /)
+    expect(made.out).toMatch(/cannot power-cycle the node that hosts it.* at 192\.168\.1\.50\..* pct enter 100 /)
     expect(guest('100')?.split('\n').sort().join('\n').trim()).toMatchInlineSnapshot(`
       "arch: amd64
       features: nesting=1
@@ -128,7 +128,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     const newer = build({ version: '0.3.0' })
     expect(install(['--yes', '--package', newer])).toMatchObject({
       status: 0,
-      out: expect.stringContaining('keeps its'),
+      out: expect.stringContaining('keep its'),
     })
     expect(readFileSync(join(node, 'root-100/installed'), 'utf8')).toBe('0.3.0\n')
     expect(readdirSync(join(node, 'guests'))).toEqual(['100'])
@@ -218,7 +218,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     have({ faults: ['hangs'], templates: [`local:vztmpl/debian-12-standard_12.7-1_${arch}.tar.zst`] })
     writeFileSync(join(node, 'guests/100'), 'node: pve1\ntype: lxc\nhostname: web\nstatus: running\n')
     const { status, out } = await converse(['--yes'], ['\x03'], /waiting for a mirror/)
-    expect(out).toContain('Container 101 is removed again.')
+    expect(out).toContain('Removing the unfinished container 101.')
     expect(status).toBe(130)
     expect(readdirSync(join(node, 'guests'))).toEqual(['100'])
   })
@@ -227,15 +227,15 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     [
       'no DHCP server answers',
       ['dhcp'],
-      /no IPv4 address after 30 s\. Does a DHCP server answer on vmbr0\?.* removed again/,
+      /no IPv4 address after 30 s\. Check that there is a DHCP server on vmbr0.* Removing the unfinished container/,
     ],
     [
       'the package cannot be installed, nor the container removed,',
       ['apt', 'destroy'],
-      /returned an error.*not installed, for the reason above.*protection mode.*still there; look at: pct config 100/,
+      /returned an error.*not installed, for the reason above.*protection mode.*could not be removed\. Check: pct config 100/,
     ],
     ['the template cannot be downloaded', ['download'], /wget.*debian-13-standard_13\.6-1_.* was not downloaded/],
-    ['there is no quorum', ['no-quorum'], /no quorum\? .*Proxmox did not make container 100, for the reason above/],
+    ['there is no quorum', ['no-quorum'], /no quorum\? .*Proxmox could not create container 100, for the reason above/],
   ])('where %s it says so and leaves nothing behind', (_, faults, says) => {
     have({ faults })
     expect(install(['--yes', '--package', file])).toMatchObject({ status: 1, err: expect.stringMatching(says) })
@@ -246,23 +246,23 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     const templates = ['12.7-1', '13.1-2'].map((version) => `debian-${version.slice(0, 2)}-standard_${version}_${arch}`)
     have({ faults: ['mirror'], templates: templates.map((template) => `local:vztmpl/${template}.tar.zst`) })
     const { status, out } = install(['--yes', '--package', file], { RELEASE: '7.4-20' })
-    expect(out).toMatch(/fping is missing\..* Container 100 \(proxmox-watchdog\) runs/)
+    expect(out).toMatch(/fping is missing\..* Container 100 \(proxmox-watchdog\) is running/)
     expect(status).toBe(0)
   })
 
   test.each([
-    ['an ordinary user', ['--yes'], /Only root can make containers/, { WHO: '1000' }],
-    ['no terminal and no --yes', [], /no terminal to ask on/],
+    ['an ordinary user', ['--yes'], /Only root can create containers/, { WHO: '1000' }],
+    ['no terminal and no --yes', [], /Cannot prompt without a terminal/],
     ['another machine', ['--yes'], /not a Proxmox VE node/, { PATH: '/usr/bin:/bin' }],
     ['an unknown option', ['--ip', 'dhcp'], /no option --ip\. See install\.sh --help/],
     ['an option without its value', ['--storage', '--yes'], /--storage needs a value/],
-    ['no package', ['--yes'], /no proxmox-watchdog_\*_.*\.deb beside this script.*--package/],
+    ['no package', ['--yes'], /no proxmox-watchdog_\*_.*\.deb next to this script.*--package/],
     ['a node elsewhere', ['--yes', '--node', 'pve2', '--package', file], /This is pve1, .* to pve2 and run it there/],
-    ['a wrong value', ['--yes', '--address', '10.1.1.0/24', '--package', file], /is the address of a net/],
+    ['a wrong value', ['--yes', '--address', '10.1.1.0/24', '--package', file], /is a network or broadcast address/],
     [
       'a cluster that does not answer',
       ['--yes'],
-      /Connection refused.*Look at: systemctl status pve-cluster/,
+      /Connection refused.*Check: systemctl status pve-cluster/,
       {},
       ['cluster'],
     ],
@@ -289,11 +289,11 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     expect(changes()).toEqual([])
 
     writeFileSync(join(beside, 'SHA256SUMS'), `${sum.replace(/^./, 'x')}  ${basename(file)}\n`)
-    expect(install(['--yes'], {}, copy).err).toMatch(/is not the one that .*SHA256SUMS names/)
+    expect(install(['--yes'], {}, copy).err).toMatch(/does not match its checksum in .*SHA256SUMS/)
     const page = `https://example.com/${basename(file)}`
     expect(install(['--yes', '--package', page]).err).toMatch(/404: Not Found.* or its SHA256SUMS cannot be downloaded/)
     cpSync(beside, join(node, 'site'), { recursive: true })
-    expect(install(['--yes', '--package', page]).err).toMatch(/is not the one that .*SHA256SUMS names/)
+    expect(install(['--yes', '--package', page]).err).toMatch(/does not match its checksum in .*SHA256SUMS/)
     const foreign = build({ made: arch === 'arm64' ? 'amd64' : 'arm64' })
     expect(install(['--yes', '--package', foreign]).err).toMatch(/\.deb is for .*, and this node is /)
     expect(install(['--yes', '--package', build({ name: 'hello' })]).err).toMatch(
@@ -304,8 +304,8 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
   test('upgrades only a container that runs, and asks which one where there are several', () => {
     for (const id of ['105', '106']) writeFileSync(join(node, 'guests', id), `node: pve1\n${ours}status: stopped\n`)
     const again = (...args) => install(['--yes', '--package', file, ...args]).err
-    expect(again()).toMatch(/in the containers 105, 106\. Say with --id which one/)
-    expect(again('--id', '106')).toMatch(/does not run\. Start it to upgrade it: pct start 106/)
+    expect(again()).toMatch(/in the containers 105, 106\. Use --id to choose which one/)
+    expect(again('--id', '106')).toMatch(/is not running\. Start it to upgrade it: pct start 106/)
     expect(changes()).toEqual([])
   })
 })

@@ -52,7 +52,7 @@ describe.skipIf(reason)('the script that patches a guest, with real apt and dpkg
     await guest.must(`echo 'deb http://127.0.0.1:${port} stable main' >${list}`)
     expect(await script('prepare')).toEqual(says(1, 'E: Failed to fetch'))
     await guest.reach(port)
-    expect(await script('prepare', 'DEADLINE=1')).toEqual(says(1, 'did not deliver within 1 s'))
+    expect(await script('prepare', 'DEADLINE=1')).toEqual(says(1, 'did not finish within 1 s'))
   })
 
   test('a held package is counted and left alone', async () => {
@@ -70,7 +70,7 @@ describe.skipIf(reason)('the script that patches a guest, with real apt and dpkg
   test('an upgrade that hangs is reported at its deadline, and dpkg is not killed', async () => {
     publish('3', 'until [ -e /run/go ]; do sleep 0.2; done')
     await script('prepare')
-    expect(await script('upgrade', 'DEADLINE=0')).toEqual(says(1, 'has not ended after 0 s'))
+    expect(await script('upgrade', 'DEADLINE=0')).toEqual(says(1, 'has not finished after 0 s'))
     expect(await script('prepare')).toEqual(says(1, 'An earlier upgrade is still running'))
     await guest.must('touch /run/go; while systemctl -q is-active guest-patching; do sleep 0.2; done')
     expect(await script('prepare')).toEqual(says(0, '"packages": 0, "held": 0, "unfinished": true'))

@@ -129,7 +129,7 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
     const output = await node.must(`${LOSE}; ${NAME} rescue & ${NAME} rescue; wait`)
     expect(output.match(/restored|RTNETLINK|Error/g)).toEqual(['restored'])
     const locked = `rm ${RUN}/rescued-at; ${LOSE}; exec 5<${RUN}/rescue.lock; flock 5`
-    expect(await rescue(locked)).toBe('network rescue: another one is running')
+    expect(await rescue(locked)).toBe('network rescue: another rescue is already running')
   })
 
   test('DHCP may take a minute; later ifreload gets the lease, and the guests and the DHCP client stay', async () => {

@@ -13,9 +13,9 @@ describe.skipIf(noHost)('the package, installed by hand', () => {
       'systemd-run -q -u backup flock /run/vzdump.lock sleep 9999; while flock -n /run/vzdump.lock true; do sleep 0.1; done',
     )
     await node.install()
-    expect(await node.status()).toContain('waits until no backup runs')
+    expect(await node.status()).toContain('waits for any running backup')
     await node.must(`systemctl stop backup; ${NAME} refresh`)
-    expect(await node.status()).toContain('qmeventd logs their events;')
+    expect(await node.status()).toContain('qmeventd logs watchdog events;')
   })
 
   test('each reset by a watchdog counts once; a pause, a reboot, a migration and a restore do not', async () => {
