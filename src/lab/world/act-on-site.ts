@@ -22,7 +22,7 @@ export function actOnSite(world: World, action: SiteAction): ActResult {
 }
 
 function turnMains(world: World, on: boolean): ActResult {
-  // What was charged or drawn until now counts by what was.
+  // Update the battery charge first, because the time until now counts under the old conditions.
   for (const ups of world.upses) settle(world, ups)
   world.mainsOn = on
   for (const ups of world.upses) {

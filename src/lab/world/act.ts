@@ -9,7 +9,7 @@ import { findHost, findStrip } from './find.ts'
 import type { World } from './types.ts'
 import { actOnUps } from './ups/act-on-ups.ts'
 
-/** Does one thing to the world, now. What cannot be done is said, and changes nothing. */
+/** Applies an action to the world immediately. An impossible action returns an error and changes nothing. */
 export function act(world: World, action: Action): ActResult {
   const result = carryOut(world, action)
   for (const cluster of world.clusters) stepCluster(world, cluster)

@@ -3,52 +3,52 @@ import type { ClusterAction } from './cluster/cluster-actions.ts'
 import type { SupplyRef } from './spec.ts'
 
 type OnHost =
-  /** The kernel dies; it draws watts and says nothing. */
+  /** The kernel hangs. The host still draws power but does not respond. */
   | { readonly kind: 'hang'; readonly host: string }
-  /** The kernel answers, userland is dead. */
+  /** User space hangs, while the kernel still responds. */
   | { readonly kind: 'wedge'; readonly host: string }
-  /** The kernel dies; with `rebootsAfterMs` it restarts itself (a watchdog timer, kernel.panic). */
+  /** The kernel panics. With `rebootsAfterMs` the host restarts itself, as with a watchdog timer or kernel.panic. */
   | { readonly kind: 'panic'; readonly host: string; readonly rebootsAfterMs?: number }
   | { readonly kind: 'cut-net'; readonly host: string }
-  /** Network back, later boots succeed, and a hung or wedged host is up again. */
+  /** Restores the network, lets future boots succeed, and revives a hung or wedged host. */
   | { readonly kind: 'heal'; readonly host: string }
   | { readonly kind: 'shutdown'; readonly host: string }
   | { readonly kind: 'reboot'; readonly host: string }
   | { readonly kind: 'press-power-button'; readonly host: string }
-  /** Five seconds on the button: off without asking anyone, standby watts. */
+  /** Holds the power button for five seconds, which forces the host into standby without a shutdown. */
   | { readonly kind: 'hold-power-button'; readonly host: string }
-  /** Its next `boots` boots end hung. */
+  /** Makes the next `boots` boots hang. */
   | { readonly kind: 'break-boot'; readonly host: string; readonly boots: number }
   | { readonly kind: 'set-boot-time'; readonly host: string; readonly bootMs: number }
-  /** Watts on top of idle, for as long as it runs. */
+  /** Sets the watts that the running host draws in addition to its idle power. */
   | { readonly kind: 'set-load'; readonly host: string; readonly watts: number }
-  /** A person moves its plugs to other outlets. */
+  /** Moves the host's power cables to other outlets. */
   | { readonly kind: 'replug'; readonly host: string; readonly supplies: readonly SupplyRef[] }
 
 type OnStrip =
   | { readonly kind: 'person-switches'; readonly strip: string; readonly outlet: number; readonly on: boolean }
   | { readonly kind: 'rename-outlet'; readonly strip: string; readonly outlet: number; readonly alias: string }
-  /** Its network goes or comes; the relays stay as they are. */
+  /** Disconnects or reconnects the strip's network. The relays keep their state. */
   | { readonly kind: 'strip-offline' | 'strip-online'; readonly strip: string }
-  /** It restarts, forgets its timers and sessions, and comes back with its outlets so. */
+  /** Restarts the strip, which loses its timers and sessions. `outlets` is the state of the relays afterwards. */
   | { readonly kind: 'strip-reboot'; readonly strip: string; readonly outlets: 'on' | 'off' | 'last' }
-  /** Whether its firmware has count-down timers; without them, those that are armed are gone. */
+  /** Sets whether the firmware supports countdown timers. Removing support also cancels all running timers. */
   | { readonly kind: 'set-timers'; readonly strip: string; readonly supported: boolean }
-  /** Another device answers at its address. Its relays are those of the same hosts: the worst case. */
+  /** Puts a different device at the strip's address. In this worst case, its relays still power the same hosts. */
   | { readonly kind: 'swap-identity'; readonly strip: string; readonly deviceId: string }
 
 type OnUps =
   | { readonly kind: 'set-battery'; readonly ups: string; readonly percent: number }
-  /** `ups-heard`: upsd is restarted, and with it goes what was wrong, and a forced shutdown. */
+  /** `ups-heard` restarts upsd, which clears all faults and the forced shutdown flag. */
   | { readonly kind: 'ups-silent' | 'ups-stale' | 'ups-driver-gone' | 'ups-heard'; readonly ups: string }
   | { readonly kind: 'ups-fsd'; readonly ups: string }
-  /** Its driver publishes these in place of what is true, until it is responding again; an empty text is one as well. */
+  /** Overrides the variables that the driver reports, until `ups-heard`. An empty string is a valid value. */
   | { readonly kind: 'ups-says'; readonly ups: string; readonly variables: Readonly<Record<string, string>> }
-  /** The breaker in front of this one UPS; the rest of the site keeps its mains. */
+  /** Switches the circuit breaker of this UPS only. The rest of the site keeps mains power. */
   | { readonly kind: 'ups-mains-off' | 'ups-mains-on'; readonly ups: string }
   | { readonly kind: 'ups-command'; readonly ups: string; readonly command: UpsCommand }
 
-/** What the UPS does at once. */
+/** The instant commands that the UPS supports. */
 export const UPS_COMMANDS = [
   'beeper.toggle',
   'load.off',
@@ -62,7 +62,7 @@ type OnAll = {
   readonly kind: 'gateway-down' | 'gateway-up' | 'isolate-watcher' | 'rejoin-watcher' | 'mains-off' | 'mains-on'
 }
 
-/** Everything that can be done to the lab from outside, as data. */
+/** Any change that can be made to the lab from outside, represented as data. */
 export type Action = OnHost | OnStrip | OnUps | OnAll | ClusterAction
 export type HostAction = OnHost
 export type StripAction = OnStrip
@@ -79,7 +79,7 @@ export type ActRefusal =
   | 'no-such-storage'
   | 'not-possible-now'
 
-/** `sentence` says what happened, or why nothing did. */
+/** The result of an action. `sentence` describes what happened, or why the action was refused. */
 export type ActResult = Result<{ sentence: string }, CodedFailure<ActRefusal>>
 
 export const done = (sentence: string): ActResult => ({ ok: true, sentence })

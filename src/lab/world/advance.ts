@@ -6,8 +6,8 @@ import type { Due, World } from './types.ts'
 import { emptyBattery } from './ups/supply.ts'
 
 /**
- * Lets everything happen that is due by `nowMs`, in order, and sets the world's time to it. Time never goes back.
- * Answers how many things were due.
+ * Runs all events that are due by `nowMs` in order, and sets the world's time to `nowMs`. Returns the number of events.
+ * Throws if `nowMs` is in the past.
  */
 export function advanceTo(world: World, nowMs: number): number {
   if (nowMs < world.nowMs) throw new RangeError(`the lab's time cannot go back from ${world.nowMs} to ${nowMs}`)
@@ -39,11 +39,11 @@ function happen(world: World, due: Due): void {
       if (due.ups.epoch === due.epoch) emptyBattery(world, due.ups)
       break
     case 'cluster-step':
-      // An earlier step may have taken its place.
+      // This step may have been superseded by an earlier one.
       if (due.cluster.nextMs === due.atMs) stepCluster(world, due.cluster)
       break
     default:
-      // What was due for an older state of the host is void.
+      // Ignore events that were scheduled for an earlier state of the host.
       if (due.host.epoch === due.epoch) continueHost(world, due.kind, due.host)
   }
 }

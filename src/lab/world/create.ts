@@ -7,7 +7,7 @@ import { type HostSpec, type StripSpec, USUAL_WATTS, type WorldSpec } from './sp
 import type { World } from './types.ts'
 import { createUps } from './ups/create.ts'
 
-/** Builds the world at `spec.startMs` (default 0). A spec that contradicts itself throws a `RangeError`. */
+/** Builds the world at the time `spec.startMs`, by default 0. Throws a `RangeError` if the spec is inconsistent. */
 export function createWorld(spec: WorldSpec): World {
   const world: World = {
     nowMs: spec.startMs ?? 0,

@@ -14,7 +14,7 @@ export function findOutlet(world: World, strip: string, outlet: number): Outlet 
   return findStrip(world, strip)?.outlets[outlet]
 }
 
-/** Whether power reaches the host now. An unknown name is a programmer's error and throws. */
+/** Reports whether the host currently has power. Throws if there is no such host. */
 export function hasPower(world: World, name: string): boolean {
   const host = findHost(world, name)
   if (host === undefined) throw new RangeError(`the lab has no host ${name}`)

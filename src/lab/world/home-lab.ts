@@ -1,8 +1,8 @@
 import type { WorldSpec } from './spec.ts'
 
 /**
- * The deployment that this program was first made for: pve1-3 on outlets 0-2 of one strip, outlet 3 unused, the NAS
- * on outlet 4, pve4 on outlet 5.
+ * Returns a typical home lab with one strip. pve1 to pve3 use outlets 0 to 2, outlet 3 is unused, the NAS uses outlet 4
+ * and pve4 uses outlet 5.
  */
 export function homeLab(): WorldSpec {
   const on = (outlet: number) => [{ strip: 'strip', outlet }]

@@ -16,7 +16,7 @@ export const SECURITY = 'libssl3'
 
 type Around = { readonly nowMs: number; act(action: Action): unknown }
 
-/** Returns whether the node answers over the network, by its API or by SSH. */
+/** Reports whether the node is reachable over the network, through its API or SSH. */
 export function answers({ host }: ClusterNode): boolean {
   return host.state === 'up' && !host.netCut
 }
@@ -24,7 +24,7 @@ export function answers({ host }: ClusterNode): boolean {
 /** Simulates apt, dpkg and the boot loader of a node. Tests and the lab set its public fields. */
 export class HostInside {
   packages = [KERNEL, SECURITY]
-  /** The versions that apt reports for a package. One that is not listed goes from 1 to 2. */
+  /** The versions that apt reports for each package. An unlisted package is upgraded from 1 to 2. */
   versions: Readonly<Record<string, { readonly from: string; readonly to: string }>> = {}
   /** The kernel that the package `KERNEL` installs. */
   offeredKernel = NEW_KERNEL
@@ -57,7 +57,7 @@ export class HostInside {
     this.#bootCount = node.bootCount
   }
 
-  /** Catches up with its host. */
+  /** Updates the simulated system after its host has rebooted or an upgrade has ended. */
   follow(): void {
     const { host, name, bootCount } = this.#node
     const isBooting = host.state === 'booting' && host.epoch !== this.#bootEpoch

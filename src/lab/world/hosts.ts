@@ -39,7 +39,9 @@ export function finishShutdown(world: World, host: Host): void {
   else become(world, host, 'standby')
 }
 
-/** Whether power reaches the host now: through any of its supplies; where it has none, from its UPS or the wall. */
+/**
+ * Reports whether any of the host's outlets has power. A host without outlets is powered by its UPS or by the mains.
+ */
 export function feedsHost(world: World, host: Host): boolean {
   if (host.supplies.length === 0) {
     return world.upses.find(({ hosts }) => hosts.includes(host.name))?.output ?? world.mainsOn
@@ -47,7 +49,7 @@ export function feedsHost(world: World, host: Host): boolean {
   return host.supplies.some((outlet) => outlet.on && outlet.strip.powered)
 }
 
-/** Lets the host lose or regain its power, if its supplies say so. `through` is the outlet that changed. */
+/** Updates the host after its power supply may have changed. `through` is the outlet that changed. */
 export function followPower(world: World, host: Host, by: Cause, through?: Outlet): void {
   const powered = feedsHost(world, host)
   if (powered === host.powered) {

@@ -9,9 +9,9 @@ const KERNEL: Look = { says: 'life', proves: 'kernel' }
 const USERLAND: Look = { says: 'life', proves: 'userland' }
 
 /**
- * What a probe sees. Without `from` it is the watcher's view; with it, another host's, which the watcher's own
- * network trouble does not touch. A `banner` or `http` probe of a wedged host sees the connection accepted and
- * nothing said: that proves the kernel.
+ * Returns the result of a probe by the watchdog, or by the host `from`, which the watchdog's own network faults do not
+ * affect. A wedged host accepts a `banner` or `http` connection without responding, which proves only that its kernel
+ * runs.
  */
 export function look(world: World, host: Host, channel: LookChannel, from?: Host): Look {
   const blind = from === undefined ? world.watcherIsolated : from.netCut || !answersAtAll(from.state)
@@ -30,9 +30,9 @@ export function look(world: World, host: Host, channel: LookChannel, from?: Host
   }
 }
 
-/** What the watcher sees of the gateway, its reference target. */
+/** Returns the result of probing the gateway, which is the watchdog's reference target. */
 export function lookAtGateway(world: World): Look {
-  // Where there is a UPS it hangs behind one.
+  // If the lab has a UPS, the gateway is powered by it.
   const isSupplied = world.mainsOn || world.upses.some(({ output }) => output)
   return world.gatewayUp && isSupplied && !world.watcherIsolated ? KERNEL : SILENCE
 }

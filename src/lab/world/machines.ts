@@ -1,12 +1,15 @@
 import type { AfterPowerLoss, HostWatts } from './spec.ts'
 
 /**
- * `hung`: power, but the kernel is dead. `wedged`: the kernel answers, userland does not. `standby`: shut down
- * cleanly with power present; only a button, or power that goes and comes back, starts it. `off`: no power at all.
+ * The state of a simulated host.
+ * - `hung`: it has power, but its kernel is dead.
+ * - `wedged`: its kernel responds, but user space does not.
+ * - `standby`: it is shut down but has power. Only the button or a power cycle starts it.
+ * - `off`: it has no power.
  */
 export type HostState = 'off' | 'booting' | 'up' | 'hung' | 'wedged' | 'shutting-down' | 'standby'
 
-/** Who or what moved a relay or the power. */
+/** The cause of a change to a relay or to the power supply. */
 export type Cause = 'command' | 'timer' | 'person' | 'strip-reboot' | 'mains' | 'battery' | 'replugged'
 
 export type Timer = {
@@ -27,7 +30,7 @@ export type Outlet = {
   timer?: Timer
   hosts: Host[]
   watts: number
-  /** Energy up to `meteredAtMs`, in watt-milliseconds. */
+  /** The energy used up to `meteredAtMs`, in watt-milliseconds. */
   energyWattMs: number
   meteredAtMs: number
 }
@@ -39,12 +42,12 @@ export type Strip = {
   readonly rebootMs: number
   deviceId: string
   hasTimers: boolean
-  /** Whether its network works. */
+  /** Whether the strip's network connection works. */
   online: boolean
   powered: boolean
-  /** While it starts, it answers nobody. */
+  /** Whether the strip is booting, during which it does not respond. */
   rebooting: boolean
-  /** Raised by each start, so that whatever lives in its memory (sessions, timers) can be dropped. */
+  /** Incremented on each boot, so that volatile state such as sessions and timers can be dropped. */
   boots: number
 }
 
@@ -62,44 +65,44 @@ export type Host = {
   powered: boolean
   ranWhenPowerWent: boolean
   netCut: boolean
-  /** This many of its next boots end hung. */
+  /** The number of upcoming boots that will hang. */
   failingBoots: number
-  /** Drawn on top of `idle` while it runs. */
+  /** The watts that the running host draws in addition to its idle power. */
   loadWatts: number
-  /** After the shutdown that runs now, boot again. */
+  /** Whether the host boots again after the current shutdown. */
   bootAfterShutdown: boolean
-  /** Raised by each change of state, so that what was due for an older state is void. */
+  /** Incremented on each state change, which invalidates the events scheduled for the previous state. */
   epoch: number
 }
 
-/** What upsd reports about a UPS: all, nothing new, that its driver is gone, or nothing at all. */
+/** The fault that upsd shows for a UPS: none, stale data, a disconnected driver, or no response at all. */
 export type UpsFault = 'none' | 'stale' | 'driver-gone' | 'silent'
 
 export type Ups = {
   readonly name: string
   readonly strips: readonly Strip[]
-  /** Names of the hosts that hang behind it directly. */
+  /** The names of the hosts that are plugged directly into the UPS. */
   readonly hosts: readonly string[]
   readonly capacityWattMs: number
   readonly nominalWatts: number
   readonly baseWatts: number
   readonly chargingWatts: number
   readonly lowPercent: number
-  /** Whether its own feed is whole; it has mains only where the site has, too. */
+  /** Whether the UPS's own input circuit is on. It has mains power only if the site does too. */
   inputOn: boolean
-  /** As of `meteredAtMs`. */
+  /** The battery charge at `meteredAtMs`. */
   chargeWattMs: number
   meteredAtMs: number
   loadWatts: number
-  /** Whether what hangs behind it has power. */
+  /** Whether the UPS is supplying power to its load. */
   output: boolean
-  /** A client has said that it will be cut. */
+  /** Whether a client has set the forced shutdown flag. */
   fsd: boolean
   fault: UpsFault
-  /** Variables of NUT that its driver publishes in place of what is true. */
+  /** NUT variables that the driver reports instead of the true values. */
   says: Readonly<Record<string, string>>
   beeper: boolean
   testedAtMs?: number
-  /** Raised by each change of load, so that an end that was reckoned before is void. */
+  /** Incremented on each load change, which invalidates the scheduled `battery-empty` event. */
   epoch: number
 }

@@ -2,7 +2,7 @@ import type { Host, Outlet } from './machines.ts'
 import type { World } from './types.ts'
 import { loadUps, upsOfHost, upsOfStrip } from './ups/battery.ts'
 
-/** Brings the watts and energy of every outlet of this host up to date; call it after any change of the host. */
+/** Updates the power and energy readings of the host's outlets. Call this after any change to the host. */
 export function meterHost(world: World, host: Host): void {
   for (const outlet of host.supplies) meterOutlet(world, outlet)
   if (host.supplies.length === 0) loadUps(world, upsOfHost(world, host), hostWatts)
@@ -18,7 +18,7 @@ export function meterOutlet(world: World, outlet: Outlet): void {
   loadUps(world, upsOfStrip(world, outlet.strip), hostWatts)
 }
 
-/** What the host draws from all its supplies together. */
+/** Returns the host's total power draw across all of its supplies. */
 export function hostWatts(host: Host): number {
   switch (host.state) {
     case 'off':

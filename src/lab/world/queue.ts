@@ -1,9 +1,9 @@
 import type { Due, World } from './types.ts'
 
-/** Far above what any lab queues; reaching it means that something queues without end. */
+/** No lab comes close to this limit, so reaching it means that events are being scheduled in an endless loop. */
 const QUEUE_LIMIT = 10_000
 
-/** Queues what happens at `atMs`, never earlier than now; equal times keep their order. */
+/** Schedules an event at `atMs`, or now if that is in the past. Events with the same time keep their order. */
 export function enqueue(world: World, atMs: number, due: Due): void {
   if (world.queue.length >= QUEUE_LIMIT) throw new RangeError('the lab has too much queued')
   const at = Math.max(atMs, world.nowMs)
@@ -12,7 +12,7 @@ export function enqueue(world: World, atMs: number, due: Due): void {
   world.queue.splice(index, 0, { atMs: at, due })
 }
 
-/** When the next thing happens by itself, in virtual milliseconds; undefined where nothing is due. */
+/** Returns the time of the next scheduled event in virtual milliseconds, or undefined if there is none. */
 export function nextDueMs(world: World): number | undefined {
   return world.queue[0]?.atMs
 }

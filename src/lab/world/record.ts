@@ -1,6 +1,6 @@
 import type { PowerCut, Switching, World } from './types.ts'
 
-/** The records keep this many entries each; a long lab forgets its oldest. */
+/** The maximum number of entries in each log. The oldest entries are dropped first. */
 export const RECORD_LIMIT = 2000
 
 export function recordCut(world: World, cut: PowerCut): void {

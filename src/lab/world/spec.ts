@@ -1,9 +1,9 @@
 import type { ClusterSpec } from './cluster/spec.ts'
 
-/** One power supply of a host and the outlet that it hangs on. `outlet` counts from 0. */
+/** The outlet that one of a host's power supplies is plugged into. Outlets are numbered from 0. */
 export type SupplyRef = { readonly strip: string; readonly outlet: number }
 
-/** What a host draws in each state, in watts, shared between its live supplies. A host without power draws nothing. */
+/** The watts that a host draws in each state, split evenly between its powered supplies. */
 export type HostWatts = {
   readonly booting: number
   readonly idle: number
@@ -18,66 +18,68 @@ export type AfterPowerLoss = 'on' | 'stay-off' | 'last'
 
 export type HostSpec = {
   readonly name: string
-  /** Default `main`. */
+  /** The name of the host's cluster, by default `main`. */
   readonly cluster?: string
-  /** None: it hangs on the wall, and only the mains can fail it. Several: it lives while one of them has power. */
+  /**
+   * The host's outlets. It runs while any of them has power. If there are none, it is plugged into the wall or a UPS.
+   */
   readonly supplies: readonly SupplyRef[]
-  /** From power to userland; default 90 s. */
+  /** The time from power-on until user space responds, by default 90 s. */
   readonly bootMs?: number
-  /** From power to the first answer of the kernel; default two thirds of `bootMs`. */
+  /** The time from power-on until the kernel responds, by default two thirds of `bootMs`. */
   readonly kernelMs?: number
-  /** How long a clean shutdown takes; default 20 s. */
+  /** The duration of a clean shutdown, by default 20 s. */
   readonly shutdownMs?: number
   readonly watts?: Partial<HostWatts>
   readonly afterPowerLoss?: AfterPowerLoss
-  /** Default `up`. A host whose supplies are all off begins as `off` whatever is said here. */
+  /** The initial state, by default `up`. A host without power always starts as `off`. */
   readonly begins?: 'up' | 'hung' | 'wedged' | 'standby'
 }
 
 export type StripSpec = {
   readonly name: string
-  /** 40 hex digits on real strips. */
+  /** The device ID, which has 40 hex digits on real strips. */
   readonly deviceId: string
-  /** Default 6. */
+  /** The number of outlets, by default 6. */
   readonly outletCount?: number
-  /** Default `Outlet 1` and so on, which is how a new strip labels its outlet 0. */
+  /** The outlet names. By default outlet 0 is `Outlet 1` and so on, as on a new strip. */
   readonly aliases?: readonly string[]
-  /** Default all on. */
+  /** The initial relay states. By default all are on. */
   readonly relays?: readonly boolean[]
-  /** What its relays are when it gets power back; default `last`. */
+  /** The state of the relays after power returns, by default `last`. */
   readonly afterPowerLoss?: 'on' | 'off' | 'last'
-  /** From power to its first answer; default 15 s. */
+  /** The time from power-on until the strip responds, by default 15 s. */
   readonly rebootMs?: number
-  /** Whether its firmware has count-down timers; default true. */
+  /** Whether the firmware supports countdown timers. The default is true. */
   readonly hasTimers?: boolean
 }
 
 export type UpsSpec = {
   readonly name: string
-  /** Strips that hang behind it. */
+  /** The strips that are plugged into the UPS. */
   readonly strips: readonly string[]
-  /** Hosts that have no supplies on a strip and hang behind it directly; default none. */
+  /** The hosts that are plugged directly into the UPS rather than into a strip. */
   readonly hosts?: readonly string[]
-  /** Energy of its full battery. */
+  /** The energy of a full battery. */
   readonly capacityWattHours: number
-  /** What it can carry; default 1000 W. */
+  /** The rated output, by default 1000 W. */
   readonly nominalWatts?: number
-  /** What it carries besides: switches, itself; default 30 W. */
+  /** The load of other devices, such as switches and the UPS itself. The default is 30 W. */
   readonly baseWatts?: number
-  /** What it charges its battery with; default 60 W. */
+  /** The charging power, by default 60 W. */
   readonly chargingWatts?: number
-  /** Default 100. */
+  /** The initial charge, by default 100 percent. */
   readonly chargePercent?: number
-  /** On battery and not above this, it says that it is low; default 20. */
+  /** On battery, the UPS reports a low battery at or below this charge. The default is 20 percent. */
   readonly lowPercent?: number
 }
 
 export type WorldSpec = {
   readonly hosts: readonly HostSpec[]
   readonly strips: readonly StripSpec[]
-  /** Default none: strips hang on mains. */
+  /** The UPSes. By default there are none, and the strips run directly on mains power. */
   readonly upses?: readonly UpsSpec[]
-  /** Proxmox on some of the hosts; default none. */
+  /** The Proxmox clusters that run on the hosts. By default there are none. */
   readonly clusters?: readonly ClusterSpec[]
   readonly startMs?: number
 }

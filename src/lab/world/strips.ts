@@ -6,20 +6,20 @@ import { recordSwitching } from './record.ts'
 import type { World } from './types.ts'
 
 /**
- * How one command reaches the relay, as data, so that a simulation can generate and shrink it. Nothing given: it
- * applies at once. `applies: false`: acknowledged or lost, but the relay never moves. `landsAtMs`: late.
- * `landsAgainAtMs`: the same command once more at that time (doubled). Times are virtual milliseconds.
+ * Describes how a command reaches the relay, as data that a simulation can generate and shrink. By default the command
+ * applies immediately. With `applies: false` the relay never moves, `landsAtMs` delays the command, and
+ * `landsAgainAtMs` repeats it. Times are in virtual milliseconds.
  */
 export type Delivery = { readonly applies?: boolean; readonly landsAtMs?: number; readonly landsAgainAtMs?: number }
 
-/** Whether the watcher can talk to the strip now. */
+/** Reports whether the watchdog can currently reach the strip. */
 export function stripReachable(world: World, strip: Strip): boolean {
   return strip.online && strip.powered && !strip.rebooting && !world.watcherIsolated
 }
 
 /**
- * A command to one outlet. It does not ask whether the strip is reachable: a command that was sent in time may land
- * on a strip that is unreachable by now, so the caller asks `stripReachable` at the time of sending.
+ * Sends a command to one outlet. The caller must check that the strip is reachable when it sends the command, because a
+ * delayed command still applies if the strip has become unreachable since.
  */
 export function relay(world: World, outlet: Outlet, on: boolean, delivery: Delivery = {}): void {
   if (delivery.applies !== false) {
@@ -44,8 +44,8 @@ export function setRelay(world: World, outlet: Outlet, on: boolean, by: Cause): 
 export type TimerRefusal = 'not-supported' | 'table-is-full'
 
 /**
- * Arms the timer inside the device. There is one rule an outlet, and a rule that has fired still fills it until
- * `clearTimers`, as on the real strip.
+ * Arms the timer inside the device. As on the real strip, each outlet has room for one rule, and a rule that has fired
+ * occupies it until it is cleared.
  */
 export function armTimer(
   world: World,
@@ -69,13 +69,13 @@ export function clearTimers(outlet: Outlet): void {
 }
 
 export function fireTimer(world: World, outlet: Outlet, timer: Outlet['timer']): void {
-  // A timer that was cleared or replaced, or lost with the strip's memory, is no longer the outlet's.
+  // Ignore a timer that was cleared, replaced or lost in a restart of the strip.
   if (timer === undefined || outlet.timer !== timer) return
   timer.fired = true
   setRelay(world, outlet, timer.on, 'timer')
 }
 
-/** The strip restarts: its memory is lost and it does not respond for a while. */
+/** Restarts the strip, which loses its timers and does not respond for a while. */
 export function restartStrip(world: World, strip: Strip): void {
   strip.boots += 1
   strip.rebooting = true
@@ -83,7 +83,7 @@ export function restartStrip(world: World, strip: Strip): void {
   enqueue(world, world.nowMs + strip.rebootMs, { kind: 'strip-started', strip, boots: strip.boots })
 }
 
-/** Moves every relay as a strip does that gets its power back. */
+/** Sets every relay to the state that the strip restores after a power loss. */
 export function resetRelays(world: World, strip: Strip, to: 'on' | 'off' | 'last', by: Cause): void {
   if (to === 'last') return
   for (const outlet of strip.outlets) setRelay(world, outlet, to === 'on', by)
@@ -106,7 +106,7 @@ export type OutletView = {
   }
 }
 
-/** What the strip knows of its outlets. It does not ask whether the watcher can reach it. */
+/** Returns the state of a strip's outlets, whether or not the watchdog can reach the strip. */
 export function readOutlets(world: World, strip: Strip): OutletView[] {
   return strip.outlets.map((outlet) => readOutlet(world, outlet))
 }

@@ -1,17 +1,17 @@
 import type { Cluster } from './cluster/types.ts'
 import type { Cause, Host, HostState, Outlet, Strip, Timer, Ups } from './machines.ts'
 
-/** A host lost its power: the ground truth that a watchdog's safety is judged by. */
+/** Records that a host lost power. Tests use these records as the ground truth for the watchdog's safety. */
 export type PowerCut = {
   readonly atMs: number
   readonly host: string
   readonly by: Cause
-  /** `STRIP/OUTLET` that took the last of its power away; missing where no relay did. */
+  /** The `STRIP/OUTLET` that cut the host's last supply, or undefined if no relay caused the loss. */
   readonly byOutlet?: string
   readonly hostWas: HostState
 }
 
-/** A relay changed its state. */
+/** Records that a relay changed its state. */
 export type Switching = {
   readonly atMs: number
   readonly strip: string
@@ -35,17 +35,17 @@ export type World = {
   readonly hosts: Host[]
   readonly strips: Strip[]
   readonly upses: Ups[]
-  /** Proxmox clusters; most labs of the tests have none. */
+  /** The Proxmox clusters. Most tests have none. */
   readonly clusters: Cluster[]
   gatewayUp: boolean
   mainsOn: boolean
-  /** The watcher's own network is at fault: it sees nobody, while everybody else sees each other. */
+  /** Whether the watchdog's own network is down. It then reaches nothing, while the hosts still reach each other. */
   watcherIsolated: boolean
-  /** Sorted by time; equals in the order in which they were queued. */
+  /** The scheduled events, sorted by time and then by the order in which they were scheduled. */
   readonly queue: Queued[]
   readonly cuts: PowerCut[]
   readonly switchings: Switching[]
-  /** How many entries fell out of the two records because they are bounded. */
+  /** The number of entries that were dropped from the two logs because they were full. */
   forgotten: number
   timersArmed: number
 }

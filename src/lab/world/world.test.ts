@@ -36,7 +36,7 @@ const dual: WorldSpec = {
   hosts: [{ name: 'pve1', supplies: ['a', 'b'].map((strip) => ({ strip, outlet: 0 })) }],
 }
 
-test('a hung host is recovered by OFF and ON, and the record shows it', () => {
+test('turning an outlet off and on recovers a hung host, and both changes are recorded', () => {
   const world = createWorld(homeLab())
   does(world, { kind: 'hang', host: 'pve1' })
   expect(look(world, host(world), 'icmp')).toEqual({ says: 'silence', proves: 'none' })
@@ -56,7 +56,7 @@ test('a hung host is recovered by OFF and ON, and the record shows it', () => {
   expect(world.switchings).toHaveLength(2)
 })
 
-test('each state answers the channels that it can', () => {
+test("a host's state determines which probes it responds to", () => {
   const world = createWorld(homeLab())
   const seen = () => (['icmp', 'tcp', 'banner', 'http'] as const).map((c) => look(world, host(world), c).proves)
   expect(seen()).toEqual(['kernel', 'kernel', 'userland', 'userland'])
@@ -70,7 +70,7 @@ test('each state answers the channels that it can', () => {
   expect(seen()).toEqual(['none', 'none', 'none', 'none'])
 })
 
-test('network faults hide a host without touching it', () => {
+test('network faults make a host unreachable without changing its state', () => {
   const world = createWorld(homeLab())
   does(world, { kind: 'cut-net', host: 'pve1' })
   expect(look(world, host(world), 'icmp').says).toBe('silence')
@@ -90,7 +90,7 @@ test('network faults hide a host without touching it', () => {
   expect(world.cuts).toEqual([])
 })
 
-test('two supplies: the host dies only when both are off, and they share its watts', () => {
+test('a host with two supplies loses power only when both are off, and they share its load', () => {
   const world = createWorld(dual)
   expect(readOutlet(world, outlet(world, 0, 'a')).watts).toBe(30)
   relay(world, outlet(world, 0, 'a'), false)
@@ -105,7 +105,7 @@ test('two supplies: the host dies only when both are off, and they share its wat
   expect(readOutlet(world, outlet(world, 0, 'a')).watts).toBe(60)
 })
 
-test('watts and energy follow the state of the host', () => {
+test('power and energy readings depend on the state of the host', () => {
   const world = createWorld(homeLab())
   const watts = () => readOutlet(world, outlet(world, 0)).watts
   expect(watts()).toBe(60)
@@ -125,7 +125,7 @@ test('watts and energy follow the state of the host', () => {
   expect(readOutlet(world, outlet(world, 0)).totalWattHours).toBeCloseTo(60)
 })
 
-test('standby needs a button, or power that goes and comes back', () => {
+test('a host in standby starts only on a button press or a power cycle', () => {
   const world = createWorld(homeLab())
   does(world, { kind: 'shutdown', host: 'pve1' })
   advanceTo(world, 600_000)
@@ -141,15 +141,18 @@ test.each([
   ['last', 'up', 'booting'],
   ['last', 'standby', 'standby'],
   ['stay-off', 'up', 'standby'],
-] as const)('firmware setting %s, %s before the power went: %s afterwards', (afterPowerLoss, begins, then) => {
-  const spec = homeLab()
-  const world = createWorld({ ...spec, hosts: [{ ...spec.hosts[0]!, afterPowerLoss, begins }] })
-  relay(world, outlet(world, 0), false)
-  relay(world, outlet(world, 0), true)
-  expect(state(world)).toBe(then)
-})
+] as const)(
+  'with the firmware setting %s, a host that was %s before a power loss is %s afterwards',
+  (afterPowerLoss, begins, then) => {
+    const spec = homeLab()
+    const world = createWorld({ ...spec, hosts: [{ ...spec.hosts[0]!, afterPowerLoss, begins }] })
+    relay(world, outlet(world, 0), false)
+    relay(world, outlet(world, 0), true)
+    expect(state(world)).toBe(then)
+  },
+)
 
-test('commands can be lost, late, doubled, or acknowledged without effect', () => {
+test('relay commands can be lost, delayed, repeated, or acknowledged without effect', () => {
   const world = createWorld(homeLab())
   relay(world, outlet(world, 0), false, { applies: false })
   expect(hasPower(world, 'pve1')).toBe(true)
@@ -167,7 +170,7 @@ test('commands can be lost, late, doubled, or acknowledged without effect', () =
   ])
 })
 
-test('the timer in the device: one rule an outlet, cleared by hand, by firing it is not', () => {
+test('each outlet has one timer rule, which stays after it fires until it is cleared', () => {
   const world = createWorld(homeLab())
   const target = outlet(world, 0)
   expect(armTimer(world, target, 60_000, true)).toMatchObject({ ok: true })
@@ -186,7 +189,7 @@ test('the timer in the device: one rule an outlet, cleared by hand, by firing it
   expect(armTimer(world, target, 1000, false)).toEqual({ ok: false, code: 'not-supported' })
 })
 
-test('a strip that restarts forgets its timers, does not respond for a while, and may come back with outlets off', () => {
+test('a restarting strip loses its timers, does not respond for a while, and may come back with its outlets off', () => {
   const world = createWorld(homeLab())
   const strip = findStrip(world, 'strip')!
   armTimer(world, outlet(world, 0), 60_000, true)
@@ -199,7 +202,7 @@ test('a strip that restarts forgets its timers, does not respond for a while, an
   expect(hasPower(world, 'pve1')).toBe(false)
 })
 
-test('the mains take everything, and give it back as firmware and relays remember', () => {
+test('a mains outage cuts all power, and firmware and relay settings decide what comes back', () => {
   const world = createWorld(homeLab())
   relay(world, outlet(world, 5), false)
   does(world, { kind: 'mains-off' })
@@ -212,7 +215,7 @@ test('the mains take everything, and give it back as firmware and relays remembe
   expect(findStrip(world, 'strip')?.boots).toBe(1)
 })
 
-test('boots can fail, be slow, and be cut short; what was due for them is void', () => {
+test('a boot can fail, be slow or be interrupted, which cancels its scheduled events', () => {
   const world = createWorld(homeLab())
   does(world, { kind: 'break-boot', host: 'pve1', boots: 1 })
   does(world, { kind: 'set-boot-time', host: 'pve1', bootMs: 30_000 })
@@ -234,7 +237,7 @@ test('boots can fail, be slow, and be cut short; what was due for them is void',
   expect(state(world)).toBe('up')
 })
 
-test('plugs can be moved, and outlets renamed', () => {
+test('hosts can be moved to other outlets, and outlets can be renamed', () => {
   const world = createWorld(homeLab())
   relay(world, outlet(world, 3), false)
   does(world, { kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 3 }] })
@@ -249,7 +252,7 @@ test('plugs can be moved, and outlets renamed', () => {
   expect(findStrip(world, 'strip')?.deviceId).toBe('F'.repeat(40))
 })
 
-test('what cannot be done is said and changes nothing', () => {
+test('an impossible action is refused and changes nothing', () => {
   const world = createWorld(homeLab())
   const codes = (
     [
@@ -273,7 +276,7 @@ test('what cannot be done is said and changes nothing', () => {
   expect(() => createWorld(bad)).toThrow('none/0')
 })
 
-test('a copy of the world lives its own life, and the records are bounded', () => {
+test('a copy of the world is independent of the original, and the logs are bounded', () => {
   const world = createWorld(homeLab())
   const copy = structuredClone(world)
   relay(copy, outlet(copy, 0), false)

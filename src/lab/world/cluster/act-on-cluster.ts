@@ -55,14 +55,14 @@ function replicate(world: World, action: Extract<ClusterAction, { job: string }>
   return refused('no-such-guest', `there is no replication ${action.job} in the lab`)
 }
 
-/** One run of the backup of everything on each node that runs guests. */
+/** Runs a backup of all guests, as one task on each node that has guests. */
 function backUp(world: World, cluster: Cluster, fails: boolean): ActResult {
   cluster.backupsFail = fails
   const endsAs = fails ? 'job errors' : 'OK'
   for (const node of cluster.nodes) {
     const guests = cluster.guests.filter((guest) => guest.node === node.name)
     if (!node.running || guests.length === 0) continue
-    // A job of one guest is a task with its number.
+    // A backup of a single guest uses the guest's VMID as the task ID.
     const id = guests.length === 1 ? `${guests[0]?.vmid}` : ''
     const lines = backupLines(guests, fails)
     addTask(world, cluster, { node: node.name, type: 'vzdump', id, forMs: 0, endsAs, lines })

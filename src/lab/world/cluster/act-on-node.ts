@@ -5,7 +5,7 @@ import { say, sync } from './journal.ts'
 import type { Cluster, Node } from './types.ts'
 import { findNode } from './view.ts'
 
-/** The manager takes up the order in its next round, and the LRM in its own after that. */
+/** The manager processes the command in its next round, and the LRM follows in its own next round. */
 const LRM_LEAVES_MAINTENANCE_MS = 20_000
 
 type OnNode = Extract<ClusterAction, { host: string }>
@@ -24,7 +24,7 @@ export function actOnNode(world: World, action: OnNode): ActResult {
       return oneWay(cluster, node, action.from, action.kind === 'partition-from')
     case 'node-maintenance':
     case 'node-maintenance-end':
-      // ha-manager only queues the command, and succeeds whatever the manager makes of it.
+      // ha-manager only queues the command, so it succeeds even if the manager ignores it.
       if (action.kind === 'node-maintenance' && cluster.ha.armed !== 'armed') {
         return done(`HA is disarmed, and ignores the maintenance command for ${node.name}`)
       }
@@ -49,7 +49,7 @@ export function actOnNode(world: World, action: OnNode): ActResult {
 }
 
 function partition(cluster: Cluster, node: Node, cut: boolean): ActResult {
-  // The QDevice is one more voice that it does not hear.
+  // The empty name stands for the QDevice, whose link is affected too.
   for (const other of ['', ...cluster.nodes.map(({ name }) => name)]) {
     if (other === node.name) continue
     for (const link of [`${other}>${node.name}`, `${node.name}>${other}`]) setLink(cluster, link, cut)

@@ -31,7 +31,7 @@ const night = fc.array(
   { maxLength: 25 },
 )
 
-test('whatever happens, one side at most has quorum, no guest runs on a dead node, and it comes to rest', {
+test('after any sequence of faults, at most one partition has quorum, no guest runs on a dead node, and the cluster settles', {
   timeout: 3_600_000,
 }, () => {
   fc.assert(
@@ -43,12 +43,12 @@ test('whatever happens, one side at most has quorum, no guest runs on a dead nod
         if ('kind' in does) act(world, does)
         else relay(world, findOutlet(world, 'strip', does.outlet)!, does.on)
         advanceTo(world, world.nowMs)
-        // 8 s later every node has noticed.
+        // After 8 s, every node has noticed the change.
         advanceTo(world, world.nowMs + 8_000)
         const quorate = cluster.nodes.filter((node) => node.quorate)
         for (const node of quorate) {
           for (const other of quorate) {
-            // Links that are cut one by one leave no clear sides: two that do not hear each other both hear a third.
+            // Cutting single links creates no clear partitions, because two disconnected nodes may both reach a third.
             const cut = [`${node.name}>${other.name}`, `${other.name}>${node.name}`].some((link) =>
               cluster.cutLinks.has(link),
             )

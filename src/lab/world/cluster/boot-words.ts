@@ -2,7 +2,7 @@ import type { World } from '../types.ts'
 import { presentBoot, say } from './journal.ts'
 import type { Cluster, Node } from './types.ts'
 
-/** What a node writes while it starts. `sinceMs`: when its kernel began. */
+/** Writes the journal lines of a boot. `sinceMs` is the time at which the kernel started. */
 export function logBoot(world: World, cluster: Cluster, node: Node, sinceMs: number): void {
   const report = (who: string, text: string, afterMs: number) => say(world, cluster, node, who, text, sinceMs + afterMs)
   const kernel = (text: string, afterMs = 0) => report('kernel', text, afterMs)
@@ -35,7 +35,7 @@ export function logBoot(world: World, cluster: Cluster, node: Node, sinceMs: num
   report('pve-ha-lrm', 'status change startup => wait_for_agent_lock', 7_610)
 }
 
-/** What a node writes when it is stopped cleanly. */
+/** Writes the journal lines at the start of a clean shutdown. */
 export function logStop(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
   const report = (who: string, text: string) => say(world, cluster, node, who, text)
   report('systemd-logind', reboots ? 'System is rebooting.' : 'System is powering down.')
@@ -45,7 +45,7 @@ export function logStop(world: World, cluster: Cluster, node: Node, reboots: boo
   report('pve-ha-lrm', cluster.shutdownPolicy === 'migrate' ? away : usual)
 }
 
-/** Its last words: after these the disk is quiet. */
+/** Writes the final journal lines of a clean shutdown. */
 export function logEnd(world: World, cluster: Cluster, node: Node, reboots: boolean): void {
   const report = (who: string, text: string) => say(world, cluster, node, who, text)
   report('watchdog-mux', 'got terminate request')

@@ -1,16 +1,16 @@
 type Of = { readonly cluster?: string }
 
 type OnLinks =
-  /** Its corosync network is cut from every other node; whoever watches still reaches its API. */
+  /** Cuts or restores the node's corosync links to all other nodes. The watchdog can still reach its API. */
   | { readonly kind: 'partition' | 'rejoin'; readonly host: string }
-  /** One way: `host` no longer hears `from`, which still hears it. */
+  /** Cuts or restores one direction of a link: `host` stops receiving from `from`, which still receives from `host`. */
   | { readonly kind: 'partition-from' | 'rejoin-from'; readonly host: string; readonly from: string }
   | ({ readonly kind: 'qdevice-down' | 'qdevice-up' } & Of)
 
 type OnGuest =
-  /** It is down: its process ended, or a person shut it down from within. */
+  /** Stops or starts a guest. A stop stands for a crashed process or a shutdown from inside the guest. */
   | { readonly kind: 'guest-stop' | 'guest-start'; readonly guest: string }
-  /** Its kernel stops, while Proxmox goes on calling it running. */
+  /** The guest's kernel hangs, while Proxmox still reports it as running. */
   | { readonly kind: 'guest-hang'; readonly guest: string }
   | { readonly kind: 'guest-lock'; readonly guest: string; readonly lock: string }
   | { readonly kind: 'guest-unlock'; readonly guest: string }
@@ -20,9 +20,9 @@ type OnGuest =
 
 type OnData =
   | { readonly kind: 'storage-full' | 'storage-freed'; readonly storage: string }
-  /** The backup of every guest runs now, and fails or works; so do those that follow. */
+  /** Backs up all guests now, with failure or success. Later backups have the same outcome. */
   | ({ readonly kind: 'backup-fail' | 'backup-ok' } & Of)
-  /** A backup of one guest begins: it is locked for a while. */
+  /** Starts a backup of one guest, which locks it until the backup ends. */
   | { readonly kind: 'backup-start'; readonly guest: string; readonly forMs?: number }
   | { readonly kind: 'replication-fail' | 'replication-ok'; readonly job: string }
 
@@ -33,19 +33,22 @@ type OnNode =
       readonly kind: 'updates'
       readonly host: string
       readonly packages: readonly { readonly package: string; readonly from: string; readonly to: string }[]
-      /** A newer kernel that is installed: a reboot is required. */
+      /** A newly installed kernel, which makes the node require a reboot. */
       readonly kernel?: string
     }
-  /** watchdog-mux is stopped: where it has a client the machine is reset. */
+  /** Stops watchdog-mux. If it has a client, the machine is reset. */
   | { readonly kind: 'stop-watchdog-mux'; readonly host: string }
-  /** Its own corosync-qdevice: without it the node gets no vote of the QDevice, and the API says `{}`. */
+  /**
+   * Stops or starts the node's corosync-qdevice. Without it, the node loses the QDevice's vote and the API returns
+   * `{}`.
+   */
   | { readonly kind: 'qdevice-daemon-stop' | 'qdevice-daemon-start'; readonly host: string }
 
 type OnHa =
   | ({ readonly kind: 'disarm-ha'; readonly mode: 'freeze' | 'ignore' } & Of)
   | ({ readonly kind: 'arm-ha' } & Of)
 
-/** What can be done to a cluster of the lab, as data. */
+/** Any change that can be made to a lab cluster, represented as data. */
 export type ClusterAction = OnLinks | OnGuest | OnData | OnNode | OnHa
 
 const KINDS: Readonly<Record<ClusterAction['kind'], true>> = {

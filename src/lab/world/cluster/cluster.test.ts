@@ -32,7 +32,7 @@ const words = (world: World, name: string, boot = -1) =>
   (node(world, name).boots.at(boot)?.lines ?? []).map(({ who, text }) => `${who}: ${text}`)
 const NONE = { qdevice: undefined } as unknown as Partial<ClusterSpec>
 
-/** Goes on in seconds until it is so, and answers how many passed. */
+/** Advances time second by second until the condition holds, and returns the number of seconds. */
 function secondsUntil(world: World, isSo: () => boolean, mostS = 900): number {
   for (let second = 0; second <= mostS; second += 1) {
     if (isSo()) return second
@@ -42,7 +42,7 @@ function secondsUntil(world: World, isSo: () => boolean, mostS = 900): number {
 }
 
 describe('membership and quorum', () => {
-  test('at rest nothing is due, and every node sees the same', () => {
+  test('an idle cluster has no scheduled events, and all nodes have the same view', () => {
     const world = lab()
     pass(world, 60 * S)
     expect(world.queue).toEqual([])
@@ -52,7 +52,7 @@ describe('membership and quorum', () => {
     }
   })
 
-  test('a hung node is a member for 7 s more, and one that is back for 3 s not yet', () => {
+  test('a hung node stays a member for 7 s, and rejoins 3 s after it recovers', () => {
     const world = lab()
     does(world, { kind: 'hang', host: 'pve3' })
     expect(secondsUntil(world, () => !view(world, 'pve1').members.includes('pve3'))).toBe(7)
@@ -63,7 +63,7 @@ describe('membership and quorum', () => {
     expect(view(world, 'pve3').quorate).toBe(true)
   })
 
-  test('one that is stopped cleanly stops its guests first, and is then gone at once', () => {
+  test('a node that shuts down cleanly stops its guests first and then leaves immediately', () => {
     const world = lab()
     does(world, { kind: 'shutdown', host: 'pve3' })
     expect(guest(world, 'lxc/103').running).toBe(false)
@@ -72,7 +72,7 @@ describe('membership and quorum', () => {
     expect(view(world, 'pve1').members).toEqual(['pve1', 'pve2', 'pve4'])
   })
 
-  test('the sides of a partition see each other not; the side without quorum keeps old rows and says nothing of it', () => {
+  test('partitions do not see each other, and the one without quorum reports stale data without marking it', () => {
     const world = lab()
     does(world, { kind: 'partition', host: 'pve4' })
     pass(world, 8 * S)
@@ -88,7 +88,7 @@ describe('membership and quorum', () => {
     expect([seen('pve1'), seen('pve4'), view(world, 'pve4').quorate]).toEqual(['stopped', 'stopped', true])
   })
 
-  test('a link that is cut one way makes the views differ', () => {
+  test("a link that is cut in one direction makes the nodes' views differ", () => {
     const world = lab()
     does(world, { kind: 'partition-from', host: 'pve1', from: 'pve2' })
     pass(world, 8 * S)
@@ -97,7 +97,7 @@ describe('membership and quorum', () => {
     expect([view(world, 'pve1').quorate, view(world, 'pve2').quorate]).toEqual([true, true])
   })
 
-  test('two against two: the QDevice votes for one side, and without it neither has quorum', () => {
+  test('in a two-against-two split, the QDevice votes for one side, and without it neither has quorum', () => {
     const split = (world: World) => {
       for (const host of ['pve1', 'pve2']) {
         for (const from of ['pve3', 'pve4']) {
@@ -117,14 +117,14 @@ describe('membership and quorum', () => {
 })
 
 describe('high availability', () => {
-  test('a node that loses quorum with an active LRM resets itself 71 s after its link went, and its guest is recovered', () => {
+  test('a node with an active LRM resets itself 71 s after losing its links, and its guest is recovered', () => {
     const world = lab(NONE)
     does(world, { kind: 'partition', host: 'pve2' })
     expect(secondsUntil(world, () => node(world, 'pve2').host.state === 'booting')).toBe(71)
     expect(service(world, 'vm:101').state).toBe('fence')
     expect(secondsUntil(world, () => service(world, 'vm:101').node !== 'pve2')).toBeGreaterThan(50)
     expect(world.nowMs).toBe(130 * S)
-    // The LRM there was idle: it first takes its lock.
+    // The LRM on the new node was idle, so it has to acquire its lock first.
     pass(world, 10 * S)
     expect(guest(world, 'qemu/101')).toMatchObject({ node: 'pve3', running: true })
     const logged = words(world, 'pve2')
@@ -142,7 +142,7 @@ describe('high availability', () => {
     expect(words(world, 'pve1')).toContain("pve-ha-crm[143]: fencing: acknowledged - got agent lock for node 'pve2'")
   })
 
-  test('one whose LRM is idle stays as it is', () => {
+  test('a node with an idle LRM is not reset when it loses quorum', () => {
     const world = lab(NONE)
     does(world, { kind: 'partition', host: 'pve4' })
     pass(world, 600 * S)
@@ -150,7 +150,7 @@ describe('high availability', () => {
     expect(cluster(world).ha.nodeStates.pve4).toBe('unknown')
   })
 
-  test('quorum that comes back in time saves it', () => {
+  test('a node is not reset if quorum returns in time', () => {
     const world = lab(NONE)
     does(world, { kind: 'partition', host: 'pve2' })
     pass(world, 50 * S)
@@ -163,7 +163,7 @@ describe('high availability', () => {
     expect(world.cuts).toEqual([])
   })
 
-  test('a hung node is fenced after 60 s, its services move when its lock is free, and it comes back idle', () => {
+  test('a hung node is fenced after 60 s, its services move when its lock expires, and it comes back idle', () => {
     const world = lab()
     does(world, { kind: 'hang', host: 'pve2' })
     expect(secondsUntil(world, () => service(world, 'vm:101').state === 'fence')).toBe(67)
@@ -178,14 +178,14 @@ describe('high availability', () => {
     expect(guest(world, 'qemu/102')).toMatchObject({ node: 'pve2', running: true })
   })
 
-  test('the guest of a node on its own disk cannot be recovered: error', () => {
+  test("a guest on a fenced node's local disk cannot be recovered and enters the error state", () => {
     const world = lab({ guests: [{ vmid: 7, name: 'own', node: 'pve2', ha: 'started', storage: 'local' }] })
     does(world, { kind: 'hang', host: 'pve2' })
     pass(world, 200 * S)
     expect(service(world, 'vm:7').state).toBe('error')
   })
 
-  test('the lock of a master that hangs is free after 120 s; the next one fences', () => {
+  test('the lock of a hung master expires after 120 s, and the next master fences the node', () => {
     const world = lab()
     expect(cluster(world).ha.master).toBe('pve1')
     does(world, { kind: 'hang', host: 'pve1' })
@@ -193,7 +193,7 @@ describe('high availability', () => {
     expect(secondsUntil(world, () => service(world, 'vm:100').node !== 'pve1')).toBe(70)
   })
 
-  test('a reboot freezes its services, and they start again with it; a shutdown moves them', () => {
+  test("a reboot freezes a node's services until it is back, whereas a shutdown moves them", () => {
     const world = lab()
     does(world, { kind: 'reboot', host: 'pve2' })
     expect(service(world, 'vm:101').state).toBe('freeze')
@@ -210,7 +210,7 @@ describe('high availability', () => {
     expect(secondsUntil(world, () => node(world, 'pve2').host.state === 'booting')).toBe(71)
   })
 
-  test('a node that is stopping gets no guest any more, by hand or by HA', () => {
+  test('a node that is shutting down receives no guests, either manually or from HA', () => {
     const world = lab()
     does(world, { kind: 'migrate', guest: 'web1', to: 'pve4' })
     does(world, { kind: 'shutdown', host: 'pve4' })
@@ -225,7 +225,7 @@ describe('high availability', () => {
     expect(guest(world, 'qemu/100')).toMatchObject({ node: 'pve1', running: true, lock: undefined })
   })
 
-  test('a node that loses quorum while it stops is starved like any other', () => {
+  test('a node that loses quorum while shutting down stops feeding its watchdog like any other', () => {
     const world = lab()
     does(world, { kind: 'shutdown', host: 'pve2' })
     does(world, { kind: 'partition', host: 'pve2' })
@@ -233,7 +233,7 @@ describe('high availability', () => {
     expect(node(world, 'pve2')).toMatchObject({ quorate: false, lrm: { state: 'lost_agent_lock', starvedSinceMs: 0 } })
   })
 
-  test('disarmed HA holds no watchdog, and waits for what is on its way', () => {
+  test('disarming HA waits for moving services and then releases all watchdogs', () => {
     const world = lab()
     does(world, { kind: 'migrate', guest: 'web1', to: 'pve3' })
     does(world, { kind: 'disarm-ha', mode: 'freeze' })
@@ -252,7 +252,7 @@ describe('high availability', () => {
     expect(node(world, 'pve3').lrm.state).toBe('active')
   })
 
-  test('HA whose services are ignored keeps its watchdogs for ten minutes more', () => {
+  test('HA keeps its watchdogs for ten minutes after all its services are set to ignored', () => {
     const world = lab()
     for (const each of cluster(world).ha.services) each.requested = 'ignored'
     touchClusters(world)
@@ -262,7 +262,7 @@ describe('high availability', () => {
     expect(secondsUntil(world, () => !holds())).toBeGreaterThan(50)
   })
 
-  test('watchdog-mux that is stopped takes the machine with it, if it has a client', () => {
+  test('stopping watchdog-mux resets the machine if it has a client', () => {
     const world = lab()
     does(world, { kind: 'stop-watchdog-mux', host: 'pve4' })
     does(world, { kind: 'stop-watchdog-mux', host: 'pve2' })
@@ -274,7 +274,7 @@ describe('high availability', () => {
 })
 
 describe('journals', () => {
-  test('a clean end is written to the last line, and the power takes the last half minute', () => {
+  test('a clean shutdown keeps the whole journal, whereas a power cut loses the last half minute', () => {
     const world = lab()
     does(world, { kind: 'reboot', host: 'pve3' })
     pass(world, 120 * S)
@@ -286,7 +286,7 @@ describe('journals', () => {
     relay(world, findOutlet(world, 'strip', 2)!, false)
     relay(world, findOutlet(world, 'strip', 2)!, true)
     pass(world, 100 * S)
-    // It heard pve1 go three seconds before its power went.
+    // pve3 saw pve1 leave only three seconds before it lost power.
     expect(words(world, 'pve3', -2).join()).not.toContain('Sync left[1]: 1')
     expect(words(world, 'pve2').join()).toContain('Sync left[1]: 1')
     expect(words(world, 'pve3')).toContain('kernel: EXT4-fs (dm-1): recovery complete')
@@ -294,7 +294,7 @@ describe('journals', () => {
     expect(new Set(node(world, 'pve3').boots.map(({ id }) => id)).size).toBe(3)
   })
 
-  test('they are bounded, in order, and left out where nobody reads them', () => {
+  test('journals are bounded and ordered, and can be turned off', () => {
     const world = lab()
     for (let round = 0; round < 60; round += 1) {
       does(world, { kind: 'partition', host: 'pve4' })
@@ -310,7 +310,7 @@ describe('journals', () => {
 })
 
 describe('guests, storages and jobs', () => {
-  test('guests start with their node in their order, and not while their storage is away', () => {
+  test('guests start in order when their node boots, but not while their storage is offline', () => {
     const world = lab({ guests: homeGuests() })
     does(world, { kind: 'shutdown', host: 'nas' })
     relay(world, findOutlet(world, 'strip', 0)!, false)
@@ -326,7 +326,7 @@ describe('guests, storages and jobs', () => {
     expect(cluster(world).tasks.map(({ status }) => status)).toContain("storage 'nas' is not online")
   })
 
-  test('HA starts again what was stopped; what it does not manage stays stopped', () => {
+  test('HA restarts a stopped guest, while an unmanaged guest stays stopped', () => {
     const world = lab()
     does(world, { kind: 'guest-stop', guest: 'web1' })
     does(world, { kind: 'guest-stop', guest: '102' })
@@ -337,7 +337,7 @@ describe('guests, storages and jobs', () => {
     expect(guest(world, 'qemu/102').running).toBe(true)
   })
 
-  test('a backup locks its guest while it runs; backups fail when set to', () => {
+  test('a backup locks its guest while it runs, and can be made to fail', () => {
     const world = lab()
     does(world, { kind: 'backup-start', guest: '102', forMs: 20 * S })
     expect(guest(world, 'qemu/102').lock).toBe('backup')
@@ -349,14 +349,14 @@ describe('guests, storages and jobs', () => {
     expect(cluster(world).tasks.at(-1)).toMatchObject({ status: 'OK' })
   })
 
-  test('a task dies with its node', () => {
+  test('a running task fails when its node goes down', () => {
     const world = lab()
     does(world, { kind: 'backup-start', guest: '102' })
     does(world, { kind: 'hang', host: 'pve2' })
     expect(cluster(world).tasks.at(-1)).toMatchObject({ node: 'pve2', status: 'unexpected status' })
   })
 
-  test('what cannot be done is said', () => {
+  test('an impossible cluster action is refused with an error code', () => {
     const world = lab()
     const plain = createWorld({ ...homeLabWithCluster(), clusters: [] })
     const codes = (

@@ -11,7 +11,7 @@ const DAY_MS = 86_400_000
 const GIB = 1024 ** 3
 const KERNEL = '6.14.11-4-pve'
 
-/** Builds a cluster over the hosts of the world, up for long. A spec that contradicts itself throws a `RangeError`. */
+/** Builds a long-running cluster on the world's hosts. Throws a `RangeError` if the spec is inconsistent. */
 export function createCluster(world: World, spec: ClusterSpec): Cluster {
   const hosts = world.hosts.filter(({ cluster }) => cluster === spec.name)
   const nodeSpecs = spec.nodes ?? hosts.map(({ name }) => ({ host: name }))
@@ -78,7 +78,7 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
   return cluster
 }
 
-/** As if they had been together since they were born. */
+/** Initialises membership, quorum and the LRMs as if the nodes had been connected since they booted. */
 function settle(cluster: Cluster, bornMs: number): void {
   for (const node of cluster.nodes) {
     for (const peer of cluster.nodes) {

@@ -8,10 +8,12 @@ import type { Cluster, Guest, Node, NodeState, Service, ServiceState } from './t
 
 export const CRM_ROUND_MS = 10_000
 export const FENCE_DELAY_MS = 60_000
-/** The manager lock of a master that went without a word. */
+/** The time after which the manager lock expires if the master did not release it. */
 export const MANAGER_LOCK_MS = 120_000
 
-/** Follows the cluster resource manager: who it is, how it sees the nodes, and where it puts the services. */
+/**
+ * Simulates the cluster resource manager: the election of the master, the node states and the placement of services.
+ */
 export function followCrm(world: World, cluster: Cluster): void {
   const master = followMaster(world, cluster)
   if (master === undefined) return
@@ -58,7 +60,7 @@ function followNode(world: World, cluster: Cluster, master: Node, node: Node): v
     if (state !== wanted) setNode(world, cluster, master, node, wanted)
     return
   }
-  // It is neither missed nor fenced until it is back and says otherwise.
+  // An offline node in maintenance is neither marked as unknown nor fenced.
   if (state === 'maintenance' && wanted === 'maintenance') return
   if (state !== 'unknown') return setNode(world, cluster, master, node, 'unknown')
   const theirs = ha.services.filter((service) => service.node === node.name && mayMove(service))
@@ -73,7 +75,7 @@ function mayMove({ state }: Service): boolean {
   return state === 'started' || state === 'stopped' || state === 'migrate'
 }
 
-/** Its services move only when its agent lock is free: until then it might still run them. */
+/** Completes fencing once the node's agent lock has expired. Until then, the node might still run its services. */
 function fence(world: World, cluster: Cluster, master: Node, node: Node): void {
   const freeMs = node.lrm.lockMs + AGENT_LOCK_MS
   if (world.nowMs < freeMs) return stepAt(world, cluster, freeMs)
@@ -95,7 +97,7 @@ function followService(world: World, cluster: Cluster, master: Node, service: Se
     if (world.nowMs < doneMs) return stepAt(world, cluster, doneMs)
     const target = service.state === 'migrate' ? nodeToGo(cluster, service) : nodeToRecover(cluster)
     if (target === undefined) {
-      // A migration that cannot be done is over; a recovery waits for a node.
+      // Without a target, a migration is abandoned, whereas a recovery keeps waiting for a node.
       if (service.state === 'migrate') endMigration(world, cluster, master, service, guest)
       return
     }
@@ -124,8 +126,9 @@ function followService(world: World, cluster: Cluster, master: Node, service: Se
 }
 
 /**
- * On request, off a node in maintenance, and back to it afterwards; in its next round, and without a look at memory. One
- * that fails is tried for ever (`next_state_started` in PVE/HA/Manager.pm of pve-ha-manager 5.2.0).
+ * Starts a migration on request, away from a node in maintenance, or back to it afterwards. The manager does this in
+ * its next round and does not check memory. It retries a failed migration forever (`next_state_started` in
+ * PVE/HA/Manager.pm of pve-ha-manager 5.2.0).
  */
 function beginMigration(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): void {
   const isDrained = cluster.ha.nodeStates[service.node] === 'maintenance'
@@ -144,7 +147,10 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
   setService(world, cluster, master, service, 'migrate')
 }
 
-/** What is `ignored` from now on is dropped in the next round, and taken up again in one, too. */
+/**
+ * Applies a change of the requested state, including to or from `ignored`, in the manager's next round. Returns whether
+ * there is such a change.
+ */
 function obey(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): boolean {
   const { requested, state } = service
   const isRequested =
@@ -181,7 +187,7 @@ function nodeToGo(cluster: Cluster, service: Service): Node | undefined {
   return cluster.nodes.find((node) => node.name === service.target && takesGuests(node))
 }
 
-/** The online node with the fewest services; the first of equals. */
+/** Returns the online node with the fewest services, or the first such node if there is a tie. */
 function nodeToRecover(cluster: Cluster, isAllowed = (_node: string) => true): Node | undefined {
   let best: Node | undefined
   const count = (node: Node) => cluster.ha.services.filter((service) => service.node === node.name).length
@@ -199,7 +205,7 @@ function isHealthy({ muxStopped, stopping }: Node): boolean {
 function followArmed(world: World, cluster: Cluster, master: Node): void {
   const { ha } = cluster
   if (ha.armed !== 'disarming') return
-  // Deferred while a service is on its way.
+  // Disarming is deferred while a service is being fenced, recovered or migrated.
   if (ha.services.some(({ state }) => ['fence', 'recovery', 'migrate'].includes(state))) return
   const doneMs = ha.armedSinceMs + CRM_ROUND_MS
   if (world.nowMs < doneMs) return stepAt(world, cluster, doneMs)

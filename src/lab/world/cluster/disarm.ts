@@ -2,7 +2,7 @@ import { type ActResult, done, refused } from '../actions.ts'
 import type { World } from '../types.ts'
 import type { Cluster } from './types.ts'
 
-/** HA lets go of every watchdog: at once where nothing is on its way, else as soon as that is over. */
+/** Disarms HA, which releases all watchdogs as soon as no service is being fenced, recovered or migrated. */
 export function disarmHa(world: World, cluster: Cluster, mode: 'freeze' | 'ignore'): ActResult {
   const { ha } = cluster
   if (!cluster.disarmsHa) {

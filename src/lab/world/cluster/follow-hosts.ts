@@ -6,12 +6,15 @@ import { closeWatchdog } from './lrm.ts'
 import { stepAt } from './touch.ts'
 import type { BootEnd, Cluster, Node } from './types.ts'
 
-/** How long after its kernel the daemons of a node run: what is left of the boot of its host. */
+/** The minimum time between the start of a node's kernel and the start of its daemons. */
 const MIN_BOOT_MS = 10_000
-/** Of a clean stop: from its start until it leaves the cluster, at most three quarters of it. */
+/**
+ * The time from the start of a clean shutdown until the node leaves the cluster, capped at three quarters of the
+ * shutdown.
+ */
 const GUESTS_STOP_MS = 15_000
 
-/** A node lives and dies with its host: boots, clean stops and sudden ends become its own. */
+/** Updates each node to reflect its host's boots, clean shutdowns and crashes. */
 export function followHosts(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {
     const { host } = node
@@ -43,7 +46,7 @@ function follow(world: World, cluster: Cluster, node: Node, before: HostState, n
       return beginStop(world, cluster, node)
     case 'hung':
     case 'wedged':
-      // A boot that ends hung has nothing that could stop responding.
+      // If the boot itself hung, the node was not running, so nothing changes.
       return stopResponding(world, node, now)
     case 'booting':
     case 'standby':
@@ -64,7 +67,7 @@ function start(world: World, cluster: Cluster, node: Node): void {
   run(world, node)
 }
 
-/** The kernel goes on where it stood. */
+/** Resumes a node whose host has recovered from a hang without rebooting. */
 function revive(world: World, node: Node): void {
   node.lrm.starvedSinceMs = undefined
   node.lrm.fenceWords = 0
@@ -75,16 +78,16 @@ function run(world: World, node: Node): void {
   node.running = true
   node.lrm.mode = 'active'
   node.lrm.stampMs = world.nowMs
-  // It knows nobody yet.
+  // The node starts without any known peers.
   for (const peer of Object.values(node.peers)) Object.assign(peer, { heard: false, member: false })
 }
 
-/** Nothing of it answers any more; its guests stand still with it, and no line shows it. */
+/** Stops a node that hangs. Its guests freeze with it, and nothing is written to the journal. */
 function stopResponding(world: World, node: Node, state: 'hung' | 'wedged'): void {
   node.stopping = undefined
   if (!node.running) return
   goes(world, node)
-  // With a live kernel and no program fed, the watchdog does its work.
+  // The kernel is still running but the watchdog is no longer fed, so it will reset the node.
   if (state === 'wedged' && node.lrm.state === 'active') node.lrm.starvedSinceMs ??= world.nowMs
 }
 
@@ -94,7 +97,7 @@ function goes(world: World, node: Node): void {
   node.running = false
 }
 
-/** Its guests are stopped while it is still a member, and its LRM says what for. */
+/** Begins a clean shutdown. The guests stop while the node is still a member, and its LRM reports the shutdown mode. */
 function beginStop(world: World, cluster: Cluster, node: Node): void {
   const reboots = node.host.bootAfterShutdown
   if (!node.running) return
@@ -114,7 +117,7 @@ function beginStop(world: World, cluster: Cluster, node: Node): void {
   }
 }
 
-/** What HA keeps goes elsewhere first, where there is anywhere to go. */
+/** Migrates the node's HA services to another node, if one is available. */
 function moveServices(world: World, cluster: Cluster, node: Node): void {
   const target = cluster.nodes.find((other) => other !== node && other.running && other.quorate && !other.stopping)
   if (target === undefined || !node.quorate) return
@@ -124,7 +127,7 @@ function moveServices(world: World, cluster: Cluster, node: Node): void {
   }
 }
 
-/** Then it gives back what it holds, and says goodbye. */
+/** Releases the node's locks and leaves the cluster cleanly. */
 function leave(world: World, cluster: Cluster, node: Node): void {
   if (cluster.ha.master === node.name) {
     say(world, cluster, node, 'pve-ha-crm', 'voluntary release CRM lock')

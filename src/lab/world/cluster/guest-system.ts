@@ -7,7 +7,7 @@ import type { Cluster, Guest, GuestSystem } from './types.ts'
 const BOOT_MS = 20_000
 export const WATCHDOG_TIMEOUT_S = 30
 
-/** Made when it is first needed, and brought up to date with starts and migrations. */
+/** Returns a guest's system state, creating it on first use and updating it after starts and migrations. */
 export function systemOf(guest: Guest): GuestSystem {
   guest.system ??= {
     os: 'debian',
@@ -37,7 +37,7 @@ export function hasDriver(guest: Guest): boolean {
   return module === 'loads' && os !== 'mswindows' && guest.watchdog?.includes('ib700') === false
 }
 
-/** `panicS`: the kernel's own `panic` setting; 0 hangs for ever. */
+/** Hangs a VM. `panicS` is the kernel's `panic` setting in seconds; with 0 the kernel never reboots itself. */
 export function hangGuest(world: World, guest: Guest, panicS = 0): ActResult {
   if (guest.type !== 'qemu' || !guest.running) return refused('not-possible-now', `${guest.id} is not a running VM`)
   const system = systemOf(guest)
@@ -50,7 +50,7 @@ export function hangGuest(world: World, guest: Guest, panicS = 0): ActResult {
   return done(`${guest.id} hangs${isArmed ? `; its watchdog expires in ${WATCHDOG_TIMEOUT_S} s` : ''}`)
 }
 
-/** The process stays, with its pid and uptime. QEMU sends RESET more than once. */
+/** Resets a VM. The QEMU process keeps its PID and uptime, and sends the RESET event more than once. */
 export function resetGuest(world: World, cluster: Cluster, guest: Guest, byWatchdog = false): void {
   const system = systemOf(guest)
   system.frozen = { sinceMs: system.frozen?.sinceMs ?? world.nowMs, upMs: world.nowMs + BOOT_MS }
@@ -77,7 +77,9 @@ export function followGuestSystems(world: World, cluster: Cluster): void {
   }
 }
 
-/** A hung guest ignores `shutdown`. Proxmox records no task for any action. */
+/**
+ * Runs the action of an expired watchdog. A hung guest ignores `shutdown`, and Proxmox records no task for any action.
+ */
 function expire(world: World, cluster: Cluster, guest: Guest): void {
   logEvent(world, cluster, guest, 'WATCHDOG')
   cluster.changed = true

@@ -5,12 +5,12 @@ import { addTask } from './tasks.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, Guest, Node } from './types.ts'
 
-/** After the daemons run, the guests of the node that start with it are started one after the other. */
+/** The delay before a booted node begins to start its onboot guests, one after the other. */
 export const AUTOSTART_MS = 10_000
 const BETWEEN_MS = 5_000
 export const START_MS = 5_000
 
-/** Starts what is to be started: with the node, by HA, or as it was asked for. */
+/** Starts the guests that are due to start because of onboot, HA or a request. */
 export function followGuests(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) autostart(world, cluster, node)
   for (const guest of cluster.guests) {
@@ -21,7 +21,7 @@ export function followGuests(world: World, cluster: Cluster): void {
   }
 }
 
-/** Once a boot, on a quorate node, in the order of `startup`; what HA manages is left to HA. */
+/** Starts the onboot guests in `startup` order, once per boot and only with quorum. HA guests are left to HA. */
 function autostart(world: World, cluster: Cluster, node: Node): void {
   if (!takesGuests(node) || !node.quorate || node.autostarted === node.bootCount) return
   const atMs = Math.max(node.bootedMs, node.quorumSinceMs) + AUTOSTART_MS
@@ -44,7 +44,7 @@ function autostart(world: World, cluster: Cluster, node: Node): void {
 
 const wordOf = ({ type, vmid }: Guest) => `${type === 'lxc' ? 'CT' : 'VM'} ${vmid}`
 
-/** A node that is stopping has stopped its guests, and runs no others. */
+/** Reports whether a node can run guests, which it cannot while it is down or shutting down. */
 export function takesGuests(node: Node | undefined): node is Node {
   return node?.running === true && node.stopping === undefined
 }
@@ -54,7 +54,7 @@ function orderOf(guest: Guest): number {
   return order === undefined ? Number.MAX_SAFE_INTEGER : Number(order)
 }
 
-/** HA that was disarmed with `ignore` has its services managed as if they were not its own. */
+/** Reports whether HA manages a guest. It manages none while it is disarmed with `ignore`. */
 export function managed(cluster: Cluster, guest: Guest): boolean {
   if (cluster.ha.mode === 'ignore') return false
   return cluster.ha.services.some((service) => service.guest === guest.id && service.requested !== 'ignored')
@@ -93,14 +93,14 @@ function runGuest(world: World, cluster: Cluster, guest: Guest): void {
   guest.sinceMs = world.nowMs
 }
 
-/** How a task fails that may not touch a locked guest (`check_lock` in PVE/AbstractConfig.pm). */
+/** Returns the error of a task that fails because the guest is locked (`check_lock` in PVE/AbstractConfig.pm). */
 export function lockedWords({ type, lock }: Guest): string {
   return `${type === 'qemu' ? 'VM' : 'CT'} is locked (${lock})`
 }
 
-/** Why it cannot start there now. */
+/** Returns the reason why the guest cannot start on this node, or undefined if it can. */
 export function startTrouble(world: World, cluster: Cluster, node: Node, guest: Guest): string | undefined {
-  // HA starts with --skiplock; and one that was hibernated starts from where it was.
+  // HA starts guests with --skiplock, and a hibernated guest resumes despite its lock.
   if (guest.lock !== undefined && guest.lock !== 'suspended' && !managed(cluster, guest)) return lockedWords(guest)
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (storage !== undefined && !storageActive(world, storage, node)) return `storage '${storage.name}' is not online`

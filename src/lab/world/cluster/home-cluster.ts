@@ -2,7 +2,7 @@ import { homeLab } from '../home-lab.ts'
 import type { WorldSpec } from '../spec.ts'
 import type { ClusterSpec } from './spec.ts'
 
-/** What runs on the nodes of the first deployment: four nodes and a QDevice, some guests, a storage on the NAS. */
+/** Returns a typical home cluster with four nodes, a QDevice, a few guests and shared storage on the NAS. */
 export function homeCluster(): ClusterSpec {
   return {
     name: 'main',
@@ -36,12 +36,12 @@ export function homeCluster(): ClusterSpec {
   }
 }
 
-/** The first deployment with its Proxmox cluster. */
+/** Returns the home lab with its Proxmox cluster. */
 export function homeLabWithCluster(): WorldSpec {
   return { ...homeLab(), clusters: [homeCluster()] }
 }
 
-/** Behind a UPS whose battery lasts for about half an hour. */
+/** Returns the home lab with its cluster and a UPS whose battery lasts about half an hour. */
 export function homeLabWithUps(): WorldSpec {
   return { ...homeLabWithCluster(), upses: [{ name: 'ups', strips: ['strip'], capacityWattHours: 165 }] }
 }

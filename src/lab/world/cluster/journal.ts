@@ -3,7 +3,9 @@ import type { Boot, Cluster, Node } from './types.ts'
 
 const MAX_LINES = 600
 const MAX_BOOTS = 6
-/** journald writes to the disk at least so often; what is younger is lost with the power. Seen: the last half minute. */
+/**
+ * Journal lines younger than this are lost in a power cut unless they were synced. Half a minute is the observed loss.
+ */
 const UNSYNCED_MS = 30_000
 
 const PIDS: Readonly<Record<string, number>> = {
@@ -20,10 +22,10 @@ const PIDS: Readonly<Record<string, number>> = {
   'pve-ha-lrm': 144,
   pvescheduler: 150,
 }
-/** Of the LRM, as watchdog-mux names its client. */
+/** The PID of the LRM, which watchdog-mux logs to identify its client. */
 export const LRM_PID = 144
 
-/** Adds a line to the journal of a node that runs. Time never goes back within it. */
+/** Appends a line to the journal of a running node. Timestamps never decrease. */
 export function say(world: World, cluster: Cluster, node: Node, who: string, text: string, atMs = world.nowMs): void {
   if (!cluster.keepsJournals) return
   const boot = node.boots.at(-1)
@@ -36,7 +38,7 @@ export function say(world: World, cluster: Cluster, node: Node, who: string, tex
   if (boot.lines.length > MAX_LINES) boot.lines.splice(0, boot.lines.length - MAX_LINES)
 }
 
-/** Everything up to now is on the disk: a clean stop, or a line that asks for it. */
+/** Marks all journal lines so far as written to disk, as a clean shutdown or an explicit sync does. */
 export function sync(world: World, node: Node): void {
   const boot = node.boots.at(-1)
   if (boot !== undefined) boot.syncedMs = world.nowMs
@@ -49,7 +51,7 @@ export function beginBoot(cluster: Cluster, node: Node, startMs: number): void {
   if (node.boots.length > MAX_BOOTS) node.boots.shift()
 }
 
-/** `abrupt`: what was not yet on the disk is lost. */
+/** Ends the current boot. If the end is abrupt, lines that were not yet on disk are lost. */
 export function endBoot(world: World, node: Node, abrupt: boolean): void {
   const boot = node.boots.at(-1)
   if (boot === undefined || boot.endMs !== undefined) return
@@ -63,14 +65,16 @@ export function presentBoot(node: Node): Boot | undefined {
   return node.boots.at(-1)
 }
 
-/** 32 hex digits that are the same in every run. */
+/** Returns a deterministic boot ID of 32 hex digits. */
 export function bootId(name: string, number: number): string {
   let id = ''
   for (let part = 0; part < 4; part += 1) id += hash(`${name}#${number}#${part}`).toString(16).padStart(8, '0')
   return id
 }
 
-/** FNV-1a, 32 bits, stirred at the end: the lab's only source of chance, and it is none. */
+/**
+ * Returns a 32-bit FNV-1a hash with a final mixing step. The lab uses it instead of randomness, to stay deterministic.
+ */
 export function hash(text: string): number {
   let value = 0x811c9dc5
   for (let index = 0; index < text.length; index += 1) {

@@ -5,20 +5,23 @@ import { LEAVE_MS } from './membership.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, LrmState, Node } from './types.ts'
 
-/** Its round, and how long it waits with nothing to do before it gives lock and watchdog back. */
+/** The interval of the LRM's loop, and the idle time after which it releases its lock and its watchdog. */
 export const LRM_ROUND_MS = 5_000
 export const LRM_IDLE_MS = 600_000
-/** The agent lock is free for others so long after it was last renewed. */
+/** The agent lock expires this long after it was last renewed. */
 export const AGENT_LOCK_MS = 120_000
-/** watchdog-mux: a client is late, is given up, and the device resets the machine. Seen with version 5.2. */
+/**
+ * The times after the last feed at which watchdog-mux warns, expires the client and exits, and at which the device
+ * resets the machine. They were observed with version 5.2.
+ */
 export const MUX_WARNS_MS = 50_000
 export const MUX_EXPIRES_MS = 60_000
 export const MUX_EXITS_MS = 61_000
 export const DEVICE_RESETS_MS = 71_000
-/** With watchdog-mux stopped nobody feeds the device any more. */
+/** The device resets the machine this long after watchdog-mux stops feeding it. */
 export const MUX_STOPPED_RESETS_MS = 10_000
 
-/** Follows each node's LRM, and its watchdog to the reset. */
+/** Simulates each node's LRM and its watchdog, including a reset. */
 export function followLrms(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {
     if (node.running) followState(world, cluster, node)
@@ -45,7 +48,7 @@ function followState(world: World, cluster: Cluster, node: Node): void {
 function whileActive(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
   if (!node.quorate) {
-    // The last time that it fed the watchdog was when its link went, not when corosync noticed.
+    // The LRM last fed the watchdog when the link failed, which is before corosync noticed.
     lrm.starvedSinceMs ??= node.quorumSinceMs - LEAVE_MS
     lrm.lockMs = lrm.starvedSinceMs
     const lostMs = node.quorumSinceMs + LRM_ROUND_MS
@@ -67,7 +70,7 @@ function whileActive(world: World, cluster: Cluster, node: Node): void {
   closeWatchdog(world, cluster, node)
 }
 
-/** It gives its lock back and lets go of the watchdog: nothing resets the node now. */
+/** Releases the LRM's lock and closes its watchdog, so that the node can no longer be reset. */
 export function closeWatchdog(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
   if (lrm.state !== 'active' && lrm.state !== 'lost_agent_lock') return
@@ -107,21 +110,21 @@ function become(world: World, cluster: Cluster, node: Node, state: LrmState): vo
   cluster.changed = true
 }
 
-/** What makes an idle LRM take its lock (`active_service_count` in PVE/HA/LRM.pm). */
+/** Reports whether an idle LRM has a reason to acquire its lock (`active_service_count` in PVE/HA/LRM.pm). */
 function hasServices(cluster: Cluster, node: Node): boolean {
   const rests = ['ignored', 'error', 'stopped', 'freeze', 'disabled']
   return cluster.ha.services.some((service) => service.node === node.name && !rests.includes(service.state))
 }
 
-/** What keeps an active one from going idle: anything that the manager has not dropped, whatever its state. */
+/** Reports whether an active LRM has to stay active, which it does for any service that the manager has not dropped. */
 function hasConfigured(cluster: Cluster, node: Node): boolean {
   return cluster.ha.services.some((service) => service.node === node.name && service.state !== 'ignored')
 }
 
-/** The words on the way, each once; the last of them is a reset. */
+/** Advances the countdown of an unfed watchdog. Each step is logged once, and the last step resets the node. */
 function followWatchdog(world: World, cluster: Cluster, node: Node): void {
   const { lrm, host } = node
-  // A dead kernel feeds nothing, and softdog, which lives in it, resets nothing either.
+  // softdog runs inside the kernel, so it cannot reset a machine whose kernel has hung.
   const kernelRuns = host.state === 'up' || host.state === 'wedged' || host.state === 'shutting-down'
   if (lrm.starvedSinceMs === undefined || !kernelRuns) return
   const waits = node.muxStopped
@@ -142,7 +145,7 @@ function logFence(world: World, cluster: Cluster, node: Node, word: number): voi
   const old = cluster.version !== '9.2'
   const client = old ? 'client' : `client (PID ${LRM_PID})`
   const mux = (text: string) => say(world, cluster, node, 'watchdog-mux', text)
-  // Before version 9 there is no warning, and what was said is never on the disk.
+  // Before version 9 there is no warning, and these lines are not synced to disk.
   if (word === 1 && !old) mux(`${client} watchdog is about to expire`)
   if (word === 2) mux(`${client} watchdog expired - disable watchdog updates`)
   if (word === 3) {

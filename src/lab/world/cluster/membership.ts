@@ -3,11 +3,17 @@ import { say } from './journal.ts'
 import { stepAt } from './touch.ts'
 import type { Cluster, Node, Peer } from './types.ts'
 
-/** corosync 3 with the timings of Proxmox: an unresponsive node is gone after about 7 s, one that is back joins after 3 s. */
+/**
+ * With corosync 3 and Proxmox's timings, an unresponsive node is dropped after about 7 s and rejoins 3 s after it is
+ * back.
+ */
 export const LEAVE_MS = 7_000
 export const JOIN_MS = 3_000
 
-/** Whether what `peer` says reaches `node` now. corosync's network is that of the hosts, with links cut one by one. */
+/**
+ * Reports whether messages from `peer` reach `node`. corosync uses the hosts' network, and single links can also be
+ * cut.
+ */
 export function hears(cluster: Cluster, node: Node, peer: Node): boolean {
   if (!node.running || !peer.running || node.host.netCut || peer.host.netCut) return false
   return !cluster.cutLinks.has(`${peer.name}>${node.name}`)
@@ -18,14 +24,14 @@ export function peerOf(node: Node, name: string): Peer {
   return node.peers[name]
 }
 
-/** Who is a member as this node sees it, itself among them while it runs; by their numbers. */
+/** Returns the cluster members from this node's point of view, ordered by node ID. A running node includes itself. */
 export function membersOf(cluster: Cluster, node: Node): readonly Node[] {
   return cluster.nodes.filter((other) => (other === node ? node.running : node.peers[other.name]?.member === true))
 }
 
 /**
- * Lets every node hear and count. With a link cut in one direction only the one that hears nothing drops the other:
- * for some seconds that is what corosync does, and for a guard it is the harder case.
+ * Updates each node's view of the membership. If a link is cut in one direction, only the node that receives nothing
+ * drops its peer. Real corosync does this for a few seconds, and it is the harder case for a guard.
  */
 export function followMembership(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {

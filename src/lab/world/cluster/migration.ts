@@ -6,7 +6,10 @@ import type { Cluster, Guest, Node, Task } from './types.ts'
 
 export const MIGRATION_MS = 20_000
 
-/** What makes a migration fail, whoever asks for it (PVE/QemuMigrate.pm, PVE/LXC/Migrate.pm). */
+/**
+ * Returns the reason why a migration would fail, whether HA or a user started it (PVE/QemuMigrate.pm,
+ * PVE/LXC/Migrate.pm).
+ */
 export function migrationTrouble(world: World, cluster: Cluster, guest: Guest, target: Node): string | undefined {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (!takesGuests(target)) return `Can't connect to destination address using public key`
@@ -36,7 +39,7 @@ function endMigration(task: Task, trouble: string | undefined): void {
   task.status = trouble.startsWith('online migrate failure') ? 'migration problems' : 'migration aborted'
 }
 
-/** A VM keeps running. A container is stopped, and started on the other node. Its replication turns round. */
+/** Moves a guest to its target and reverses its replication. A VM keeps running, whereas a container is restarted. */
 export function arrive(world: World, cluster: Cluster, guest: Guest, target: Node): void {
   for (const job of cluster.replications) {
     if (job.guest === guest.id && job.target === target.name) Object.assign(job, { target: guest.node })
@@ -47,7 +50,10 @@ export function arrive(world: World, cluster: Cluster, guest: Guest, target: Nod
   guest.startsAtMs = world.nowMs + START_MS
 }
 
-/** Ends the migrations that the API has begun for guests outside HA. One whose node dies leaves its lock behind. */
+/**
+ * Completes the migrations of non-HA guests that were started through the API. If the node dies, the guest stays
+ * locked.
+ */
 export function followMigrations(world: World, cluster: Cluster): void {
   for (const guest of cluster.guests) {
     if (guest.migration === undefined) continue

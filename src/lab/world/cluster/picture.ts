@@ -1,10 +1,10 @@
 import type { World } from '../types.ts'
 import type { Cluster, LrmView, Node, NodeState, Picture } from './types.ts'
 
-/** HA's daemons write their time into the cluster file system about so often. */
+/** The approximate interval at which the HA daemons write their timestamps to the cluster file system. */
 const STAMP_MS = 5_000
 
-/** When a node's LRM last said something, as a quorate node reads it. */
+/** Returns the timestamp of a node's LRM as a quorate node would read it. */
 export function lrmStampMs(world: World, node: Node): number {
   return node.running && node.quorate ? latest(world, node.id * 1_100) : node.lrm.stampMs
 }
@@ -18,7 +18,7 @@ function latest(world: World, offsetMs: number): number {
   return world.nowMs - ((world.nowMs + offsetMs) % STAMP_MS)
 }
 
-/** What the cluster file system holds now. */
+/** Returns a snapshot of the cluster file system's current contents. */
 export function takePicture(world: World, cluster: Cluster): Picture {
   const { ha } = cluster
   return {
@@ -32,7 +32,7 @@ export function takePicture(world: World, cluster: Cluster): Picture {
   }
 }
 
-/** What each LRM has written of itself. */
+/** Returns the status that each LRM has last written. */
 export function lrmsOf(world: World, cluster: Cluster): Readonly<Record<string, LrmView>> {
   return Object.fromEntries(
     cluster.nodes.map((node) => {

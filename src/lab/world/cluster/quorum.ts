@@ -4,7 +4,10 @@ import { membersOf } from './membership.ts'
 import { takePicture } from './picture.ts'
 import type { Cluster, Node } from './types.ts'
 
-/** corosync-qdevice(8): `ffsplit` has one vote, `lms` one less than there are nodes. */
+/**
+ * Returns the QDevice's votes: one for `ffsplit`, and one fewer than the number of nodes for `lms`
+ * (corosync-qdevice(8)).
+ */
 export function qdeviceVotes(cluster: Cluster): number {
   if (cluster.qdevice === undefined) return 0
   return cluster.qdevice.algorithm === 'lms' ? Math.max(1, cluster.nodes.length - 1) : 1
@@ -18,7 +21,7 @@ export function neededVotes(cluster: Cluster): number {
   return Math.floor(expectedVotes(cluster) / 2) + 1
 }
 
-/** Votes that this node counts, the QDevice's among them where it gets them. */
+/** Returns the votes that this node counts, including the QDevice's if it votes for this node. */
 export function presentVotes(cluster: Cluster, node: Node): number {
   const votes = membersOf(cluster, node).reduce((sum, member) => sum + member.votes, 0)
   return votes + (getsQdevice(cluster, node) ? qdeviceVotes(cluster) : 0)
@@ -29,7 +32,7 @@ export function reachesQdevice(cluster: Cluster, node: Node): boolean {
   return !node.host.netCut && !cluster.cutLinks.has(`>${node.name}`)
 }
 
-/** It votes with the larger side, in a tie with that of the lowest number: once, for one side. */
+/** The QDevice votes for exactly one partition: the largest, or in a tie the one with the lowest node ID. */
 function getsQdevice(cluster: Cluster, node: Node): boolean {
   if (!reachesQdevice(cluster, node)) return false
   let best: Node | undefined
@@ -41,7 +44,9 @@ function getsQdevice(cluster: Cluster, node: Node): boolean {
   return node === best || (node.peers[best.name]?.member === true && best.peers[node.name]?.member === true)
 }
 
-/** Each node has quorum or not by its own count; without it the cluster file system stands still. */
+/**
+ * Updates each node's quorum from its own vote count. Without quorum, its view of the cluster file system is frozen.
+ */
 export function followQuorum(world: World, cluster: Cluster): void {
   const needed = neededVotes(cluster)
   for (const node of cluster.nodes) {
@@ -84,7 +89,10 @@ function logQuorum(world: World, cluster: Cluster, node: Node): void {
   if (cluster.ha.master === node.name && cluster.ha.services.length > 0) logManagerLost(world, cluster, node)
 }
 
-/** It gives up its watchdog with the lock: of the node nothing is reset by that. Words of pve-ha-manager 5.2. */
+/**
+ * Logs the loss of the manager lock as pve-ha-manager 5.2 does. The manager also closes its watchdog, so this causes no
+ * reset.
+ */
 function logManagerLost(world: World, cluster: Cluster, node: Node): void {
   const crm = (text: string) => say(world, cluster, node, 'pve-ha-crm', text)
   crm("lost lock 'ha_manager_lock - cfs lock update failed - Permission denied")

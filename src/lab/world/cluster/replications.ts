@@ -1,7 +1,9 @@
 import type { World } from '../types.ts'
 import type { Cluster, Replication } from './types.ts'
 
-/** A job is healthy while its source runs with quorum and sees its target. Its runs are worked out from that. */
+/**
+ * Updates the health of each job. A job is healthy while its source is running, has quorum and can reach its target.
+ */
 export function followReplications(world: World, cluster: Cluster): void {
   for (const job of cluster.replications) {
     if (job.disabled === true) continue
@@ -23,7 +25,7 @@ function isHealthy(cluster: Cluster, job: Replication): boolean {
   return !job.failing && source?.running === true && source.quorate && source.peers[job.target]?.member === true
 }
 
-/** When it last ran and last worked, when it runs next, and how often in a row it failed. */
+/** Computes a job's last attempt, last success, next run and number of consecutive failures. */
 export function runsOf(world: World, job: Replication) {
   const { everyMs } = job
   const lastRunMs = world.nowMs - (((world.nowMs % everyMs) + everyMs) % everyMs)

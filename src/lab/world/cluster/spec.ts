@@ -1,62 +1,62 @@
-/** Which release of Proxmox VE the nodes run: the API differs between them. */
+/** The Proxmox VE release that the nodes run. The API differs between releases. */
 export type ProxmoxVersion = '7.4' | '8.4' | '9.1' | '9.2'
 
 export type GuestSpec = {
   readonly vmid: number
-  /** Default `qemu`. */
+  /** The guest type, by default `qemu`. */
   readonly type?: 'qemu' | 'lxc'
   readonly name: string
   readonly node: string
-  /** Default true. */
+  /** Whether the guest is initially running. By default it is, unless it is a template. */
   readonly running?: boolean
   readonly template?: boolean
   readonly tags?: readonly string[]
   readonly onboot?: boolean
-  /** As in its configuration: `order=1,up=30,down=60`. */
+  /** The startup option in Proxmox's format, such as `order=1,up=30,down=60`. */
   readonly startup?: string
   readonly agent?: boolean
   readonly lock?: string
-  /** `model=i6300esb,action=reset`. */
+  /** The watchdog option in Proxmox's format, such as `model=i6300esb,action=reset`. */
   readonly watchdog?: string
   readonly addresses?: readonly string[]
   readonly backups?: readonly BackupSpec[]
-  /** Default 1 and 512 MiB. */
+  /** By default, a guest has one core and 512 MiB of memory. */
   readonly cores?: number
   readonly memoryMiB?: number
-  /** Where its disk lies; default the first storage. */
+  /** The storage that holds the guest's disk, by default the first one. */
   readonly storage?: string
-  /** A PCI device of a VM, a bind mount of a container: it cannot be migrated. */
+  /** Whether the guest has a PCI device (VM) or a bind mount (container), which prevents migration. */
   readonly passthrough?: boolean
-  /** The only nodes on which HA runs it: a strict rule, or before 9 a restricted group. */
+  /** The only nodes on which HA may run the guest. This is a strict rule, or a restricted group before version 9. */
   readonly haNodes?: readonly string[]
-  /** What HA is asked for; missing: not managed by HA. */
+  /** The requested HA state, or undefined if HA does not manage the guest. */
   readonly ha?: 'started' | 'stopped' | 'ignored' | 'disabled'
 }
 
-/** On a Proxmox Backup Server; `ageMs` at the start of the lab. */
+/** A backup on a Proxmox Backup Server. `ageMs` is its age when the lab starts. */
 export type BackupSpec = { readonly storage: string; readonly ageMs: number; readonly verification?: 'ok' | 'failed' }
 
 export type StorageSpec = {
   readonly name: string
-  /** `dir`, `nfs`, `zfspool`; default `dir`. */
+  /** The storage type, such as `nfs` or `zfspool`. The default is `dir`. */
   readonly type?: string
   readonly content?: string
-  /** Default false: each node has its own. */
+  /** Whether the nodes share the storage. By default, each node has its own. */
   readonly shared?: boolean
-  /** The lab's host that serves it: without that host it is not active. */
+  /** The lab host that serves the storage. The storage is inactive while that host is down. */
   readonly servedBy?: string
   readonly totalBytes?: number
   readonly usedBytes?: number
-  /** Somebody switched it off: no node uses it. */
+  /** Whether the storage is disabled on all nodes. */
   readonly disabled?: boolean
 }
 
 export type ReplicationSpec = {
-  /** `100-0`. */
+  /** The job ID, such as `100-0`. */
   readonly id: string
   readonly target: string
   readonly everyMs?: number
-  /** Somebody switched it off: what is known of its runs stays as it was. */
+  /** Whether the job is disabled. A disabled job keeps the status of its last run. */
   readonly disabled?: boolean
 }
 
@@ -64,7 +64,7 @@ export type BackupJobSpec = {
   readonly id: string
   readonly schedule: string
   readonly storage: string
-  /** Missing: all guests. */
+  /** The guests to back up, or undefined for all guests. */
   readonly vmids?: readonly number[]
   readonly enabled?: boolean
 }
@@ -73,50 +73,54 @@ export type QDeviceSpec = { readonly algorithm: 'ffsplit' | 'lms'; readonly host
 
 export type NodeSpec = {
   readonly host: string
-  /** Default 1. */
+  /** The node's quorum votes, by default 1. */
   readonly votes?: number
-  /** In the network of its cluster, default `10.99.0.N`; on real sockets that of its host. */
+  /**
+   * The node's address in the cluster network, by default `10.99.0.N`. A lab on real sockets uses the host's address.
+   */
   readonly address?: string
   readonly cpus?: number
   readonly memoryBytes?: number
-  /** Packages that wait to be updated. */
-  /** For Wake-on-LAN, as `pvenode config set --wakeonlan` sets it. Without it Proxmox wakes the node never. */
+  /** The MAC address for Wake-on-LAN (`pvenode config set --wakeonlan`). Proxmox cannot wake a node without it. */
   readonly wakeAddress?: string
   readonly updates?: readonly { readonly package: string; readonly from: string; readonly to: string }[]
   readonly runningKernel?: string
   readonly newestKernel?: string
-  /** Until its certificate expires; default 600 days. */
+  /** The remaining validity of the node's certificate, by default 600 days. */
   readonly certificateLeftMs?: number
-  /** How far its clock is off. */
+  /** The offset of the node's clock from the true time. */
   readonly clockSkewMs?: number
 }
 
-/** A Proxmox cluster of the lab: some of its hosts, and what runs on them. */
+/** Describes a Proxmox cluster in the lab: the hosts that form it, and what runs on them. */
 export type ClusterSpec = {
-  /** As its hosts carry it. */
+  /** The name that the hosts use in their `cluster` field. */
   readonly name: string
-  /** As corosync calls it; default `lab`. */
+  /** The cluster name in corosync, by default `lab`. */
   readonly ownName?: string
-  /** Its only node is in no cluster at all: the API shows none. */
+  /** Whether this is a single node outside any cluster, for which the API reports no cluster. */
   readonly standalone?: boolean
-  /** Default `9.2`. */
+  /** The Proxmox VE release, by default `9.2`. */
   readonly version?: ProxmoxVersion
-  /** Its pve-ha-manager is 5.1.3 or later: HA can be disarmed, and says whether it is. Default: with 9.2. */
+  /**
+   * Whether HA can be disarmed and reports that state, which needs pve-ha-manager 5.1.3. By default this is true for
+   * 9.2.
+   */
   readonly disarmsHa?: boolean
-  /** Default: every host of the cluster, one vote each. */
+  /** The nodes. By default, every host of the cluster is a node with one vote. */
   readonly nodes?: readonly NodeSpec[]
   readonly qdevice?: QDeviceSpec
-  /** What HA does with the services of a node that is stopped; default `conditional`. */
+  /** How HA treats the services of a node that shuts down. The default is `conditional`. */
   readonly shutdownPolicy?: 'conditional' | 'migrate'
   readonly guests?: readonly GuestSpec[]
-  /** Its nodes carry a Ceph cluster, too. Default false. */
+  /** Whether the nodes also run Ceph. The default is false. */
   readonly ceph?: boolean
-  /** Default one `local` on each node. */
+  /** The storages. By default, each node has one named `local`. */
   readonly storages?: readonly StorageSpec[]
   readonly replications?: readonly ReplicationSpec[]
   readonly backupJobs?: readonly BackupJobSpec[]
-  /** How long the nodes have been up at the beginning; default 40 days. */
+  /** The initial uptime of the nodes, by default 40 days. */
   readonly upForMs?: number
-  /** Default true; the simulation of many nights does without. */
+  /** Whether the nodes keep journals. The default is true, but long simulations turn this off. */
   readonly journals?: boolean
 }

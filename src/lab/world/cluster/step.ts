@@ -11,12 +11,12 @@ import { followReplications } from './replications.ts'
 import { followTasks } from './tasks.ts'
 import type { Cluster } from './types.ts'
 
-/** One thing leads to another; far more rounds than any chain of them takes. */
+/** One change can trigger another, so a step takes several rounds. No real chain comes close to this limit. */
 const MAX_ROUNDS = 40
 
 /**
- * Lets everything in the cluster happen that is due now, and queues its next step. Between two steps nothing in it
- * changes: what goes on all the time (stamps, load, uptime) is worked out by whoever looks.
+ * Runs all cluster events that are due, and schedules the next step. Nothing changes between steps; continuous values
+ * such as timestamps, load and uptime are computed when they are read.
  */
 export function stepCluster(world: World, cluster: Cluster): void {
   cluster.nextMs = undefined

@@ -1,7 +1,10 @@
 import type { World } from '../types.ts'
 import type { Cluster, Node, Storage } from './types.ts'
 
-/** Whether this node can use it now. What a host of the lab serves goes and comes with that host. */
+/**
+ * Reports whether a node can use the storage now. Storage that a lab host serves is active only while that host is
+ * reachable.
+ */
 export function storageActive(world: World, storage: Storage, node: Node): boolean {
   if (!node.running || storage.disabled || storage.unmountedOn?.[node.name] !== undefined) return false
   if (storage.servedBy === undefined) return true
@@ -9,10 +12,10 @@ export function storageActive(world: World, storage: Storage, node: Node): boole
   return server?.state === 'up' && !server.netCut && !node.host.netCut
 }
 
-/** pmxcfs keeps what pvestatd last reported of an active storage for so long, whether or not its node reboots. */
+/** pmxcfs keeps pvestatd's last report of an active storage for this long, even if its node reboots. */
 const READING_KEPT_MS = 300_000
 
-/** Whether `/cluster/resources` still lists it as available although it is no longer mounted. */
+/** Reports whether `/cluster/resources` still lists the storage as available although it is no longer mounted. */
 export function isStaleAvailable(world: World, storage: Storage, node: Node): boolean {
   const sinceMs = storage.unmountedOn?.[node.name]
   return sinceMs !== undefined && world.nowMs - sinceMs < READING_KEPT_MS
@@ -22,7 +25,7 @@ export function usedBytes(storage: Storage): number {
   return storage.full ? Math.floor(storage.totalBytes * 0.97) : storage.usedBytes
 }
 
-/** Every storage as it is on one node, in the order of the configuration. */
+/** Returns the state of every storage on one node, in configuration order. */
 export function storagesOf(world: World, cluster: Cluster, node: Node) {
   return cluster.storages.map((storage) => {
     return { storage, active: storageActive(world, storage, node), usedBytes: usedBytes(storage) }

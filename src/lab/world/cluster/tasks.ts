@@ -10,7 +10,7 @@ export type TaskRequest = {
   readonly id: string
   readonly user?: string
   readonly forMs: number
-  /** Default `OK`. */
+  /** The task's exit status, by default `OK`. */
   readonly endsAs?: string
   readonly lines?: readonly string[]
 }
@@ -38,7 +38,7 @@ export function addTask(world: World, cluster: Cluster, request: TaskRequest): T
   return task
 }
 
-/** Ends what is over, and what died with its node. */
+/** Ends the tasks that have finished or whose node has gone down. */
 export function followTasks(world: World, cluster: Cluster): void {
   for (const task of cluster.tasks) {
     if (task.endMs !== undefined) continue
@@ -59,7 +59,7 @@ function end(world: World, cluster: Cluster, task: Task, status: string): void {
   }
 }
 
-/** What a backup of these guests writes (PVE/VZDump.pm). */
+/** Returns the log lines of a backup of these guests (PVE/VZDump.pm). */
 export function backupLines(guests: readonly Guest[], fails: boolean): readonly string[] {
   return guests.flatMap(({ vmid, type }) => [
     `INFO: Starting Backup of VM ${vmid} (${type})`,

@@ -1,39 +1,39 @@
 import type { Host, HostState } from '../machines.ts'
 import type { BackupJobSpec, BackupSpec, ProxmoxVersion, ReplicationSpec } from './spec.ts'
 
-/** What a node knows of another one by its own ears. */
+/** One node's view of another node. */
 export type Peer = {
-  /** Whether its messages arrive now. */
+  /** Whether the peer's messages currently arrive. */
   heard: boolean
   heardSinceMs: number
-  /** Whether it counts it as a member: some seconds behind what it hears. */
+  /** Whether the peer counts as a member. This lags a few seconds behind the arrival of its messages. */
   member: boolean
-  /** When it last counted it as a member, and what then ran on it: what it goes on reporting. */
+  /** When the peer was dropped, and the guests that it ran at that time, which the node keeps reporting. */
   lostMs: number
   ranWhenLost: readonly string[]
 }
 
 export type LrmState = 'wait_for_agent_lock' | 'active' | 'lost_agent_lock' | 'maintenance'
-/** What an LRM says that it is there for. */
+/** The operating mode that an LRM reports. */
 export type LrmMode = 'active' | 'restart' | 'shutdown' | 'maintenance'
 export type Lrm = {
   state: LrmState
-  /** As it was written last: that stands until it runs again. */
+  /** The mode that the LRM last wrote, which remains visible while it is not running. */
   mode: LrmMode
   sinceMs: number
-  /** Since when it could be active and is not, or has nothing to do and still is. */
+  /** When the LRM began waiting to become active, or waiting to become idle. */
   waitsSinceMs: number | undefined
-  /** Its last word in the cluster file system; it goes on while it runs and has quorum. */
+  /** The LRM's last timestamp in the cluster file system. It keeps advancing while the LRM runs with quorum. */
   stampMs: number
-  /** The agent lock was last renewed then; free 120 s later. */
+  /** When the agent lock was last renewed. The lock expires 120 s later. */
   lockMs: number
-  /** Since when watchdog-mux has not heard from it although it is its client. */
+  /** When the LRM stopped feeding watchdog-mux while still being its client. */
   starvedSinceMs: number | undefined
-  /** Which of the words on the way to the reset were already said. */
+  /** The number of steps of the reset countdown that have already happened. */
   fenceWords: number
 }
 
-/** `serial` counts the lines of a node over all its boots. */
+/** A journal line. `serial` numbers a node's lines across all of its boots. */
 export type JournalEntry = {
   readonly serial: number
   readonly atMs: number
@@ -46,14 +46,14 @@ export type Boot = {
   readonly startMs: number
   endMs: number | undefined
   readonly lines: JournalEntry[]
-  /** Lines up to here are on the disk whatever happens. */
+  /** Lines up to this time are on disk and survive a crash. */
   syncedMs: number
 }
 
-/** How the present or last boot of a node came to its end. */
+/** How a node's most recent boot ended. */
 export type BootEnd = 'clean-reboot' | 'clean-shutdown' | 'abrupt'
 
-/** What the cluster file system held when a node lost quorum: it goes on reporting this. */
+/** A snapshot of the cluster file system from when a node lost quorum. The node keeps reporting this state. */
 export type Picture = {
   readonly atMs: number
   readonly guestNodes: Readonly<Record<string, string>>
@@ -66,25 +66,25 @@ export type Picture = {
 export type LrmView = { readonly state: LrmState; readonly mode: LrmMode; readonly stampMs: number }
 
 export type Node = {
-  /** Its qmeventd runs with `-v`, as the node package makes it. */
+  /** Whether qmeventd runs with `-v`, as the node package configures it. */
   logsQemuEvents?: boolean
   readonly name: string
   readonly id: number
   readonly votes: number
-  /** In the cluster's network. */
+  /** The node's address in the cluster network. */
   address: string
   readonly cpus: number
   readonly memoryBytes: number
   readonly host: Host
-  /** corosync and the daemons of Proxmox run. */
+  /** Whether corosync and the Proxmox daemons are running. */
   running: boolean
-  /** What was last seen of the host. */
+  /** The host's state and epoch as of the last cluster step. */
   hostState: HostState
   hostEpoch: number
   bootedMs: number
-  /** It is being stopped cleanly: it stops its guests, and is still a member. */
+  /** Set during a clean shutdown, while the node is stopping its guests and is still a member. */
   stopping: 'restart' | 'shutdown' | undefined
-  /** It said goodbye before it went. */
+  /** Whether the node sent a leave message before it went down. */
   leftCleanly: boolean
   lastEnd: BootEnd
   readonly peers: Record<string, Peer>
@@ -95,10 +95,10 @@ export type Node = {
   readonly boots: Boot[]
   bootCount: number
   lineCount: number
-  /** The boot whose guests were started with it. */
+  /** The number of the last boot for which the onboot guests were started. */
   autostarted: number
   maintenance: boolean
-  /** Until then its LRM still reports a maintenance that was withdrawn. */
+  /** Until this time, the LRM still reports maintenance mode although it has been turned off. */
   leavesMaintenanceMs?: number
   clockSkewMs: number
   wakeAddress?: string
@@ -108,14 +108,14 @@ export type Node = {
   readonly certificateUntilMs: number
   /** How often its own watchdog has reset it. */
   selfFences?: number
-  /** watchdog-mux was stopped: nobody feeds the device. */
+  /** Whether watchdog-mux has been stopped, so that the watchdog device is no longer fed. */
   muxStopped: boolean
-  /** Its corosync-qdevice was stopped. */
+  /** Whether the node's corosync-qdevice has been stopped. */
   qdeviceStopped: boolean
 }
 
 export type Guest = {
-  /** `qemu/100`. */
+  /** The resource ID, such as `qemu/100`. */
   readonly id: string
   readonly vmid: number
   readonly type: 'qemu' | 'lxc'
@@ -123,9 +123,9 @@ export type Guest = {
   node: string
   running: boolean
   sinceMs: number
-  /** Its process starts to run then. */
+  /** When a pending start of the guest completes. */
   startsAtMs: number | undefined
-  /** The node itself starts it, since it booted. */
+  /** Whether the pending start was triggered by the node's boot. */
   startsWithNode: boolean
   readonly createdMs: number
   readonly template: boolean
@@ -135,7 +135,7 @@ export type Guest = {
   readonly agent: boolean
   lock: string | undefined
   watchdog: string | undefined
-  /** Read it through `systemOf`. */
+  /** The state inside the guest. Access it through `systemOf`, which keeps it up to date. */
   system?: GuestSystem
   readonly addresses: readonly string[]
   snapshots: { readonly name: string; readonly description: string; readonly atMs: number }[]
@@ -160,7 +160,7 @@ export type ServiceState =
   | 'disabled'
   | 'migrate'
 export type ServiceView = {
-  /** `vm:100`, `ct:101`. */
+  /** The HA service ID, such as `vm:100` or `ct:101`. */
   readonly sid: string
   readonly guest: string
   readonly requested: 'started' | 'stopped' | 'ignored' | 'disabled'
@@ -170,9 +170,9 @@ export type ServiceView = {
 export type Service = { -readonly [K in keyof ServiceView]: ServiceView[K] } & {
   sinceMs: number
   target: string | undefined
-  /** A migration in the manager's queue of commands. */
+  /** The target node of a migration that is in the manager's command queue. */
   askedTo?: string
-  /** The node that it left for maintenance, and returns to. */
+  /** The node that the service left for maintenance, and to which it will return. */
   maintenanceNode?: string
 }
 
@@ -180,10 +180,10 @@ export type NodeState = 'online' | 'unknown' | 'fence' | 'maintenance'
 export type Ha = {
   readonly services: Service[]
   master: string | undefined
-  /** The manager lock was last renewed then, where the master is not healthy any more. */
+  /** When the manager lock was last renewed. This is meaningful only while the master is unhealthy. */
   masterStampMs: number
   masterHealthy: boolean
-  /** It was given back, so that nobody waits for it. */
+  /** Whether the master released its lock, so that the next master need not wait for it to expire. */
   masterReleased: boolean
   readonly nodeStates: Record<string, NodeState>
   readonly unknownSinceMs: Record<string, number>
@@ -193,7 +193,7 @@ export type Ha = {
 }
 
 export type Storage = {
-  /** The nodes on which it is not mounted, each with the time since when. */
+  /** The nodes on which the storage is not mounted, with the time at which each lost it. */
   unmountedOn?: Record<string, number>
   readonly name: string
   readonly type: string
@@ -215,14 +215,14 @@ export type Task = {
   readonly serial: number
   endMs: number | undefined
   status: string | undefined
-  /** When it ends by itself, and with what. */
+  /** The scheduled end time and exit status of the task. */
   readonly endsAtMs: number
   readonly endsAs: string
-  /** Its log, but for the last line. */
+  /** The task's log, without the final status line. */
   readonly lines: string[]
 }
 
-/** A job of replication. When it ran is worked out from how long it has been healthy. */
+/** A replication job. Its runs are computed from how long it has been healthy. */
 export type Replication = ReplicationSpec & {
   readonly guest: string
   readonly everyMs: number
@@ -244,51 +244,51 @@ export type Cluster = {
   readonly qdevice: QDevice | undefined
   readonly shutdownPolicy: 'conditional' | 'migrate'
   readonly guests: Guest[]
-  /** Flags that are set for all of its OSDs, such as `noout`; undefined without Ceph. */
+  /** The cluster-wide OSD flags, such as `noout`, or undefined if there is no Ceph. */
   readonly cephFlags: Set<string> | undefined
   readonly storages: Storage[]
   readonly replications: Replication[]
   readonly backupJobs: readonly BackupJobSpec[]
   readonly tasks: Task[]
   taskCount: number
-  /** `a>b`: what a says does not reach b. */
+  /** The links that are cut. `a>b` means that messages from a do not reach b. */
   readonly cutLinks: Set<string>
   readonly ha: Ha
   backupsFail: boolean
   readonly keepsJournals: boolean
-  /** The next step is queued for then. */
+  /** The time of the next scheduled step. */
   nextMs: number | undefined
-  /** The step that runs now changed something: everything is looked at once more. */
+  /** Set when the current round changes something, so that another round runs. */
   changed: boolean
-  /** Of the ring that corosync formed last. */
+  /** The sequence number of the ring that corosync formed last. */
   ring: number
 }
 
-/** What is installed in a VM. */
+/** The software that is installed in a VM. */
 export type GuestSoftware = {
-  /** As the agent reports it: `debian`, `ubuntu`, `almalinux`, `mswindows`. */
+  /** The OS ID that the agent reports, such as `debian`, `ubuntu`, `almalinux` or `mswindows`. */
   os: string
   module: 'loads' | 'blacklisted' | 'missing'
   feeder: 'systemd' | 'watchdog' | undefined
-  /** `restricted`: it refuses to read files and to run commands. */
+  /** The state of the guest agent. A `restricted` agent refuses to read files and to run commands. */
   agent: 'running' | 'restricted' | 'stopped'
 }
 
-/** A VM's QEMU process and the kernel in it. */
+/** The state of a VM's QEMU process and of the kernel inside it. */
 export type GuestSystem = GuestSoftware & {
-  /** The start and the node that the process belongs to. */
+  /** When and on which node the current QEMU process was started. */
   startedMs: number
   node: string
   processes: number
   boots: number
   bootedMs: number
   bootedByWatchdog: boolean
-  /** From a hang until the next boot has finished, nothing in it moves. */
+  /** Set from a hang until the next boot has finished. The guest makes no progress during that time. */
   frozen?: { readonly sinceMs: number; expiresMs?: number; rebootsMs?: number; upMs?: number }
-  /** QEMU's run state, where it is not `running`. `blocked`: its monitor does not answer. */
+  /** QEMU's run state if it is not `running`. `blocked` means that its monitor does not respond. */
   halted?: 'watchdog' | 'paused' | 'io-error' | 'blocked'
-  /** The `watchdog` setting from the next start on. */
+  /** The `watchdog` option that takes effect at the next start. */
   pending?: { readonly watchdog: string | undefined }
-  /** Output of the commands that the agent has started, by pid, until it is fetched. */
+  /** The output of the commands that the agent has run, keyed by PID. It is kept until it is fetched. */
   readonly commands: Record<string, { readonly exitcode: number; readonly text: string }>
 }

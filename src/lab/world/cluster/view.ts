@@ -4,15 +4,15 @@ import { lrmsOf, masterStampMs } from './picture.ts'
 import { neededVotes, presentVotes } from './quorum.ts'
 import type { Cluster, Guest, LrmView, Node, NodeState, ServiceView } from './types.ts'
 
-/** pmxcfs drops what a node said of its guests when that is older. */
+/** pmxcfs drops a node's report of its guests once the report is older than this. */
 export const STATUS_KEPT_MS = 300_000
 
 export type GuestView = {
   readonly guest: Guest
-  /** Where this node believes it to be. */
+  /** The node on which the viewer believes the guest to be. */
   readonly node: string
   readonly status: 'running' | 'stopped' | 'unknown'
-  /** What it says of it was last heard then; now, where it still hears it. */
+  /** When the status was last received. This is the current time if the guest's node is still reachable. */
   readonly asOfMs: number
 }
 export type HaView = {
@@ -23,7 +23,7 @@ export type HaView = {
   readonly lrms: Readonly<Record<string, LrmView>>
 }
 
-/** The cluster as one running node sees it. Without quorum much of it is old, and nothing in it says so. */
+/** The cluster as one running node sees it. Without quorum, much of this is stale but is not marked as such. */
 export type NodeView = {
   readonly members: readonly string[]
   readonly quorate: boolean
@@ -48,7 +48,7 @@ export function guestSeenBy(world: World, viewer: Node, guest: Guest): GuestView
   const node = viewer.picture?.guestNodes[guest.id] ?? guest.node
   const peer = node === viewer.name ? undefined : viewer.peers[node]
   if (node === viewer.name || peer?.member === true) {
-    // What it ran may have moved away while it could not be reached.
+    // The guest may have moved to another node while the viewer was isolated.
     const runs = guest.running && guest.node === node
     return { guest, node, status: runs ? 'running' : 'stopped', asOfMs: world.nowMs }
   }
@@ -67,7 +67,7 @@ export function findCluster(world: World, name?: string): Cluster | undefined {
   return name === undefined ? world.clusters[0] : world.clusters.find((cluster) => cluster.name === name)
 }
 
-/** The node that a host of the lab is, with its cluster. */
+/** Returns the node that runs on a lab host, together with its cluster. */
 export function findNode(world: World, host: string): { readonly cluster: Cluster; readonly node: Node } | undefined {
   for (const cluster of world.clusters) {
     const node = cluster.nodes.find(({ name }) => name === host)
@@ -76,7 +76,7 @@ export function findNode(world: World, host: string): { readonly cluster: Cluste
   return undefined
 }
 
-/** By its number, `qemu/100`, or its name. */
+/** Finds a guest by its VMID, by its name, or by an ID such as `qemu/100`. */
 export function findGuest(
   world: World,
   guest: string,

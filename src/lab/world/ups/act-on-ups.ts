@@ -41,7 +41,7 @@ export function actOnUps(world: World, ups: Ups, action: UpsAction): ActResult {
 }
 
 function turnInput(world: World, ups: Ups, on: boolean): ActResult {
-  // What was charged or drawn until now counts by what was.
+  // Update the battery charge first, because the time until now counts under the old conditions.
   settle(world, ups)
   ups.inputOn = on
   if (hasMains(world, ups)) ups.output = true
@@ -84,7 +84,7 @@ function command(world: World, ups: Ups, name: UpsCommand): ActResult {
   }
 }
 
-/** Cut on order: what is in the battery stays there. */
+/** Turns the output off on command. The battery keeps its charge. */
 function emptyLoad(world: World, ups: Ups): void {
   settle(world, ups)
   const kept = ups.chargeWattMs

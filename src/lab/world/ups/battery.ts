@@ -2,19 +2,22 @@ import type { Host, Strip, Ups } from '../machines.ts'
 import { enqueue } from '../queue.ts'
 import type { World } from '../types.ts'
 
-/** Whether it is fed from mains now. */
+/** Reports whether the UPS currently has mains power. */
 export function hasMains(world: World, ups: Ups): boolean {
   return world.mainsOn && ups.inputOn
 }
 
-/** What is in the battery now. It drains with what hangs behind it, and charges while there is mains. */
+/**
+ * Returns the current battery charge. The battery charges while there is mains power, and otherwise drains with the
+ * load.
+ */
 export function chargeOf(world: World, ups: Ups): number {
   const passedMs = world.nowMs - ups.meteredAtMs
   if (hasMains(world, ups)) return Math.min(ups.capacityWattMs, ups.chargeWattMs + ups.chargingWatts * passedMs)
   return ups.output ? Math.max(0, ups.chargeWattMs - ups.loadWatts * passedMs) : ups.chargeWattMs
 }
 
-/** Brings the charge up to date; call it before anything that it depends on changes. */
+/** Updates the stored charge. Call this before changing anything that affects the rate of charge or discharge. */
 export function settle(world: World, ups: Ups): void {
   ups.chargeWattMs = chargeOf(world, ups)
   ups.meteredAtMs = world.nowMs
@@ -24,12 +27,12 @@ export function upsOfStrip(world: World, strip: Strip): Ups | undefined {
   return world.upses.find(({ strips }) => strips.includes(strip))
 }
 
-/** Of a host that hangs behind it directly. */
+/** Returns the UPS that the host is plugged into directly, if there is one. */
 export function upsOfHost(world: World, { name }: Host): Ups | undefined {
   return world.upses.find(({ hosts }) => hosts.includes(name))
 }
 
-/** Something behind it draws more or less. `wattsOf` is handed in, since the meter calls this. */
+/** Recomputes the load of a UPS. `wattsOf` is a parameter to avoid a circular import with the meter. */
 export function loadUps(world: World, ups: Ups | undefined, wattsOf: (host: Host) => number): void {
   if (ups === undefined) return
   const byStrips = ups.strips.flatMap(({ outlets }) => outlets).reduce((sum, { watts }) => sum + watts, 0)
@@ -41,7 +44,7 @@ export function loadUps(world: World, ups: Ups | undefined, wattsOf: (host: Host
   reckonEnd(world, ups)
 }
 
-/** When the battery will be empty, if nothing changes. */
+/** Schedules the event for when the battery will be empty at the current load. */
 export function reckonEnd(world: World, ups: Ups): void {
   ups.epoch += 1
   if (hasMains(world, ups) || !ups.output) return

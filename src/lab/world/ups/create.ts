@@ -2,7 +2,7 @@ import type { Ups } from '../machines.ts'
 import type { UpsSpec } from '../spec.ts'
 import type { World } from '../types.ts'
 
-/** Where the spec of a UPS does not say when its battery is low. */
+/** The default charge at or below which a UPS reports a low battery. */
 export const LOW_PERCENT = 20
 const WATT_HOUR = 3_600_000
 

@@ -2,7 +2,7 @@ import type { Ups } from '../machines.ts'
 import type { World } from '../types.ts'
 import { chargeOf, hasMains } from './battery.ts'
 
-/** Below this a battery is low, whatever its charge. */
+/** A battery with this much runtime or less is reported as low, regardless of its charge. */
 export const LOW_RUNTIME_MS = 120_000
 const TEST_MS = 10_000
 
@@ -15,12 +15,12 @@ export type UpsView = {
   readonly runtimeMs: number
   readonly loadWatts: number
   readonly loadPercent: number
-  /** As NUT spells it. */
+  /** The NUT status flags, such as `OL` and `LB`. */
   readonly status: readonly string[]
   readonly testing: boolean
 }
 
-/** What the UPS reports about itself. */
+/** Returns the status that the UPS reports. */
 export function readUps(world: World, ups: Ups): UpsView {
   const charge = chargeOf(world, ups)
   const chargePercent = (charge / ups.capacityWattMs) * 100

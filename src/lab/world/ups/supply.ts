@@ -4,12 +4,12 @@ import { resetRelays, restartStrip } from '../strips.ts'
 import type { World } from '../types.ts'
 import { settle } from './battery.ts'
 
-/** Whether a strip has power: from its UPS, or from mains where it has none. */
+/** Reports whether a strip has power from its UPS, or from the mains if it has no UPS. */
 function isSupplied(world: World, strip: Strip): boolean {
   return world.upses.find(({ strips }) => strips.includes(strip))?.output ?? world.mainsOn
 }
 
-/** Strips and hosts lose or regain their power as their UPS, or mains, has it now. */
+/** Updates the power of all strips and hosts after a change to the mains or to a UPS. */
 export function followSupply(world: World, by: Cause): void {
   for (const strip of world.strips) {
     const powered = isSupplied(world, strip)
@@ -22,7 +22,7 @@ export function followSupply(world: World, by: Cause): void {
   for (const host of world.hosts) followPower(world, host, by)
 }
 
-/** Everything behind it is without power, until mains is back. */
+/** Empties the battery, which cuts power to the whole load until mains power returns. */
 export function emptyBattery(world: World, ups: Ups): void {
   settle(world, ups)
   ups.chargeWattMs = 0

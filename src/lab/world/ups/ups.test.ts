@@ -19,9 +19,9 @@ const ups = (world: World) => readUps(world, world.upses[0] as World['upses'][nu
 const state = (world: World, name = 'pve1') => findHost(world, name)?.state
 const begin = () => createWorld(homeLabWithUps())
 
-test('on mains it is full, and carries what hangs behind it', () => {
+test('on mains power, a UPS is fully charged and supplies its load', () => {
   const world = begin()
-  // Five hosts that idle, and itself.
+  // The load is five idle hosts and the UPS itself.
   expect(ups(world)).toMatchObject({
     onBattery: false,
     output: true,
@@ -32,7 +32,7 @@ test('on mains it is full, and carries what hangs behind it', () => {
   expect(ups(world).runtimeMs).toBe(30 * MINUTE)
 })
 
-test('without mains its battery drains with the load, and hosts and strip run on', () => {
+test('without mains power, the battery drains with the load while the hosts and the strip keep running', () => {
   const world = begin()
   does(world, { kind: 'mains-off' })
   advanceTo(world, 15 * MINUTE)
@@ -42,7 +42,7 @@ test('without mains its battery drains with the load, and hosts and strip run on
   expect(lookAtGateway(world).says).toBe('life')
 })
 
-test('less load makes it last longer', () => {
+test('a lower load makes the battery last longer', () => {
   const world = begin()
   does(world, { kind: 'mains-off' })
   for (const host of ['pve2', 'pve3', 'pve4']) does(world, { kind: 'shutdown', host })
@@ -51,7 +51,7 @@ test('less load makes it last longer', () => {
   expect(ups(world).runtimeMs).toBeGreaterThan(50 * MINUTE)
 })
 
-test('it says that it is low, and then everything loses its power', () => {
+test('a draining UPS reports a low battery, and then its whole load loses power', () => {
   const world = begin()
   does(world, { kind: 'mains-off' })
   advanceTo(world, 25 * MINUTE)
@@ -63,7 +63,7 @@ test('it says that it is low, and then everything loses its power', () => {
   expect(lookAtGateway(world).says).toBe('silence')
 })
 
-test('mains brings back what had lost its power, and charges the battery', () => {
+test('returning mains power restarts the hosts that lost power and charges the battery', () => {
   const world = begin()
   does(world, { kind: 'mains-off' })
   advanceTo(world, 40 * MINUTE)
@@ -76,7 +76,7 @@ test('mains brings back what had lost its power, and charges the battery', () =>
   expect(ups(world)).toMatchObject({ chargePercent: 100, status: ['OL'] })
 })
 
-test('what was shut down while the battery lasted stays down when mains is back', () => {
+test('a host that was shut down on battery stays off when mains power returns', () => {
   const world = begin()
   does(world, { kind: 'mains-off' })
   does(world, { kind: 'shutdown', host: 'pve1' })
@@ -86,7 +86,7 @@ test('what was shut down while the battery lasted stays down when mains is back'
   expect(state(world)).toBe('standby')
 })
 
-test('an outlet that is turned off while on battery saves its share, and an old end is void', () => {
+test('turning an outlet off on battery reduces the load and postpones the end of the battery', () => {
   const world = begin()
   does(world, { kind: 'mains-off' })
   const outlet = findStrip(world, 'strip')?.outlets[5]
@@ -97,7 +97,7 @@ test('an outlet that is turned off while on battery saves its share, and an old 
   expect(ups(world).loadWatts).toBe(270)
 })
 
-test('its charge can be set, and it is empty when that is gone', () => {
+test('the battery charge can be set, and the UPS turns off when it is used up', () => {
   const world = begin()
   does(world, { kind: 'mains-off' })
   does(world, { kind: 'set-battery', ups: 'ups', percent: 10 })
@@ -118,7 +118,7 @@ test('a forced shutdown lasts until upsd is restarted', () => {
   expect(ups(world).status).not.toContain('FSD')
 })
 
-test('a load that is cut on order keeps the battery, and comes back with mains alone', () => {
+test('load.off preserves the battery charge, and the load comes back only with mains power', () => {
   const world = begin()
   does(world, { kind: 'mains-off' })
   does(world, { kind: 'ups-command', ups: 'ups', command: 'load.off' })
@@ -141,7 +141,7 @@ const withTwo = () =>
 const named = (world: World, name: string) =>
   readUps(world, world.upses.find((one) => one.name === name) as World['upses'][number])
 
-test('hosts may hang behind it directly, and those on the wall go first', () => {
+test('hosts can be plugged directly into a UPS, and hosts on wall power fail first', () => {
   const world = withTwo()
   expect(named(world, 'left').loadWatts).toBe(90)
   does(world, { kind: 'mains-off' })
@@ -153,7 +153,7 @@ test('hosts may hang behind it directly, and those on the wall go first', () => 
   expect(['web', 'db', 'lamp'].map((name) => state(world, name))).toEqual(['booting', 'standby', 'booting'])
 })
 
-test('one UPS may lose its mains alone, and each has its own low charge', () => {
+test('one UPS can lose mains power on its own, and each UPS has its own low threshold', () => {
   const world = withTwo()
   does(world, { kind: 'ups-mains-off', ups: 'left' })
   advanceTo(world, 15 * MINUTE)
@@ -162,7 +162,7 @@ test('one UPS may lose its mains alone, and each has its own low charge', () => 
   expect(state(world, 'lamp')).toBe('up')
   advanceTo(world, 30 * MINUTE)
   expect(['web', 'db'].map((name) => state(world, name))).toEqual(['off', 'up'])
-  // Mains of the site does not reset the breaker in front of this one.
+  // Restoring the site's mains power does not reset the breaker of this UPS.
   does(world, { kind: 'mains-off' })
   does(world, { kind: 'mains-on' })
   expect(state(world, 'web')).toBe('off')
