@@ -97,5 +97,5 @@ function replug(world: World, host: Host, supplies: readonly SupplyRef[]): ActRe
 }
 
 function impossible(host: Host): ActResult {
-  return refused('not-possible-now', `${host.name} is ${host.state}, so this cannot happen to it now`)
+  return refused('not-possible-now', `${host.name} is ${host.state}, so this action is not possible now`)
 }

@@ -5,7 +5,7 @@ const QUEUE_LIMIT = 10_000
 
 /** Schedules an event at `atMs`, or now if that is in the past. Events with the same time keep their order. */
 export function enqueue(world: World, atMs: number, due: Due): void {
-  if (world.queue.length >= QUEUE_LIMIT) throw new RangeError('the lab has too much queued')
+  if (world.queue.length >= QUEUE_LIMIT) throw new RangeError("the lab's event queue is full")
   const at = Math.max(atMs, world.nowMs)
   let index = world.queue.length
   while (index > 0 && (world.queue[index - 1]?.atMs ?? 0) > at) index -= 1

@@ -55,7 +55,7 @@ export function stopGuest(world: World, cluster: Cluster, guest: Guest): ActResu
 export function startGuest(world: World, cluster: Cluster, guest: Guest): ActResult {
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!takesGuests(node)) return refused('not-possible-now', `${guest.node} is down or shutting down`)
-  if (guest.running) return refused('not-possible-now', `${guest.id} runs already`)
+  if (guest.running) return refused('not-possible-now', `${guest.id} is already running`)
   const trouble = startTrouble(world, cluster, node, guest)
   if (trouble !== undefined) return refused('not-possible-now', trouble)
   guest.startsAtMs = world.nowMs + START_MS

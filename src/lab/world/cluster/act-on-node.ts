@@ -54,7 +54,7 @@ function partition(cluster: Cluster, node: Node, cut: boolean): ActResult {
     if (other === node.name) continue
     for (const link of [`${other}>${node.name}`, `${node.name}>${other}`]) setLink(cluster, link, cut)
   }
-  return done(`${node.name} is ${cut ? 'cut off from' : 'back with'} the other nodes of ${cluster.name}`)
+  return done(`${node.name} is ${cut ? 'cut off from' : 'reconnected to'} the other nodes of ${cluster.name}`)
 }
 
 function oneWay(cluster: Cluster, node: Node, from: string, cut: boolean): ActResult {
@@ -62,7 +62,7 @@ function oneWay(cluster: Cluster, node: Node, from: string, cut: boolean): ActRe
     return refused('no-such-host', `${from} is not another node of ${cluster.name}`)
   }
   setLink(cluster, `${from}>${node.name}`, cut)
-  return done(`${node.name} ${cut ? 'no longer hears' : 'hears'} ${from}`)
+  return done(`${node.name} ${cut ? 'no longer receives' : 'receives'} messages from ${from}`)
 }
 
 function setLink(cluster: Cluster, link: string, cut: boolean): void {

@@ -56,7 +56,7 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
   }
   for (const job of spec.replications ?? []) {
     const guest = guests.find(({ vmid }) => `${vmid}` === job.id.split('-')[0])
-    if (guest === undefined) throw new RangeError(`replication ${job.id} is of a guest that the lab does not have`)
+    if (guest === undefined) throw new RangeError(`replication ${job.id} refers to a guest that the lab does not have`)
     const everyMs = job.everyMs ?? 900_000
     const healthy = {
       failing: false,

@@ -34,5 +34,5 @@ export function stepCluster(world: World, cluster: Cluster): void {
     followReplications(world, cluster)
     if (!cluster.changed) return
   }
-  throw new RangeError(`the cluster ${cluster.name} never comes to rest`)
+  throw new RangeError(`the cluster ${cluster.name} does not reach a stable state`)
 }

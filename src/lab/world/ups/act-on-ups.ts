@@ -52,7 +52,7 @@ function turnInput(world: World, ups: Ups, on: boolean): ActResult {
 
 function setBattery(world: World, ups: Ups, percent: number): ActResult {
   if (!(percent >= 0 && percent <= 100)) {
-    return refused('not-possible-now', `a charge from 0 to 100 percent is expected, not ${percent}`)
+    return refused('not-possible-now', `the charge must be between 0 and 100 percent, not ${percent}`)
   }
   settle(world, ups)
   ups.chargeWattMs = (ups.capacityWattMs * percent) / 100
