@@ -163,49 +163,49 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       answers.map((answer) => `${answer}\n`),
     )
     expect(out).toMatchInlineSnapshot(`
-      "A watchdog in a container cannot cut the power of the node that carries it, and
-      it dies with that node. Best is a machine outside the cluster, else the node
-      that you can do without the longest.
-      Node to carry it (pve1, pve2) [pve1]: pve7
+      "A watchdog in a container cannot power-cycle the node that hosts it, and it goes
+      down with that node. A machine outside the cluster is best. Otherwise, choose
+      the node that you need least.
+      Node to host it (pve1, pve2) [pve1]: pve7
       There is no node pve7 here, only pve1, pve2.
-      Node to carry it (pve1, pve2) [pve1]:
+      Node to host it (pve1, pve2) [pve1]:
       ID of the container [101]: 100
       The ID 100 is taken by another guest.
       ID of the container [101]:
       Host name [proxmox-watchdog]: my watchdog
-      my watchdog is not a host name: letters, digits and hyphens.
+      my watchdog is not a valid host name. Use only letters, digits and hyphens.
       Host name [proxmox-watchdog]: watchdog
-      Storage, best one local to the node (local-lvm, ceph) [local-lvm]: local
-      local holds no containers on pve1. These do: local-lvm, ceph.
-      Storage, best one local to the node (local-lvm, ceph) [local-lvm]:
+      Storage, preferably local to the node (local-lvm, ceph) [local-lvm]: local
+      local cannot store containers on pve1. Choose one of: local-lvm, ceph.
+      Storage, preferably local to the node (local-lvm, ceph) [local-lvm]:
       Bridge (vmbr0, vmbr1) [vmbr0]: vmbr9
       pve1 has no bridge vmbr9, only vmbr0, vmbr1.
       Bridge (vmbr0, vmbr1) [vmbr0]: vmbr1
-      IPv4 address: a fixed one is best, such as 192.168.1.50/24, or dhcp [dhcp]: 192.168.1.50
-      192.168.1.50 lacks the prefix length of its net, 8 to 30, such as
-      192.168.1.50/24.
-      IPv4 address: a fixed one is best, such as 192.168.1.50/24, or dhcp [dhcp]: 192.168.1.9/24
-      192.168.1.9 answers already: another machine has it.
-      IPv4 address: a fixed one is best, such as 192.168.1.50/24, or dhcp [dhcp]: 192.168.1.50/24
+      IPv4 address, preferably a static one such as 192.168.1.50/24, or dhcp [dhcp]: 192.168.1.50
+      192.168.1.50 needs a prefix length from 8 to 30, such as 192.168.1.50/24.
+      IPv4 address, preferably a static one such as 192.168.1.50/24, or dhcp [dhcp]: 192.168.1.9/24
+      192.168.1.9 is already in use by another machine.
+      IPv4 address, preferably a static one such as 192.168.1.50/24, or dhcp [dhcp]: 192.168.1.50/24
       Gateway [192.168.1.1]: 192.168.2.1
-      The gateway 192.168.2.1 is not another machine in the net of 192.168.1.50/24.
+      The gateway 192.168.2.1 must be a different address in the subnet of
+      192.168.1.50/24.
       Gateway [192.168.1.1]: 192.168.1.1
       Memory in MiB [512]: 64
-      64 MiB are too few: at least 200.
+      64 MiB is too little memory. Use at least 200.
       Memory in MiB [512]:
       Container 101 (watchdog) on pve1: 4 GiB on local-lvm, 512 MiB, 192.168.1.50/24
       on vmbr1, proxmox-watchdog 0.2.0.
-      Go on? [Y/n] y
+      Continue? [Y/n] y
 
-      Container 101 (watchdog) runs, at 192.168.1.50. Next, in it:
+      Container 101 (watchdog) is running at 192.168.1.50. Next, run:
 
         pct enter 101
         proxmox-watchdog discover
         proxmox-watchdog init ADDRESS-OF-THE-STRIP --username YOU@EXAMPLE.COM \\
           --output /etc/proxmox-watchdog/config.yaml
 
-      If pve1 is among the hosts there, give it the line "runsHere: true": its power
-      must not be cut, or nobody is left to turn it on. How to go on from there:
+      If pve1 is one of the configured hosts, set "runsHere: true" for it. Otherwise
+      the watchdog could cut its own power and never turn it back on. For more, see:
       /usr/share/doc/proxmox-watchdog/docs/install.md
       "
     `)
