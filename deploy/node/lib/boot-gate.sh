@@ -88,7 +88,7 @@ http_status() {
 }
 
 # Prints the result line for the target $1, given its HTTP status $2.
-judge_status() {
+print_http_result() {
   case $2 in
     2?? | 401 | 403) printf 'yes %s HTTP %s\n' "$1" "$2" ;;
     000 | '') printf 'no %s no reply\n' "$1" ;;
@@ -97,7 +97,7 @@ judge_status() {
 }
 
 probe_url() {
-  if gate_lacks_curl; then probe_port "$1" "$(port_of_url "$1")"; else judge_status "$1" "$(http_status "$1")"; fi
+  if gate_lacks_curl; then probe_port "$1" "$(port_of_url "$1")"; else print_http_result "$1" "$(http_status "$1")"; fi
 }
 
 # nginx proxies /api to the middleware and returns 502 until that is running, but redirects other paths to /ui/ on its
@@ -116,8 +116,8 @@ probe_truenas() {
   code=$(http_status "$base/api/v2.0/system/info")
   case $code in
     404) printf 'yes %s HTTP 404\n' "$1" ;;
-    3??) judge_status "$1" "$(http_status "$base/api/versions")" ;;
-    *) judge_status "$1" "$code" ;;
+    3??) print_http_result "$1" "$(http_status "$base/api/versions")" ;;
+    *) print_http_result "$1" "$code" ;;
   esac
 }
 

@@ -29,7 +29,7 @@ reboot_reasons() {
 }
 
 # Prints 1 if the command succeeds, else 0.
-truth() {
+as_boolean() {
   if "$@"; then echo 1; else echo 0; fi
 }
 
@@ -52,7 +52,7 @@ reboot_gauges() {
     echo '# TYPE node_reboot_required gauge'
     labels=''
   fi
-  echo "node_reboot_required$labels $(truth test -n "$reasons")"
+  echo "node_reboot_required$labels $(as_boolean test -n "$reasons")"
   metric reboot_reason gauge 'Whether the node needs a reboot for this reason.'
   for reason in kernel flag-file needrestart; do
     echo "${PREFIX}_reboot_reason{reason=\"$reason\"} $(echo "$reasons" | grep -cx "$reason")"
@@ -62,18 +62,18 @@ reboot_gauges() {
 own_gauges() {
   if [ -e "$RUN/gate" ]; then
     read -r outcome waited attempts <"$RUN/gate"
-    metric boot_gate_timed_out gauge 'Whether the boot gate gave up in this boot.' "$(truth test "$outcome" = timed-out)"
+    metric boot_gate_timed_out gauge 'Whether the boot gate gave up in this boot.' "$(as_boolean test "$outcome" = timed-out)"
     metric boot_gate_wait_seconds gauge 'How long the boot gate waited in this boot.' "$waited"
     metric boot_gate_attempts gauge 'Attempts of the boot gate in this boot.' "$attempts"
   fi
   metric network_rescues_total counter 'Network rescues, by result.'
   for result in restored failed; do
-    echo "${PREFIX}_network_rescues_total{result=\"$result\"} $(counted "$STATE/rescues-$result")"
+    echo "${PREFIX}_network_rescues_total{result=\"$result\"} $(read_counter "$STATE/rescues-$result")"
   done
   guest_counter guest_watchdog_expiries_total 3 'Times that the watchdog of a VM expired, whatever its action.'
   guest_counter guest_watchdog_resets_total 4 'Times that a VM was reset by its watchdog.'
-  metric unclean_boots_total counter 'Boots that followed an unclean shutdown.' "$(counted "$STATE/unclean-boots")"
-  metric boot_unclean gauge 'Whether this boot followed an unclean shutdown.' "$(truth test -e "$RUN/unclean")"
+  metric unclean_boots_total counter 'Boots that followed an unclean shutdown.' "$(read_counter "$STATE/unclean-boots")"
+  metric boot_unclean gauge 'Whether this boot followed an unclean shutdown.' "$(as_boolean test -e "$RUN/unclean")"
   metric refresh_timestamp_seconds gauge 'When this file was written.' "$(date +%s)"
 }
 
@@ -92,5 +92,5 @@ gauges_status() {
     show warning gauges "not written in the last 15 minutes: run $NAME refresh"
   fi
   reasons=$(reboot_reasons | paste -s -d ' ')
-  show ok boots "$(counted "$STATE/unclean-boots") unclean${reasons:+; a reboot is required ($reasons)}"
+  show ok boots "$(read_counter "$STATE/unclean-boots") unclean${reasons:+; a reboot is required ($reasons)}"
 }

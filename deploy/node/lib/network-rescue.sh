@@ -15,9 +15,9 @@ rescue() {
     rm -f "$RUN/lost-since" "$RUN/rescue-failures"
     return 0
   fi
-  due=$(lost_for_long "$lost")
+  due=$(past_grace_period "$lost")
   if [ -z "$due" ] || network_is_changing; then return 0; fi
-  if [ -e "$RUN/rescued-at" ] && [ $(($(now) - $(counted "$RUN/rescued-at"))) -lt "$RESCUE_INTERVAL" ]; then return 0; fi
+  if [ -e "$RUN/rescued-at" ] && [ $(($(now) - $(read_counter "$RUN/rescued-at"))) -lt "$RESCUE_INTERVAL" ]; then return 0; fi
   store "$RUN/rescued-at" "$(now)" || return
   if [ "$NETWORK_RESCUE" = dry-run ]; then
     log warning "network rescue: dry run, would restore $(describe "$due")"
@@ -58,7 +58,7 @@ addresses_on() {
 }
 
 # Records when each address was first found missing, and prints those whose grace period has expired.
-lost_for_long() {
+past_grace_period() {
   : >"$RUN/lost-since.new"
   printf '%s\n' "$1" | while read -r device family addresses rest; do
     since=$(awk -v key="$device/$family" '$1 == key { print $2 }' "$RUN/lost-since" 2>/dev/null)
@@ -102,7 +102,7 @@ restore() {
 rescued() {
   count "$STATE/rescues-restored"
   rm -f "$RUN/lost-since" "$RUN/rescue-failures"
-  log warning "network rescue: restored $(describe "$1") $2 (rescue $(counted "$STATE/rescues-restored") on this node)"
+  log warning "network rescue: restored $(describe "$1") $2 (rescue $(read_counter "$STATE/rescues-restored") on this node)"
 }
 
 add_addresses() {
@@ -139,7 +139,7 @@ all_present() (
 reason_not_to_reload() {
   if ! command -v ifreload >/dev/null; then
     echo 'ifupdown2 is not installed'
-  elif [ "$(counted "$RUN/rescue-failures")" -ge "$MAX_RELOADS" ]; then
+  elif [ "$(read_counter "$RUN/rescue-failures")" -ge "$MAX_RELOADS" ]; then
     echo "ifreload -a is not run again after $MAX_RELOADS failures"
   elif interfaces_files | xargs -r -d '\n' -I FILE find -H FILE -newer "$IFUPDOWN_LOCK" 2>/dev/null | grep -q .; then
     echo 'ifreload -a would also apply pending edits of /etc/network/interfaces'
@@ -176,7 +176,7 @@ rescue_status() {
   elif [ "$NETWORK_RESCUE" = dry-run ]; then
     show off network-rescue "dry run: watches $bridges and only logs"
   else
-    show ok network-rescue "watches $bridges; $(counted "$STATE/rescues-restored") restored, $(counted "$STATE/rescues-failed") failed"
+    show ok network-rescue "watches $bridges; $(read_counter "$STATE/rescues-restored") restored, $(read_counter "$STATE/rescues-failed") failed"
   fi
   lost=$(lost_addresses)
   [ -z "$lost" ] || show warning network-rescue "missing now: $(describe "$lost")"

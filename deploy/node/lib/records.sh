@@ -28,12 +28,12 @@ store() {
 }
 
 # Prints the number in a file, or 0 if the file is missing or was corrupted by a crash.
-counted() {
+read_counter() {
   grep -sxE -m 1 '[1-9][0-9]{0,14}' "$1" || echo 0
 }
 
 count() {
-  store "$1" "$(($(counted "$1") + 1))"
+  store "$1" "$(($(read_counter "$1") + 1))"
 }
 
 # Runs a command while holding the lock named $1.

@@ -6,10 +6,10 @@ SETTINGS=/etc/default/$NAME
 read_settings() {
   . "$LIB/defaults"
   [ ! -e "$SETTINGS" ] || eval "$(settings_text)"
-  GATE_STORAGES=$(spaced "$GATE_STORAGES")
-  GATE_TRUENAS=$(spaced "$GATE_TRUENAS")
-  GATE_PORTS=$(spaced "$GATE_PORTS")
-  RESCUE_IGNORE=$(spaced "$RESCUE_IGNORE")
+  GATE_STORAGES=$(normalise_list "$GATE_STORAGES")
+  GATE_TRUENAS=$(normalise_list "$GATE_TRUENAS")
+  GATE_PORTS=$(normalise_list "$GATE_PORTS")
+  RESCUE_IGNORE=$(normalise_list "$RESCUE_IGNORE")
   # A URL may contain commas, so only a comma at the end of a URL is treated as a separator.
   GATE_URLS=$(printf '%s ' "$GATE_URLS" | tr '\t\n' '  ' | sed -E 's#[,;]+( |https?://)# \1#g; s/ +/ /g; s/^ | $//g')
 }
@@ -20,7 +20,7 @@ settings_text() {
 }
 
 # Prints the list $1 with single spaces in place of commas, semicolons, tabs and line breaks.
-spaced() {
+normalise_list() {
   printf '%s' "$1" | tr -s ',;\t\n ' ' ' | sed 's/^ //; s/ $//'
 }
 

@@ -51,26 +51,26 @@ wants_netconsole() {
 set_up_netconsole() {
   rm -f "$RUN/netconsole-problem" "$RUN/netconsole-bridge"
   wants_netconsole || { remove_netconsole; return 0; }
-  problem=$(point_netconsole) || store "$RUN/netconsole-problem" "$problem"
+  problem=$(configure_netconsole) || store "$RUN/netconsole-problem" "$problem"
 }
 
 # Succeeds if netconsole on the device $1 would break guests. Since Linux 6.12 (commit 45160cebd6ac), a bridge that
 # carries netconsole rejects veth ports, which containers and VM firewalls need.
 would_block_guests() {
   case $(uname -r) in [1-5].* | 6.[0-9].* | 6.1[01].*) return 1 ;; esac
-  rests_on_bridge "/sys/class/net/$1"
+  is_on_bridge "/sys/class/net/$1"
 }
 
-rests_on_bridge() {
+is_on_bridge() {
   [ ! -d "$1/bridge" ] || return 0
   for lower in "$1"/lower_*; do
-    if [ -d "$lower" ] && rests_on_bridge "$lower"; then return 0; fi
+    if [ -d "$lower" ] && is_on_bridge "$lower"; then return 0; fi
   done
   return 1
 }
 
 # Configures the netconsole target. If that fails, it prints the reason.
-point_netconsole() {
+configure_netconsole() {
   route=$(ip -o route get "$NETCONSOLE_ADDRESS" 2>/dev/null) || { echo "there is no route to $NETCONSOLE_ADDRESS"; return 1; }
   device=$(word_after dev "$route") source=$(word_after src "$route") hop=$(word_after via "$route")
   [ "$device" != lo ] || { echo "$NETCONSOLE_ADDRESS is this node itself"; return 1; }

@@ -39,12 +39,12 @@ errors() {
 
 # Runs apt-get with a timeout. Use it only for commands that are safe to interrupt.
 fetch() {
-  said=$(timeout -k 10 "$DEADLINE" apt-get -qy -o Acquire::http::Timeout=30 -o Acquire::Retries=2 \
+  output=$(timeout -k 10 "$DEADLINE" apt-get -qy -o Acquire::http::Timeout=30 -o Acquire::Retries=2 \
     -o APT::Update::Error-Mode=any -o DPkg::Lock::Timeout=120 "$@" 2>&1)
   case $? in
     0) ;;
     124 | 137) die "The download from the package mirror did not finish within $DEADLINE s. Nothing was installed." ;;
-    *) die "apt-get $1 failed, and nothing was installed: $(printf '%s\n' "$said" | errors)" ;;
+    *) die "apt-get $1 failed, and nothing was installed: $(printf '%s\n' "$output" | errors)" ;;
   esac
 }
 
@@ -78,9 +78,9 @@ running() {
 }
 
 # Runs SERVICE_CHECK. Prints an error message if it fails, and nothing otherwise.
-own_check() {
-  said=$(timeout -k 5 60 sh -c "$SERVICE_CHECK" 2>&1) ||
-    printf 'service_check ended with status %s%s' "$?" "${said:+: $(printf '%s\n' "$said" | tail -n 1)}"
+run_service_check() {
+  output=$(timeout -k 5 60 sh -c "$SERVICE_CHECK" 2>&1) ||
+    printf 'service_check ended with status %s%s' "$?" "${output:+: $(printf '%s\n' "$output" | tail -n 1)}"
 }
 
 survey() {
@@ -108,7 +108,7 @@ survey() {
   fi
   # The check is skipped after a failed run, because this upgrade may be what repairs the service.
   if [ "$unfinished" = false ]; then
-    trouble=$(own_check)
+    trouble=$(run_service_check)
     [ -z "$trouble" ] || die "Before anything was installed, $trouble"
   fi
   [ -z "$changes" ] || printf '%s\n' "$changes"
@@ -167,7 +167,7 @@ check() {
   while :; do
     missing=$(running | grep -vxFf - "$expected" | paste -sd, | sed 's/,/, /g')
     trouble=${missing:+No longer running: $missing (listed in $expected).}
-    [ -n "$trouble" ] || trouble=$(own_check)
+    [ -n "$trouble" ] || trouble=$(run_service_check)
     if [ -n "$trouble" ]; then
       [ "$(date +%s)" -lt "$end" ] || die "$trouble"
       passed=false
